@@ -8,11 +8,13 @@
 //   alice -> bob 500: abort (alice has 70)
 //   alice 70 + bob 80 = 150
 
+#include <condition_variable>
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,7 +22,6 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
@@ -45,7 +46,7 @@ class Account final : public trivet::Resource {
           done) override {
     std::vector<trivet::TxnId> ids;
     {
-      absl::MutexLock lock(&mu_);
+      std::lock_guard lock(mu_);
       for (const auto& [name, prepared] : prepared_) ids.push_back(prepared.id);
     }
     std::move(done)(std::move(ids));
@@ -58,7 +59,7 @@ class Account final : public trivet::Resource {
     trivet::Vote vote(trivet::Vote::kYes);
     const int change = std::stoi(work);
     {
-      absl::MutexLock lock(&mu_);
+      std::lock_guard lock(mu_);
       const int free = balance_ - set_aside_;
       if (prepared_.count(id.ToString()) > 0) {
         // Asked again: what was promised stays promised.
@@ -78,13 +79,14 @@ class Account final : public trivet::Resource {
              std::string /*work*/,
              absl::AnyInvocable<void(absl::Status) &&> done) override {
     {
-      absl::MutexLock lock(&mu_);
+      std::lock_guard lock(mu_);
       const auto prepared = prepared_.find(id.ToString());
       if (prepared != prepared_.end()) {
         const int change = prepared->second.change;
         if (change < 0) set_aside_ += change;
         if (decision == trivet::Decision::kCommit) balance_ += change;
         prepared_.erase(prepared);
+        applied_.notify_all();
       }
     }
     std::move(done)(absl::OkStatus());
@@ -92,9 +94,8 @@ class Account final : public trivet::Resource {
 
   // The balance once nothing is prepared: no half of a transfer is in it.
   int SettledBalance() {
-    absl::MutexLock lock(&mu_);
-    mu_.Await(absl::Condition(
-        +[](Account* self) { return self->prepared_.empty(); }, this));
+    std::unique_lock lock(mu_);
+    applied_.wait(lock, [this] { return prepared_.empty(); });
     return balance_;
   }
 
@@ -105,7 +106,8 @@ class Account final : public trivet::Resource {
   };
 
   const std::string owner_;
-  absl::Mutex mu_;
+  std::mutex mu_;
+  std::condition_variable applied_;
   int balance_;
   int set_aside_ = 0;
   std::map<std::string, Prepared> prepared_;

@@ -19,6 +19,7 @@
 #include <iostream>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,7 +27,6 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "stream_transport.h"
 #include "trivet/adapters/file/file_log_store.h"
@@ -57,7 +57,7 @@ class Stock final : public trivet::Resource {
           done) override {
     std::vector<trivet::TxnId> ids;
     {
-      absl::MutexLock lock(&mu_);
+      std::lock_guard lock(mu_);
       for (const auto& [id, taken] : promised_) ids.push_back(id);
     }
     std::move(done)(std::move(ids));
@@ -68,7 +68,7 @@ class Stock final : public trivet::Resource {
     trivet::Vote vote(trivet::Vote::kYes);
     const int wanted = std::stoi(work);
     {
-      absl::MutexLock lock(&mu_);
+      std::lock_guard lock(mu_);
       if (promised_.count(id) == 0) {
         if (wanted > left_) {
           vote = trivet::Vote(
@@ -87,7 +87,7 @@ class Stock final : public trivet::Resource {
              std::string /*work*/,
              absl::AnyInvocable<void(absl::Status) &&> done) override {
     {
-      absl::MutexLock lock(&mu_);
+      std::lock_guard lock(mu_);
       const auto promised = promised_.find(id);
       if (promised != promised_.end()) {
         if (decision == trivet::Decision::kAbort) left_ += promised->second;
@@ -99,7 +99,7 @@ class Stock final : public trivet::Resource {
 
  private:
   const std::string name_;
-  absl::Mutex mu_;
+  std::mutex mu_;
   int left_;
   std::map<trivet::TxnId, int> promised_;
 };

@@ -9,12 +9,12 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
 #include <utility>
 
-#include "absl/synchronization/mutex.h"
 #include "trivet/host/transport.h"
 
 namespace {
@@ -90,32 +90,34 @@ void StreamTransport::Start() {
 void StreamTransport::Stop() {
   shutdown(socket_, SHUT_RDWR);  // Ends both threads' waiting.
   {
-    absl::MutexLock lock(&mu_);
+    std::lock_guard lock(mu_);
     ended_ = true;
+    changed_.notify_all();
   }
   if (writer_.joinable()) writer_.join();
   if (reader_.joinable()) reader_.join();
 }
 
 void StreamTransport::WaitForEnd() {
-  absl::MutexLock lock(&mu_);
-  mu_.Await(absl::Condition(&ended_));
+  std::unique_lock lock(mu_);
+  changed_.wait(lock, [this] { return ended_; });
 }
 
 void StreamTransport::Send(trivet::Envelope envelope) {
   std::string frame = Encode(envelope);
-  absl::MutexLock lock(&mu_);
+  std::lock_guard lock(mu_);
   if (ended_ || queued_bytes_ + frame.size() > kQueuedBytesMax) return;
   queued_bytes_ += frame.size();
   queue_.push_back(std::move(frame));
+  changed_.notify_all();
 }
 
 void StreamTransport::Write() {
   while (true) {
     std::string frame;
     {
-      absl::MutexLock lock(&mu_);
-      mu_.Await(absl::Condition(this, &StreamTransport::HasWorkOrEnded));
+      std::unique_lock lock(mu_);
+      changed_.wait(lock, [this] { return ended_ || !queue_.empty(); });
       if (ended_) return;
       frame = std::move(queue_.front());
       queue_.pop_front();
@@ -132,8 +134,9 @@ void StreamTransport::Read() {
       receiver->second(*std::move(envelope));
     }
   }
-  absl::MutexLock lock(&mu_);
+  std::lock_guard lock(mu_);
   ended_ = true;
+  changed_.notify_all();
 }
 
 // nullopt: the connection has ended, or its bytes make no sense.

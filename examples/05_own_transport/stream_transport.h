@@ -13,16 +13,16 @@
 #ifndef TRIVET_EXAMPLES_OWN_TRANSPORT_STREAM_TRANSPORT_H_
 #define TRIVET_EXAMPLES_OWN_TRANSPORT_STREAM_TRANSPORT_H_
 
+#include <condition_variable>
 #include <cstddef>
 #include <deque>
 #include <functional>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "trivet/host/transport.h"
 
 class StreamTransport final : public trivet::Transport {
@@ -54,19 +54,17 @@ class StreamTransport final : public trivet::Transport {
   void Write();
   void Read();
   std::optional<trivet::Envelope> ReadEnvelope();
-  bool HasWorkOrEnded() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
-    return ended_ || !queue_.empty();
-  }
 
   const int socket_;
   std::map<std::string, Receiver> receivers_;
   std::thread writer_;
   std::thread reader_;
 
-  absl::Mutex mu_;
-  std::deque<std::string> queue_ ABSL_GUARDED_BY(mu_);
-  size_t queued_bytes_ ABSL_GUARDED_BY(mu_) = 0;
-  bool ended_ ABSL_GUARDED_BY(mu_) = false;
+  std::mutex mu_;  // Guards the members below.
+  std::condition_variable changed_;
+  std::deque<std::string> queue_;
+  size_t queued_bytes_ = 0;
+  bool ended_ = false;
 };
 
 #endif  // TRIVET_EXAMPLES_OWN_TRANSPORT_STREAM_TRANSPORT_H_

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "mutex_lock.h"
+
 namespace shop {
 namespace {
 
@@ -25,7 +27,7 @@ Checkout::Checkout(const trivet::Executor* clock,
       orders_(*orders),
       in_flight_(in_flight),
       on_decided_(std::move(on_decided)) {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   states_.resize(orders_.size());
   for (size_t i = 0; i < orders_.size(); ++i) {
     const auto known = verdicts.find(orders_[i].id);
@@ -39,7 +41,7 @@ Checkout::~Checkout() { Close(); }
 
 void Checkout::Close() {
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     stopping_ = true;
   }
   if (thread_.joinable()) thread_.join();
@@ -51,32 +53,34 @@ void Checkout::Open(Chair* chair) {
 }
 
 void Checkout::Allow(size_t limit) {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   limit_ = std::max(limit_, std::min(limit, orders_.size()));
 }
 
 void Checkout::Work() {
-  absl::MutexLock lock(&mu_);
-  while (!stopping_) {
-    const std::optional<size_t> index = Next();
-    if (!index.has_value()) continue;
-    State& state = states_[*index];
-    if (state.kind == State::kNew) state.placed = clock_->Now();
-    state.kind = State::kUnderWay;
-    const uint32_t attempt = ++state.attempts;
-    const uint32_t timeouts = state.timeouts;
-    state.tried = clock_->Now();
-    if (attempt > 1) ++tally_.retries;
-    under_way_.push_back(*index);
-
-    mu_.Unlock();
+  while (true) {
+    std::optional<size_t> index;
+    uint32_t attempt = 0;
+    uint32_t timeouts = 0;
+    {
+      MutexLock lock(&mu_);
+      while (!stopping_ && !index.has_value()) index = Next();
+      if (!index.has_value()) return;
+      State& state = states_[*index];
+      if (state.kind == State::kNew) state.placed = clock_->Now();
+      state.kind = State::kUnderWay;
+      attempt = ++state.attempts;
+      timeouts = state.timeouts;
+      state.tried = clock_->Now();
+      if (attempt > 1) ++tally_.retries;
+      under_way_.push_back(*index);
+    }
     const bool placed = chair_->PlaceOrder(
         orders_[*index], timeouts,
         [this, index = *index, attempt](std::optional<Verdict> verdict) {
           OnReply(index, attempt, verdict);
         });
     if (!placed) OnReply(*index, attempt, std::nullopt);
-    mu_.Lock();
   }
 }
 
@@ -111,7 +115,7 @@ void Checkout::Wait(size_t index) {
 
 void Checkout::OnReply(size_t index, uint32_t attempt,
                        std::optional<Verdict> verdict) {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   State& state = states_[index];
   // A late answer of a coordinator that was given up.
   if (state.kind != State::kUnderWay || state.attempts != attempt) return;
@@ -128,7 +132,7 @@ void Checkout::OnReply(size_t index, uint32_t attempt,
 }
 
 void Checkout::PlaceAgain() {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   for (const size_t index : under_way_) Wait(index);
   under_way_.clear();
 }
@@ -141,7 +145,7 @@ void Checkout::Count(Verdict verdict) {
 }
 
 Checkout::Tally Checkout::tally() const {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   return tally_;
 }
 
@@ -150,24 +154,24 @@ bool Checkout::AwaitDecided(size_t decided, absl::Duration timeout) const {
     mu_.AssertReaderHeld();
     return tally_.decided >= decided || Idle();
   };
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   mu_.AwaitWithTimeout(absl::Condition(&is_there), timeout);
   return tally_.decided >= decided;
 }
 
 bool Checkout::IsIdle() const {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   return Idle();
 }
 
 const Order* Checkout::Sample(uint64_t random) const {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   if (under_way_.empty()) return nullptr;
   return &orders_[under_way_[random % under_way_.size()]];
 }
 
 std::vector<double> Checkout::SecondsOfOrders() const {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   return seconds_;
 }
 

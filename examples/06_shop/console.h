@@ -13,6 +13,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "mutex_lock.h"
 #include "trivet/host/executor.h"
 
 namespace shop {
@@ -30,7 +31,7 @@ class Console {
 
  private:
   void Put(bool with_time, const std::string& line) {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     if (with_time)
       std::printf("%6.2fs  %s\n", absl::ToDoubleSeconds(Elapsed()),
                   line.c_str());

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "mutex_lock.h"
 
 namespace shop {
 namespace {
@@ -176,13 +177,13 @@ absl::StatusOr<std::unique_ptr<Directory>> Directory::Open(
   absl::StatusOr<Plan> plan = Plan::Make(*std::move(members));
   if (!plan.ok()) return plan.status();
   std::unique_ptr<Directory> directory(new Directory(std::move(reg)));
-  absl::MutexLock lock(&directory->mu_);
+  MutexLock lock(&directory->mu_);
   directory->plan_ = std::make_shared<const Plan>(*std::move(plan));
   return directory;
 }
 
 std::shared_ptr<const Plan> Directory::plan() const {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   return plan_;
 }
 
@@ -191,7 +192,7 @@ bool Directory::AwaitOther(const Plan* known, absl::Duration timeout) const {
     mu_.AssertReaderHeld();
     return plan_.get() != known;
   };
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   return mu_.AwaitWithTimeout(absl::Condition(&is_other), timeout);
 }
 
@@ -199,7 +200,7 @@ absl::StatusOr<Place> Directory::Route(const std::string& row) const {
   std::shared_ptr<const Plan> plan;
   bool frozen = false;
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     if (closed_) return absl::UnavailableError("the shop is closed");
     plan = plan_;
     frozen = frozen_;
@@ -227,7 +228,7 @@ absl::Status Directory::Write(Membership membership) {
   if (!plan.ok()) return plan.status();
   const absl::Status written = register_.Write(plan->membership().ToString());
   if (!written.ok()) return written;
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   plan_ = std::make_shared<const Plan>(*std::move(plan));
   frozen_ = false;
   return absl::OkStatus();
@@ -248,12 +249,12 @@ absl::Status Directory::Begin(Change::Kind kind, const std::string& node) {
 }
 
 void Directory::Freeze() {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   frozen_ = true;
 }
 
 void Directory::Close() {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   closed_ = true;
 }
 

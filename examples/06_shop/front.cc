@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "mutex_lock.h"
 
 namespace shop {
 namespace {
@@ -59,20 +60,20 @@ absl::Duration PrepareTimeout(uint32_t timeouts) {
 }
 
 bool Chair::PlaceOrder(const Order& order, uint32_t timeouts, Reply reply) {
-  absl::ReaderMutexLock lock(&mu_);
+  ReaderMutexLock lock(&mu_);
   if (leader_ == nullptr) return false;
   leader_->PlaceOrder(order, timeouts, std::move(reply));
   return true;
 }
 
 void Chair::Receive(trivet::Envelope envelope) {
-  absl::ReaderMutexLock lock(&mu_);
+  ReaderMutexLock lock(&mu_);
   if (leader_ != nullptr) leader_->Receive(std::move(envelope));
 }
 
 void Chair::Sit(Front* front, FencingToken token) {
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     if (token.value < highest_) return;
     highest_ = token.value;
     leader_ = front;
@@ -81,7 +82,7 @@ void Chair::Sit(Front* front, FencingToken token) {
 }
 
 void Chair::Leave(Front* front) {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   if (leader_ == front) leader_ = nullptr;
 }
 
@@ -90,7 +91,7 @@ Front* Chair::AwaitLeader(absl::Duration timeout) const {
     mu_.AssertReaderHeld();
     return leader_ != nullptr;
   };
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   mu_.AwaitWithTimeout(absl::Condition(&is_there), timeout);
   return leader_;
 }
@@ -100,12 +101,12 @@ bool Chair::AwaitOther(const Front* front, absl::Duration timeout) const {
     mu_.AssertReaderHeld();
     return leader_ != nullptr && leader_ != front;
   };
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   return mu_.AwaitWithTimeout(absl::Condition(&is_other), timeout);
 }
 
 bool Chair::IsLeader(const Front* front) const {
-  absl::ReaderMutexLock lock(&mu_);
+  ReaderMutexLock lock(&mu_);
   return leader_ == front;
 }
 
@@ -134,7 +135,7 @@ absl::StatusOr<std::unique_ptr<Front>> Front::Start(Shared shared,
 Front::~Front() {
   valve_.Cut();
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     stopping_ = true;
   }
   if (life_.joinable()) life_.join();
@@ -147,7 +148,7 @@ void Front::Live() {
 std::optional<Lease> Front::Campaign() {
   locks_->LockAsync(shared_.room.LockOf(kRole), absl::InfiniteDuration(),
                     [this](absl::StatusOr<Lease> won) {
-                      absl::MutexLock lock(&mu_);
+                      MutexLock lock(&mu_);
                       if (!stopping_) won_.emplace(std::move(won));
                     });
   const auto is_over = [this] {
@@ -156,7 +157,7 @@ std::optional<Lease> Front::Campaign() {
   };
   std::optional<absl::StatusOr<Lease>> won;
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     mu_.Await(absl::Condition(&is_over));
     won.swap(won_);
     if (stopping_) return std::nullopt;
@@ -189,13 +190,13 @@ void Front::Lead(Lease lease) {
   for (const trivet::TxnId& id : (*coordinator)->Untold())
     (*coordinator)->Forget(id);
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     coordinator_ = *std::move(coordinator);
     token_ = token;
     lost_ = false;
   }
   lease.OnLost([this](absl::Status) {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     lost_ = true;
   });
   shared_.chair->Sit(this, token);
@@ -204,13 +205,13 @@ void Front::Lead(Lease lease) {
     return stopping_ || (!paused_ && (lost_ || !coordinator_->Health().ok()));
   };
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     while (!is_over())
       mu_.AwaitWithTimeout(absl::Condition(&stopping_), absl::Milliseconds(20));
   }
   shared_.chair->Leave(this);
   std::unique_ptr<Coordinator> stopped;
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   stopped.swap(coordinator_);
 }
 
@@ -223,7 +224,7 @@ void Front::PlaceOrder(const Order& order, uint32_t timeouts, Reply reply) {
   const Work work{order.id, order.cents, order.quantity, *account, *stock};
   FencingToken token;
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     token = token_;
   }
   coordinator_->RunAsync(BranchesOf(work), {PrepareTimeout(timeouts)},
@@ -270,7 +271,7 @@ void Front::PauseNow() {
 }
 
 void Front::Pause() {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   paused_ = true;
 }
 
@@ -278,13 +279,13 @@ Front::Awakening Front::Resume(bool was_on_its_way) {
   Awakening awakening;
   FencingToken token;
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     token = token_;
   }
   valve_.Release();
   awakening.outcomes = WaitFor<absl::Status>(
       [&](auto done) { shared_.outcomes->Lead(token, std::move(done)); });
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   awakening.had_stopped = coordinator_ == nullptr;
   if (awakening.had_stopped) was_on_its_way = false;
   const trivet::Executor& clock = *shared_.room.executor;

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "mutex_lock.h"
 #include "registers.h"
 
 namespace shop {
@@ -36,13 +37,13 @@ Keeper::Keeper(Console* console, const Room& room, Directory* directory,
 
 Keeper::~Keeper() {
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     stopping_ = true;
   }
   if (thread_.joinable()) thread_.join();
   std::deque<Caught> caught;  // Leases die without the mutex, and before
   {                           // locks_.
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     caught.swap(caught_);
   }
   caught.clear();
@@ -50,24 +51,24 @@ Keeper::~Keeper() {
 }
 
 void Keeper::Join(const std::string& node) {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   joining_.push_back(node);
 }
 
 bool Keeper::Pause(absl::Duration time) const {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   return !mu_.AwaitWithTimeout(absl::Condition(&stopping_), time);
 }
 
 void Keeper::Retire(absl::Duration timeout) {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   retiring_ = true;
   mu_.AwaitWithTimeout(absl::Condition(&has_ended_), timeout);
 }
 
 void Keeper::Work() {
   room_.alarm->Ring(WorkUntilStopped());
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   has_ended_ = true;
 }
 
@@ -84,7 +85,7 @@ absl::Status Keeper::WorkUntilStopped() {
         mu_.AssertReaderHeld();
         return stopping_ || retiring_ || !joining_.empty() || !caught_.empty();
       };
-      absl::MutexLock lock(&mu_);
+      MutexLock lock(&mu_);
       mu_.Await(absl::Condition(&has_work));
       if (stopping_ || retiring_) return absl::OkStatus();
       if (!caught_.empty()) {
@@ -109,7 +110,7 @@ absl::Status Keeper::WorkUntilStopped() {
 void Keeper::Watch(const std::string& node) {
   locks_->LockAsync(room_.LockOf(node), absl::InfiniteDuration(),
                     [this, node](absl::StatusOr<trivet::Lease> lease) {
-                      absl::MutexLock lock(&mu_);
+                      MutexLock lock(&mu_);
                       if (stopping_) return;
                       if (lease.ok())
                         caught_.push_back({node, *std::move(lease)});

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "mutex_lock.h"
 
 namespace shop {
 
@@ -102,7 +103,7 @@ absl::Status Node::Start() {
                                           std::move(options));
   if (!locks.ok()) return locks.status();
   locks_ = *std::move(locks);
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   TakeLease();
   return absl::OkStatus();
 }
@@ -112,7 +113,7 @@ Node::~Node() {
   room_.network->Unregister(id_);
   std::optional<trivet::Lease> lease;
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     stopping_ = true;
     lease.swap(lease_);
   }
@@ -135,12 +136,12 @@ void Node::TakeLease() {
 }
 
 void Node::OnLease(absl::StatusOr<trivet::Lease> lease) {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   if (stopping_) return;
   if (!lease.ok()) return TakeLease();
   lease_.emplace(*std::move(lease));
   lease_->OnLost([this](absl::Status) {  // Only slow, not dead: claim it again.
-    absl::MutexLock relock(&mu_);
+    MutexLock relock(&mu_);
     if (!stopping_) TakeLease();
   });
 }
@@ -157,7 +158,7 @@ void Node::Sweep() {
 }
 
 absl::Status Cluster::Start(const Room& room, const std::string& id) {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   if (nodes_.count(id) > 0) return absl::OkStatus();
   absl::StatusOr<std::unique_ptr<Node>> node = Node::Open(room, id);
   if (!node.ok()) return node.status();
@@ -167,7 +168,7 @@ absl::Status Cluster::Start(const Room& room, const std::string& id) {
 
 void Cluster::Kill(const std::string& id) {
   std::unique_ptr<Node> node;
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   const auto found = nodes_.find(id);
   if (found == nodes_.end()) return;
   node = std::move(found->second);
@@ -176,12 +177,12 @@ void Cluster::Kill(const std::string& id) {
 
 void Cluster::KillAll() {
   std::map<std::string, std::unique_ptr<Node>> nodes;
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   nodes.swap(nodes_);
 }
 
 std::vector<std::string> Cluster::Up() const {
-  absl::ReaderMutexLock lock(&mu_);
+  ReaderMutexLock lock(&mu_);
   std::vector<std::string> ids;
   for (const auto& [id, node] : nodes_) ids.push_back(id);
   return ids;

@@ -28,6 +28,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "directory.h"
+#include "mutex_lock.h"
 #include "shard.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
@@ -127,7 +128,7 @@ class Cluster {
   // `use` must not take long.
   template <typename Use>
   bool With(const std::string& id, Use use) {
-    absl::ReaderMutexLock lock(&mu_);
+    ReaderMutexLock lock(&mu_);
     const auto node = nodes_.find(id);
     if (node == nodes_.end()) return false;
     use(*node->second);

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "bytes.h"
+#include "mutex_lock.h"
 
 namespace shop {
 namespace {
@@ -63,7 +64,7 @@ absl::Status OutcomesRead::Replay(std::string_view record) {
 absl::StatusOr<std::unique_ptr<Outcomes>> Outcomes::Open(
     trivet::LogStore* log) {
   std::unique_ptr<Outcomes> outcomes(new Outcomes(log));
-  absl::MutexLock lock(&outcomes->mu_);
+  MutexLock lock(&outcomes->mu_);
   const absl::StatusOr<trivet::Epoch> epoch =
       log->Claim(0, [&](LogIndex, std::string_view record) {
         outcomes->mu_.AssertHeld();
@@ -89,7 +90,7 @@ void Outcomes::Append(std::string record, Durability durability, Done done) {
 }
 
 FencingToken Outcomes::Ranked(FencingToken lease) {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   const uint64_t before = read_.highest.value;  // Of earlier runs.
   if (!offset_.has_value()) offset_ = lease.value > before ? 0 : before;
   FencingToken token;
@@ -100,7 +101,7 @@ FencingToken Outcomes::Ranked(FencingToken lease) {
 void Outcomes::Lead(FencingToken token, Done done) {
   absl::Status admitted;
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     admitted = gate_.Admit(token);
     if (admitted.ok())
       return Append(shop::Record(kLead, token, ""), Durability::kForced,
@@ -113,7 +114,7 @@ void Outcomes::Record(FencingToken token, const std::string& order,
                       Verdict verdict, Done done) {
   absl::Status admitted;
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     admitted = gate_.Admit(token);
     if (admitted.ok()) {
       read_.verdicts.try_emplace(order, verdict);
@@ -128,19 +129,19 @@ void Outcomes::NoteLooks(int64_t looks, int64_t halves) {
   std::string record(1, kLooks);
   PutInt(looks, &record);
   PutInt(halves, &record);
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   Append(std::move(record),
          halves > 0 ? Durability::kForced : Durability::kLazy,
          [](absl::Status) {});
 }
 
 absl::flat_hash_map<std::string, Verdict> Outcomes::verdicts() const {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   return read_.verdicts;
 }
 
 int64_t Outcomes::runs() const {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   return read_.runs;
 }
 

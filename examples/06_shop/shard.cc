@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "mutex_lock.h"
 
 namespace shop {
 namespace {
@@ -33,7 +34,7 @@ absl::StatusOr<std::unique_ptr<Shard>> Shard::Open(trivet::Executor* executor,
                                                    MayServe may_serve) {
   std::unique_ptr<Shard> shard(
       new Shard(executor, journal, std::move(node), std::move(may_serve)));
-  absl::MutexLock lock(&shard->mu_);
+  MutexLock lock(&shard->mu_);
   const absl::StatusOr<trivet::Epoch> epoch =
       journal->Claim(0, [&](LogIndex, std::string_view record) {
         shard->mu_.AssertHeld();
@@ -75,7 +76,7 @@ void Shard::ListPrepared(
     absl::AnyInvocable<void(absl::StatusOr<std::vector<TxnId>>) &&> done) {
   std::vector<TxnId> ids;
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     ids = book_.Reserved();
   }
   std::move(done)(std::move(ids));
@@ -88,7 +89,7 @@ void Shard::Prepare(const TxnId& id, std::string work,
     return std::move(done)(No(std::string(wanted.status().message())));
   std::string refusal;
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     if (!book_.IsReserved(id)) {  // Else: reserved before a crash.
       for (const Place* place : {&wanted->account, &wanted->stock})
         if (absl::Status may = may_serve_(*place); refusal.empty() && !may.ok())
@@ -109,7 +110,7 @@ void Shard::Apply(const TxnId& id, Decision decision, std::string work,
                   Done done) {
   const bool commits = decision == Decision::kCommit;
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     std::string record = commits ? book_.Commit(id) : book_.Abort(id);
     if (!record.empty())
       return Write({std::move(record)}, Durability::kForced, std::move(done));
@@ -124,7 +125,7 @@ void Shard::Apply(const TxnId& id, Decision decision, std::string work,
 }
 
 void Shard::Install(std::vector<NamedRow> rows, Done done) {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   std::vector<std::string> records;
   for (NamedRow& row : rows)
     for (std::string& record : book_.Put(std::move(row)))
@@ -133,13 +134,13 @@ void Shard::Install(std::vector<NamedRow> rows, Done done) {
 }
 
 std::vector<NamedRow> Shard::Rows(Book::Wanted wanted) const {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   return book_.Rows(wanted);
 }
 
 void Shard::Drop(const std::vector<std::string>& rows) {
   if (rows.empty()) return;
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   std::vector<std::string> records;
   for (const std::string& row : rows) records.push_back(book_.Drop(row));
   // Lazy: whoever opens the shard drops what the directory places elsewhere.
@@ -147,13 +148,13 @@ void Shard::Drop(const std::vector<std::string>& rows) {
 }
 
 bool Shard::IsQuiet(Book::Wanted wanted) const {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   return !book_.AnyReserved(wanted);
 }
 
 Shard::Sight Shard::Look(const std::string& row,
                          const std::string& order) const {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   const Row* const found = book_.Find(row);
   return {book_.StandingOf(row, order), found == nullptr ? 0 : found->left};
 }

@@ -2,6 +2,8 @@
 
 #include "valve.h"
 
+#include "mutex_lock.h"
+
 namespace shop {
 
 using trivet::LeaseKey;
@@ -9,7 +11,7 @@ using trivet::MonotonicTime;
 
 void Valve::Pass(Call call) {
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     if (state_ == kCut) return;
     if (state_ == kHeld) {
       waiting_.push_back(std::move(call));
@@ -20,7 +22,7 @@ void Valve::Pass(Call call) {
 }
 
 void Valve::Hold() {
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   if (state_ == kOpen) state_ = kHeld;
 }
 
@@ -28,7 +30,7 @@ void Valve::Release() {
   for (;;) {
     Call next;
     {
-      absl::MutexLock lock(&mu_);
+      MutexLock lock(&mu_);
       if (state_ != kHeld) return;
       if (waiting_.empty()) {
         state_ = kOpen;
@@ -43,30 +45,30 @@ void Valve::Release() {
 
 void Valve::Cut() {
   std::deque<Call> dropped;  // Destroyed without the mutex.
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   state_ = kCut;
   dropped.swap(waiting_);
 }
 
 void LogPort::Arm(Strike strike, Valve::Call sprung) {
   Disarm();
-  absl::MutexLock lock(&mu_);
+  MutexLock lock(&mu_);
   trap_.reset(new Trap{strike, valve_, {}, std::move(sprung)});
 }
 
 void LogPort::Disarm() {
   std::shared_ptr<Trap> trap;
   {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     trap.swap(trap_);
   }
   if (trap == nullptr) return;
-  absl::MutexLock lock(&trap->mu);
+  MutexLock lock(&trap->mu);
   trap->sprung = nullptr;
 }
 
 bool LogPort::Trap::Spring() {
-  absl::MutexLock lock(&mu);
+  MutexLock lock(&mu);
   if (!sprung) return false;
   if (strike == Strike::kBefore)
     valve->Hold();
@@ -87,7 +89,7 @@ void LogPort::Append(trivet::Epoch epoch, std::vector<std::string> records,
                      trivet::Durability durability, AppendDone done) {
   std::shared_ptr<Trap> trap;
   if (durability == trivet::Durability::kForced) {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     trap = trap_;
   }
   if (trap != nullptr && trap->strike == Strike::kBefore) {

@@ -31,6 +31,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "mutex_lock.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
 #include "trivet/lock/lock_backend.h"
@@ -58,7 +59,7 @@ class Valve {
 class Alarm {
  public:
   void Ring(const absl::Status& why) {
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     status_.Update(why);
   }
   // Why it rang; OK: it did not. Await waits for it up to `timeout`.
@@ -68,7 +69,7 @@ class Alarm {
       mu_.AssertReaderHeld();
       return !status_.ok();
     };
-    absl::MutexLock lock(&mu_);
+    MutexLock lock(&mu_);
     mu_.AwaitWithTimeout(absl::Condition(&has_rung), timeout);
     return status_;
   }

@@ -8,22 +8,22 @@
 #include <iterator>
 #include <thread>
 
-#include "absl/synchronization/mutex.h"
 #include "src/internal/invariant.h"
+#include "src/internal/mutex_lock.h"
 
 namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
 bool CallGate::Enter() {
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (!IsOpen()) return false;
   inside_.push_back(std::this_thread::get_id());
   return true;
 }
 
 void CallGate::Leave() {
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const auto last =
       std::find(inside_.rbegin(), inside_.rend(), std::this_thread::get_id());
   TRIVET_INVARIANT(last != inside_.rend(), "a call is left where it began");
@@ -32,7 +32,7 @@ void CallGate::Leave() {
 }
 
 void CallGate::Close() {
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   open_.store(false, std::memory_order_release);
   while (CallsOfOthers() > 0) left_.Wait(&mu_);
 }

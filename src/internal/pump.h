@@ -38,6 +38,7 @@
 #include "absl/synchronization/mutex.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -62,7 +63,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   void Enqueue(Event event) {
     if (!IsOpen()) return;
     {
-      const absl::MutexLock lock(&mu_);
+      const MutexLock lock(&mu_);
       queue_.push_back(std::move(event));
       if (pumping_) return;
       pumping_ = true;
@@ -75,7 +76,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   void EnqueueAll(std::vector<Event> events) {
     if (events.empty() || !IsOpen()) return;
     {
-      const absl::MutexLock lock(&mu_);
+      const MutexLock lock(&mu_);
       std::move(events.begin(), events.end(), std::back_inserter(queue_));
       if (pumping_) return;
       pumping_ = true;
@@ -90,7 +91,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
     gate_.Close();
     std::deque<Event> events;
     {
-      const absl::MutexLock lock(&mu_);
+      const MutexLock lock(&mu_);
       events.swap(queue_);
     }
     while (Callback callback = NextCallback()) std::move(callback)();
@@ -116,7 +117,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   // destroy the driver.
   void CallBack(Callback callback) {
     {
-      const absl::MutexLock lock(&mu_);
+      const MutexLock lock(&mu_);
       callbacks_.push_back(std::move(callback));
       if (performing_ || !MustPost()) return;
     }
@@ -126,7 +127,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   // Looks at the machine between two steps. `look` must not call out.
   template <typename Look>
   auto Inspect(Look look) const {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return look(machine_);
   }
 
@@ -153,7 +154,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
       MonotonicTime wakeup = MonotonicTime::InfiniteFuture();
       effects_.Clear();
       {
-        const absl::MutexLock lock(&mu_);
+        const MutexLock lock(&mu_);
         if (queue_.empty()) {
           pumping_ = false;
           break;
@@ -186,7 +187,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
 
   // Whether callbacks have queued up that nobody is about to run.
   bool EndPerform() {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     performing_ = false;
     return !callbacks_.empty() && MustPost();
   }
@@ -218,7 +219,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   void OnTimer(MonotonicTime when) {
     if (!IsOpen()) return;
     {
-      const absl::MutexLock lock(&mu_);
+      const MutexLock lock(&mu_);
       armed_.erase(std::remove(armed_.begin(), armed_.end(), when),
                    armed_.end());
     }
@@ -241,7 +242,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
 
   // Null, and nobody is calling any more: there is none.
   Callback NextCallback() {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (callbacks_.empty()) {
       calling_ = false;
       return nullptr;

@@ -12,6 +12,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "src/internal/invariant.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 
@@ -37,10 +38,10 @@ T BlockOn(const Executor* executor, Start start) {
   // waiting thread has gone.
   const auto state = std::make_shared<State>();
   start([state](T result) {
-    const absl::MutexLock lock(&state->mu);
+    const MutexLock lock(&state->mu);
     state->result = std::move(result);
   });
-  const absl::MutexLock lock(&state->mu);
+  const MutexLock lock(&state->mu);
   state->mu.Await(absl::Condition(state.get(), &State::HasResult));
   return *std::move(state->result);  // NOLINT: awaited above.
 }

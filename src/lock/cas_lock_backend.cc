@@ -22,6 +22,7 @@
 #include "src/internal/call_gate.h"
 #include "src/internal/crc32c.h"
 #include "src/internal/mutant.h"
+#include "src/internal/mutex_lock.h"
 #include "src/lock/cas_register.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -187,7 +188,7 @@ void CasLockBackend::Impl::Inspect(const LeaseKey& key, HolderDone done) {
 void CasLockBackend::Impl::Begin(const CallPtr& call) {
   if (!gate_.IsOpen()) return std::exchange(call->done, nullptr)(Gone());
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     call->number = ++last_call_;
     calls_.emplace(call->number, call);
   }
@@ -253,7 +254,7 @@ bool CasLockBackend::Impl::HasRunOut(const Call& call, uint64_t version,
   // Counted from the send, the holder's write may be younger than the count.
   const MonotonicTime since =
       TRIVET_MUTANT(cas_watch_from_send) ? call.read_sent_at : now;
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   return watch_.Saw(call.store_key, version, since, now) >= seen.ttl;
 }
 
@@ -275,7 +276,7 @@ void CasLockBackend::Impl::OnWritten(const CallPtr& call,
                                      const absl::Status& written) {
   if (written.ok()) {
     {
-      const absl::MutexLock lock(&mu_);
+      const internal::MutexLock lock(&mu_);
       watch_.Forget(call->store_key);
     }
     return Finish(call, LeaseGrant{FencingToken{0, lease.token}, lease.ttl});
@@ -296,7 +297,7 @@ void CasLockBackend::Impl::Finish(
     const CallPtr& call, absl::StatusOr<std::optional<LeaseGrant>> result) {
   GrantDone done = std::move(call->done);  // Whatever it captured goes with it.
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     calls_.erase(call->number);
   }
   std::move(done)(std::move(result));
@@ -306,7 +307,7 @@ void CasLockBackend::Impl::Close() {
   gate_.Close();
   std::vector<CallPtr> calls;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     calls.reserve(calls_.size());
     for (const auto& [number, call] : calls_) calls.push_back(call);
   }

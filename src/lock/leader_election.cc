@@ -17,6 +17,7 @@
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -47,7 +48,7 @@ class LeaderElection::Impl
   void OnAnswer(uint64_t attempt, absl::StatusOr<Lease> lease);
   void OnLost(uint64_t attempt, absl::Status why);
   bool IsCurrent(uint64_t attempt) const {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     return attempt == attempt_;
   }
 
@@ -67,7 +68,7 @@ class LeaderElection::Impl
 void LeaderElection::Impl::Campaign() {
   uint64_t attempt;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (std::exchange(in_it_, true)) return;
     attempt = ++attempt_;
   }
@@ -84,7 +85,7 @@ void LeaderElection::Impl::Ask(uint64_t attempt) {
         self->gate_.Leave();
       });
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (attempt == attempt_) std::swap(waiting_, waiting);
     if (attempt == attempt_) return;
   }
@@ -105,7 +106,7 @@ void LeaderElection::Impl::OnAnswer(uint64_t attempt,
     });
   }
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (attempt != attempt_) return;  // A lease goes with the argument.
     if (status.ok()) {
       lease_.emplace(*std::move(lease));
@@ -124,7 +125,7 @@ void LeaderElection::Impl::OnLost(uint64_t attempt, absl::Status why) {
   events_.OnDeposed(std::move(why));
   std::optional<Lease> lost;  // Destroyed unlocked.
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (attempt != attempt_) return;  // It has resigned, or is gone.
     attempt = ++attempt_;
     lost.swap(lease_);
@@ -137,7 +138,7 @@ std::optional<Lease> LeaderElection::Impl::Leave() {
   std::optional<Lease> lease;
   LockClient::Waiting waiting;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (!std::exchange(in_it_, false)) return std::nullopt;
     ++attempt_;
     lease.swap(lease_);
@@ -157,7 +158,7 @@ absl::Status LeaderElection::Impl::CheckLeading() const {
     return absl::FailedPreconditionError(
         "the election belongs to the process that forked this one");
   }
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   if (lease_.has_value()) return lease_->CheckHeld();
   return absl::FailedPreconditionError(in_it_ ? "somebody else may lead"
                                               : "it is no candidate");
@@ -165,7 +166,7 @@ absl::Status LeaderElection::Impl::CheckLeading() const {
 
 FencingToken LeaderElection::Impl::term() const {
   if (IsForked()) return FencingToken();
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   const bool leads = lease_.has_value() && lease_->CheckHeld().ok();
   return leads ? lease_->fencing_token() : FencingToken();
 }

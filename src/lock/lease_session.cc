@@ -9,10 +9,10 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutant.h"
+#include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
 #include "src/internal/wait.h"
 #include "src/lock/lease_table.h"
@@ -77,7 +77,7 @@ absl::Status Lease::Session::About(const absl::Status& status) const {
 
 FencingToken Lease::Session::token() const {
   if (Forked()) return FencingToken();  // Which every gate refuses.
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   return token_;
 }
 
@@ -89,7 +89,7 @@ absl::Status Lease::Session::CheckHeld() const {
   }
   MonotonicTime valid_until;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (!ended_.ok()) return About(ended_);
     valid_until = valid_until_;
   }
@@ -103,7 +103,7 @@ absl::Duration Lease::Session::ValidFor() const {
   if (Forked()) return absl::ZeroDuration();
   MonotonicTime valid_until;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     valid_until = valid_until_;
   }
   // It is over, and the executor may be too.
@@ -116,7 +116,7 @@ void Lease::Session::OnLost(LostDone on_lost) {
   const auto client = client_.lock();
   absl::Status why;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (!lost_) {
       // What was there before is destroyed with the argument, unlocked.
       if (ended_.ok()) std::swap(on_lost_, on_lost);
@@ -137,7 +137,7 @@ void Lease::Session::Release(ReleaseDone done) {
   const auto client = OpenClient();
   bool over;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     over = over_;
     if (!over) {
       given_back_ = true;
@@ -173,7 +173,7 @@ std::vector<Lease::Session::Callback> Lease::Session::Apply(
     const LeaseTable::Change& change) {
   std::vector<Callback> callbacks;
   LostDone unneeded;  // Destroyed after the mutex is given back.
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   switch (change.state) {
     case LeaseState::kAcquiring:
     case LeaseState::kWaiting:
@@ -225,7 +225,7 @@ std::vector<Lease::Session::Callback> Lease::Session::Apply(
 void Lease::Session::Deliver(LockClient::LockDone done) {
   if (OpenClient() == nullptr) return std::move(done)(ClientIsGone());
   if (TRIVET_MUTANT(validity_from_delivery)) {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     valid_until_ = executor_->Now() + (valid_until_ - MonotonicTime());
   }
   std::move(done)(Lease(shared_from_this()));
@@ -236,7 +236,7 @@ void Lease::Session::Orphan() {
   LostDone unneeded;
   std::vector<ReleaseDone> releases;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     over_ = true;
     valid_until_ = MonotonicTime::InfinitePast();
     if (ended_.ok()) {

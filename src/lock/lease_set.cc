@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/internal/mutex_lock.h"
 #include "src/internal/wait.h"
 #include "src/lock/lock_client_impl.h"  // IWYU pragma: keep
 #include "trivet/host/monotonic_time.h"
@@ -122,7 +123,7 @@ absl::StatusOr<LeaseSet> LockAllCall::Run(LockClient* client,
 void LockAllCall::AskForNext() {
   const size_t next = leases_.size();
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     asked_ = next;
   }
   const absl::Duration left = std::max(
@@ -133,7 +134,7 @@ void LockAllCall::AskForNext() {
         self->On(std::move(lease));
       });
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (asked_ != next) return;  // It has been answered already.
     waiting_ = waiting;
     if (stopped_.ok()) return;
@@ -151,7 +152,7 @@ void LockAllCall::On(absl::StatusOr<Lease> lease) {
     status = CheckSoFar();
   }
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (!stopped_.ok()) status = stopped_;
   }
   if (!status.ok()) {
@@ -179,7 +180,7 @@ absl::Status LockAllCall::Lost(const absl::Status& why) {
 void LockAllCall::Stop(absl::Status why) {
   LockClient::Waiting waiting;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     stopped_.Update(std::move(why));
     waiting = waiting_;
   }
@@ -245,7 +246,7 @@ struct Shared {
     absl::AnyInvocable<void(absl::Status) &&> call;
     absl::Status told;
     {
-      const absl::MutexLock lock(&mu);
+      const internal::MutexLock lock(&mu);
       first_error.Update(status);
       if (left == 0) return;
       --left;
@@ -262,7 +263,7 @@ struct Shared {
 void LeaseSet::OnLost(absl::AnyInvocable<void(absl::Status) &&> on_lost) {
   const auto shared = std::make_shared<Shared>();
   {
-    const absl::MutexLock lock(&shared->mu);
+    const internal::MutexLock lock(&shared->mu);
     shared->done = std::move(on_lost);
   }
   for (Lease& lease : leases_) {
@@ -274,7 +275,7 @@ void LeaseSet::ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done) {
   if (leases_.empty()) return std::move(done)(absl::OkStatus());
   const auto shared = std::make_shared<Shared>();
   {
-    const absl::MutexLock lock(&shared->mu);
+    const internal::MutexLock lock(&shared->mu);
     shared->left = leases_.size();
     shared->done = std::move(done);
   }

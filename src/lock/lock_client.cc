@@ -13,12 +13,12 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/crc32c.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
+#include "src/internal/mutex_lock.h"
 #include "src/internal/pump.h"
 #include "src/internal/random.h"
 #include "src/internal/wait.h"
@@ -123,7 +123,7 @@ std::shared_ptr<Lease::Session> LockClient::Impl::Open(
   LeaseKey key{std::string(lock), internal::UniqueId(), owner_};
   std::shared_ptr<Lease::Session> session;
   {
-    const absl::MutexLock guard(&sessions_mu_);
+    const internal::MutexLock guard(&sessions_mu_);
     session = std::make_shared<Lease::Session>(
         self, executor(), ++last_session_, std::move(key), std::move(done));
     sessions_.emplace(session->id, session);
@@ -153,7 +153,7 @@ void LockClient::Impl::Perform(LeaseTable::Effects& effects) {
   }
   for (const LeaseTable::SessionId id : effects.forgotten) {
     std::shared_ptr<Lease::Session> last;  // Destroyed unlocked.
-    const absl::MutexLock lock(&sessions_mu_);
+    const internal::MutexLock lock(&sessions_mu_);
     const auto found = sessions_.find(id);
     last = std::move(found->second);
     sessions_.erase(found);
@@ -191,7 +191,7 @@ void LockClient::Impl::Send(const LeaseTable::Ask& ask) {
 }
 
 std::shared_ptr<Lease::Session> LockClient::Impl::Find(Lease::Session::Id id) {
-  const absl::MutexLock lock(&sessions_mu_);
+  const internal::MutexLock lock(&sessions_mu_);
   const auto found = sessions_.find(id);
   TRIVET_INVARIANT(found != sessions_.end(), "forgotten only when finished");
   return found->second;
@@ -199,7 +199,7 @@ std::shared_ptr<Lease::Session> LockClient::Impl::Find(Lease::Session::Id id) {
 
 std::vector<std::shared_ptr<Lease::Session>> LockClient::Impl::AllSessions() {
   std::vector<std::shared_ptr<Lease::Session>> all;
-  const absl::MutexLock lock(&sessions_mu_);
+  const internal::MutexLock lock(&sessions_mu_);
   all.reserve(sessions_.size());
   for (const auto& [id, session] : sessions_) all.push_back(session);
   return all;

@@ -31,6 +31,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "src/internal/invariant.h"
+#include "src/internal/mutex_lock.h"
 #include "src/ring/ring_rep.h"
 #include "src/ring/spares.h"
 #include "trivet/ring/hash_ring.h"
@@ -61,7 +62,7 @@ class SharedRing::Impl {
 
   absl::Status Update(
       absl::FunctionRef<absl::StatusOr<HashRing>(const HashRing&)> change) {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     Slot& retired = slots_[current_];
     absl::StatusOr<HashRing> ring = change(retired.Get());
     if (!ring.ok()) return ring.status();

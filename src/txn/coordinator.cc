@@ -24,6 +24,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
 #include "src/internal/mutant.h"
+#include "src/internal/mutex_lock.h"
 #include "src/internal/pump.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
@@ -208,7 +209,7 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
   }
   absl::Status refused;
   {
-    const absl::MutexLock lock(&calls_mu_);
+    const internal::MutexLock lock(&calls_mu_);
     if (!IsOpen()) {
       refused = absl::CancelledError("the coordinator is being destroyed");
     } else if (draining_) {
@@ -272,7 +273,7 @@ void Coordinator::Impl::Receive(Envelope&& envelope) {
 void Coordinator::Impl::Drain(Callback done) {
   if (IsForked()) return std::move(done)();
   {
-    const absl::MutexLock lock(&calls_mu_);
+    const internal::MutexLock lock(&calls_mu_);
     draining_ = true;
     if (IsOpen()) drains_.push_back(std::exchange(done, nullptr));
   }
@@ -299,7 +300,7 @@ void Coordinator::Impl::Perform(Effects& effects) {
 
 void Coordinator::Impl::Report(Effects& effects) {
   const auto take = [this](uint64_t call) {
-    const absl::MutexLock lock(&calls_mu_);
+    const internal::MutexLock lock(&calls_mu_);
     auto taken = calls_.extract(call);
     TRIVET_INVARIANT(!taken.empty(), "a call is answered once");
     return std::move(taken.mapped());
@@ -318,7 +319,7 @@ void Coordinator::Impl::Report(Effects& effects) {
 
 void Coordinator::Impl::CheckDrained() {
   {
-    const absl::MutexLock lock(&calls_mu_);
+    const internal::MutexLock lock(&calls_mu_);
     if (drains_.empty() || !calls_.empty()) return;
   }
   // Nothing is begun any more, so what is in flight only gets less.
@@ -328,7 +329,7 @@ void Coordinator::Impl::CheckDrained() {
   if (waits && Health().ok()) return;
   std::vector<Callback> drains;
   {
-    const absl::MutexLock lock(&calls_mu_);
+    const internal::MutexLock lock(&calls_mu_);
     drains.swap(drains_);
   }
   for (Callback& done : drains) CallBack(std::move(done));
@@ -340,7 +341,7 @@ void Coordinator::Impl::Shutdown() {
   Calls calls;
   std::vector<Callback> drains;
   {
-    const absl::MutexLock lock(&calls_mu_);
+    const internal::MutexLock lock(&calls_mu_);
     calls.swap(calls_);
     drains.swap(drains_);
   }

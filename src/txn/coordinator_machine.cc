@@ -470,7 +470,10 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   // --- Effects -------------------------------------------------------------
 
   void Send(PeerId to, TxnMessage message) {
-    out_->messages.push_back({to, std::move(message)});
+    // Built in place: g++ 14 takes a temporary's variant to be uninitialized.
+    auto& outgoing = out_->messages.emplace_back();
+    outgoing.to = to;
+    outgoing.message = std::move(message);
   }
 
   void SendCommit(PeerId to, TxnNumber number, const CoordinatorTxn& txn) {

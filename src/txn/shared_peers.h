@@ -15,6 +15,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "src/internal/mutex_lock.h"
 #include "src/txn/peer_table.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
@@ -29,26 +30,26 @@ class SharedPeers {
   explicit SharedPeers(PeerTable table) : table_(std::move(table)) {}
 
   PeerId Intern(std::string_view name) {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return table_.Intern(name);
   }
   std::optional<PeerId> InternBounded(std::string_view name) {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return table_.InternBounded(name);
   }
   std::optional<PeerId> Find(std::string_view name) const {
-    const absl::ReaderMutexLock lock(&mu_);
+    const ReaderMutexLock lock(&mu_);
     return table_.Find(name);
   }
   TxnId IdOf(const TxnKey& txn) const {
-    const absl::ReaderMutexLock lock(&mu_);
+    const ReaderMutexLock lock(&mu_);
     return {table_.Name(txn.coordinator), txn.number};
   }
 
   // Has `use` look at the table, which stands still meanwhile.
   template <typename Use>
   auto Read(Use use) const {
-    const absl::ReaderMutexLock lock(&mu_);
+    const ReaderMutexLock lock(&mu_);
     return use(table_);
   }
 

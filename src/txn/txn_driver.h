@@ -26,6 +26,7 @@
 #include "src/internal/backoff.h"
 #include "src/internal/crc32c.h"
 #include "src/internal/mutant.h"
+#include "src/internal/mutex_lock.h"
 #include "src/internal/pump.h"
 #include "src/internal/strings.h"
 #include "src/txn/codec.h"
@@ -98,12 +99,12 @@ class TxnDriver : public Pump<Recorded<Machine>> {
       return absl::FailedPreconditionError(
           "it belongs to the process that forked this one");
     }
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return health_;
   }
   TxnCounters Counters() const {
     if (this->IsForked()) return {};
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return counters_;
   }
 
@@ -124,7 +125,7 @@ class TxnDriver : public Pump<Recorded<Machine>> {
 
   void Count(uint64_t TxnCounters::*counter, size_t by = 1) {
     if (by == 0) return;
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     counters_.*counter += by;
   }
 
@@ -139,7 +140,7 @@ class TxnDriver : public Pump<Recorded<Machine>> {
   }
 
   void Stop(const absl::Status& why) {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     health_ = why;
   }
 

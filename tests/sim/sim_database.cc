@@ -15,6 +15,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "src/internal/mutant.h"
 #include "trivet/testing/sim_host.h"
 #include "trivet/txn/transaction.h"

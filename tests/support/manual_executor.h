@@ -28,6 +28,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -42,14 +43,14 @@ class ManualExecutor final : public Executor {
         start_(now_) {}
 
   MonotonicTime Now() const override {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     return now_;
   }
   void Post(Task task) override {
     PostAt(MonotonicTime::InfinitePast(), std::move(task));
   }
   void PostAt(MonotonicTime when, Task task) override {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     // What is overdue takes its turn among what is due now.
     tasks_.emplace(Turn{std::max(when, now_), next_++}, std::move(task));
   }
@@ -72,14 +73,14 @@ class ManualExecutor final : public Executor {
     while (RunOne(end)) {
       TRIVET_INVARIANT(++ran < kTasksMax, "tasks post each other for ever");
     }
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     now_ = std::max(now_, end);
   }
 
   // Lets time pass in which this process did not run. What has become due is
   // run by the next crank.
   void JumpBy(absl::Duration span) {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     now_ = now_ + span;
   }
 
@@ -96,7 +97,7 @@ class ManualExecutor final : public Executor {
 
   // How many tasks wait for their time.
   size_t pending() const {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     return tasks_.size();
   }
 
@@ -108,7 +109,7 @@ class ManualExecutor final : public Executor {
   bool RunOne(MonotonicTime end) {
     Task task;
     {
-      absl::MutexLock lock(&mu_);
+      internal::MutexLock lock(&mu_);
       const auto first = tasks_.begin();
       if (first == tasks_.end() || first->first.first > end) return false;
       now_ = std::max(now_, first->first.first);

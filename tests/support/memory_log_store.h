@@ -25,6 +25,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/host/log_store.h"
 
 namespace trivet {
@@ -37,7 +38,7 @@ class MemoryLogStore : public LogStore {
     std::deque<Entry> visited;
     Epoch claimed = 0;
     {
-      absl::MutexLock lock(&mu_);
+      internal::MutexLock lock(&mu_);
       if (wanted != 0 && wanted <= epoch_) {
         return absl::AbortedError("an epoch at or above was claimed before");
       }
@@ -59,7 +60,7 @@ class MemoryLogStore : public LogStore {
   void Append(Epoch epoch, std::vector<std::string> records,
               Durability durability, AppendDone done) override {
     {
-      absl::MutexLock lock(&mu_);
+      internal::MutexLock lock(&mu_);
       waiting_.push_back(
           {epoch, std::move(records), durability, std::move(done)});
     }
@@ -67,7 +68,7 @@ class MemoryLogStore : public LogStore {
   }
 
   void Trim(Epoch epoch, LogIndex first_needed) override {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     if (epoch != epoch_) return;
     while (!entries_.empty() && entries_.front().index < first_needed) {
       entries_.pop_front();
@@ -78,12 +79,12 @@ class MemoryLogStore : public LogStore {
 
   // Appends wait, neither written nor answered, until Release().
   void Hold() {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     held_ = true;
   }
   void Release() {
     {
-      absl::MutexLock lock(&mu_);
+      internal::MutexLock lock(&mu_);
       held_ = false;
     }
     Work();
@@ -92,7 +93,7 @@ class MemoryLogStore : public LogStore {
   // Loses what was not forced, and every append that waits.
   void Crash() {
     std::deque<Waiting> lost;
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     lost.swap(waiting_);
     held_ = false;
     while (!entries_.empty() && entries_.back().index > durable_) {
@@ -105,29 +106,29 @@ class MemoryLogStore : public LogStore {
   // ones until the next Claim. The records of the next one are in the log, for
   // nobody to know, if `written`.
   void FailNextAppend(absl::Status status, Written written) {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     fail_next_ = std::make_pair(std::move(status), written);
   }
 
   // Puts a record there as an older or a foreign program might have.
   void Plant(std::string record) {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     entries_.push_back({next_++, std::move(record)});
     MakeDurable();
   }
 
   std::vector<std::string> Records() const {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     std::vector<std::string> records;
     for (const Entry& entry : entries_) records.push_back(entry.record);
     return records;
   }
   size_t forced_appends() const {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     return forced_appends_;
   }
   size_t lazy_appends() const {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     return lazy_appends_;
   }
 
@@ -149,7 +150,7 @@ class MemoryLogStore : public LogStore {
       std::optional<Waiting> next;
       absl::StatusOr<LogIndex> last = LogIndex{0};
       {
-        absl::MutexLock lock(&mu_);
+        internal::MutexLock lock(&mu_);
         if (answering_ || held_ || waiting_.empty()) return;
         answering_ = true;
         next = std::move(waiting_.front());
@@ -157,7 +158,7 @@ class MemoryLogStore : public LogStore {
         last = Write(*next);
       }
       std::move(next->done)(std::move(last));
-      absl::MutexLock lock(&mu_);
+      internal::MutexLock lock(&mu_);
       answering_ = false;
     }
   }

@@ -26,6 +26,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "src/internal/mutex_lock.h"
 
 namespace trivet {
 
@@ -37,14 +38,14 @@ inline constexpr absl::Duration kPatience = absl::Seconds(60);
 class SharedState {
  public:
   void Update(absl::FunctionRef<void()> change) {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     change();
   }
 
   // Waits until `goal` holds. False, and the test has failed: it never did.
   bool WaitFor(absl::FunctionRef<bool()> goal,
                absl::Duration patience = kPatience) {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     const bool reached = mu_.AwaitWithTimeout(
         absl::Condition(
             +[](absl::FunctionRef<bool()>* g) { return (*g)(); }, &goal),

@@ -26,6 +26,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "gtest/gtest.h"
+#include "src/internal/mutex_lock.h"
 #include "tests/support/manual_executor.h"
 #include "tests/support/memory_log_store.h"
 #include "trivet/host/executor.h"
@@ -47,11 +48,11 @@ class TestNet final : public Transport {
 
   void Connect(const std::string& role,
                std::function<void(Envelope)> receiver) {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     receivers_[role] = std::move(receiver);
   }
   void Disconnect(const std::string& role) {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     receivers_.erase(role);
   }
 
@@ -67,7 +68,7 @@ class TestNet final : public Transport {
   void Deliver(Envelope envelope) {
     std::function<void(Envelope)> receiver;
     {
-      absl::MutexLock lock(&mu_);
+      internal::MutexLock lock(&mu_);
       const auto it = receivers_.find(envelope.to);
       if (it == receivers_.end()) return;
       receiver = it->second;

@@ -24,6 +24,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/internal/mutex_lock.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
@@ -48,7 +49,7 @@ class Account final : public Resource {
       override {
     std::vector<TxnId> ids;
     {
-      absl::MutexLock lock(&mu_);
+      internal::MutexLock lock(&mu_);
       for (const auto& [id, change] : prepared_) ids.push_back(id);
     }
     std::move(done)(std::move(ids));
@@ -57,7 +58,7 @@ class Account final : public Resource {
                absl::AnyInvocable<void(Vote) &&> done) override {
     bool is_even = false;
     {
-      absl::MutexLock lock(&mu_);
+      internal::MutexLock lock(&mu_);
       prepared_[id] = std::stoi(work);
       is_even = ++calls_ % 2 == 0;
     }
@@ -70,7 +71,7 @@ class Account final : public Resource {
              absl::AnyInvocable<void(absl::Status) &&> done) override {
     bool is_even = false;
     {
-      absl::MutexLock lock(&mu_);
+      internal::MutexLock lock(&mu_);
       const auto it = prepared_.find(id);
       if (it != prepared_.end()) {
         if (decision == Decision::kCommit) {
@@ -88,7 +89,7 @@ class Account final : public Resource {
   }
 
   bool WaitUntilSettled() {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     return mu_.AwaitWithTimeout(
         absl::Condition(
             +[](std::map<TxnId, int>* prepared) { return prepared->empty(); },
@@ -96,11 +97,11 @@ class Account final : public Resource {
         kPatience);
   }
   int balance() {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     return balance_;
   }
   std::set<TxnId> committed() {
-    absl::MutexLock lock(&mu_);
+    internal::MutexLock lock(&mu_);
     return committed_;
   }
 

@@ -28,6 +28,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
+#include "src/internal/mutex_lock.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -215,7 +216,7 @@ void EtcdCalls::Stop() {
   TRIVET_INVARIANT(!pthread_equal(thread_, pthread_self()),
                    "REQUIRES: not destroyed by one of its own callbacks");
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     stopped_ = true;
     if (calls_.empty()) queue_.Shutdown();  // Otherwise the last one does it.
     for (const auto& [number, call] : calls_) {
@@ -245,7 +246,7 @@ uint64_t EtcdCalls::Listen(Request request, Heard heard) {
 // Takes the call, unless it returns 0. gRPC calls nobody back inside this: it
 // tells the queue.
 uint64_t EtcdCalls::Begin(std::unique_ptr<Call>* call) {
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (stopped_) return 0;
   Call& begun = **call;
   begun.set_number(++begun_);
@@ -255,7 +256,7 @@ uint64_t EtcdCalls::Begin(std::unique_ptr<Call>* call) {
 }
 
 void EtcdCalls::Cancel(uint64_t listening) {
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const auto call = calls_.find(listening);
   if (call != calls_.end()) call->second->Cancel();
 }
@@ -273,7 +274,7 @@ void EtcdCalls::Run() {
 // that comes after the last.
 void EtcdCalls::Forget(uint64_t call) {
   std::unique_ptr<Call> ended;  // Destroyed unlocked, with what it captured.
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const auto at = calls_.find(call);
   ended = std::move(at->second);
   calls_.erase(at);

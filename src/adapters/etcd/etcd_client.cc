@@ -25,12 +25,12 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_calls.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "trivet/adapters/etcd/etcd_options.h"
@@ -218,7 +218,7 @@ void EtcdClient::AskBytes(const char* method, std::string bytes, Repeat repeat,
 
 void EtcdClient::Ask(Question question) {
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     question.to = connection_;
     question.token = token_;
   }
@@ -237,7 +237,7 @@ void EtcdClient::Ask(Question question) {
 // Once there is one.
 void EtcdClient::AskWithToken(Question question) {
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     early_.push_back(std::move(question));
     if (early_.size() > 1) return;  // Somebody has asked for it.
   }
@@ -250,7 +250,7 @@ void EtcdClient::Answered(Question question, const grpc::Status& status,
   if (IsAboutToken(status) && !question.token.empty() &&
       !question.token_is_new) {
     {
-      const absl::MutexLock lock(&mu_);
+      const MutexLock lock(&mu_);
       if (token_ == question.token) token_.clear();
     }
     question.token_is_new = true;
@@ -274,7 +274,7 @@ void EtcdClient::Authenticate() {
   EtcdCalls::Request request{nullptr, kAuthenticate, who.SerializeAsString(),
                              "", options_.answer_timeout};
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     request.to = connection_;
   }
   calls_.Ask(request, [this, by = request.to](const grpc::Status& status,
@@ -297,7 +297,7 @@ void EtcdClient::Authenticated(const std::shared_ptr<EtcdConnection>& by,
   }
   std::vector<Question> early;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (refused.ok()) token_ = response.token();  // None, without an answer.
     early.swap(early_);
   }
@@ -325,7 +325,7 @@ absl::Status EtcdClient::StatusOf(const EtcdConnection& by,
 }
 
 void EtcdClient::Leave(const EtcdConnection& connection) {
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (connection_.get() != &connection) return;  // Somebody was faster.
   endpoint_ = (endpoint_ + 1) % options_.endpoints.size();
   connection_ = std::make_shared<EtcdConnection>(options_.endpoints[endpoint_],
@@ -343,7 +343,7 @@ uint64_t EtcdClient::Watch(const std::string& key, int64_t revision,
   EtcdCalls::Request request{nullptr, kWatch, watch.SerializeAsString(), "",
                              kWatchMax};
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     request.to = connection_;
     request.token = token_;
   }

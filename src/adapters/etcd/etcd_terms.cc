@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/adapters/net/poll_loop.h"
+#include "src/internal/mutex_lock.h"
 #include "src/internal/random.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -52,7 +52,7 @@ void EtcdTerms::Get(absl::Duration ttl, MonotonicTime now, Done done) {
     return std::move(done)(newest);
   }
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     std::vector<Waiter>& waiters = lengths_[length].waiters;
     waiters.push_back({ttl, now, std::move(done)});
     if (waiters.size() > 1) return;  // Somebody has asked.
@@ -61,7 +61,7 @@ void EtcdTerms::Get(absl::Duration ttl, MonotonicTime now, Done done) {
 }
 
 EtcdTerm EtcdTerms::NewestOf(absl::Duration length) {
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const auto at = lengths_.find(length);
   return at == lengths_.end() ? EtcdTerm() : at->second.newest;
 }
@@ -91,7 +91,7 @@ void EtcdTerms::Granted(const absl::StatusOr<EtcdTerm>& term,
                         absl::Duration length) {
   std::vector<Waiter> waiters;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     const MonotonicTime now = PollLoop::Now();
     waiters.swap(lengths_[length].waiters);
     if (term.ok()) lengths_[length].newest = *term;
@@ -112,7 +112,7 @@ void EtcdTerms::Granted(const absl::StatusOr<EtcdTerm>& term,
 }
 
 void EtcdTerms::Forget(int64_t lease) {
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   for (auto& [length, of_it] : lengths_) {
     if (of_it.newest.lease == lease) of_it.newest = EtcdTerm();
   }

@@ -8,12 +8,12 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/adapters/etcd/etcd_place.h"
 #include "src/adapters/net/poll_loop.h"
+#include "src/internal/mutex_lock.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -36,7 +36,7 @@ void EtcdWaits::Await(const EtcdLine& line, const std::string& place,
   const Waiter before = Take(place);
   if (before.watch != 0) client_->Unwatch(before.watch);
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     wait.number = ++waits_;
     Waiter& waiter = waiters_[place];
     waiter.number = wait.number;
@@ -52,7 +52,7 @@ void EtcdWaits::GiveUp(const std::string& place) {
 }
 
 std::optional<EtcdTurn> EtcdWaits::TakeTurn(const std::string& place) {
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const auto at = waiters_.find(place);
   if (at == waiters_.end() || !at->second.turn.has_value()) return std::nullopt;
   std::optional<EtcdTurn> turn = std::move(at->second.turn);
@@ -86,7 +86,7 @@ void EtcdWaits::LookBefore(const Wait& wait, const KeyValue& mine) {
 
 void EtcdWaits::Watch(const Wait& wait, const KeyValue& mine,
                       const std::string& before, int64_t revision) {
-  const absl::MutexLock lock(&mu_);  // GiveUp finds the watch or prevents it.
+  const MutexLock lock(&mu_);  // GiveUp finds the watch or prevents it.
   Waiter* const waiter = Find(wait);
   if (waiter == nullptr) return;
   waiter->watch = client_->Watch(
@@ -103,7 +103,7 @@ void EtcdWaits::Watch(const Wait& wait, const KeyValue& mine,
 void EtcdWaits::Tell(const Wait& wait, std::optional<EtcdTurn> turn) {
   Hint hint;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     Waiter* const waiter = Find(wait);
     if (waiter == nullptr) return;
     hint = std::exchange(waiter->hint, nullptr);
@@ -115,7 +115,7 @@ void EtcdWaits::Tell(const Wait& wait, std::optional<EtcdTurn> turn) {
 
 void EtcdWaits::Fail(const Wait& wait) {
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     Waiter* const waiter = Find(wait);
     if (waiter == nullptr) return;
     if (waiter->since + kAsksAgain > PollLoop::Now()) return;
@@ -124,7 +124,7 @@ void EtcdWaits::Fail(const Wait& wait) {
 }
 
 EtcdWaits::Waiter EtcdWaits::Take(const std::string& place) {
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const auto at = waiters_.find(place);
   if (at == waiters_.end()) return {};
   Waiter taken = std::move(at->second);

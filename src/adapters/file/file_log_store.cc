@@ -22,6 +22,7 @@
 #include "src/adapters/file/log_files.h"
 #include "src/adapters/file/log_writer.h"
 #include "src/internal/invariant.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/host/log_store.h"
 
 namespace trivet {
@@ -85,7 +86,7 @@ class FileLogStore::Impl {
   size_t record_size_max() const { return log_.record_size_max(); }
 
   FileLogStats stats() const {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     return stats_;
   }
 
@@ -150,7 +151,7 @@ void FileLogStore::Impl::StopWriter() {
   TRIVET_INVARIANT(!pthread_equal(writer_, pthread_self()),
                    "REQUIRES: not destroyed by one of its own callbacks");
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     closing_ = true;
     wake_writer_.Signal();
   }
@@ -163,7 +164,7 @@ absl::StatusOr<Epoch> FileLogStore::Impl::Claim(Epoch wanted, Visitor visit) {
   ClaimCall call;
   call.wanted = wanted;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     queue_.emplace_back().claim = &call;
     wake_writer_.Signal();
     while (!call.result.has_value()) claimed_.Wait(&mu_);
@@ -177,7 +178,7 @@ absl::StatusOr<Epoch> FileLogStore::Impl::Claim(Epoch wanted, Visitor visit) {
 
 void FileLogStore::Impl::Append(Epoch epoch, std::vector<std::string> records,
                                 Durability durability, AppendDone done) {
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   if (closing_) return;  // The caller's frame destroys `done`, unlocked.
   Operation& append = queue_.emplace_back();
   append.epoch = epoch;
@@ -188,7 +189,7 @@ void FileLogStore::Impl::Append(Epoch epoch, std::vector<std::string> records,
 }
 
 void FileLogStore::Impl::Trim(Epoch epoch, LogIndex first_needed) {
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   const bool news = epoch > trim_.epoch ||
                     (epoch == trim_.epoch && first_needed > trim_.first_needed);
   if (!news) return;
@@ -218,7 +219,7 @@ void FileLogStore::Impl::Write() {
 // Waits for something to do. False: nothing more will come.
 bool FileLogStore::Impl::TakeAll(std::vector<Operation>* operations,
                                  TrimHint* trim) {
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   while (queue_.empty() && trim_.first_needed == 0) {
     if (closing_) return false;
     wake_writer_.Wait(&mu_);
@@ -232,7 +233,7 @@ bool FileLogStore::Impl::TakeAll(std::vector<Operation>* operations,
 void FileLogStore::Impl::CarryOut(ClaimCall* claim) {
   absl::StatusOr<LogFiles::Retained> result = log_.Claim(claim->wanted);
   PublishStats();
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   claim->result = std::move(result);
   claimed_.SignalAll();
 }
@@ -252,7 +253,7 @@ void FileLogStore::Impl::CarryOut(Operation* begin, Operation* end) {
 }
 
 void FileLogStore::Impl::PublishStats() {
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   stats_ = log_.stats();
 }
 

@@ -20,6 +20,7 @@
 #include "src/adapters/file/file_log_factory.h"
 #include "src/adapters/file/file_ops.h"
 #include "src/adapters/file/register_record.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/versioned_store.h"
@@ -100,7 +101,7 @@ absl::Status FileVersionedStore::Impl::Start(
       });
   if (!epoch.ok()) return epoch.status();
   epoch_ = *epoch;
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   for (const auto& [key, value] : registers_) {
     live_bytes_ += EncodeRegister(key, value).size();
   }
@@ -115,7 +116,7 @@ absl::Status FileVersionedStore::Impl::Replay(LogIndex index,
     return absl::DataLossError("record " + std::to_string(index) +
                                " of the log is not a versioned register");
   }
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   VersionedValue& held = registers_[std::move(found->key)];
   // The same version again is a copy that Compact made.
   if (found->value.version < held.version) {
@@ -143,7 +144,7 @@ void FileVersionedStore::Impl::Answer(absl::StatusOr<T> answer,
 
 void FileVersionedStore::Impl::Get(std::string_view key,
                                    Done<VersionedValue> done) {
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   const auto found = registers_.find(key);
   VersionedValue value;
   if (found != registers_.end()) value = found->second;
@@ -154,7 +155,7 @@ void FileVersionedStore::Impl::CompareAndSet(std::string key,
                                              uint64_t expected_version,
                                              std::string value,
                                              Done<uint64_t> done) {
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   const auto found = registers_.find(key);
   const uint64_t version =
       found != registers_.end() ? found->second.version : 0;

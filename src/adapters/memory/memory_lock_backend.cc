@@ -22,6 +22,7 @@
 #include "absl/time/time.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/mutant.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -167,7 +168,7 @@ void MemoryLockBackend::Impl::Turn(const std::string& name, Act act) {
   const MonotonicTime now = executor_->Now();
   Rest rest;
   {
-    const absl::MutexLock guard(&mu_);
+    const internal::MutexLock guard(&mu_);
     Lock& lock = locks_[name];
     if (lock.ordinal == 0) {
       by_ordinal_.push_back(&lock);
@@ -203,7 +204,7 @@ void MemoryLockBackend::Impl::OnTimer(MonotonicTime when) {
   const MonotonicTime now = executor_->Now();
   Rest rest;
   {
-    const absl::MutexLock guard(&mu_);
+    const internal::MutexLock guard(&mu_);
     if (when == armed_at_) armed_at_ = MonotonicTime::InfiniteFuture();
     while (!turns_.empty() && turns_.begin()->first <= now) {
       Lock* const lock = by_ordinal_[turns_.begin()->second - 1];
@@ -305,7 +306,7 @@ std::optional<LeaseHolder> MemoryLockBackend::Impl::Inspect(
 void MemoryLockBackend::Impl::Close() {
   gate_.Close();
   Rest rest;
-  const absl::MutexLock guard(&mu_);
+  const internal::MutexLock guard(&mu_);
   for (Lock* const lock : by_ordinal_) {
     rest.ended.splice(rest.ended.end(), lock->queue);
   }

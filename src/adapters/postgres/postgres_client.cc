@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_connection.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
@@ -38,7 +38,7 @@ PostgresClient::PostgresClient(const PostgresTarget* target,
 void PostgresClient::Close() {
   std::vector<Told> told;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     refusal_ = absl::UnavailableError("the backend is being destroyed");
     FailAll(refusal_, &told);
   }
@@ -49,7 +49,7 @@ void PostgresClient::Ask(std::vector<PostgresStatement> statements,
                          Durability durability, Done done) {
   std::vector<Told> told;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     queue_.push_back({std::move(statements), durability, std::move(done)});
     if (!refusal_.ok()) FailAll(refusal_, &told);
   }
@@ -59,7 +59,7 @@ void PostgresClient::Ask(std::vector<PostgresStatement> statements,
 
 PollLoop::Wait PostgresClient::Next() {
   PollLoop::Wait wait = connection_.Next();
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (connection_.is_idle() && !queue_.empty()) {
     wait.until = MonotonicTime::InfinitePast();
   }
@@ -71,7 +71,7 @@ void PostgresClient::Ready(int events) {
       connection_.Advance(events, PollLoop::Now());
   std::vector<Told> told;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (progress.outcome.has_value()) {
       Conclude(*std::move(progress.outcome), &told);
     }

@@ -13,13 +13,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_connection.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/crc32c.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
@@ -53,7 +53,7 @@ PostgresWaiters::PostgresWaiters(const PostgresTarget* target,
 void PostgresWaiters::Await(std::string_view lock, std::string_view waiter,
                             Hint hint) {
   {
-    const absl::MutexLock guard(&mu_);
+    const MutexLock guard(&mu_);
     Line& line = lines_[std::string(lock)];
     line.waiters.push_back({std::string(waiter), std::move(hint)});
     line.used_at = PollLoop::Now();
@@ -67,7 +67,7 @@ void PostgresWaiters::Await(std::string_view lock, std::string_view waiter,
 }
 
 void PostgresWaiters::Answered(std::string_view lock, std::string_view waiter) {
-  const absl::MutexLock guard(&mu_);
+  const MutexLock guard(&mu_);
   const auto at = lines_.find(lock);
   if (at == lines_.end() || at->second.woken != waiter) return;
   at->second.woken.clear();
@@ -77,7 +77,7 @@ void PostgresWaiters::Answered(std::string_view lock, std::string_view waiter) {
 void PostgresWaiters::GiveUp(std::string_view lock, std::string_view waiter) {
   Waiter gone;  // Its hint is destroyed unlocked.
   {
-    const absl::MutexLock guard(&mu_);
+    const MutexLock guard(&mu_);
     const auto at = lines_.find(lock);
     if (at == lines_.end()) return;
     Line& line = at->second;
@@ -112,7 +112,7 @@ void PostgresWaiters::WakeFirst(Line* line, MonotonicTime now, Hints* hints) {
 }
 
 PollLoop::Wait PostgresWaiters::Next() {
-  const absl::MutexLock guard(&mu_);
+  const MutexLock guard(&mu_);
   if (lines_.empty() && connection_.is_down()) return {};  // Until needed.
   PollLoop::Wait wait = connection_.Next();
   if (!connection_.is_idle()) return wait;
@@ -127,7 +127,7 @@ PollLoop::Wait PostgresWaiters::Next() {
 
 void PostgresWaiters::Ready(int events) {
   {
-    const absl::MutexLock guard(&mu_);
+    const MutexLock guard(&mu_);
     if (lines_.empty() && connection_.is_down()) return;
   }
   const MonotonicTime now = PollLoop::Now();
@@ -135,7 +135,7 @@ void PostgresWaiters::Ready(int events) {
       connection_.Advance(events, now);
   Hints hints;
   {
-    const absl::MutexLock guard(&mu_);
+    const MutexLock guard(&mu_);
     if (progress.lost) {
       looked_at_.clear();
       for (auto& [lock, line] : lines_) {

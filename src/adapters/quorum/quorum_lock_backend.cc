@@ -20,6 +20,7 @@
 #include "absl/time/time.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/mutex_lock.h"
 #include "src/internal/random.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -192,7 +193,7 @@ void QuorumLockBackend::Impl::Start(Method method, const LeaseKey& key,
     AskAll(call);
     bool decided;
     {
-      const absl::MutexLock lock(&mu_);
+      const internal::MutexLock lock(&mu_);
       decided = call->decided;
     }
     if (!decided) Arm(deadline);
@@ -206,7 +207,7 @@ QuorumLockBackend::Impl::CallPtr QuorumLockBackend::Impl::Admit(
     Method method, const LeaseKey& key, absl::Duration ttl,
     MonotonicTime deadline, Done<Grant>* done) {
   const MonotonicTime now = executor_->Now();
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   const RoundPtr round = RoundOf(method, key, ttl, now);
   if (round == nullptr) return nullptr;
   const auto call = std::make_shared<Call>();
@@ -268,7 +269,7 @@ void QuorumLockBackend::Impl::AskAll(const CallPtr& call) {
   for (size_t member = 0; member < members_.size(); ++member) {
     if (!gate_.IsOpen()) return;
     if (call->method == Method::kAcquire) {
-      const absl::MutexLock lock(&mu_);
+      const internal::MutexLock lock(&mu_);
       if (call->round->ended) return;  // Members answer inside the call.
       ++call->round->unanswered[member];
     }
@@ -306,7 +307,7 @@ void QuorumLockBackend::Impl::OnAnswer(const CallPtr& call, size_t member,
   bool too_late = false;
   std::optional<Decision> decision;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (!reply.ok()) {
       if (call->failed++ == 0) call->error = reply.status();
     } else if (const Grant& grant = *reply; !grant.has_value()) {
@@ -391,7 +392,7 @@ void QuorumLockBackend::Impl::Finish(Decision decision, MonotonicTime now) {
   }
   Done<Grant> done;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (waiting_.erase({call->deadline, call->number}) == 0) return;  // Closed.
     done = std::move(call->done);
   }
@@ -410,7 +411,7 @@ void QuorumLockBackend::Impl::ReleaseOn(const RoundPtr& round, size_t member,
 void QuorumLockBackend::Impl::Arm(MonotonicTime when) {
   if (!gate_.IsOpen()) return;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (when >= armed_at_) return;
     armed_at_ = when;
   }
@@ -427,7 +428,7 @@ void QuorumLockBackend::Impl::OnTimer(MonotonicTime when) {
   std::vector<Decision> decisions;
   MonotonicTime next = MonotonicTime::InfiniteFuture();
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (when == armed_at_) armed_at_ = MonotonicTime::InfiniteFuture();
     for (const auto& [turn, call] : waiting_) {
       if (turn.first > now) {
@@ -459,7 +460,7 @@ void QuorumLockBackend::Impl::Close() {
   gate_.Close();
   decltype(waiting_) waiting;
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     waiting.swap(waiting_);
   }
   for (const auto& [turn, call] : waiting) std::move(call->done)(Gone());

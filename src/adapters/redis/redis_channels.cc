@@ -18,13 +18,13 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/net/socket.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_reply.h"
+#include "src/internal/mutex_lock.h"
 #include "src/internal/strings.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -56,7 +56,7 @@ RedisChannels::RedisChannels(const RedisOptions* options, PollLoop* loop,
 void RedisChannels::Await(std::string_view lock, std::string_view waiter,
                           Hint hint) {
   {
-    const absl::MutexLock guard(&mu_);
+    const MutexLock guard(&mu_);
     const MonotonicTime now = PollLoop::Now();
     const auto [at, is_new] = channels_.try_emplace(std::string(lock));
     Channel& channel = at->second;
@@ -73,7 +73,7 @@ void RedisChannels::Await(std::string_view lock, std::string_view waiter,
 
 void RedisChannels::Answered(std::string_view lock, std::string_view waiter,
                              MonotonicTime asked_at, absl::Duration left) {
-  const absl::MutexLock guard(&mu_);
+  const MutexLock guard(&mu_);
   const auto at = channels_.find(std::string(lock));
   if (at == channels_.end()) return;
   Channel& channel = at->second;
@@ -88,7 +88,7 @@ void RedisChannels::GiveUp(std::string_view lock, std::string_view waiter) {
   Hints hints;
   Waiter gone;  // Its hint is destroyed unlocked.
   {
-    const absl::MutexLock guard(&mu_);
+    const MutexLock guard(&mu_);
     const auto at = channels_.find(std::string(lock));
     if (at == channels_.end()) return;
     std::deque<Waiter>& waiters = at->second.waiters;
@@ -128,7 +128,7 @@ void RedisChannels::Send(absl::Span<const std::string_view> words,
 }
 
 PollLoop::Wait RedisChannels::Next() {
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (channels_.empty() && connection_.is_down()) return {};  // Until needed.
   PollLoop::Wait wait = connection_.Next(asked_);
   if (connection_.is_up() && asked_ == 0) {
@@ -147,7 +147,7 @@ void RedisChannels::Ready(int events) {
   bool dial;
   uint32_t attempt;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     dial = connection_.WantsToDial(now) && !channels_.empty();
     attempt = connection_.attempts();
   }
@@ -155,7 +155,7 @@ void RedisChannels::Ready(int events) {
   if (dial) socket = RedisConnection::Dial(options_, attempt);
   Hints hints;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (dial) connection_.Adopt(std::move(socket), PollLoop::Now());
     const RedisConnection::Progress progress =
         connection_.Advance(dial ? 0 : events, asked_, now);

@@ -15,12 +15,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/net/socket.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/adapters/redis/redis_options.h"
 
 namespace trivet {
@@ -44,7 +44,7 @@ RedisClient::RedisClient(const RedisOptions* options, PollLoop* loop)
 void RedisClient::Close() {
   std::vector<Told> told;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     closed_ = absl::UnavailableError("the backend is being destroyed");
     FailAll(closed_, &told);
   }
@@ -60,7 +60,7 @@ void RedisClient::Run(const RedisScript& script, std::vector<std::string> keys,
   std::vector<Told> told;
   bool wake = false;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     const absl::Status& status = closed_.ok() ? connection_.status() : closed_;
     if (!status.ok()) {
       told.push_back({std::move(question.done), status});
@@ -106,7 +106,7 @@ void RedisClient::FailAll(const absl::Status& why, std::vector<Told>* told) {
 }
 
 PollLoop::Wait RedisClient::Next() {
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   connection_.Flush();
   return connection_.Next(sent_.size());
 }
@@ -115,7 +115,7 @@ void RedisClient::Ready(int events) {
   bool dial;
   uint32_t attempt;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     dial = connection_.WantsToDial(PollLoop::Now());
     attempt = connection_.attempts();
   }
@@ -123,7 +123,7 @@ void RedisClient::Ready(int events) {
   if (dial) socket = RedisConnection::Dial(options_, attempt);
   std::vector<Told> told;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (dial) {
       connection_.Adopt(std::move(socket), PollLoop::Now());
       if (!connection_.status().ok()) FailAll(connection_.status(), &told);

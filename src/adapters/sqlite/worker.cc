@@ -18,11 +18,11 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/database.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
+#include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 
@@ -98,7 +98,7 @@ SqliteWorker::~SqliteWorker() {
   TRIVET_INVARIANT(!pthread_equal(thread_, pthread_self()),
                    "REQUIRES: not destroyed by one of its own callbacks");
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     closing_ = true;
     wake_.Signal();
     closed_.Signal();
@@ -111,7 +111,7 @@ void SqliteWorker::Push(Ask ask) {
     return std::move(ask.tell)(absl::FailedPreconditionError(
         "the database was opened by this process's parent; open it anew"));
   }
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   queue_.push_back(std::move(ask));
   wake_.Signal();
 }
@@ -124,7 +124,7 @@ bool SqliteWorker::WaitForOthers(int times) {
       absl::Milliseconds(1 << std::min(times, 3)), busy_timeout_ - waited_);
   if (wait <= absl::ZeroDuration()) return false;
   waited_ += wait;
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (!closing_) closed_.WaitWithTimeout(&mu_, wait);
   return !closing_;
 }
@@ -133,7 +133,7 @@ void SqliteWorker::Work() {
   while (true) {
     std::vector<Ask> asks;
     {
-      const absl::MutexLock lock(&mu_);
+      const MutexLock lock(&mu_);
       while (queue_.empty() && !closing_) wake_.Wait(&mu_);
       if (queue_.empty()) return;
       if (queue_.size() <= kAsksMax) {

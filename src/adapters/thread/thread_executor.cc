@@ -23,6 +23,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -119,7 +120,7 @@ void ThreadExecutor::Impl::Stop() {
   TRIVET_INVARIANT(!OnOwnThread(),
                    "REQUIRES: not destroyed by one of its own tasks");
   {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     stopping_ = true;
     wake_.SignalAll();
   }
@@ -130,20 +131,20 @@ void ThreadExecutor::Impl::Stop() {
   // Destroyed here, outside the lock: their destructors may post, in vain.
   std::deque<Task> ready;
   std::vector<Timer> timers;
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   ready.swap(ready_);
   timers.swap(timers_);
 }
 
 void ThreadExecutor::Impl::Post(Task task) {
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   if (stopping_) return;  // The caller's frame destroys the task, unlocked.
   ready_.push_back(std::move(task));
   wake_.Signal();
 }
 
 void ThreadExecutor::Impl::PostAt(MonotonicTime when, Task task) {
-  const absl::MutexLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   if (stopping_) return;
   timers_.push_back({when, timers_posted_++, std::move(task)});
   std::push_heap(timers_.begin(), timers_.end(), Later);
@@ -168,7 +169,7 @@ void ThreadExecutor::Impl::KeepTime() {
     uint64_t rings;
     const ssize_t got = read(alarm_, &rings, sizeof(rings));
     TRIVET_INVARIANT(got > 0 || errno == EINTR, "a timer can be waited for");
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (stopping_) return;
     const MonotonicTime now = Now();
     while (!timers_.empty() && timers_.front().when <= now) {
@@ -186,7 +187,7 @@ void ThreadExecutor::Impl::Work() {
   while (true) {
     Task task;
     {
-      const absl::MutexLock lock(&mu_);
+      const internal::MutexLock lock(&mu_);
       while (ready_.empty() && !stopping_) wake_.Wait(&mu_);
       if (stopping_) return;
       task = std::move(ready_.front());

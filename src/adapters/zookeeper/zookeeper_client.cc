@@ -12,13 +12,13 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/net/socket.h"
 #include "src/adapters/zookeeper/zookeeper_connection.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
 #include "src/adapters/zookeeper/zookeeper_question.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -47,7 +47,7 @@ ZooKeeperClient::ZooKeeperClient(const ZooKeeperOptions* options,
 void ZooKeeperClient::Do(absl::FunctionRef<void(ZooKeeperLeases*)> act) {
   Calls calls;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     PassTime();
     act(&leases_);
     calls = Settle();
@@ -174,7 +174,7 @@ void ZooKeeperClient::Close() {
   Calls calls;
   Farewell farewell;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     closed_ = absl::UnavailableError("the backend is being destroyed");
     leases_.ForgetHints();
     PassTime();
@@ -199,7 +199,7 @@ PollLoop::Wait ZooKeeperClient::WhatToWaitFor() const {
 }
 
 PollLoop::Wait ZooKeeperClient::Next() {
-  const absl::MutexLock lock(&mu_);
+  const MutexLock lock(&mu_);
   return waits_ = WhatToWaitFor();
 }
 
@@ -209,7 +209,7 @@ void ZooKeeperClient::Ready(int events) {
   bool dial;
   uint32_t dials;
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     const MonotonicTime now = PassTime();
     Hear(connection_.Advance(events, now));
     if (now >= OverAt()) farewell = Leave();
@@ -222,7 +222,7 @@ void ZooKeeperClient::Ready(int events) {
   if (!dial) return;
   absl::StatusOr<Socket> socket = ZooKeeperConnection::Dial(options_, dials);
   {
-    const absl::MutexLock lock(&mu_);
+    const MutexLock lock(&mu_);
     const MonotonicTime now = PassTime();
     if (connection_.session().id == 0) {  // It will be younger than this.
       life_.Begin(now, options_.session_timeout);

@@ -23,6 +23,7 @@
 #include "absl/time/time.h"
 #include "src/cli/lock/child.h"
 #include "src/cli/text.h"
+#include "src/internal/mutex_lock.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/executor.h"
@@ -92,7 +93,7 @@ class Supervisor {
     const auto answer = std::make_shared<Answer>();  // It may come later.
     ask([answer, &signals = signals_](T value) {
       {
-        const absl::MutexLock lock(&answer->mu);
+        const internal::MutexLock lock(&answer->mu);
         answer->value.emplace(std::move(value));
       }
       signals.Wake();
@@ -100,7 +101,7 @@ class Supervisor {
     const MonotonicTime end = executor_.Now() + patience;
     while (true) {
       {
-        const absl::MutexLock lock(&answer->mu);
+        const internal::MutexLock lock(&answer->mu);
         if (answer->value.has_value()) return std::move(answer->value);
       }
       const absl::Duration left = end - executor_.Now();

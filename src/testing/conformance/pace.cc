@@ -10,6 +10,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/internal/mutex_lock.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -35,7 +36,7 @@ bool Pace::is_virtual() const { return state_->run != nullptr; }
 absl::Duration Pace::patience() const { return state_->patience; }
 
 void Pace::Update(absl::FunctionRef<void()> change) const {
-  const absl::MutexLock lock(&state_->mu);
+  const internal::MutexLock lock(&state_->mu);
   change();
 }
 
@@ -46,7 +47,7 @@ bool Pace::Await(absl::FunctionRef<bool()> goal) const {
 bool Pace::AwaitFor(absl::Duration patience,
                     absl::FunctionRef<bool()> goal) const {
   if (!is_virtual()) {
-    const absl::MutexLock lock(&state_->mu);
+    const internal::MutexLock lock(&state_->mu);
     return state_->mu.AwaitWithTimeout(
         absl::Condition(
             +[](absl::FunctionRef<bool()>* g) { return (*g)(); }, &goal),

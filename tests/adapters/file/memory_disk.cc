@@ -14,6 +14,7 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
+#include "src/internal/mutex_lock.h"
 
 namespace trivet {
 namespace {
@@ -96,61 +97,61 @@ MemoryDisk::State MemoryDisk::PowerLoss(const State& state, uint64_t seed) {
 }
 
 MemoryDisk::State MemoryDisk::state() const {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   return state_;
 }
 
 void MemoryDisk::SetState(State state) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   state_ = std::move(state);
 }
 
 void MemoryDisk::FailCall(uint64_t n, int error) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   fail_at_ = calls_ + n;
   fail_with_ = error;
 }
 
 void MemoryDisk::ShortenCall(uint64_t n) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   shorten_at_ = calls_ + n;
 }
 
 uint64_t MemoryDisk::calls() const {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   return calls_;
 }
 
 size_t MemoryDisk::open_descriptors() const {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   return open_.size();
 }
 
 void MemoryDisk::OnChange(std::function<void(const State&)> watch) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   watch_ = std::move(watch);
 }
 
 void MemoryDisk::HoldSyncs(bool hold) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   hold_syncs_ = hold;
 }
 
 uint64_t MemoryDisk::data_syncs() const {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   return data_syncs_;
 }
 
 std::string MemoryDisk::Contents(const std::string& directory,
                                  const std::string& name) const {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   const int file = state_.directories.at(directory).names.at(name);
   return std::string(state_.files.at(static_cast<size_t>(file)).bytes);
 }
 
 void MemoryDisk::SetContents(const std::string& directory,
                              const std::string& name, std::string bytes) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   State::Directory& in = state_.directories[directory];
   const auto [at, is_new] =
       in.names.emplace(name, static_cast<int>(state_.files.size()));
@@ -165,13 +166,13 @@ void MemoryDisk::SetContents(const std::string& directory,
 
 uint64_t MemoryDisk::Proven(const std::string& directory,
                             const std::string& name) const {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   const int file = state_.directories.at(directory).names.at(name);
   return state_.files.at(static_cast<size_t>(file)).proven;
 }
 
 std::vector<std::string> MemoryDisk::Names(const std::string& directory) const {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   std::vector<std::string> names;
   for (const auto& [name, file] : state_.directories.at(directory).names) {
     names.push_back(name);
@@ -207,7 +208,7 @@ int MemoryDisk::NewFile(int directory, const std::string& name) {
 }
 
 int MemoryDisk::OpenDirectory(const std::string& path) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   if (const int error = Enter(false)) return error;
   if (path != "." && state_.directories.count(path) == 0) return -ENOENT;
   return Open({path, -1});
@@ -215,13 +216,13 @@ int MemoryDisk::OpenDirectory(const std::string& path) {
 
 // Made durable at once: the model knows no parents.
 int MemoryDisk::MakeDirectory(const std::string& path) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   if (const int error = Enter(true)) return error;
   return state_.directories.try_emplace(path).second ? 0 : -EEXIST;
 }
 
 int MemoryDisk::List(int directory, std::vector<std::string>* names) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   if (const int error = Enter(false)) return error;
   for (const auto& [name, file] : DirectoryOf(directory).names) {
     names->push_back(name);
@@ -231,7 +232,7 @@ int MemoryDisk::List(int directory, std::vector<std::string>* names) {
 
 int MemoryDisk::Rename(int directory, const std::string& from,
                        const std::string& to) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   if (const int error = Enter(true)) return error;
   State::Directory& in = DirectoryOf(directory);
   const auto found = in.names.find(from);
@@ -244,7 +245,7 @@ int MemoryDisk::Rename(int directory, const std::string& from,
 }
 
 int MemoryDisk::Unlink(int directory, const std::string& name) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   if (const int error = Enter(true)) return error;
   State::Directory& in = DirectoryOf(directory);
   if (in.names.erase(name) == 0) return -ENOENT;
@@ -253,7 +254,7 @@ int MemoryDisk::Unlink(int directory, const std::string& name) {
 }
 
 int MemoryDisk::OpenToRead(int directory, const std::string& name) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   if (const int error = Enter(false)) return error;
   const State::Directory& in = DirectoryOf(directory);
   const auto found = in.names.find(name);
@@ -261,20 +262,20 @@ int MemoryDisk::OpenToRead(int directory, const std::string& name) {
 }
 
 int MemoryDisk::CreateNew(int directory, const std::string& name) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   if (const int error = Enter(true)) return error;
   if (DirectoryOf(directory).names.count(name) > 0) return -EEXIST;
   return Open({"", NewFile(directory, name)});
 }
 
 int64_t MemoryDisk::Size(int file) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   if (const int error = Enter(false)) return error;
   return static_cast<int64_t>(FileOf(file).bytes.size());
 }
 
 int64_t MemoryDisk::Read(int file, char* to, size_t size, uint64_t offset) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   if (const int error = Enter(false)) return error;
   if (calls_ == shorten_at_) size = (size + 1) / 2;
   const absl::Cord bytes = FileOf(file).bytes.Subcord(offset, size);
@@ -286,7 +287,7 @@ int64_t MemoryDisk::Read(int file, char* to, size_t size, uint64_t offset) {
 
 int64_t MemoryDisk::Write(int file, const char* from, size_t size,
                           uint64_t offset) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   const int error = Enter(true);
   if (error != 0) size /= 2;
   if (calls_ == shorten_at_) size = (size + 1) / 2;
@@ -298,7 +299,7 @@ int64_t MemoryDisk::Write(int file, const char* from, size_t size,
 }
 
 int MemoryDisk::SyncData(int file) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   ++data_syncs_;
   while (hold_syncs_)
     mu_.Await(absl::Condition(
@@ -319,12 +320,12 @@ int MemoryDisk::SyncData(int file) {
 
 int MemoryDisk::Sync(int file) {
   if ([&] {
-        absl::MutexLock lock(&mu_);
+        internal::MutexLock lock(&mu_);
         return open_.at(file).directory.empty();
       }()) {
     return SyncData(file);
   }
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   if (const int error = Enter(true)) return error;
   if (open_.at(file).directory == ".") return 0;
   State::Directory& synced = DirectoryOf(file);
@@ -334,7 +335,7 @@ int MemoryDisk::Sync(int file) {
 }
 
 int MemoryDisk::Close(int file) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   const auto found = open_.find(file);
   if (found == open_.end()) return -EBADF;
   const auto locked = locks_.find(found->second.file);
@@ -345,7 +346,7 @@ int MemoryDisk::Close(int file) {
 
 int MemoryDisk::OpenLocked(int directory, const std::string& name,
                            bool create) {
-  absl::MutexLock lock(&mu_);
+  internal::MutexLock lock(&mu_);
   if (const int error = Enter(create)) return error;
   const State::Directory& in = DirectoryOf(directory);
   const auto found = in.names.find(name);

@@ -20,6 +20,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/adapters/sqlite/sqlite_factory.h"
+#include "src/internal/mutex_lock.h"
 #include "tests/adapters/sqlite/sqlite_fixture.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
@@ -84,7 +85,7 @@ class FailingFiles {
     sqlite3_vfs* const system = files->system_;
     const int code = system->xOpen(system, name, file, flags, out_flags);
     if (code != SQLITE_OK) return code;
-    const absl::MutexLock lock(&files->mu_);
+    const internal::MutexLock lock(&files->mu_);
     Methods& methods = files->methods_[file->pMethods];
     methods = {*file->pMethods, file->pMethods};
     Io& ours = methods.ours;  // All that are called here and can fail:

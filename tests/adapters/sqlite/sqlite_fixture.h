@@ -18,6 +18,7 @@
 #include "gtest/gtest.h"
 #include "src/adapters/sqlite/machine_clock.h"
 #include "src/adapters/sqlite/sqlite_factory.h"
+#include "src/internal/mutex_lock.h"
 #include "tests/support/lease_calls.h"
 #include "trivet/adapters/sqlite/sqlite_lock_backend.h"
 #include "trivet/lock/lock_backend.h"
@@ -28,11 +29,11 @@ namespace trivet {
 class Machine {
  public:
   void AdvanceBy(absl::Duration span) {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     now_ += span;
   }
   absl::Duration Now() const {
-    const absl::MutexLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     return now_;
   }
 
