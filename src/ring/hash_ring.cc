@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/base/optimization.h"
 #include "absl/numeric/int128.h"
 #include "absl/types/span.h"
 #include "src/internal/invariant.h"
@@ -23,14 +24,42 @@
 
 namespace trivet {
 inline namespace v0_1 {
+namespace {
+
+using RingRep = internal::RingAccess::Rep;
+
+// The fast path: a short key on a ring with the default hash. It calls nothing,
+// so it needs no stack frame. Returns false if the general path has to answer.
+bool TryShortKey(const RingRep& rep, std::string_view key, NodeIndex* owner) {
+  constexpr size_t kShortKeyMax = 16;  // XXH3's shortest code path.
+  return ABSL_PREDICT_TRUE(key.size() <= kShortKeyMax &&
+                           rep.options.placement == Placement::kTrivet &&
+                           !rep.hash.is_keyed() && !rep.vnodes.is_wide()) &&
+         rep.vnodes.TryOwnerAt(rep.hash.OfKey(key), owner);
+}
+
+// The general path, once per return type so that both are tail calls.
+[[gnu::noinline, gnu::flatten]] NodeIndex FindIndex(const RingRep& rep,
+                                                    std::string_view key) {
+  return rep.vnodes.OwnerAt(rep.TokenOf(key));
+}
+[[gnu::noinline, gnu::flatten]] const RingNode& FindNode(const RingRep& rep,
+                                                         std::string_view key) {
+  return rep.nodes[rep.vnodes.OwnerAt(rep.TokenOf(key))];
+}
+
+}  // namespace
+
 HashRing::HashRing(std::shared_ptr<const Rep> rep) : rep_(std::move(rep)) {}
 
 Token HashRing::TokenOf(std::string_view key) const {
   return rep_->TokenOf(key);
 }
 
-const RingNode& HashRing::Lookup(std::string_view key) const& {
-  return LookupToken(TokenOf(key));
+[[gnu::flatten]] const RingNode& HashRing::Lookup(std::string_view key) const& {
+  NodeIndex owner = 0;
+  if (TryShortKey(*rep_, key, &owner)) return rep_->nodes[owner];
+  return FindNode(*rep_, key);
 }
 
 const RingNode& HashRing::LookupToken(Token token) const& {
@@ -38,8 +67,10 @@ const RingNode& HashRing::LookupToken(Token token) const& {
   return rep_->nodes[rep_->vnodes.OwnerAt(token)];
 }
 
-NodeIndex HashRing::LookupIndex(std::string_view key) const {
-  return rep_->vnodes.OwnerAt(rep_->TokenOf(key));
+[[gnu::flatten]] NodeIndex HashRing::LookupIndex(std::string_view key) const {
+  NodeIndex owner = 0;
+  if (TryShortKey(*rep_, key, &owner)) return owner;
+  return FindIndex(*rep_, key);
 }
 
 // Hashes sixteen keys and starts to fetch the line of each before it reads the

@@ -63,6 +63,7 @@ class TokenHash {
                                            key_.size())
                   : XXH3_64bits(key.data(), key.size());
   }
+  bool is_keyed() const { return keyed_; }
   NodePoints OfNode(std::string_view id) const;
 
   // A digest of five numbers, for fingerprints.

@@ -29,6 +29,7 @@
 #include "absl/base/attributes.h"
 #include "absl/base/optimization.h"
 #include "absl/numeric/int128.h"
+#include "src/internal/huge_pages.h"
 #include "src/ring/line.h"
 #include "src/ring/point.h"
 #include "trivet/ring/hash_ring.h"
@@ -86,13 +87,19 @@ class VnodeTable {
   // The owner of the first vnode at or after `token`, past the last one of the
   // first of all.
   NodeIndex OwnerAt(Token token) const {
+    NodeIndex found = 0;
+    if (ABSL_PREDICT_TRUE(TryOwnerAt(token, &found))) return found;
+    return owners_[Wrapped(Search(PlaceOf(token).line, token))];
+  }
+
+  // Like OwnerAt, but reads one line only. Returns false if that is not enough.
+  bool TryOwnerAt(Token token, NodeIndex* found) const {
     const Place place = PlaceOf(token);
     const Line<Owner>& line = lines_[place.line];
     const size_t slot = SlotOf(line, place.suffix);
-    if (ABSL_PREDICT_FALSE(IsOpen(line, slot, place.suffix))) {
-      return owners_[Wrapped(Search(place.line, token))];
-    }
-    return line.owners[slot];
+    if (ABSL_PREDICT_FALSE(IsOpen(line, slot, place.suffix))) return false;
+    *found = line.owners[slot];
+    return true;
   }
 
   // The same vnode as a position, the next one clockwise, and a position's
@@ -175,7 +182,7 @@ class VnodeTable {
   void FillLine(size_t line);
   void TellBefore(size_t line);
 
-  std::vector<Line<Owner>> lines_;
+  std::vector<Line<Owner>, HugePageAllocator<Line<Owner>>> lines_;
   std::vector<uint32_t> firsts_;  // One more than there are lines.
   std::vector<Token> tokens_;
   std::vector<Owner> owners_;
@@ -208,6 +215,9 @@ class Vnodes {
   }
   NodeIndex OwnerAt(Token token) const {
     return wide_ ? of_many_.OwnerAt(token) : of_few_.OwnerAt(token);
+  }
+  bool TryOwnerAt(Token token, NodeIndex* found) const {
+    return ABSL_PREDICT_TRUE(!wide_) && of_few_.TryOwnerAt(token, found);
   }
   Position At(Token token) const {
     return wide_ ? of_many_.At(token) : of_few_.At(token);

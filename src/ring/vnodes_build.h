@@ -77,10 +77,10 @@ void CopyShifted(const Line<Owner>* __restrict from, size_t count,
 // Gives `all` a size, for values that will all be overwritten: in the memory
 // that it has, if that fits, else in new memory with a little to spare for the
 // next time.
-template <typename T>
-void Resize(std::vector<T>* all, size_t size) {
+template <typename Vector>
+void Resize(Vector* all, size_t size) {
   if (all->capacity() < size || all->capacity() > size + size / 4) {
-    *all = std::vector<T>();
+    *all = Vector();
     all->reserve(size + size / 16);
   }
   all->resize(size);

@@ -87,6 +87,24 @@ TEST(RingLookup, KeysMayHoldAnyBytesAndHaveAnyLength) {
   EXPECT_EQ(ring.TokenOf(std::string_view()), ring.TokenOf(""));
 }
 
+TEST(RingLookup, FastPathAgreesWithGeneralPathForEveryKeyLength) {
+  std::mt19937_64 random(8);
+  HashRingOptions keyed;
+  keyed.secret = "secret";
+  HashRingOptions nginx;
+  nginx.placement = Placement::kNginx;
+  for (const HashRingOptions& options : {HashRingOptions(), keyed, nginx}) {
+    const HashRing ring = MustBuild({{"a", 9, ""}, {"b", 9, ""}}, options);
+    for (size_t i = 0; i < 20000; ++i) {
+      std::string key(i % 20, ' ');
+      for (char& byte : key) byte = static_cast<char>(random());
+      const RingNode* const owner = &ring.LookupToken(ring.TokenOf(key));
+      ASSERT_EQ(&ring.Lookup(key), owner);
+      ASSERT_EQ(&ring.nodes()[ring.LookupIndex(key)], owner);
+    }
+  }
+}
+
 TEST(RingLookup, AllFormsAgree) {
   std::mt19937_64 random(7);
   const HashRing ring = MustBuild(RandomNodes(&random, 25, 3));
