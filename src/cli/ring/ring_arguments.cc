@@ -74,7 +74,12 @@ CLI::Option* AddNumber(CLI::App* app, const std::string& name,
 
 CLI::Option* AddRepeatable(CLI::App* app, const char* name, Strings& into,
                            const char* help) {
-  return app->add_option(name, into, help)->allow_extra_args(false);
+  // Not a vector option: CLI11 2.7 would split a value such as "[1,2]".
+  return app->add_option(name)
+      ->description(help)
+      ->type_name("TEXT")
+      ->take_all()
+      ->each([&into](const std::string& value) { into.push_back(value); });
 }
 
 void AddInputs(CLI::App* app, RingCommand* ring) {

@@ -38,6 +38,8 @@ expect 0 '^user:42 -> [ab]$' "$tool" ring - --key user:42
 expect 0 '^"" -> [ab]$' "$tool" ring - --key ''
 expect 0 '^-x -> [ab]$' "$tool" ring - --key=-x
 expect 0 '^[[]1,2[]] -> [ab]$' "$tool" ring - --key '[1,2]'
+[ "$("$tool" ring members --key '{}' --key '[]' --key %% | cut -d ' ' -f 1 |
+  paste -sd ' ')" = '{} [] %%' ] || fail "repeated --key values were changed"
 expect 0 '^k2 -> [ab]$' "$tool" ring - --keys keys
 expect 0 '^"b 2" -> [ab]$' "$tool" ring members --keys -
 expect 0 '^k2 -> [ab] [ab]$' "$tool" ring - --keys keys --replicas 2 --zones
