@@ -108,7 +108,7 @@ void Remove(benchmark::State& state) {
 }
 
 // Ten million points are left out: a std::map takes seconds for them.
-void Sizes(benchmark::internal::Benchmark* row) {
+void Sizes(Benchmark* row) {
   row->ArgNames({"nodes", "vnodes"})
       ->ArgsProduct({{10, 100, 1000}, {40, 160, 1000}})
       ->ArgsProduct({{10000}, {40, 160}});

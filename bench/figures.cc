@@ -136,8 +136,8 @@ void PrintLookups(const Results& results, Printer& printer) {
     double goal;
   } peers[] = {{"sorted vector", "lookup/vector/token", 8},
                {"std::map", "lookup/map/token", 20},
-               {"Envoy", "lookup/envoy/token", 20},
-               {"gRPC", "lookup/grpc/token", 12}};
+               {"Envoy model", "lookup/envoy/token", 20},
+               {"gRPC model", "lookup/grpc/token", 12}};
   for (const auto& peer : peers) {
     printer.Print("1", std::string(peer.name) + " / `LookupToken`, 1000x160",
                   {Goal::kAtLeast, peer.goal}, {kTypical},

@@ -16,8 +16,8 @@ set ytics ('1' 1, '2' 2, '5' 5, '10' 10, '20' 20, '50' 50, '100' 100, \
            '10,000' 1e4)
 
 array column[7] = [3, 2, 4, 7, 8, 6, 5]
-array label[7] = ['limit: one cache line', 'trivet', 'sorted vector', 'gRPC', \
-                  'ketama', 'Envoy', 'std::map']
+array label[7] = ['limit: one cache line', 'trivet', 'sorted vector', 'gRPC model', \
+                  'ketama model', 'Envoy model', 'std::map']
 array color[7] = [bound, ours, other, other, other, other, other]
 stats data using 1 skip 1 nooutput
 do for [i = 1:7] {

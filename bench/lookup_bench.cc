@@ -94,8 +94,7 @@ void LookupBatch(benchmark::State& state) {
 }
 
 template <typename Ring>
-void RegisterRows(const std::string& name,
-                  void (*sizes)(benchmark::internal::Benchmark*)) {
+void RegisterRows(const std::string& name, void (*sizes)(Benchmark*)) {
   const std::pair<const char*, benchmark::internal::Function*> rows[] = {
       {"/token/hot", Lookup<Ring, HotTokens>},
       {"/token/fresh", Lookup<Ring, FreshTokens>},
@@ -109,7 +108,7 @@ void RegisterRows(const std::string& name,
 
 // What has no points has one size for each number of nodes.
 template <int64_t nodes_max>
-void NodesUpTo(benchmark::internal::Benchmark* row) {
+void NodesUpTo(Benchmark* row) {
   row->ArgNames({"nodes", "vnodes"});
   for (int64_t nodes = 10; nodes <= nodes_max; nodes *= 10) {
     row->Args({nodes, 1});

@@ -73,6 +73,30 @@ struct SortedVector {
   std::vector<Point> points;
 };
 
+// Binary search with conditional moves instead of branches, over an array that
+// holds only the tokens.
+struct BranchFree {
+  explicit BranchFree(const Size& size) {
+    const SortedVector sorted(size);
+    for (const Point& point : sorted.points) {
+      tokens.push_back(point.token);
+      owners.push_back(point.owner);
+    }
+    owners.push_back(owners.front());  // Owns the tokens past the last point.
+  }
+  uint32_t OwnerOf(Token token) const {
+    size_t first = 0;
+    for (size_t count = tokens.size(); count > 1; count -= count / 2) {
+      const size_t middle = first + count / 2;
+      first = tokens[middle] < token ? middle : first;
+    }
+    return owners[first + (tokens[first] < token ? 1 : 0)];
+  }
+
+  std::vector<Token> tokens;
+  std::vector<uint32_t> owners;
+};
+
 // The search that libketama has and Envoy and gRPC took over: halve, compare
 // with the point in the middle and with the one before it, and end where the
 // token falls between the two. `point_at(i)` is the i-th of `size` points.

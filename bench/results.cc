@@ -76,14 +76,15 @@ std::string Results::Read(const std::string& directory,
     }
     const RingSize size = {std::stoll(match[2]), std::stoll(match[3])};
     Row& row = series_[program + "/" + match[1].str()][size];
-    row.times.push_back(
-        run.value(match[4] == "/real_time" ? "real_time" : "cpu_time", 0.0));
+    // The name ends in "/real_time" or "/manual_time".
+    const bool wall = match[4].str().find("_time") != std::string::npos;
+    row.times.push_back(run.value(wall ? "real_time" : "cpu_time", 0.0));
     for (const auto& [key, value] : run.items()) {
       if (IsCounter(key, value)) row.counters[key] = value;
     }
     repetitions = std::max(repetitions, row.times.size());
   }
-  if (program == "lookup") {
+  if (program == "lookup" || program == "summary") {
     const json& context = all["context"];
     machine_ = context.value("processor", "") + ", " +
                std::to_string(context.value("num_cpus", 0)) + " processors; " +

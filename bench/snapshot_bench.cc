@@ -84,6 +84,9 @@ class Shared {
   SharedRing shared_;
 };
 
+// Measures the functions that C++17 offers, which C++20 deprecates.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 class Atomic {
  public:
   explicit Atomic(const Size& size)
@@ -106,6 +109,7 @@ class Atomic {
 
   std::shared_ptr<const HashRing> ring_;
 };
+#pragma GCC diagnostic pop
 
 class MutexMap {
  public:

@@ -128,7 +128,7 @@ void BoundedByName(benchmark::State& state) {
              [&](std::string_view key) { load.Finish(load.Assign(key)); });
 }
 
-void Sizes(benchmark::internal::Benchmark* row) {
+void Sizes(Benchmark* row) {
   row->ArgNames({"nodes", "vnodes"})
       ->ArgsProduct({{10, 100, 1000, 10000}, {160}})
       ->Args({1000, 1000});

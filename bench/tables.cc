@@ -69,9 +69,9 @@ void PrintLookups(const Results& results, const std::string& kind,
     columns.push_back(TimeOf(results, "in batches", "lookup/batch" + end));
   }
   const std::pair<const char*, const char*> peers[] = {
-      {"limit", "limit"},  {"sorted vector", "vector"},
-      {"std::map", "map"}, {"Envoy", "envoy"},
-      {"gRPC", "grpc"},    {"ketama", "ketama"}};
+      {"limit", "limit"},     {"sorted vector", "vector"},
+      {"std::map", "map"},    {"Envoy model", "envoy"},
+      {"gRPC model", "grpc"}, {"ketama model", "ketama"}};
   for (const auto& [name, series] : peers) {
     columns.push_back(
         TimeOf(results, name, std::string("lookup/") + series + end));
@@ -212,9 +212,9 @@ void PrintMemory(const Results& results, std::ostream& out) {
   const std::pair<const char*, const char*> peers[] = {
       {"sorted vector", "vector"},
       {"std::map", "map"},
-      {"Envoy", "envoy"},
-      {"gRPC", "grpc"},
-      {"ketama", "ketama"}};
+      {"Envoy model", "envoy"},
+      {"gRPC model", "grpc"},
+      {"ketama model", "ketama"}};
   for (const auto& [name, series] : peers) {
     columns.push_back(bytes(name,
                             std::string("lookup/") + series + "/token/hot",

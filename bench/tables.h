@@ -19,6 +19,9 @@ std::string Format(Value value);
 // "1000x160".
 std::string Format(const RingSize& size);
 
+// The table of `dev.sh bench`, from the results of summary_bench.
+void PrintSummary(const Results& results, std::ostream& out);
+
 // The figures that the ring is to reach: goal, reached, met or not.
 void PrintFigures(const Results& results, std::ostream& out);
 

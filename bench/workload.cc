@@ -17,7 +17,7 @@
 namespace trivet {
 namespace bench {
 
-void AllSizes(benchmark::internal::Benchmark* row) {
+void AllSizes(Benchmark* row) {
   row->ArgNames({"nodes", "vnodes"})
       ->ArgsProduct({{10, 100, 1000, 10000}, {40, 160, 1000}});
 }

@@ -19,6 +19,8 @@
 #include <map>
 #include <memory>
 #include <string_view>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "bench/memory.h"
@@ -31,6 +33,10 @@
 
 namespace trivet {
 namespace bench {
+
+// Google Benchmark 1.9.5 moved this class to another namespace.
+using Benchmark = std::remove_pointer_t<decltype(benchmark::RegisterBenchmark(
+    "", std::declval<void (*)(benchmark::State&)>()))>;
 
 struct Size {
   int64_t nodes;
@@ -47,7 +53,7 @@ inline Size SizeOf(const benchmark::State& state) {
 }
 
 // {10, 100, 1000, 10000} nodes x {40, 160, 1000} points each.
-void AllSizes(benchmark::internal::Benchmark* row);
+void AllSizes(Benchmark* row);
 
 // "node-0" and so on, weight 1, three zones; and a ring of them.
 std::vector<RingNode> Members(int64_t nodes);
@@ -144,7 +150,7 @@ struct Prepared {
 
 // A Ring of this size, made once and then kept for every row of the process.
 template <typename Ring>
-Prepared<Ring>& Prepare(const Size& size) {
+Prepared<Ring>& Prepare(Size size) {
   static std::map<Size, std::unique_ptr<Prepared<Ring>>> all;
   std::unique_ptr<Prepared<Ring>>& made = all[size];
   if (made == nullptr) {

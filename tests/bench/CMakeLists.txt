@@ -4,20 +4,9 @@
 find_package(benchmark CONFIG REQUIRED)
 find_package(nlohmann_json CONFIG REQUIRED)
 
-trivet_test(
-  NAME bench_tables_test
-  SOURCES tables_test.cc ${PROJECT_SOURCE_DIR}/bench/figures.cc
-          ${PROJECT_SOURCE_DIR}/bench/results.cc
-          ${PROJECT_SOURCE_DIR}/bench/tables.cc
-  DEPS nlohmann_json::nlohmann_json)
-
-trivet_test(
-  NAME bench_peers_test
-  SOURCES peers_test.cc ${PROJECT_SOURCE_DIR}/bench/memory.cc
-          ${PROJECT_SOURCE_DIR}/bench/workload.cc
-  DEPS trivet::ring absl::int128 benchmark::benchmark)
-target_include_directories(bench_peers_test SYSTEM
-                           PRIVATE ${TRIVET_XXHASH_INCLUDE_DIR})
+trivet_test(NAME bench_tables_test SOURCES tables_test.cc
+            DEPS bench_report nlohmann_json::nlohmann_json)
+trivet_test(NAME bench_peers_test SOURCES peers_test.cc DEPS bench_workload)
 
 # A benchmark of another build than Release, in every build.
 add_executable(bench_of_debug_build)

@@ -17,6 +17,10 @@
 #include "gtest/gtest.h"
 #include "trivet/ring/placement.h"
 
+#ifdef TRIVET_BENCH_LIBMEMCACHED
+#include "bench/libmemcached.h"
+#endif
+
 namespace trivet {
 namespace bench {
 namespace {
@@ -38,16 +42,29 @@ TEST(BenchPeersTest, RingsAgreeOnTheOwner) {
   for (const Size& size : kSizes) {
     const StdMap map(size);
     const SortedVector vector(size);
+    const BranchFree branch_free(size);
     const Envoy envoy(size);
     const Grpc grpc(size);
     for (const Token token : Boundaries(size)) {
       const uint32_t owner = map.OwnerOf(token);
       EXPECT_EQ(vector.OwnerOf(token), owner);
+      EXPECT_EQ(branch_free.OwnerOf(token), owner);
       EXPECT_EQ(grpc.OwnerOf(token), owner);
       EXPECT_EQ(*envoy.OwnerOf(token), "node-" + std::to_string(owner));
     }
   }
 }
+
+#ifdef TRIVET_BENCH_LIBMEMCACHED
+TEST(BenchPeersTest, LibmemcachedFindsTheSameOwners) {
+  const Size size = {90, 160};
+  const Libmemcached theirs(size);
+  const HashRing ours = RingLikeLibmemcached(size);
+  for (const Key& key : HotKeyList()) {
+    ASSERT_EQ(theirs.Lookup(View(key)).id, ours.Lookup(View(key)).id);
+  }
+}
+#endif
 
 // Ketama's points are the upper halves, among which none of these tokens is.
 TEST(BenchPeersTest, KetamaAgreesWhereItCanTell) {
