@@ -7,7 +7,7 @@
 #define TRIVET_EXAMPLES_SHOP_MUTEX_LOCK_H_
 
 #include "absl/base/config.h"
-#include "absl/base/thread_annotations.h"
+#include "absl/base/thread_annotations.h"  // IWYU pragma: keep
 #include "absl/synchronization/mutex.h"
 
 namespace shop {

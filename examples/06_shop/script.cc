@@ -14,7 +14,7 @@
 namespace shop {
 namespace {
 
-constexpr char kRegister[] = "faults";
+constexpr char kScriptRegister[] = "faults";
 constexpr std::array<size_t, kFaults + 1> kBeginPercent = {10, 20, 30,
                                                            55, 80, 100};
 
@@ -42,7 +42,7 @@ const char* NameOf(Fault fault) {
 }
 
 absl::StatusOr<FaultNotes> FaultNotes::Read(trivet::VersionedStore* registers) {
-  FaultNotes notes(Register(registers, kRegister));
+  FaultNotes notes(Register(registers, kScriptRegister));
   const absl::StatusOr<std::string> text = notes.register_.Read();
   if (!text.ok()) return text.status();
   std::istringstream lines(*text);

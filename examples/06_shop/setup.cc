@@ -51,7 +51,7 @@ const char kUsage[] =
 
 namespace {
 
-constexpr char kRegister[] = "settings";
+constexpr char kSetupRegister[] = "settings";
 
 absl::StatusOr<int64_t> ParseNumber(const std::string& name,
                                     const std::string& text, int64_t min,
@@ -149,7 +149,7 @@ absl::Status Fill(trivet::Executor* executor, trivet::VersionedStore* registers,
       return log.status();
   if (absl::Status made = Directory::Create(registers, nodes); !made.ok())
     return made;
-  Register settings(registers, kRegister);
+  Register settings(registers, kSetupRegister);
   if (auto before = settings.Read(); !before.ok()) return before.status();
   return settings.Write(Settings(options, orders));
 }
@@ -250,7 +250,7 @@ std::string NodeName(size_t number) { return absl::StrCat("node-", number); }
 absl::Status CheckSettings(trivet::VersionedStore* registers,
                            const Options& options, const OrdersFile& orders) {
   const absl::StatusOr<std::string> settings =
-      Register(registers, kRegister).Read();
+      Register(registers, kSetupRegister).Read();
   if (!settings.ok()) return settings.status();
   if (settings->empty())
     return absl::NotFoundError(absl::StrCat(options.data, " is not complete"));

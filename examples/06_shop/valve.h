@@ -115,7 +115,8 @@ class LogPort : public trivet::LogStore {
   void Append(trivet::Epoch epoch, std::vector<std::string> records,
               trivet::Durability durability, AppendDone done) override;
   void Trim(trivet::Epoch epoch, trivet::LogIndex first_needed) override {
-    valve_->Pass([=] { real_->Trim(epoch, first_needed); });
+    valve_->Pass(
+        [this, epoch, first_needed] { real_->Trim(epoch, first_needed); });
   }
   size_t RecordSizeMax() const override { return real_->RecordSizeMax(); }
 

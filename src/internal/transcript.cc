@@ -12,18 +12,20 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-thread_local std::vector<TranscriptSource*> sources;
+thread_local std::vector<TranscriptSource*> transcript_sources;
 
 }  // namespace
 
 std::unique_ptr<Transcript> NewTranscript(std::string_view name) {
-  return sources.empty() ? nullptr : sources.back()->New(name);
+  return transcript_sources.empty() ? nullptr
+                                    : transcript_sources.back()->New(name);
 }
 
-TranscriptSource::TranscriptSource() { sources.push_back(this); }
+TranscriptSource::TranscriptSource() { transcript_sources.push_back(this); }
 
 TranscriptSource::~TranscriptSource() {
-  sources.erase(std::find(sources.begin(), sources.end(), this));
+  transcript_sources.erase(
+      std::find(transcript_sources.begin(), transcript_sources.end(), this));
 }
 
 }  // namespace internal

@@ -91,7 +91,7 @@ absl::StatusOr<Epoch> LocalLog::Claim(Epoch wanted, Visitor visit) {
 void LocalLog::Append(Epoch epoch, std::vector<std::string> records,
                       Durability durability, AppendDone done) {
   if (!process_->alive()) return;
-  World* const world = process_->world();
+  const World* const world = process_->world();
   const bool forced = durability == Durability::kForced;
   const uint64_t ordinal = file_->appends++;
   absl::Status refused = Add(epoch, std::move(records), ordinal);

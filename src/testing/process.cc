@@ -46,7 +46,7 @@ class Process::ExecutorPort : public Executor {
     int64_t at = clock_.WorldTime(when);
     if (at == INT64_MAX) return;  // Never.
     at += Missed();
-    World* const world = process_->world();
+    const World* const world = process_->world();
     Node* const node = process_->node();
     const int64_t late = world->dice().UpTo(
         absl::ToInt64Nanoseconds(world->faults().timer_late_max),

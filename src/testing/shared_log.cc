@@ -35,7 +35,7 @@ SharedLog::SharedLog(Process* process, std::string_view name, SharedFile* file)
 absl::StatusOr<Epoch> SharedLog::Claim(Epoch wanted, Visitor visit) {
   Node* const node = process_->node();
   World* const world = process_->world();
-  Node* const outside = world->Find(testing::SimHost::kWorld);
+  const Node* const outside = world->Find(testing::SimHost::kWorld);
   if (!process_->alive() || !node->PassCrashPoint()) {
     return absl::UnavailableError("the process has crashed");
   }
@@ -107,8 +107,8 @@ void SharedLog::Append(Epoch epoch, std::vector<std::string> records,
 void SharedLog::Arrive(uint64_t number, uint64_t ordinal, Epoch epoch,
                        std::vector<std::string> records, bool lost) {
   World* const world = process_->world();
-  Node* const node = process_->node();
-  Node* const outside = world->Find(testing::SimHost::kWorld);
+  const Node* const node = process_->node();
+  const Node* const outside = world->Find(testing::SimHost::kWorld);
   if (lost || world->IsCut(world->LinkBetween(*node, *outside))) {
     connected_ = false;
   }

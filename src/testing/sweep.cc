@@ -177,8 +177,8 @@ absl::StatusOr<SweepResult> Run(const Sweep& sweep) {
       }
       if (!lowest.seed.has_value()) lowest.history = std::move(result.history);
     } else if (!lowest.seed.has_value() || *result.seed < *lowest.seed) {
+      children.KillAbove(*result.seed);  // Those below may fail yet.
       lowest = std::move(result);
-      children.KillAbove(*lowest.seed);  // Those below may fail yet.
       all_started = true;
     }
   }

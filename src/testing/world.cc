@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
@@ -237,9 +238,9 @@ Node* World::Route(const Envelope& envelope, const Node& from) {
   const auto players = players_.find(envelope.to);
   if (players == players_.end()) return nullptr;
   std::vector<Node*> live;
-  for (Node* node : players->second) {
-    if (node->process()->Plays(envelope.to)) live.push_back(node);
-  }
+  std::copy_if(
+      players->second.begin(), players->second.end(), std::back_inserter(live),
+      [&](const Node* node) { return node->process()->Plays(envelope.to); });
   const std::vector<Node*>& choice = live.empty() ? players->second : live;
   if (choice.size() == 1) return choice.front();
   const uint64_t about = Combine(from.hash(), NameHash(envelope.to));
@@ -315,8 +316,8 @@ Link& World::LinkBetween(const Node& from, const Node& to) {
 }
 
 void World::Cut(std::string_view from, std::string_view to) {
-  Node* const a = Find(from);
-  Node* const b = Find(to);
+  const Node* const a = Find(from);
+  const Node* const b = Find(to);
   TRIVET_INVARIANT(a != nullptr && b != nullptr, "a partition of known hosts");
   LinkBetween(*a, *b).cut = true;
   trace_.Add(now_, Happening::kCut, a->name(), b->name(), 0, 0);

@@ -41,7 +41,7 @@ struct LastCopy {
 };
 
 // All that the log says of one transaction.
-struct Facts {
+struct BranchFacts {
   LastCopy<Prepared> prepared;
   LastCopy<Resolved> resolved;
   LastCopy<Heuristic> heuristic;
@@ -50,7 +50,7 @@ struct Facts {
 };
 
 struct AllFacts {
-  absl::btree_map<TxnKey, Facts> txns;
+  absl::btree_map<TxnKey, BranchFacts> txns;
   absl::btree_map<PeerId, LastCopy<HorizonPassed>> horizons;
   LastCopy<LogOwner> owner;
 };
@@ -85,7 +85,7 @@ struct Collect {
 };
 
 // nullptr: nothing but the end of something that was let go.
-std::unique_ptr<LocalBranch> Conclude(const Facts& facts) {
+std::unique_ptr<LocalBranch> Conclude(const BranchFacts& facts) {
   const Prepared* const prepared = facts.prepared.record;
   const Resolved* const resolved = facts.resolved.record;
   const Heuristic* const heuristic = facts.heuristic.record;

@@ -28,6 +28,7 @@
 #include "trivet/testing/conformance/transport_suite.h"
 
 namespace trivet {
+namespace adapters_test {
 namespace {
 
 using testing::ExecutorSubject;
@@ -230,4 +231,5 @@ TEST(LyingTransports, WhoWaitsForTheReceiverIsCaught) {
 }
 
 }  // namespace
+}  // namespace adapters_test
 }  // namespace trivet

@@ -24,6 +24,7 @@
 #include "trivet/testing/conformance/pace.h"
 
 namespace trivet {
+namespace cas_over_file_test {
 namespace {
 
 using testing::LockBackendSubject;
@@ -88,4 +89,5 @@ TRIVET_TEST_CONFORMANCE(CasLockBackendOverFiles, LockBackendSuite,
                         [] { return std::make_unique<CasOverFile>(); });
 
 }  // namespace
+}  // namespace cas_over_file_test
 }  // namespace trivet

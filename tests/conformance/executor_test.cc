@@ -22,6 +22,7 @@
 #include "trivet/testing/simulation.h"
 
 namespace trivet {
+namespace executor_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -259,4 +260,5 @@ TEST(LyingExecutors, AreCaughtByWhatTheyBreak) {
 }
 
 }  // namespace
+}  // namespace executor_test
 }  // namespace trivet

@@ -29,6 +29,7 @@
 #include "trivet/testing/conformance/versioned_store_suite.h"
 
 namespace trivet {
+namespace file_test {
 namespace {
 
 using internal::FileLogFactory;
@@ -193,4 +194,5 @@ TRIVET_TEST_CONFORMANCE(FileVersionedStoreOnADisk, VersionedStoreSuite,
                         [] { return std::make_unique<FileStoreOnADisk>(); });
 
 }  // namespace
+}  // namespace file_test
 }  // namespace trivet

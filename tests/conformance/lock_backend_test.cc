@@ -33,6 +33,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
+namespace lock_backend_test {
 namespace {
 
 using testing::FaultOptions;
@@ -208,4 +209,5 @@ TRIVET_TEST_CONFORMANCE(FaultyLockBackendFarAway, LockBackendSuite, [] {
 });
 
 }  // namespace
+}  // namespace lock_backend_test
 }  // namespace trivet

@@ -29,6 +29,7 @@
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
+namespace lock_liars_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -472,4 +473,5 @@ TEST(LyingBackends, AreCaughtByHowTheyAnswer) {
 }
 
 }  // namespace
+}  // namespace lock_liars_test
 }  // namespace trivet

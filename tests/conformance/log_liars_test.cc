@@ -22,6 +22,7 @@
 #include "trivet/testing/conformance/log_store_suite.h"
 
 namespace trivet {
+namespace log_liars_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -587,4 +588,5 @@ TEST(LyingLogs, WhoIsNotFencedByAnotherHostIsCaught) {
 }
 
 }  // namespace
+}  // namespace log_liars_test
 }  // namespace trivet

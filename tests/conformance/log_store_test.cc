@@ -22,6 +22,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
+namespace log_store_test {
 namespace {
 
 using testing::FaultOptions;
@@ -143,4 +144,5 @@ TRIVET_TEST_CONFORMANCE(CheckedLog, LogStoreSuite, [] {
 });
 
 }  // namespace
+}  // namespace log_store_test
 }  // namespace trivet

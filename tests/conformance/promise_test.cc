@@ -51,6 +51,7 @@ TRIVET_TEST_CONFORMANCE(Three, NumberSuite,
 }  // namespace testing
 }  // namespace v0_1
 
+namespace promise_test {
 namespace {
 
 using testing::ExpectedFailure;
@@ -124,4 +125,5 @@ TEST(RealPace, SeesWhatAnotherThreadDoes) {
 }
 
 }  // namespace
+}  // namespace promise_test
 }  // namespace trivet

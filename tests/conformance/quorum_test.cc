@@ -29,6 +29,7 @@
 #include "trivet/testing/simulation.h"
 
 namespace trivet {
+namespace quorum_test {
 namespace {
 
 using testing::FaultOptions;
@@ -133,4 +134,5 @@ TRIVET_TEST_CONFORMANCE(QuorumOfFiveFarAway, LockBackendSuite,
                         [] { return std::make_unique<QuorumFarAway>(5); });
 
 }  // namespace
+}  // namespace quorum_test
 }  // namespace trivet

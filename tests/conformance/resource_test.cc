@@ -37,6 +37,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
+namespace resource_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -421,4 +422,5 @@ TEST(LyingResources, AreCaughtOnThreads) {
 }
 
 }  // namespace
+}  // namespace resource_test
 }  // namespace trivet

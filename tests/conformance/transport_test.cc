@@ -25,6 +25,7 @@
 #include "trivet/testing/simulation.h"
 
 namespace trivet {
+namespace transport_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -295,4 +296,5 @@ TEST(LyingTransports, AreCaughtByWhatTheyBreak) {
 }
 
 }  // namespace
+}  // namespace transport_test
 }  // namespace trivet

@@ -27,6 +27,7 @@
 #include "trivet/testing/simulation.h"
 
 namespace trivet {
+namespace versioned_store_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -368,4 +369,5 @@ TEST(LyingStores, AreCaughtByWhatTheyBreak) {
 }
 
 }  // namespace
+}  // namespace versioned_store_test
 }  // namespace trivet

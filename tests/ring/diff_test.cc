@@ -20,6 +20,7 @@
 #include "trivet/ring/ring_diff.h"
 
 namespace trivet {
+namespace diff_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -312,4 +313,5 @@ TEST(RingDiff, TransfersAreEqualOnlyIfTheyAreInAll) {
 }
 
 }  // namespace
+}  // namespace diff_test
 }  // namespace trivet

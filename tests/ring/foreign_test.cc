@@ -19,13 +19,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/ring/point.h"
 #include "tests/ring/foreign_model.h"
 #include "tests/ring/model.h"
+#include "tests/support/hex.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 
@@ -224,7 +224,7 @@ TEST(RingForeign, WeightedKetamaAnswersAsItsVectorsSay) {
     std::string host;
     line >> key >> hash >> point >> host;
     const Token token =
-        ForeignTokenOf(Placement::kKetamaWeighted, absl::HexStringToBytes(key));
+        ForeignTokenOf(Placement::kKetamaWeighted, BytesFromHex(key));
     EXPECT_EQ(token, hash << 32);
     EXPECT_EQ(AtOrAfter(points, token).token, point << 32);
     EXPECT_EQ(nodes[AtOrAfter(points, token).owner].id, host + ":11211");

@@ -12,6 +12,7 @@
 #include "gtest/gtest.h"
 
 namespace shop {
+namespace book_test {
 namespace {
 
 using testing::IsEmpty;
@@ -179,4 +180,5 @@ TEST(Book, ReservedRowsAreNotQuiet) {
 }
 
 }  // namespace
+}  // namespace book_test
 }  // namespace shop

@@ -14,6 +14,7 @@
 #include "trivet/adapters/file/file_versioned_store.h"
 
 namespace shop {
+namespace directory_test {
 namespace {
 
 std::string Row(int i) { return absl::StrCat("customer/c-", i); }
@@ -132,4 +133,5 @@ TEST_F(DirectoryTest, RefusesARegisterThatHoldsSomethingElse) {
 }
 
 }  // namespace
+}  // namespace directory_test
 }  // namespace shop

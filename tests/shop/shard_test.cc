@@ -18,6 +18,7 @@
 #include "tests/support/memory_log_store.h"
 
 namespace shop {
+namespace shard_test {
 namespace {
 
 using testing::ElementsAre;
@@ -190,4 +191,5 @@ TEST_F(ShardTest, ALongJournalIsRewrittenAndSaysTheSame) {
 }
 
 }  // namespace
+}  // namespace shard_test
 }  // namespace shop

@@ -31,8 +31,8 @@ namespace trivet {
 namespace sim {
 namespace {
 
+using internal::FileLogWriter;
 using internal::LogFiles;
-using internal::LogWriter;
 using testing::FaultOptions;
 using testing::SimHost;
 using State = MemoryDisk::State;
@@ -123,7 +123,7 @@ class FileDisk::Calls : public internal::FileOps {
 };
 
 // As FileLogStore, with events in place of its writer thread. Both have the
-// same LogWriter.
+// same FileLogWriter.
 class FileDisk::Port : public LogStore {
  public:
   explicit Port(FileDisk* disk) : of_(disk), host_(disk->host_), calls_(disk) {}
@@ -176,7 +176,7 @@ class FileDisk::Port : public LogStore {
   };
   struct Batch {
     std::vector<AppendDone> dones;
-    LogWriter::Batch written;
+    FileLogWriter::Batch written;
   };
 
   absl::Status Open() {
@@ -187,7 +187,7 @@ class FileDisk::Port : public LogStore {
       of_->exists_ = files.ok();
     }
     if (!files.ok()) return files.status();
-    log_ = std::make_unique<LogWriter>(*std::move(files), kRecordSizeMax);
+    log_ = std::make_unique<FileLogWriter>(*std::move(files), kRecordSizeMax);
     return absl::OkStatus();
   }
 
@@ -253,7 +253,7 @@ class FileDisk::Port : public LogStore {
   FileDisk* const of_;
   SimHost* const host_;
   Calls calls_;
-  std::unique_ptr<LogWriter> log_;
+  std::unique_ptr<FileLogWriter> log_;
   std::deque<Operation> queue_;
   LogIndex first_needed_ = 0;
   bool busy_ = false;

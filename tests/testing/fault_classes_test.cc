@@ -28,6 +28,7 @@
 #include "trivet/testing/simulation.h"
 
 namespace trivet {
+namespace fault_classes_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -430,4 +431,5 @@ TEST(FaultClasses, FaultsOfTheUsersOwnAreListedAndMuted) {
 }
 
 }  // namespace
+}  // namespace fault_classes_test
 }  // namespace trivet

@@ -22,14 +22,6 @@ constexpr size_t kPublicHeaderLinesMax = 200;
 constexpr size_t kSourceLinesMax = 600;
 constexpr size_t kFunctionLinesMax = 70;
 
-bool StartsWith(std::string_view text, std::string_view start) {
-  return text.substr(0, start.size()) == start;
-}
-
-bool Contains(std::string_view text, std::string_view part) {
-  return text.find(part) != text.npos;
-}
-
 bool IsLibrary(const Source& source) {
   return source.IsCpp() && (source.IsBelow("include") || source.IsBelow("src"));
 }

@@ -62,6 +62,14 @@ void ForEachMatch(
 using Tree = std::map<std::string, Source>;
 Tree ReadTree();
 
+inline bool StartsWith(std::string_view text, std::string_view start) {
+  return text.substr(0, start.size()) == start;
+}
+
+inline bool Contains(std::string_view text, std::string_view part) {
+  return text.find(part) != text.npos;
+}
+
 }  // namespace tidy
 }  // namespace trivet
 

@@ -17,14 +17,6 @@ namespace trivet {
 namespace tidy {
 namespace {
 
-bool StartsWith(std::string_view text, std::string_view start) {
-  return text.substr(0, start.size()) == start;
-}
-
-bool Contains(std::string_view text, std::string_view part) {
-  return text.find(part) != text.npos;
-}
-
 bool Matches(const std::string& text, const std::string& pattern) {
   return std::regex_match(text, std::regex(pattern));
 }
@@ -384,7 +376,7 @@ Violations CheckSourcesBuilt(const Tree& tree, std::string_view inventory) {
   for (const auto& [path, source] : tree) {
     if (!source.IsCpp() || skipped(source)) continue;
     if (source.IsHeader() && !source.IsPublicHeader() &&
-        included.count(path) == 0) {
+        included.count(path) == 0 && built.count(path) == 0) {
       violations.push_back({path, 1, "is included by nobody"});
     }
     if (!source.IsHeader() && built.count(path) == 0) {

@@ -22,6 +22,7 @@
 #include "src/internal/crc32c.h"
 #include "src/txn/describe.h"
 #include "src/txn/peer_table.h"
+#include "tests/support/hex.h"
 #include "tests/txn/script_parser.h"
 #include "trivet/txn/txn_message.h"
 #include "trivet/txn/txn_record.h"
@@ -48,7 +49,7 @@ std::vector<std::pair<std::string, std::string>> Golden(
     if (line.empty() || line[0] == '#') continue;
     const size_t equals = line.rfind(" = ");
     golden.emplace_back(line.substr(0, equals),
-                        absl::HexStringToBytes(line.substr(equals + 3)));
+                        BytesFromHex(line.substr(equals + 3)));
   }
   return golden;
 }

@@ -14,6 +14,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
+namespace decision_test {
 namespace {
 
 constexpr Vote::Kind kKinds[] = {Vote::kYes, Vote::kReadOnly, Vote::kNo};
@@ -119,4 +120,5 @@ TEST(CountsTest, AllReadOnlyForcesNothingAtAll) {
 }
 
 }  // namespace
+}  // namespace decision_test
 }  // namespace trivet

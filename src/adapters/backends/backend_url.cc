@@ -12,7 +12,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -47,7 +46,7 @@ absl::StatusOr<std::string> Decoded(std::string_view text) {
     if (!sound) {
       return WrongUrl("has a % without two hexadecimal digits behind it");
     }
-    bytes += absl::HexStringToBytes(Sv(digits));
+    bytes += static_cast<char>(std::stoi(std::string(digits), nullptr, 16));
     i += 2;
   }
   return bytes;

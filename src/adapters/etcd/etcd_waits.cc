@@ -116,7 +116,7 @@ void EtcdWaits::Tell(const Wait& wait, std::optional<EtcdTurn> turn) {
 void EtcdWaits::Fail(const Wait& wait) {
   {
     const MutexLock lock(&mu_);
-    Waiter* const waiter = Find(wait);
+    const Waiter* const waiter = Find(wait);
     if (waiter == nullptr) return;
     if (waiter->since + kAsksAgain > PollLoop::Now()) return;
   }

@@ -29,9 +29,9 @@ namespace trivet {
 inline namespace v0_1 {
 namespace {
 
+using internal::FileLogWriter;
 using internal::FileOps;
 using internal::LogFiles;
-using internal::LogWriter;
 
 constexpr size_t kSegmentSizeStep = 4096;
 constexpr size_t kSegmentSizeMax = size_t{1} << 30;
@@ -128,7 +128,7 @@ class FileLogStore::Impl {
   bool closing_ ABSL_GUARDED_BY(mu_) = false;
   FileLogStats stats_ ABSL_GUARDED_BY(mu_);
 
-  LogWriter log_;  // The writer's own.
+  FileLogWriter log_;  // The writer's own.
 };
 
 absl::Status FileLogStore::Impl::StartWriter() {
@@ -201,7 +201,7 @@ void FileLogStore::Impl::Write() {
   std::vector<Operation> operations;
   TrimHint trim;
   while (TakeAll(&operations, &trim)) {
-    Operation* const end = operations.data() + operations.size();
+    const Operation* const end = operations.data() + operations.size();
     for (Operation* at = operations.data(); at != end;) {
       if (at->claim != nullptr) {
         CarryOut((at++)->claim);
@@ -240,7 +240,7 @@ void FileLogStore::Impl::CarryOut(ClaimCall* claim) {
 
 // One write, one sync if anything is forced, then the callbacks.
 void FileLogStore::Impl::CarryOut(Operation* begin, Operation* end) {
-  LogWriter::Batch batch;
+  FileLogWriter::Batch batch;
   batch.results.reserve(static_cast<size_t>(end - begin));
   for (const Operation* append = begin; append != end; ++append) {
     log_.Take(append->epoch, append->records, append->durability, &batch);

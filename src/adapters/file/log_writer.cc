@@ -28,7 +28,7 @@ absl::Status Fenced(Epoch epoch, Epoch claimed) {
 
 }  // namespace
 
-absl::StatusOr<LogFiles::Retained> LogWriter::Claim(Epoch wanted) {
+absl::StatusOr<LogFiles::Retained> FileLogWriter::Claim(Epoch wanted) {
   const Epoch last = files_->last_epoch();
   if (wanted == 0 && last == UINT64_MAX) {
     return absl::ResourceExhaustedError("the last epoch there is was claimed");
@@ -46,15 +46,15 @@ absl::StatusOr<LogFiles::Retained> LogWriter::Claim(Epoch wanted) {
   return retained;
 }
 
-void LogWriter::Take(Epoch epoch, const std::vector<std::string>& records,
-                     Durability durability, Batch* batch) {
+void FileLogWriter::Take(Epoch epoch, const std::vector<std::string>& records,
+                         Durability durability, Batch* batch) {
   batch->results.push_back(Add(epoch, records));
   if (!batch->results.back().ok()) return;
   batch->some = true;
   if (durability == Durability::kForced) batch->forced = true;
 }
 
-absl::StatusOr<LogIndex> LogWriter::Add(
+absl::StatusOr<LogIndex> FileLogWriter::Add(
     Epoch epoch, const std::vector<std::string>& records) {
   const bool fenced = epoch != epoch_ || epoch_ == 0;
   if (fenced && !TRIVET_MUTANT(file_log_append_not_fenced)) {
@@ -87,11 +87,11 @@ absl::StatusOr<LogIndex> LogWriter::Add(
   return files_->next_index() - 1;
 }
 
-void LogWriter::Flush(Batch* batch) {
+void FileLogWriter::Flush(Batch* batch) {
   if (batch->some) batch->written = files_->Flush();
 }
 
-void LogWriter::Finish(Batch* batch) {
+void FileLogWriter::Finish(Batch* batch) {
   if (!batch->some) return;
   absl::Status& written = batch->written;
   if (written.ok()) written = batch->forced ? files_->Sync() : files_->Flush();
@@ -107,12 +107,12 @@ void LogWriter::Finish(Batch* batch) {
   }
 }
 
-void LogWriter::Trim(Epoch epoch, LogIndex first_needed) {
+void FileLogWriter::Trim(Epoch epoch, LogIndex first_needed) {
   if (first_needed == 0 || epoch != epoch_ || !stopped_.ok()) return;
   stopped_ = files_->Trim(first_needed);
 }
 
-FileLogStats LogWriter::stats() const {
+FileLogStats FileLogWriter::stats() const {
   FileLogStats stats = counts_;
   stats.syncs = files_->syncs();
   stats.segments = files_->segments();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LogWriter: what the file log does with appends, claims and hints, in which
-// order; without the thread that FileLogStore does it on.
+// FileLogWriter: what the file log does with appends, claims and hints, in
+// which order; without the thread that FileLogStore does it on.
 //
 //   Take(append), Take(append), ...   a batch: refused, or added to the files
 //   Finish(batch)                     one write, one sync if any is forced, one
@@ -31,9 +31,9 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-class TRIVET_EXPORT LogWriter {
+class TRIVET_EXPORT FileLogWriter {
  public:
-  LogWriter(std::unique_ptr<LogFiles> files, size_t record_size_max)
+  FileLogWriter(std::unique_ptr<LogFiles> files, size_t record_size_max)
       : record_size_max_(record_size_max), files_(std::move(files)) {}
 
   // As LogStore::Claim, but for the visit.

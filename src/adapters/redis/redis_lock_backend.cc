@@ -123,8 +123,8 @@ absl::StatusOr<Grant> GrantIn(const redisReply& reply, absl::Duration ttl) {
 
 absl::StatusOr<std::optional<LeaseHolder>> HolderIn(const redisReply& reply) {
   const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
-  const std::optional<int64_t> held =
-      parts.empty() ? std::nullopt : internal::IntOf(*parts[0]);
+  if (parts.empty()) return Damaged();
+  const int64_t held = internal::IntOf(*parts[0]).value_or(-1);
   if (held == 0) return std::nullopt;
   if (held == 1 && parts.size() == 1) return LeaseHolder();  // A foreign one.
   if (held != 1 || parts.size() != 4) return Damaged();

@@ -32,8 +32,8 @@ absl::Status CheckSize(const char* what, size_t size, size_t size_max) {
                    " bytes; the limit is ", size_max));
 }
 
-absl::StatusOr<VersionedValue> Read(Database* database,
-                                    const std::string& key) {
+absl::StatusOr<VersionedValue> ReadRegister(Database* database,
+                                            const std::string& key) {
   auto row = database->Run(
       "SELECT version, value FROM trivet_register WHERE key = ?1", {key});
   if (!row.ok()) return row.status();
@@ -50,7 +50,7 @@ absl::StatusOr<VersionedValue> Read(Database* database,
 absl::StatusOr<uint64_t> Write(Database* database, const std::string& key,
                                uint64_t expected_version,
                                const std::string& value) {
-  const absl::StatusOr<VersionedValue> held = Read(database, key);
+  const absl::StatusOr<VersionedValue> held = ReadRegister(database, key);
   if (!held.ok()) return held.status();
   if (held->version != expected_version) {
     return absl::AbortedError(absl::StrCat("version ", expected_version,
@@ -106,7 +106,7 @@ void SqliteVersionedStore::Get(std::string key, Done<VersionedValue> done) {
   impl_->worker()->Add<VersionedValue>(
       /*durable=*/false,
       [key = std::move(key)](Database* database) {
-        return Read(database, key);
+        return ReadRegister(database, key);
       },
       std::move(done));
 }

@@ -17,13 +17,13 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
-#include <cstdio>
 #include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <map>
 #include <optional>
 #include <set>
+#include <sstream>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -93,8 +93,9 @@ std::map<pid_t, pid_t> Parents() {
     const size_t name_end = stat.rfind(')');
     pid_t pid = 0;
     pid_t parent = 0;
-    if (name_end != stat.npos && std::sscanf(stat.c_str(), "%d", &pid) == 1 &&
-        std::sscanf(&stat[name_end], ") %*c %d", &parent) == 1) {
+    char state = 0;
+    if (name_end != stat.npos && std::istringstream(stat) >> pid &&
+        std::istringstream(stat.substr(name_end + 1)) >> state >> parent) {
       parents.emplace(pid, parent);
     }
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The report as one JSON document, in which every node, pair and arc is a line:
-// a million arcs are never in memory as JSON. README.md names the fields.
+// a million arcs are never in memory as JSON. --help names the fields.
 
 #include <cstddef>
 #include <ostream>

@@ -38,12 +38,12 @@ constexpr char kNoRestart[] = "it cannot be restarted here";
 
 // A call that was made. The callback shares it, since it may come late.
 template <typename T>
-struct Call {
+struct ResourceCall {
   std::optional<T> answer;
   int answers = 0;
 };
 template <typename T>
-using Pending = std::shared_ptr<Call<T>>;
+using Pending = std::shared_ptr<ResourceCall<T>>;
 
 // One participant's part in a transaction.
 struct Part {
@@ -53,26 +53,26 @@ struct Part {
 
 // A participant of the resource, whose calls wait, or do not. Those that wait
 // for success ask for nothing any more once something was wrong.
-class Client {
+class ResourceClient {
  public:
-  explicit Client(ResourceSubject* subject)
+  explicit ResourceClient(ResourceSubject* subject)
       : subject_(subject), trial_(subject->pace()) {}
 
   Part NewPart() { return {NewId(), subject_->NewWork()}; }
   Part Unknown() { return {NewId(), ""}; }
 
   Pending<Vote> StartPrepare(const Part& part) {
-    auto call = std::make_shared<Call<Vote>>();
+    auto call = std::make_shared<ResourceCall<Vote>>();
     subject_->resource()->Prepare(part.id, part.work, Answer(call));
     return call;
   }
   Pending<absl::Status> StartApply(const Part& part, Decision decision) {
-    auto call = std::make_shared<Call<absl::Status>>();
+    auto call = std::make_shared<ResourceCall<absl::Status>>();
     subject_->resource()->Apply(part.id, decision, part.work, Answer(call));
     return call;
   }
   Pending<absl::StatusOr<Ids>> StartList() {
-    auto call = std::make_shared<Call<absl::StatusOr<Ids>>>();
+    auto call = std::make_shared<ResourceCall<absl::StatusOr<Ids>>>();
     subject_->resource()->ListPrepared(Answer(call));
     return call;
   }
@@ -176,7 +176,7 @@ class Client {
 };
 
 Finding EveryCallIsAnsweredOnce(ResourceSubject& subject) {
-  Client client(&subject);
+  ResourceClient client(&subject);
   const auto vote = client.StartPrepare(client.NewPart());
   client.Wait(vote);
   const auto list = client.StartList();
@@ -194,7 +194,7 @@ Finding EveryCallIsAnsweredOnce(ResourceSubject& subject) {
 
 // A lock of the resource's would be waited for by its own holder.
 Finding DoneMayCallTheResource(ResourceSubject& subject) {
-  Client client(&subject);
+  ResourceClient client(&subject);
   const Part a = client.Prepare();
   if (!client.trial().ok()) return client.trial().Result();
   const Part b = client.NewPart();
@@ -216,8 +216,8 @@ Finding DoneMayCallTheResource(ResourceSubject& subject) {
 }
 
 Finding NothingIsOwedAfterItsEnd(ResourceSubject& subject) {
-  Client client(&subject);
-  std::vector<std::weak_ptr<Call<Vote>>> calls;
+  ResourceClient client(&subject);
+  std::vector<std::weak_ptr<ResourceCall<Vote>>> calls;
   calls.reserve(ResourceSubject::kRoom);
   for (int i = 0; i < ResourceSubject::kRoom; ++i) {
     calls.push_back(client.StartPrepare(client.NewPart()));
@@ -235,7 +235,7 @@ Finding CallsMayOverlapOnAnyThread(ResourceSubject& subject) {
   if (subject.pace().is_virtual()) {
     return Finding::NotChecked("virtual time belongs to one thread");
   }
-  Client client(&subject);
+  ResourceClient client(&subject);
   client.Apply(client.Prepare(), Decision::kAbort);  // Now it is connected.
   std::vector<Part> parts(ResourceSubject::kRoom);
   for (Part& part : parts) part = client.NewPart();
@@ -260,7 +260,7 @@ Finding CallsMayOverlapOnAnyThread(ResourceSubject& subject) {
 }
 
 Finding ListsWhatIsPrepared(ResourceSubject& subject) {
-  Client client(&subject);
+  ResourceClient client(&subject);
   const Part a = client.Prepare();
   const Part b = client.Prepare();
   client.ExpectPrepared({a, b});
@@ -272,7 +272,7 @@ Finding ListsWhatIsPrepared(ResourceSubject& subject) {
 }
 
 Finding AYesOutlivesARestart(ResourceSubject& subject) {
-  Client client(&subject);
+  ResourceClient client(&subject);
   const Part a = client.Prepare();
   const Part b = client.Prepare();
   if (!subject.Restart()) return Finding::NotChecked(kNoRestart);
@@ -284,7 +284,7 @@ Finding AYesOutlivesARestart(ResourceSubject& subject) {
 }
 
 Finding ANoKeepsNothing(ResourceSubject& subject) {
-  Client client(&subject);
+  ResourceClient client(&subject);
   Part part = client.Unknown();
   part.work = subject.refused_work();
   if (part.work.empty()) return Finding::NotChecked("it refuses no work");
@@ -296,7 +296,7 @@ Finding ANoKeepsNothing(ResourceSubject& subject) {
 }
 
 Finding PreparedAgainIsPreparedOnce(ResourceSubject& subject) {
-  Client client(&subject);
+  ResourceClient client(&subject);
   const Part part = client.Prepare();
   if (!subject.Restart()) return Finding::NotChecked(kNoRestart);
   client.ExpectPrepared({part});
@@ -307,7 +307,7 @@ Finding PreparedAgainIsPreparedOnce(ResourceSubject& subject) {
 }
 
 Finding ApplyDoesWhatWasDecided(ResourceSubject& subject) {
-  Client client(&subject);
+  ResourceClient client(&subject);
   client.Apply(client.Prepare(), Decision::kAbort);
   client.ExpectDone(0, "an abort");
   client.Apply(client.Prepare(), Decision::kCommit);
@@ -316,7 +316,7 @@ Finding ApplyDoesWhatWasDecided(ResourceSubject& subject) {
 }
 
 Finding AnAbortGivesBackWhatWasReserved(ResourceSubject& subject) {
-  Client client(&subject);
+  ResourceClient client(&subject);
   for (int i = 0; i <= ResourceSubject::kRoom; ++i) {
     client.Apply(client.Prepare(), Decision::kAbort);
   }
@@ -324,7 +324,7 @@ Finding AnAbortGivesBackWhatWasReserved(ResourceSubject& subject) {
 }
 
 Finding AppliedAgainChangesNothing(ResourceSubject& subject) {
-  Client client(&subject);
+  ResourceClient client(&subject);
   for (const Decision decision : {Decision::kCommit, Decision::kAbort}) {
     const Part part = client.Prepare();
     client.Apply(part, decision);
@@ -335,14 +335,14 @@ Finding AppliedAgainChangesNothing(ResourceSubject& subject) {
 }
 
 Finding AnUnknownIdMayBeAborted(ResourceSubject& subject) {
-  Client client(&subject);
+  ResourceClient client(&subject);
   client.Apply(client.Unknown(), Decision::kAbort);
   client.ExpectDone(0, "an abort of an unknown id");
   return client.trial().Result();
 }
 
 Finding ACommitOutlivesARestart(ResourceSubject& subject) {
-  Client client(&subject);
+  ResourceClient client(&subject);
   const Part part = client.Prepare();
   client.Apply(part, Decision::kCommit);
   if (!subject.Restart()) return Finding::NotChecked(kNoRestart);
@@ -353,7 +353,7 @@ Finding ACommitOutlivesARestart(ResourceSubject& subject) {
 }
 
 Finding AnAbortOutlivesARestart(ResourceSubject& subject) {
-  Client client(&subject);
+  ResourceClient client(&subject);
   client.Apply(client.Prepare(), Decision::kAbort);
   if (!subject.Restart()) return Finding::NotChecked(kNoRestart);
   client.ExpectDone(0, "an abort and a restart");

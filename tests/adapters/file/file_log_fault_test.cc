@@ -19,6 +19,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
+namespace file_log_fault_test {
 namespace {
 
 using testing::ElementsAre;
@@ -271,4 +272,5 @@ TEST(FileLogFaultsTest, CreateLeavesNothingThatOpensUnlessItSucceeded) {
 }
 
 }  // namespace
+}  // namespace file_log_fault_test
 }  // namespace trivet

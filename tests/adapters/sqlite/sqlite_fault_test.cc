@@ -31,6 +31,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
+namespace sqlite_fault_test {
 namespace {
 
 // SQLite's own way to files, whose call number `nth` fails. SQLite calls
@@ -264,4 +265,5 @@ TEST(SqliteFaults, NoneLetsAStaleWriterIn) {
 }
 
 }  // namespace
+}  // namespace sqlite_fault_test
 }  // namespace trivet

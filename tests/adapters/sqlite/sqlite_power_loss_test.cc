@@ -24,6 +24,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
+namespace sqlite_power_loss_test {
 namespace {
 
 // SQLite's own way to files, which also remembers what each of them held when
@@ -168,4 +169,5 @@ TEST(SqlitePowerLoss, WhatARegisterWasToldToHoldItHolds) {
 }
 
 }  // namespace
+}  // namespace sqlite_power_loss_test
 }  // namespace trivet

@@ -30,6 +30,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
+namespace zookeeper_history_test {
 namespace {
 
 using internal::ZooKeeperLeases;
@@ -219,4 +220,5 @@ TEST(ZooKeeperHistoryTest, NothingIsViolated) {
 }
 
 }  // namespace
+}  // namespace zookeeper_history_test
 }  // namespace trivet
