@@ -3,8 +3,9 @@
 // What every public header of trivet needs: its version and its export macro.
 //
 // The version stands once in CMakeLists.txt, here and in the name of the inline
-// namespace; tests/tidy holds the three together. While it is 0.x, two minor
-// versions can be linked into one program but do not exchange types.
+// namespace; tests/tidy holds the three together. A program that builds with
+// one release builds with every later one. The binary interface may change with
+// the minor version, and the inline namespace changes with it.
 
 #ifndef TRIVET_CONFIG_H_
 #define TRIVET_CONFIG_H_

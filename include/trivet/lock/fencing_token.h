@@ -15,7 +15,7 @@
 //
 //   absl::Status admitted = gate.Admit(token);  // at the resource
 //   if (!admitted.ok()) return admitted;
-//   Write(...);
+//   Write(data);
 
 #ifndef TRIVET_LOCK_FENCING_TOKEN_H_
 #define TRIVET_LOCK_FENCING_TOKEN_H_

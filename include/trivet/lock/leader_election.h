@@ -3,7 +3,7 @@
 // LeaderElection: of all candidates for a role one leads. It is a lock, by the
 // name of the election, that a candidate wants again whenever it has lost it.
 //
-//   class Scheduler : public LeaderEvents { ... };
+//   Scheduler events;  // Your subclass of LeaderEvents.
 //   LeaderElection election(locks.get(), "scheduler", &events);
 //   election.Campaign();
 //

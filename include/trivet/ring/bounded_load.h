@@ -14,7 +14,7 @@
 //
 //   absl::StatusOr<BoundedLoad> load = BoundedLoad::Create(ring, 0.25);
 //   BoundedLoad::Unit unit = load->Assign("user:42");
-//   Send(unit.id(), ...);
+//   Send(unit.id(), data);
 //   load->Finish(std::move(unit));
 //
 // Thread safety: thread-compatible; guard concurrent use with a mutex.

@@ -16,7 +16,7 @@
 //   absl::StatusOr<HashRing> ring =
 //       HashRing::Builder().Add("cache-1").Add("cache-2", 2).Build();
 //   const RingNode& home = ring->Lookup("user:42");
-//   for (const RingNode& node : ring->Walk("user:42")) { ... }  // next best
+//   for (const RingNode& node : ring->Walk("user:42")) Try(node);  // In order.
 //
 // Placement is a wire format. Equal members and options give equal placement in
 // every process, compiler, byte order and release (tests/golden/placement_v1),

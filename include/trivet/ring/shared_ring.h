@@ -6,12 +6,13 @@
 // wait for a writer; a replaced ring is freed once its last reader has let go,
 // which is counted, never timed.
 //
-//   SharedRing shared(*ring);
+//   SharedRing shared(ring);
 //
 //   SharedRing::Reader reader(shared);       // In each thread, kept:
 //   const RingNode& home = reader.get().Lookup("user:42");
 //
-//   shared.Update([](const HashRing& ring) {  // Now and then, in any thread:
+//   // Now and then, in any thread:
+//   absl::Status updated = shared.Update([](const HashRing& ring) {
 //     return HashRing::Builder(ring).Add("cache-9").Build();
 //   });
 //

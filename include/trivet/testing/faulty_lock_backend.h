@@ -3,9 +3,9 @@
 // FaultyLockBackend: a LockBackend of your own that runs in the client's
 // process, with a simulation's faults between the client and it:
 //
-//   MyLockBackend mine(...);
+//   MyLockBackend mine;
 //   FaultyLockBackend backend(&host, "locks", &mine);
-//   auto client = LockClient::Create(host.executor(), &backend, ...);
+//   auto client = LockClient::Create(host.executor(), &backend, "host-7", {});
 //
 // Requests and replies are late or lost, as FaultOptions says of calls; a lost
 // reply leaves done what was asked for, and after call_timeout the caller is

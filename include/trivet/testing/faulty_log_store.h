@@ -3,9 +3,10 @@
 // FaultyLogStore: a LogStore of your own, with a simulation's faults around it.
 // Inside a process of a SimHost:
 //
-//   MyLogStore mine(...);
+//   MyLogStore mine;
 //   FaultyLogStore log(&host, "bank", &mine);
-//   Coordinator::Open(host.executor(), host.transport(), &log, ...);
+//   auto coordinator =
+//       Coordinator::Open(host.executor(), host.transport(), &log, "bank", {});
 //
 // Of FaultOptions it takes what stands there of disks that hold records, and
 // crash_in_append.

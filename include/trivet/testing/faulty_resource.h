@@ -3,9 +3,10 @@
 // FaultyResource: a Resource of your own, with a simulation's faults around it.
 // Inside a process of a SimHost:
 //
-//   MyResource mine(...);
+//   MyResource mine;
 //   FaultyResource resource(&host, "shard-a", &mine, /*error=*/0.05);
-//   Participant::Open(host.executor(), ..., &resource, ...);
+//   auto shard = Participant::Open(host.executor(), host.transport(), &log,
+//                                  &resource, "shard-a", {});
 //
 // With probability `error` a Prepare is voted no, a ListPrepared fails, and an
 // Apply fails, of which nobody knows then whether it was done: what Resource

@@ -3,9 +3,10 @@
 // FaultyTransport: a Transport of your own, with a simulation's faults around
 // it. Inside a process of a SimHost:
 //
-//   MyTransport mine(...);
+//   MyTransport mine;
 //   FaultyTransport transport(&host, &mine);
-//   Coordinator::Open(host.executor(), &transport, ...);
+//   auto coordinator =
+//       Coordinator::Open(host.executor(), &transport, &log, "bank", {});
 //
 // Envelopes are lost, doubled, damaged, late and out of order before they reach
 // the real one, as FaultOptions says of envelopes; partitions do not cut it.

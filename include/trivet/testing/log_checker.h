@@ -7,7 +7,8 @@
 //
 //   LogChecker checker("bank", &violations);       // outlives all processes
 //   CheckedLog log(host.shared_log("bank"), &checker);
-//   Coordinator::Open(host.executor(), host.transport(), &log, ...);
+//   auto coordinator =
+//       Coordinator::Open(host.executor(), host.transport(), &log, "bank", {});
 //
 //   FN          No append succeeds under an epoch below a claimed one, unless
 //               it came before the claim and was visited by it, as the very

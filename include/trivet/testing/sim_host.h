@@ -4,10 +4,10 @@
 // the process that runs on it.
 //
 //   struct Bank {                                  // the process
-//     explicit Bank(SimHost& host) : shard(Participant::Open(
-//         host.executor(), host.transport(), host.log("shard"), ...)) {
-//       host.OnReceive("shard-a", [this](Envelope e) { ... });
+//     explicit Bank(SimHost& host) {
+//       host.OnReceive("bank", [this](Envelope e) { inbox.push_back(e); });
 //     }
+//     std::vector<Envelope> inbox;                 // lost in a crash
 //   };
 //   SimHost& host = sim.AddHost("bank", [](SimHost& h) {
 //     return std::make_shared<Bank>(h);            // at every start

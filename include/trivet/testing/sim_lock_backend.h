@@ -6,7 +6,7 @@
 //   MemoryLockBackend leases(server.executor());   // on the server's clock
 //   // and in a process on another host:
 //   SimLockBackend backend(&host, "locks", &leases);
-//   auto client = LockClient::Create(host.executor(), &backend, ...);
+//   auto client = LockClient::Create(host.executor(), &backend, "host-7", {});
 //
 // Requests and replies are late or lost; a lost reply leaves done what was
 // asked for. Any LockBackend can stand behind it.

@@ -24,7 +24,7 @@
 //
 //   CoordinatorMachine machine({"bank-1#9f3c", self, epoch}, {}, seed, {});
 //   machine.Step(now, CoordinatorMachine::Begun{call, deadline, shares},
-//   &todo);
+//                &todo);
 //   // append todo.writes, send todo.messages, report todo.finished; then
 //   machine.Step(now, Appended{ticket, index}, &todo);    // and so on
 //

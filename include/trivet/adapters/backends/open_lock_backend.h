@@ -4,7 +4,7 @@
 // your program chooses it.
 //
 //   const absl::StatusOr<std::unique_ptr<LockBackend>> backend =
-//       OpenLockBackend(flags.leases, &executor);
+//       OpenLockBackend("redis://redis.internal", &executor);
 //
 //   sqlite:///var/lib/locks.db          for the processes of one machine
 //   redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE][?layout=plain]

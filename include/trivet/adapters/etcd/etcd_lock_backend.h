@@ -6,7 +6,8 @@
 //   options.endpoints = {"etcd-1.internal:2379", "etcd-2.internal:2379"};
 //   absl::StatusOr<std::unique_ptr<EtcdLockBackend>> backend =
 //       EtcdLockBackend::Open(options);
-//   LockClient client(&executor, backend->get(), "host-7");
+//   if (!backend.ok()) return backend.status();
+//   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
 // A majority of etcd's members agrees on each grant, so its tokens are
 // kMonotonic: they never fall back while etcd keeps its data. What was restored

@@ -2,6 +2,8 @@
 //
 // EtcdVersionedStore: registers in etcd, 3.4 or newer.
 //
+//   EtcdOptions options;
+//   options.endpoints = {"etcd-1.internal:2379"};
 //   absl::StatusOr<std::unique_ptr<EtcdVersionedStore>> store =
 //       EtcdVersionedStore::Open(options);
 //   CasLockBackend backend(&executor, store->get());

@@ -6,7 +6,6 @@
 //   net.Register("shard-a",
 //                [&](Envelope e) { shard_a.Receive(std::move(e)); });
 //   net.Send({"bank", "shard-a", "..."});
-//   ...
 //   net.Unregister("shard-a");  // From here on shard_a may be destroyed.
 //
 // Every envelope is delivered by a task of its own on the executor, never

@@ -6,7 +6,8 @@
 //   options.connection = "host=db.internal dbname=shop user=locks";
 //   absl::StatusOr<std::unique_ptr<PostgresLockBackend>> backend =
 //       PostgresLockBackend::Open(options);
-//   LockClient client(&executor, backend->get(), "host-7");
+//   if (!backend.ok()) return backend.status();
+//   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
 // A row for each lock, in the table trivet_lease, which is made when it is
 // missing; src/adapters/postgres/README.md has it for who may not make tables.

@@ -2,6 +2,8 @@
 //
 // PostgresVersionedStore: a VersionedStore in a PostgreSQL database.
 //
+//   PostgresOptions options;
+//   options.connection = "host=db.internal dbname=shop user=locks";
 //   absl::StatusOr<std::unique_ptr<PostgresVersionedStore>> store =
 //       PostgresVersionedStore::Open(options);
 //   CasLockBackend backend(&executor, store->get());

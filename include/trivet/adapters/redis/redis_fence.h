@@ -4,11 +4,11 @@
 // lock and kept in Redis. FencingGate in Lua: the highest token stands in
 // Redis, at a key of yours, and changes in the same script as what it guards.
 //
-//   const std::string script = absl::StrCat(RedisFenceLua(), R"lua(
+//   const std::string script = std::string(RedisFenceLua()) + R"lua(
 //     local refused = trivet_admit(KEYS[1], ARGV[1], ARGV[2])
 //     if refused then return refused end
 //     redis.call('SET', KEYS[2], ARGV[3])
-//     return redis.status_reply('OK'))lua");
+//     return redis.status_reply('OK'))lua";
 //
 //   EVAL script 2 report:fence report GENERATION TOKEN text
 //

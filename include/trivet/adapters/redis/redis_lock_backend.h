@@ -6,7 +6,8 @@
 //   options.host = "redis.internal";
 //   absl::StatusOr<std::unique_ptr<RedisLockBackend>> backend =
 //       RedisLockBackend::Open(options);
-//   LockClient client(&executor, backend->get(), "host-7");
+//   if (!backend.ok()) return backend.status();
+//   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
 // Each operation is one script and one round trip; one connection carries all
 // of them, and is made anew when it is lost.

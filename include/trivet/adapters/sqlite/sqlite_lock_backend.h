@@ -5,7 +5,8 @@
 //
 //   absl::StatusOr<std::unique_ptr<SqliteLockBackend>> backend =
 //       SqliteLockBackend::Open("/var/lib/shop/locks.db");
-//   LockClient client(&executor, backend->get(), "host-7");
+//   if (!backend.ok()) return backend.status();
+//   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
 //   process A --+
 //               +--> locks.db: a row for each lock (holder, token, end)

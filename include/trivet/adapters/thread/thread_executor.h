@@ -4,7 +4,7 @@
 //
 //   absl::StatusOr<std::unique_ptr<ThreadExecutor>> executor =
 //       ThreadExecutor::Create();
-//   (*executor)->Post([] { ... });
+//   (*executor)->Post([] { std::puts("on a worker thread"); });
 //
 // For programs that have no event loop or pool of their own; a host that has
 // one implements Executor over it instead. Time is CLOCK_BOOTTIME, for Now()

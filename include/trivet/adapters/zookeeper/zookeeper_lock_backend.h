@@ -7,7 +7,8 @@
 //   options.servers = {"zk1.internal:2181", "zk2.internal:2181"};
 //   absl::StatusOr<std::unique_ptr<ZooKeeperLockBackend>> backend =
 //       ZooKeeperLockBackend::Open(options);
-//   LockClient client(&executor, backend->get(), "host-7");
+//   if (!backend.ok()) return backend.status();
+//   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
 // How far its tokens can be trusted: kMonotonic. A token is the number of the
 // transaction that took the place in line, which rises for as long as ZooKeeper

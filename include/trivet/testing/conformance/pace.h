@@ -3,12 +3,12 @@
 // Pace: how time passes where a conformance suite's subject lives, in reality
 // or in a simulation, so that one suite does for both and none sleeps.
 //
-//   Pace real;
+//   Pace pace;  // Real time.
 //   Pace simulated([&sim](absl::Duration span) { sim.RunFor(span); });
 //
 //   auto answered = std::make_shared<bool>(false);
-//   executor->Post([=] { pace.Update([&] { *answered = true; }); });
-//   if (!pace.Await([&] { return *answered; })) return ...;
+//   executor.Post([=] { pace.Update([&] { *answered = true; }); });
+//   const bool in_time = pace.Await([&] { return *answered; });
 //
 // Copies are one and the same, so that a callback which comes late may keep
 // one.

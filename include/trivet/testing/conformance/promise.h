@@ -4,7 +4,8 @@
 // and says what was wrong. A suite is a list of promises about one interface.
 //
 //   for (const TriedPromise& tried : TryAll<ExecutorSuite>(MakeMine)) {
-//     if (tried.finding.kind == Finding::kBroken) { ... tried.finding.text ...
+//     if (tried.finding.kind == Finding::kBroken) {
+//       std::puts(tried.finding.text.c_str());
 //     }
 //   }
 //
