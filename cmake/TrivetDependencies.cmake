@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# What trivet stands on. Each is taken from the system.
-# find_dependency lines of the same names stand in trivet-config.cmake.in.
+# trivet's dependencies. Each comes from the system; nothing is downloaded.
+include(TrivetFindPackage)
 find_package(Threads REQUIRED)
 find_package(absl CONFIG QUIET)
 if(NOT absl_FOUND)
@@ -17,19 +17,13 @@ endif()
 
 # Client libraries of adapters; without one its adapter is left out.
 if(NOT TRIVET_WITH_SQLITE STREQUAL "OFF")
-  find_package(SQLite3 QUIET)
+  trivet_find_package(SQLite3)
 endif()
 if(NOT TRIVET_WITH_REDIS STREQUAL "OFF")
   find_package(hiredis QUIET)
 endif()
 if(NOT TRIVET_WITH_ETCD STREQUAL "OFF")
-  # A gRPC without its plugin for protoc, which Debian packs apart, cannot be
-  # loaded and would end the configuration.
-  find_program(TRIVET_GRPC_PLUGIN grpc_cpp_plugin)
-  mark_as_advanced(TRIVET_GRPC_PLUGIN)
-  if(TRIVET_GRPC_PLUGIN)
-    find_package(gRPC CONFIG QUIET)
-  endif()
+  trivet_find_package(gRPC)
   find_package(Protobuf QUIET)
 endif()
 if(NOT TRIVET_WITH_POSTGRES STREQUAL "OFF")

@@ -73,6 +73,9 @@ if(TARGET trivet_cli)
                                               "$ORIGIN/${libraries}")
 endif()
 
+install(FILES ${PROJECT_SOURCE_DIR}/LICENSE
+        DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/doc/trivet)
+
 # What every component's headers include.
 install(FILES ${PROJECT_SOURCE_DIR}/include/trivet/config.h
         DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/trivet)
@@ -85,9 +88,7 @@ foreach(component IN LISTS TRIVET_COMPONENTS)
   foreach(part IN LISTS closure)
     trivet_consumer_deps(${part} deps)
     foreach(dep IN LISTS deps)
-      if(dep STREQUAL SQLite::SQLite3)
-        list(APPEND packages SQLite3)
-      elseif(dep STREQUAL protobuf::libprotobuf)
+      if(dep STREQUAL protobuf::libprotobuf)
         list(APPEND packages Protobuf)
       elseif(NOT dep MATCHES "^trivet::" AND dep MATCHES "^(.+)::")
         list(APPEND packages ${CMAKE_MATCH_1})
@@ -120,8 +121,9 @@ configure_package_config_file(
   NO_SET_AND_CHECK_MACRO NO_CHECK_REQUIRED_COMPONENTS_MACRO)
 write_basic_package_version_file(
   ${PROJECT_BINARY_DIR}/package/trivet-config-version.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_SOURCE_DIR}/cmake/Findhiredis.cmake
+              ${PROJECT_SOURCE_DIR}/cmake/TrivetFindPackage.cmake
               ${PROJECT_BINARY_DIR}/package/trivet-config.cmake
               ${PROJECT_BINARY_DIR}/package/trivet-config-version.cmake
         DESTINATION ${cmake_dir})

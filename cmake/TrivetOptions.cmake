@@ -40,6 +40,8 @@ option(TRIVET_BUILD_MUTANTS
        "Let the tests show that they find planted bugs, too" ON)
 set(TRIVET_TEST_OPTIONS -O0 CACHE STRING
     "Options for the tests' own sources, which take longer to compile than to run")
+option(TRIVET_BATCH_TESTS
+       "Register one ctest test per test program instead of one per case" OFF)
 option(TRIVET_WERROR "Treat warnings as errors; for trivet's own checks" OFF)
 option(TRIVET_FUZZ "Build the fuzzers too; needs clang" OFF)
 option(TRIVET_MODELS "Check the models too; needs spin" OFF)

@@ -9,6 +9,10 @@ function(trivet_compile_options target)
   target_compile_options(
     ${target} PRIVATE -Wall -Wextra -Wconversion -Wshadow
                       $<$<BOOL:${TRIVET_WERROR}>:-Werror>)
+  if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # g++ mistakes the source files of a unity build for headers.
+    target_compile_options(${target} PRIVATE -Wno-subobject-linkage)
+  endif()
 endfunction()
 
 # trivet_library(NAME ring SOURCES a.cc ... [PUBLIC_DEPS ...] [PRIVATE_DEPS ...]
@@ -63,6 +67,9 @@ function(trivet_library)
         FILES_MATCHING
         PATTERN "*.h")
     endforeach()
+  elseif(NOT PROJECT_IS_TOP_LEVEL)
+    # A project that embeds trivet compiles only the components that it links.
+    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
   endif()
 endfunction()
 
@@ -89,80 +96,4 @@ function(trivet_add_room folder)
     endif()
   endforeach()
   add_subdirectory(${folder})
-endfunction()
-
-# What `dev.sh check tsan` builds: every test program with threads, whose tests
-# have labels such as unit-threads, but those that are slow as they are.
-if(TRIVET_BUILD_TESTS)
-  add_custom_target(threads)
-endif()
-
-# Whether a test makes threads, itself or by what it links.
-function(trivet_has_threads out)
-  cmake_parse_arguments(arg "" "" "DEPS" ${ARGN})
-  set(${out} FALSE PARENT_SCOPE)
-  if(arg_DEPS MATCHES "trivet::(thread|file|sqlite|redis|zookeeper|etcd|postgres|backends)|shop_sources")
-    set(${out} TRUE PARENT_SCOPE)
-  endif()
-  foreach(source IN LISTS arg_UNPARSED_ARGUMENTS)
-    file(STRINGS ${source} found REGEX "std::thread" LIMIT_COUNT 1)
-    if(found)
-      set(${out} TRUE PARENT_SCOPE)
-    endif()
-  endforeach()
-endfunction()
-
-# trivet_test_objects(NAME SOURCES ... [DEPS ...])
-# What several test programs share, or what takes long to run: compiled once, and
-# as the libraries are. Each program names it in its DEPS.
-function(trivet_test_objects name)
-  cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
-  add_library(${name} OBJECT EXCLUDE_FROM_ALL ${arg_SOURCES})
-  trivet_compile_options(${name})
-  target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
-  target_link_libraries(${name} PUBLIC ${arg_DEPS} PRIVATE GTest::gmock)
-endfunction()
-
-# trivet_test(NAME ring_lookup_test SOURCES ... [DEPS ...] [LABELS unit]
-#             [TIMEOUT seconds])
-# A GoogleTest program; each of its tests is a ctest test with these labels; those
-# that may take longest begin first. One with the label mutant is left out where
-# planted bugs are.
-function(trivet_test)
-  cmake_parse_arguments(arg "" "NAME;TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
-  if(arg_LABELS MATCHES "mutant" AND NOT TARGET trivet_mutants)
-    list(TRANSFORM arg_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
-    set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT ${arg_SOURCES})
-    return()
-  endif()
-  add_executable(${arg_NAME} ${arg_SOURCES})
-  trivet_compile_options(${arg_NAME})
-  target_compile_options(${arg_NAME} PRIVATE ${TRIVET_TEST_OPTIONS})
-  target_include_directories(${arg_NAME} PRIVATE ${PROJECT_SOURCE_DIR})
-  target_link_libraries(${arg_NAME} PRIVATE ${arg_DEPS} GTest::gmock
-                                            GTest::gtest_main)
-  if(NOT arg_LABELS)
-    set(arg_LABELS unit)
-  endif()
-  if(NOT arg_TIMEOUT)
-    set(arg_TIMEOUT 120)
-  endif()
-  trivet_has_threads(threads ${arg_SOURCES} DEPS ${arg_DEPS})
-  if(threads AND NOT arg_LABELS MATCHES "examples|mutant|slow|tidy")
-    string(APPEND arg_LABELS -threads)  # Not a list, which would be torn apart.
-    add_dependencies(threads ${arg_NAME})
-  endif()
-  if(arg_LABELS MATCHES "script")
-    # Each is a test. Tests are listed after linking, and so again for a new one.
-    file(GLOB scripts CONFIGURE_DEPENDS scripts/*.txt)
-    set_target_properties(${arg_NAME} PROPERTIES LINK_DEPENDS "${scripts}")
-  endif()
-  include(GoogleTest)
-  gtest_discover_tests(
-    ${arg_NAME}
-    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
-    DISCOVERY_TIMEOUT 60
-    NO_PRETTY_VALUES
-    PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT} COST
-               ${arg_TIMEOUT})
 endfunction()

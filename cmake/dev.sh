@@ -1,46 +1,36 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Everything a developer does with trivet, from a bare machine on.
+# Builds, tests and installs trivet, starting from a bare Debian.
 #
-#   sh cmake/dev.sh demo     set up, build the core, run the demonstration
-#   sh cmake/dev.sh test     set up, build everything, run the tests
-#   sh cmake/dev.sh tidy     clang-tidy over src/
-#   sh cmake/dev.sh bench    measure the ring: tables, pictures (--quick: roughly)
-#   sh cmake/dev.sh check    what is slow: sanitizers, clang-tidy, other processors,
-#                            the package in every way, planted bugs, each
-#                            module alone, adapters on real servers,
-#                            simulated histories, threads under
-#                            ThreadSanitizer, models, crash points, coverage,
-#                            flipped operators, fuzzers
-#       --budget MINUTES     that long (40): to each stage a slice of it
-#       --full               every stage until it has reached its goal
-#       STAGE...             only these stages
-#   sh cmake/dev.sh fuzz [MINUTES]   fuzz every decoder and machine (10)
-#   sh cmake/dev.sh deps [core|all]   install packages and nothing else; for
-#                                     'all' get the source of abseil too
+#   sh cmake/dev.sh demo      run a small shop that survives crashes
+#   sh cmake/dev.sh test      run the quick tests
+#   sh cmake/dev.sh install [PREFIX]   install libraries and tool (/usr/local)
+#   sh cmake/dev.sh package   make a .deb and a .tar.gz in build/release
+#   sh cmake/dev.sh bench     compare ring lookups with the alternatives
+#       --quick               the same table from fewer rounds
+#       --full                all ring benchmarks, with charts
+#   sh cmake/dev.sh tidy [FILE...]     run clang-tidy
+#   sh cmake/dev.sh check [STAGE...]   run the long checks, which
+#                                      .github/CONTRIBUTING.md lists
+#       --budget MINUTES      divide this time among the stages (40)
+#       --full                run every stage to its goal
+#   sh cmake/dev.sh fuzz [MINUTES]     fuzz every decoder and machine (10)
+#   sh cmake/dev.sh deps [core|ci|all] only install packages
 #
-# Builds below build/, installs nothing but missing apt packages. Environment:
-#   TRIVET_DEPS=present   take the packages as they are: neither look nor install
+# Builds go to build/. Missing packages are installed with apt, through sudo if
+# necessary. Environment:
+#   TRIVET_DEPS=present   do not check or install packages
+#   TRIVET_WERROR=ON      make warnings errors in 'test', as CI does
 #   JOBS=N                parallel jobs (default: all processors)
 
 # Lists of packages and of stages are lists of words.
-# shellcheck disable=SC2086
+# shellcheck disable=SC2046,SC2086
 set -eu
+called_from=$PWD
 cd "$(dirname "$0")/.."
 self=cmake/dev.sh
 jobs=${JOBS:-$(getconf _NPROCESSORS_ONLN)}
-
-# --- Packages -----------------------------------------------------------------
-
-core_packages="cmake ninja-build g++ libabsl-dev libxxhash-dev libsqlite3-dev"
-all_packages="$core_packages ccache libgmock-dev libbenchmark-dev libcli11-dev
-              nlohmann-json3-dev pkg-config libhiredis-dev libpq-dev"
-check_packages="$all_packages clang clang-tidy-19 libclang-rt-dev dpkg-dev
-                g++-aarch64-linux-gnu g++-s390x-linux-gnu qemu-user-static
-                spin llvm python3-minimal libgrpc++-dev libprotobuf-dev
-                protobuf-compiler protobuf-compiler-grpc"
-bench_packages="$all_packages gnuplot-nox"
 
 say() { printf '\n== %s\n' "$*"; }
 fail() {
@@ -48,99 +38,23 @@ fail() {
   exit 1
 }
 
-by_hand() {
-  cat >&2 <<TEXT
-dev.sh: $1. Please install by hand:
-  to build and for the demonstration:
-    CMake 3.22 or newer, Ninja, a C++17 compiler (g++ 12, clang 14 or newer),
-    abseil-cpp (20220623 or newer), xxHash (0.8 or newer), SQLite
-  for the tests as well:
-    GoogleTest with GoogleMock, Google Benchmark, CLI11, nlohmann-json,
-    pkg-config; hiredis and libpq for their adapters
-  for 'tidy' and 'check' as well:
-    clang with its sanitizer run-time, llvm, clang-tidy 19, spin, Python 3;
-    gRPC and protobuf for the adapter of etcd
-  for 'bench' as well:
-    gnuplot
-On Debian bookworm:
-  apt-get install --no-install-recommends $2
-Then say so: TRIVET_DEPS=present sh cmake/dev.sh ...
-TEXT
-  exit 1
+# quietly LOG COMMAND...: shows the command's output only if it fails.
+quietly() {
+  output=$1
+  shift
+  "$@" >"$output" 2>&1 || { cat "$output" >&2; fail "failed: $*"; }
 }
 
-is_installed() {
-  [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
-}
-
-# deps PACKAGE...: installs those that are missing.
-deps() {
-  [ "${TRIVET_DEPS:-}" != present ] || return 0
-  command -v apt-get >/dev/null || by_hand "there is no apt here" "$*"
-  missing=
-  for package; do
-    is_installed "$package" || missing="$missing $package"
-  done
-  [ -n "$missing" ] || return 0
-  [ "$(id -u)" = 0 ] || by_hand "only root can install packages" "${missing# }"
-  say "installing:$missing"
-  export DEBIAN_FRONTEND=noninteractive
-  apt-get update -qq
-  apt-get install -y -qq --no-install-recommends $missing >build/apt.log 2>&1 ||
-    { cat build/apt.log >&2; rm -f build/apt.log; fail "apt-get failed"; }
-  rm -f build/apt.log
-}
-
-# Debian's abseil is not instrumented: ThreadSanitizer does not see what its
-# mutexes order, and reports what is no race. So 'tsan' builds one of its own,
-# from the source package, which comes from where the machine has its packages
-# from; the machine's own lists stay as they are.
-abseil_source() {
-  from=$PWD/build/abseil-source
-  [ ! -d "$from/abseil" ] && [ ! -d build/tsan-abseil ] || return 0
-  if [ "${TRIVET_DEPS:-}" = present ] || [ "$(id -u)" != 0 ]; then
-    fail "'tsan' needs the source of abseil, which only root gets, and not" \
-      "with TRIVET_DEPS=present; or put an abseil for C++17 that was built" \
-      "with clang++ -fsanitize=thread into build/tsan-abseil"
-  fi
-  say "getting the source of abseil"
-  rm -rf "$from"
-  mkdir -p "$from/lists/partial" "$from/cache"
-  cat >"$from/apt.conf" <<CONF
-Dir::Etc::SourceList "$from/sources.list";
-Dir::Etc::SourceParts "-";
-Dir::Etc::Trusted "/usr/share/keyrings/debian-archive-keyring.gpg";
-Dir::State::Lists "$from/lists";
-Dir::Cache "$from/cache";
-APT::Sandbox::User "root";
-CONF
-  # shellcheck disable=SC2016  # Those are apt's own.
-  line='deb-src $(REPO_URI) $(CODENAME) $(COMPONENT)'
-  (
-    cd "$from" && apt-get update -qq &&
-      apt-get indextargets --format "$line" 'Created-By: Packages' \
-        'Origin: Debian' | sort -u >sources.list &&
-      apt-get -c apt.conf update -qq &&
-      apt-get -c apt.conf source -qq libabsl-dev && mv abseil-*/ abseil
-  ) >build/apt.log 2>&1 ||
-    { cat build/apt.log >&2; rm -f build/apt.log; fail "apt-get failed"; }
-  rm -f build/apt.log
-}
+. cmake/ci/packages.sh
+. cmake/ci/commit_stages.sh
+. cmake/ci/stages.sh
+. cmake/ci/tidy.sh
+. cmake/ci/toolchains.sh
 
 # --- Building -----------------------------------------------------------------
 
-# Where there is ccache, what several builds compile alike is compiled once.
-use_ccache() {
-  if [ -z "${CMAKE_CXX_COMPILER_LAUNCHER:-}" ] && command -v ccache >/dev/null
-  then
-    export CMAKE_CXX_COMPILER_LAUNCHER=ccache
-    export CCACHE_DIR="${CCACHE_DIR:-$PWD/build/ccache}"
-  fi
-}
-
 # configure NAME [CMAKE-ARGUMENT...]: configures build/NAME.
 configure() {
-  use_ccache
   name=$1
   shift
   say "building build/$name"
@@ -148,9 +62,8 @@ configure() {
   cache=build/$name/CMakeCache.txt
   [ ! -f "$cache" ] || [ -z "$(find cmake/ci -name '*.cmake' -newer "$cache")" ] ||
     rm "$cache"
-  cmake -S . -B "build/$name" -G Ninja --log-level=STATUS "$@" \
-    >"build/$name.configure.log" 2>&1 ||
-    { cat "build/$name.configure.log" >&2; fail "cannot configure"; }
+  quietly "build/$name.configure.log" \
+    cmake -S . -B "build/$name" -G Ninja --log-level=STATUS "$@"
   sed -n '/-- trivet /,/-- Configuring/{/Configuring/!p;}' \
     "build/$name.configure.log"
 }
@@ -163,8 +76,8 @@ build() {
   cmake --build "build/$1" -j "$jobs" --target ${target:-all}
 }
 
-# run_tests STAGE NAME [CTEST-ARGUMENT...]: tests build/NAME. What ctest says is
-# kept for .ci/run to count.
+# run_tests STAGE NAME [CTEST-ARGUMENT...]: tests build/NAME. Leaves ctest's
+# output in build/STAGE.ctest.log for .ci/run.
 run_tests() {
   log=$PWD/build/$1.ctest.log
   name=$2
@@ -173,19 +86,42 @@ run_tests() {
   # shellcheck disable=SC3045  # Debian's sh has it.
   ulimit -c 0  # Some tests end processes on purpose.
   CLICOLOR=0 ctest --test-dir "build/$name" --output-on-failure \
-    --no-tests=error -j "$jobs" --output-log "$log" "$@"
+    --no-tests=error --no-label-summary -j "$jobs" --output-log "$log" "$@"
+  awk '/^\[  PASSED  \] [0-9]+ test/ { passed += $4 }
+       /^\[  SKIPPED \] [0-9]+ test/ { skipped += $4 }
+       END { if (passed) print "GoogleTest cases in these:", passed, "passed,",
+                               skipped + 0, "skipped" }' \
+    "build/$name/Testing/Temporary/LastTest.log"
 }
+
+# network_stores ON|OFF: prints the CMake options of the stores with a server.
+network_stores() {
+  printf -- "-DTRIVET_WITH_%s=$1 " REDIS ZOOKEEPER ETCD POSTGRES
+}
+
+# build_test ON|OFF: builds build/test with or without network stores and
+# benchmarks. CI builds both in turn, and so compiles the rest only once.
+build_test() {
+  build test -C cmake/ci/test.cmake -DTRIVET_WERROR="${TRIVET_WERROR:-OFF}" \
+    -DTRIVET_BUILD_BENCH="$1" $(network_stores "$1")
+}
+
+build_release() {
+  build release -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
+    -DTRIVET_BUILD_TESTS=OFF -DTRIVET_BUILD_BENCH=OFF
+}
+
+# --- Commands -----------------------------------------------------------------
 
 demo() {
   deps $core_packages
-  build demo -DCMAKE_BUILD_TYPE=Release -DTRIVET_BUILD_TESTS=OFF \
+  build demo -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
     -DTRIVET_BUILD_BENCH=OFF -DTRIVET_BUILD_CLI=OFF -DTRIVET_BUILD_TESTKIT=OFF \
-    -DTRIVET_WITH_REDIS=OFF -DTRIVET_WITH_ZOOKEEPER=OFF \
-    -DTRIVET_WITH_ETCD=OFF -DTRIVET_WITH_POSTGRES=OFF
+    -DTRIVET_BUILD_TESTS=OFF $(network_stores OFF)
   prefix=$PWD/build/demo/prefix
   cmake --install build/demo --prefix "$prefix" >/dev/null
   say "building examples/06_shop against the package"
-  cmake -S examples/06_shop -B build/demo/shop -G Ninja \
+  cmake -S examples/06_shop -B build/demo/shop -G Ninja -DCMAKE_UNITY_BUILD=ON \
     -DCMAKE_BUILD_TYPE=Release -DCMAKE_PREFIX_PATH="$prefix" >/dev/null
   cmake --build build/demo/shop -j "$jobs"
   say "the shop: 20,000 orders while machines die"
@@ -194,50 +130,72 @@ demo() {
     --data build/demo/data
 }
 
-build_test() {
-  build test -DCMAKE_BUILD_TYPE=Release -DTRIVET_WERROR=ON
-}
-
 test_() {
-  deps $all_packages
-  build_test
-  run_tests test test -LE slow
+  deps $test_packages
+  target=quick
+  build_test OFF
+  run_tests test test -L quick
 }
 
-# Everything lands in build/bench: the JSON of each program, tables.md, pictures.
+# install_ [PREFIX]: uses sudo only if the user cannot write to PREFIX.
+install_() {
+  prefix=${1:-/usr/local}
+  case $prefix in
+    -*) fail "install: '$prefix' is not a folder; use: install [PREFIX]" ;;
+    /*) ;;
+    *) prefix=$called_from/$prefix ;;
+  esac
+  deps $release_packages
+  build_release
+  say "installing to $prefix"
+  set -- cmake --install build/release --prefix "$prefix"
+  mkdir -p "$prefix" 2>/dev/null && [ -w "$prefix" ] || set -- as_root "$@"
+  # A manifest that root created would make the user's next install fail.
+  touch build/release/install_manifest.txt
+  quietly build/install.log "$@"
+}
+
+package() {
+  deps $release_packages dpkg-dev file
+  build_release
+  (cd build/release && cpack)
+}
+
+# measure PROGRAM ROUNDS SECONDS: writes build/bench/PROGRAM.json.
+measure() {
+  say "measuring: $1"
+  quietly "build/bench/$1.log" "build/bench/bench/$1_bench" \
+    --benchmark_out="build/bench/$1.json" --benchmark_repetitions="$2" \
+    --benchmark_min_time="$3" --benchmark_enable_random_interleaving=true
+}
+
 bench() {
-  every='.'
-  rounds="--benchmark_repetitions=9 --benchmark_min_time=0.05"
-  case ${1:-} in
+  rounds=25
+  target="summary_bench bench_tables"
+  case $* in
     '') ;;
-    --quick)
-      every='nodes:(10|100|1000)/|nodes:10000/vnodes:(1|40|160)(/|$)'
-      rounds="--benchmark_repetitions=1 --benchmark_min_time=0.005"
-      ;;
-    *) fail "bench: '$1' is not --quick; what is measured is a Release build" ;;
+    --quick) rounds=5 ;;
+    --full) target=all bench_packages="$bench_packages gnuplot-nox" ;;
+    *) fail "bench: unknown option '$*'; use --quick, --full or none" ;;
   esac
   deps $bench_packages
   build bench -DCMAKE_BUILD_TYPE=Release -DTRIVET_MODULES=ring \
     -DTRIVET_BUILD_TESTS=OFF -DTRIVET_BUILD_CLI=OFF -DTRIVET_BUILD_TESTKIT=OFF
   to=build/bench
-  for program in lookup change successor snapshot balance; do
-    say "measuring: $program"
-    "$to/bench/${program}_bench" --benchmark_out="$to/$program.json" \
-      --benchmark_filter="$every" $rounds \
-      --benchmark_enable_random_interleaving=true >"$to/$program.log" 2>&1 ||
-      { cat "$to/$program.log" >&2; fail "cannot measure"; }
-  done
-  "$to/bench/bench_tables" "$to" >"$to/tables.md" || fail "cannot make tables"
-  for picture in lookup change balance; do
-    gnuplot -e "folder='$to'" "bench/$picture.gp" || fail "cannot draw"
-  done
-  say "$to/tables.md, and $to/*.svg"
+  measure summary "$rounds" 0.02
+  "$to/bench/bench_tables" "$to" --summary >"$to/tables.md"
+  if [ "$*" = --full ]; then
+    for program in lookup change successor snapshot balance; do
+      measure "$program" 9 0.05
+    done
+    { echo && "$to/bench/bench_tables" "$to"; } >>"$to/tables.md"
+    for picture in lookup change balance; do
+      gnuplot -e "folder='$to'" "bench/$picture.gp"
+    done
+    say "$to/tables.md, and $to/*.svg"
+  fi
   cat "$to/tables.md"
 }
-
-# --- What is slow -------------------------------------------------------------
-
-. cmake/ci/stages.sh  # The stages, check.
 
 command=${1:-help}
 [ $# -eq 0 ] || shift
@@ -245,7 +203,9 @@ command=${1:-help}
 case $command in
   demo) demo ;;
   test) test_ ;;
-  tidy) tidy ;;
+  install) install_ "$@" ;;
+  package) package ;;
+  tidy) tidy "$@" ;;
   bench) bench "$@" ;;
   check) check "$@" ;;
   fuzz) check --budget "${1:-10}" fuzz ;;
@@ -253,11 +213,12 @@ case $command in
   deps)
     case ${1:-all} in
       core) deps $core_packages ;;
+      ci) deps $ci_packages $servers_packages ;;
       all)
         deps $check_packages
         abseil_source
         ;;
-      *) fail "deps: '$1' is neither core nor all" ;;
+      *) fail "deps: '$1' is not core, ci or all" ;;
     esac
     ;;
   help) sed -n '4,/^$/s/^# \{0,1\}//p' "$self" ;;

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # What a lock costs on real servers, beside each store's own client library.
 add_executable(lock_cost main.cc contest.cc layers.cc ../memory.cc)
+set_target_properties(lock_cost PROPERTIES UNITY_BUILD OFF)
 trivet_compile_options(lock_cost)
 target_include_directories(lock_cost PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(lock_cost PRIVATE trivet::lock trivet::memory trivet::thread
@@ -24,6 +25,6 @@ if(TARGET trivet_etcd)
 endif()
 trivet_lock_cost(postgres PostgreSQL::PostgreSQL)
 trivet_lock_cost(redis hiredis::hiredis)
-trivet_lock_cost(sqlite SQLite::SQLite3)
+trivet_lock_cost(sqlite SQLite3::SQLite3)
 find_package(ZooKeeper REQUIRED)
 trivet_lock_cost(zookeeper ZooKeeper::zookeeper_mt)

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # cmake -C cmake/ci/asan.cmake: AddressSanitizer and UndefinedBehaviorSanitizer;
 # and thread safety, which clang analyses and g++ does not.
+include(${CMAKE_CURRENT_LIST_DIR}/unity.cmake)
+set(TRIVET_BATCH_TESTS ON CACHE BOOL "")
 set(CMAKE_BUILD_TYPE Debug CACHE STRING "")
 set(CMAKE_CXX_COMPILER clang++ CACHE STRING "")
 set(CMAKE_CXX_FLAGS

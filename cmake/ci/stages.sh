@@ -8,9 +8,9 @@
 # slice of the time is over: $slice seconds, none where that is empty. The others
 # take what they take.
 
-# shellcheck disable=SC2086,SC2154
+# shellcheck disable=SC2046,SC2086,SC2154
 stages="processors sim states fuzz asan tidy mutants models mutation servers \
-tsan ring lock txn packaging coverage"
+tsan ring lock txn packaging coverage toolchains"
 slice=${TRIVET_SLICE:-}
 
 # figure PROMISE REACHED GOAL: a line of the table that check ends with.
@@ -27,21 +27,26 @@ number_of() {
   ctest --test-dir "build/$1" -N -L "$2" | sed -n 's/^Total Tests: //p'
 }
 
-asan() {
-  build asan -C cmake/ci/asan.cmake
-  export ASAN_OPTIONS=malloc_context_size=8  # More cost up to a tenth.
-  run_tests asan asan -LE "slow|packaging|examples|tidy|servers"
-  same_histories asan
+# Where there is ccache, what several builds compile alike is compiled once.
+use_ccache() {
+  if [ -z "${CMAKE_CXX_COMPILER_LAUNCHER:-}" ] && command -v ccache >/dev/null
+  then
+    export CMAKE_CXX_COMPILER_LAUNCHER=ccache
+    export CCACHE_DIR="${CCACHE_DIR:-$PWD/build/ccache}"
+  fi
 }
 
-tidy() {
-  deps $check_packages
-  say "clang-tidy over src/"
-  cmake -S . -B build/tidy -G Ninja -DCMAKE_EXPORT_COMPILE_COMMANDS=ON \
-    -DCMAKE_CXX_COMPILER=clang++ -DTRIVET_BUILD_TESTS=OFF \
-    -DTRIVET_BUILD_BENCH=OFF >/dev/null
-  find src -name '*.cc' | sort |
-    xargs -P "$jobs" -n 1 clang-tidy-19 -p build/tidy --quiet
+# Everything, fully optimized and with planted bugs; one ctest test per case.
+build_full() {
+  build full -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
+    -DTRIVET_WERROR=ON
+}
+
+# CI's sanitizer stage with the long tests added.
+asan() {
+  build_asan
+  run_tests asan asan -LE "$not_sanitized"
+  same_histories asan
 }
 
 # The ring on other processors, emulated: with NEON, and with neither SSE2 nor
@@ -63,51 +68,36 @@ processors() {
 
 # Every way to use the package, with archives and with shared libraries.
 packaging() {
-  build_test
-  run_tests packaging-static test -L slow
+  build_full
+  run_tests packaging-static full -L slow
   build shared -C cmake/ci/shared.cmake
   run_tests packaging-shared shared
 }
 
 # Every planted bug is found, and how soon.
 mutants() {
-  build_test
-  run_tests mutants test -L mutant
+  target=mutants
+  build_full
+  run_tests mutants full -L mutant
   sed -n 's/^found \([a-z_]*\) after \([0-9]*\) histories.*/\2 \1/p' \
-    build/test/Testing/Temporary/LastTest.log | sort -n >build/mutants.txt
+    build/full/Testing/Temporary/LastTest.log | sort -n >build/mutants.txt
   say "histories until each planted bug was found"
   cat build/mutants.txt
   figure "planted bugs" "$(wc -l <build/mutants.txt) found" ">= 40, all found"
 }
 
-# The adapters on real servers, which are unpacked and not installed; and next to
-# foreign clients. Installing zookeeper enables and starts nothing: that would be
-# zookeeperd.
-servers_packages="libjemalloc2 liblzf1 python3-redis libicu72 libxml2 tzdata
-                  openssl libevent-2.1-7 libc-ares2 zookeeper
-                  libzookeeper-mt-dev
-                  default-jdk-headless libcurator-recipes-java
-                  libcurator-framework-java libcurator-client-java
-                  libslf4j-java python3-kazoo"
+# The adapters on real servers, and beside other clients of the same stores.
 servers() {
-  deps $check_packages $servers_packages
-  sh cmake/ci/servers.sh build/servers
-  set -- -DTRIVET_SERVERS="$PWD/build/servers" -DTRIVET_WITH_REDIS=ON \
-    -DTRIVET_WITH_ZOOKEEPER=ON -DTRIVET_WITH_ETCD=ON -DTRIVET_WITH_POSTGRES=ON
   target="servers conformance_sqlite_test"
-  build asan -C cmake/ci/asan.cmake "$@"
+  build_asan
   run_tests servers asan -L servers -j $((2 * jobs))  # They wait a lot.
-  run_tests sqlite asan -R "Sqlite.*Suite\."  # The store that has no server.
-  # What a busy machine left unchecked, one at a time.
-  : >build/servers.again.log
-  skipped=$(sed -n 's/^[[:space:]]*\([0-9]*\) - .* (Skipped)$/,\1/p' \
-    build/servers.ctest.log | tr -d '\n')
-  [ -z "$skipped" ] || ctest --test-dir build/asan -I "0,0,0$skipped" \
-    --output-on-failure --output-log build/servers.again.log
-  promises build/servers.ctest.log build/sqlite.ctest.log \
+  quietly build/sqlite.log build/asan/tests/conformance/conformance_sqlite_test
+  rerun_skipped servers
+  promises build/servers.ctest.log build/sqlite.log \
     build/servers.again.log >>build/figures.txt
 
-  configure on-servers -DCMAKE_BUILD_TYPE=Release -DTRIVET_WERROR=ON "$@"
+  configure on-servers -DCMAKE_BUILD_TYPE=Release -DTRIVET_WERROR=ON \
+    -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)
   nemeses=$(find tests/adapters -name '*_nemesis_test.cc' | sed 's/\.cc$//')
   # shellcheck disable=SC2046  # They are words.
   cmake --build build/on-servers -j "$jobs" \
@@ -126,8 +116,8 @@ servers() {
   }' "$log" >>build/figures.txt
 }
 
-# promises LOG...: the figures of what ctest says there: of each backend's
-# conformance, and of foreign clients.
+# promises LOG...: the figures of what ctest or GoogleTest says there: of each
+# backend's conformance, and of foreign clients.
 promises() {
   awk '/ Test +#[0-9]+: / {
          test = $0
@@ -135,6 +125,7 @@ promises() {
          sub(/ .*/, "", test)
          kept[test] += / Passed /
        }
+       /^\[ +(OK|SKIPPED) \] .* ms\)$/ { kept[$4] += $2 == "OK" }
        END {
          for (test in kept) {
            if (test ~ /Suite\./) {
@@ -170,8 +161,9 @@ nemesis() {
 
 # Histories that nobody has seen before, of every scenario.
 sim() {
-  build_test
-  program=build/test/tests/sim/trivet_sim
+  target=trivet_sim
+  build_full
+  program=build/full/tests/sim/trivet_sim
   scenarios=$("$program" --list)
   parts=$(echo "$scenarios" | wc -l)
   for scenario in $scenarios; do
@@ -240,15 +232,15 @@ models() {
 # run out, what a power loss may leave of a log, and every way to damage one a
 # little. Each has one thread.
 states() {
-  build_test
+  target="txn_enumeration_test txn_out_of_memory_test file_test"
+  build_full
   stride=1 allocations=1 seeds=1000
   [ -z "$slice" ] || stride=20 allocations=5 seeds=100
   export TRIVET_ENUMERATION_STRIDE=$stride
   export TRIVET_ALLOCATION_STRIDE=$allocations TRIVET_CRASH_SEEDS=$seeds
-  at=build/test/tests
+  at=build/full/tests
   printf '%s\n' "$at/txn/txn_enumeration_test" "$at/txn/txn_out_of_memory_test" \
-    "$at/adapters/file/file_log_crash_test" \
-    "$at/adapters/file/file_log_damage_test" |
+    "$at/adapters/file/file_test" |
     xargs -P "$jobs" -n 1 sh "$self" stage states_of
   figure "crash points of a transaction" \
     "$(sum_of enumeration txn_enumeration) runs, 0 violations" ">= 500,000, 0"
@@ -256,10 +248,10 @@ states() {
     "$(sum_of "out of memory" txn_out_of_memory) deaths, 0 violations" \
     "every one, 0"
   figure "crash states of the file log" \
-    "$(sum_of states file_log_crash), none bad" ">= 100,000, 0"
+    "$(sum_of states file), none bad" ">= 100,000, 0"
   figure "bit flips and truncations of a log" \
-    "$(sum_of "bit flips" file_log_damage) and \
-$(sum_of truncations file_log_damage) refused, the rest harmless" "every one"
+    "$(sum_of "bit flips" file) and \
+$(sum_of truncations file) refused, the rest harmless" "every one"
 }
 
 # states_of PROGRAM
@@ -297,18 +289,18 @@ coverage() {
 # same_histories BUILD: its simulator, which was compiled in another way, goes
 # through the same histories as that of the tests.
 same_histories() {
-  (target=trivet_sim && build_test) || return 1
-  scenarios=$(build/test/tests/sim/trivet_sim --list) || return 1
+  (target=trivet_sim && build_full) || return 1
+  scenarios=$(build/full/tests/sim/trivet_sim --list) || return 1
   for scenario in $scenarios; do
     seeds=1-60
     [ "${scenario#long_}" = "$scenario" ] || seeds=1-2
-    for name in test "$1"; do
+    for name in full "$1"; do
       "build/$name/tests/sim/trivet_sim" "$scenario" --seeds "$seeds" \
         --jobs "$jobs" >"build/$name.histories" || return 1
     done
-    cmp build/test.histories "build/$1.histories" || return 1
+    cmp build/full.histories "build/$1.histories" || return 1
   done
-  figure "histories of builds test and $1" "the same" "the same"
+  figure "histories of builds full and $1" "the same" "the same"
 }
 
 # Flips operators of the core, one at a time: do tests fail?
@@ -316,7 +308,6 @@ mutation() {
   deps $check_packages
   log=build/mutation.log
   say "flipping operators"
-  use_ccache
   result=0
   python3 cmake/ci/mutate.py build/mutation 40 $slice >"$log" || result=1
   cat "$log"
@@ -365,9 +356,7 @@ ring() { alone ring ring; }
 # With the stores that are here, and as on a machine without client libraries.
 lock() {
   alone lock lock
-  alone lock-bare lock -DTRIVET_WITH_SQLITE=OFF -DTRIVET_WITH_REDIS=OFF \
-    -DTRIVET_WITH_ZOOKEEPER=OFF -DTRIVET_WITH_ETCD=OFF \
-    -DTRIVET_WITH_POSTGRES=OFF
+  alone lock-bare lock -DTRIVET_WITH_SQLITE=OFF $(network_stores OFF)
 }
 txn() { alone txn txn; }
 
@@ -395,6 +384,7 @@ check() {
     shift
   done
   deps $check_packages
+  use_ccache
   rm -f build/figures.txt
   begin=$(date +%s)
   report=

@@ -35,6 +35,13 @@ function(trivet_client_adapter name targets debian)
   endif()
   if(NOT reason)
     add_subdirectory(${name})
+    # Several archives contain these files. As separate objects they are linked
+    # once; inside unity objects they would be defined twice.
+    file(GLOB shared ${CMAKE_CURRENT_SOURCE_DIR}/net/*.cc)
+    set_source_files_properties(${shared} TARGET_DIRECTORY trivet_${name}
+                                PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+    separate_arguments(debian)
+    set_property(GLOBAL APPEND PROPERTY TRIVET_DEBIAN_CLIENTS ${debian})
   elseif(with STREQUAL "ON")
     message(FATAL_ERROR "TRIVET_WITH_${NAME} is ON, but: ${reason}")
   else()
@@ -42,7 +49,7 @@ function(trivet_client_adapter name targets debian)
   endif()
 endfunction()
 
-trivet_client_adapter(sqlite SQLite::SQLite3 libsqlite3-dev)
+trivet_client_adapter(sqlite SQLite3::SQLite3 libsqlite3-dev)
 trivet_client_adapter(redis hiredis::hiredis libhiredis-dev)
 trivet_client_adapter(zookeeper "" "")  # It speaks for itself.
 trivet_client_adapter(etcd "gRPC::grpc++;protobuf::protoc"

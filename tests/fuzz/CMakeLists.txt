@@ -29,6 +29,7 @@ function(trivet_fuzz name)
     target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR})
     target_link_libraries(${program} PRIVATE fuzz_support ${arg_DEPS})
   endforeach()
+  add_dependencies(sanitized ${name}_replay)
   add_test(NAME fuzz.${name} COMMAND ${name}_replay
                                      ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name}
                                      ${arg_SEEDS})
@@ -81,8 +82,9 @@ if(TARGET trivet_redis)
     DEPS trivet::host hiredis::hiredis absl::strings)
 endif()
 if(TARGET trivet_testkit)
-  trivet_fuzz(
-    replay_file
-    SOURCES ${PROJECT_SOURCE_DIR}/src/testing/replay_file.cc
-    DEPS trivet::testkit absl::strings)
+  set(hidden "")
+  if(BUILD_SHARED_LIBS)  # The shared library does not export this parser.
+    set(hidden ${PROJECT_SOURCE_DIR}/src/testing/replay_file.cc)
+  endif()
+  trivet_fuzz(replay_file SOURCES ${hidden} DEPS trivet::testkit absl::strings)
 endif()

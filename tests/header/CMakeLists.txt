@@ -22,8 +22,26 @@ foreach(component IN LISTS components)
   endforeach()
   set(target trivet_header_test_${component})
   add_executable(${target} main.cc ${sources})
+  set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
   trivet_compile_options(${target})
   target_link_libraries(${target} PRIVATE trivet::${component})
   add_test(NAME header.${component} COMMAND ${target})
   set_tests_properties(header.${component} PROPERTIES LABELS header)
 endforeach()
+
+# The examples in the comments of all public headers compile. Errors point to the
+# line in the header.
+find_program(TRIVET_AWK NAMES awk mawk gawk REQUIRED)
+file(GLOB_RECURSE headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.h)
+set(extract ${CMAKE_CURRENT_SOURCE_DIR}/extract_snippets.awk)
+add_custom_command(
+  OUTPUT snippets.cc
+  COMMAND ${TRIVET_AWK} -v out=snippets.cc -f ${extract} ${headers}
+  DEPENDS ${extract} ${headers}
+  VERBATIM)
+trivet_test_objects(header_snippets SOURCES snippets.cc snippet_context.h
+                    DEPS trivet::host)
+set_target_properties(header_snippets PROPERTIES EXCLUDE_FROM_ALL OFF)
+target_compile_options(header_snippets PRIVATE -O0 -Wno-shadow -Wno-unused
+                                               -Wno-unused-parameter)
+add_dependencies(quick header_snippets)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(subject backoff bytes crc32c call_gate pump random wait)
-  trivet_test(NAME internal_${subject}_test SOURCES ${subject}_test.cc
-              DEPS trivet::host)
-endforeach()
+trivet_test(
+  NAME internal_test QUICK
+  SOURCES backoff_test.cc bytes_test.cc call_gate_test.cc crc32c_test.cc
+          pump_test.cc random_test.cc wait_test.cc
+  DEPS trivet::host)

@@ -2,6 +2,7 @@
 # The libraries' own sources, compiled once more with the planted bugs in them.
 # Tests that must find some link this instead of the libraries.
 add_library(trivet_mutants STATIC EXCLUDE_FROM_ALL)
+set_target_properties(trivet_mutants PROPERTIES UNITY_BUILD_MODE GROUP)
 trivet_compile_options(trivet_mutants)
 target_include_directories(trivet_mutants PRIVATE ${PROJECT_SOURCE_DIR})
 target_include_directories(trivet_mutants PUBLIC ${PROJECT_SOURCE_DIR}/include)
@@ -19,6 +20,7 @@ foreach(component host ring lock txn file memory testkit)
   foreach(source IN LISTS sources)
     cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${folder} NORMALIZE)
     target_sources(trivet_mutants PRIVATE ${source})
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${component})
   endforeach()
   foreach(kind PUBLIC_DEPS PRIVATE_DEPS)
     get_property(deps GLOBAL PROPERTY TRIVET_${component}_${kind})

@@ -2,7 +2,7 @@
 # The package, used by strangers: see cmake/TrivetStranger.cmake.
 #
 # stranger/use_COMPONENT.cc is a program for each component. The label `slow`
-# stands on what `dev.sh test` leaves to `dev.sh check`.
+# stands on what CI leaves to `dev.sh check`.
 include(TrivetStranger)
 get_property(components GLOBAL PROPERTY TRIVET_COMPONENTS)
 get_property(not_built GLOBAL PROPERTY TRIVET_NOT_BUILT)
@@ -64,6 +64,53 @@ trivet_stranger_test(
   NAME packaging.other_minor_version PROJECT ${stranger} LABELS packaging
   ARGS -DCOMPONENTS=host -DVERSION=${PROJECT_VERSION_MAJOR}.${next_minor}
   EXPECT_ERROR "compatible with requested version")
+add_test(
+  NAME packaging.later_release
+  COMMAND ${CMAKE_COMMAND} -D VERSION=${PROJECT_VERSION} -D
+          VERSION_FILE=${PROJECT_BINARY_DIR}/package/trivet-config-version.cmake
+          -P ${CMAKE_CURRENT_SOURCE_DIR}/later_release.cmake)
+set_tests_properties(packaging.later_release PROPERTIES LABELS packaging)
+
+# A missing dependency is an error only for a component that was asked for.
+trivet_stranger_test(
+  NAME packaging.needs_abseil PROJECT ${stranger} LABELS packaging
+  ARGS -DNAME_NONE=ON -DCMAKE_DISABLE_FIND_PACKAGE_absl=ON
+  EXPECT_ERROR "package: trivet's component 'host' needs the package absl")
+if(TARGET trivet_sqlite AND NOT BUILD_SHARED_LIBS)
+  set(no_sqlite -DCMAKE_DISABLE_FIND_PACKAGE_SQLite3=ON)
+  trivet_stranger_test(
+    NAME packaging.skips_unusable_component PROJECT ${stranger} LABELS packaging
+    ARGS -DCOMPONENTS=lock -DNAME_NONE=ON ${no_sqlite} RUN use_lock)
+  trivet_stranger_test(
+    NAME packaging.names_missing_dependency PROJECT ${stranger} LABELS packaging
+    ARGS -DCOMPONENTS=sqlite ${no_sqlite}
+    EXPECT_ERROR "package: trivet's component 'sqlite' needs the package SQLite3")
+endif()
+
+# trivet_copied_example_test(WAY TOOL [LABEL]): see copied_example.sh.
+function(trivet_copied_example_test way tool)
+  set(test packaging.copied_example_${way})
+  find_program(tool_path ${tool} NO_CACHE)
+  if(NOT tool_path)
+    message(STATUS "trivet's test ${test} needs ${tool}")
+    return()
+  endif()
+  add_test(NAME ${test}
+           COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/copied_example.sh ${way}
+                   ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
+  set(environment "CXX=${CMAKE_CXX_COMPILER}" "CXXFLAGS=${CMAKE_CXX_FLAGS}"
+                  "CMAKE_GENERATOR=${CMAKE_GENERATOR}"
+                  "CMAKE_BUILD_TYPE=$<CONFIG>")
+  set_tests_properties(
+    ${test} PROPERTIES LABELS "packaging;${ARGN}" TIMEOUT 600
+                       ENVIRONMENT "${environment}" RESOURCE_LOCK cpack)
+endfunction()
+if(TARGET trivet_ring AND PROJECT_IS_TOP_LEVEL)
+  trivet_copied_example_test(TGZ tar)
+  trivet_copied_example_test(DEB dpkg-shlibdeps)
+  trivet_copied_example_test(git git)
+  trivet_copied_example_test(git_install git slow)
+endif()
 
 # The other ways in.
 find_program(TRIVET_PKG_CONFIG pkg-config)

@@ -1,20 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
+set(largest "")
+if(CMAKE_BUILD_TYPE STREQUAL "Release"
+   AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+  set(largest RingBuilder.Accepts2To24Points)
+endif()
+
 # model.cc and foreign_model.cc are second implementations of the placements, so
 # they need xxHash too.
 trivet_test(
-  NAME ring_test
+  NAME ring_test QUICK
   SOURCES bounded_load_test.cc build_test.cc change_test.cc diff_test.cc
           digest_test.cc foreign_model.cc foreign_ring_test.cc foreign_test.cc
           golden_test.cc lookup_test.cc model.cc movement_test.cc shared_ring_test.cc
           tie_test.cc vnodes_test.cc walk_test.cc
-  DEPS trivet::ring absl::strings)
+  DEPS trivet::ring absl::strings
+  LONG RingChange.AnyChain* RingChange.InTheMemory* RingForeign.PointsAre*
+       RingVnodes.AreExactForUniform* *.AnswersAsTheModel/* ${largest})
 # Alone, because it replaces operator new.
 trivet_test(
   NAME ring_allocation_test
   SOURCES allocation_test.cc model.cc
   DEPS trivet::ring)
-if(CMAKE_BUILD_TYPE STREQUAL "Release"
-   AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+if(largest)
   target_compile_definitions(ring_test PRIVATE TRIVET_TEST_LARGEST_RING)
 endif()
 foreach(test ring_test ring_allocation_test)
@@ -32,6 +39,7 @@ target_include_directories(ring_processor_check PRIVATE ${PROJECT_SOURCE_DIR}
                                                 ${PROJECT_SOURCE_DIR}/include)
 target_include_directories(ring_processor_check SYSTEM
                            PRIVATE ${TRIVET_XXHASH_INCLUDE_DIR})
+add_dependencies(sanitized ring_processor_check)
 add_test(NAME RingProcessor.FindsWhatEveryOtherFinds
          COMMAND ring_processor_check)
 set_tests_properties(RingProcessor.FindsWhatEveryOtherFinds PROPERTIES LABELS

@@ -35,6 +35,7 @@ trivet_test(
   SOURCES audit_test.cc run_test.cc shop_process.cc
   DEPS shop_sources
   LABELS shop
+  LONG AuditTest.*
   TIMEOUT 300)
 trivet_test(
   NAME shop_kill_test

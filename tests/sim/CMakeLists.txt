@@ -25,6 +25,10 @@ if(NOT modules)
   return()
 endif()
 
+# These use the same file-local names as the files of txn.
+set_source_files_properties(lock_world.cc ring_world.cc
+                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
 # trivet_sim_worlds(NAME LIBRARY...): the worlds over these libraries.
 function(trivet_sim_worlds name)
   trivet_test_objects(${name} SOURCES ${worlds} DEPS ${ARGN})
@@ -46,6 +50,7 @@ endfunction()
 list(TRANSFORM modules PREPEND trivet:: OUTPUT_VARIABLE components)
 trivet_sim_worlds(sim_worlds trivet::testkit ${components})
 trivet_sim_program(trivet_sim sim_worlds)
+add_dependencies(sanitized trivet_sim)
 set(programs trivet_sim)
 if(TARGET trivet_mutants)
   trivet_sim_worlds(sim_mutant_worlds trivet_mutants)
@@ -56,6 +61,20 @@ else()
                                       ${CMAKE_CURRENT_SOURCE_DIR}/bugs.cc)
 endif()
 list(TRANSFORM programs REPLACE "(.+)" "$<TARGET_FILE:\\1>")
+
+# For `dev.sh test`: about two seconds of each scenario.
+function(trivet_sim_sample scenario module histories)
+  if(module IN_LIST modules)
+    add_test(NAME Sim.${scenario}_sample
+             COMMAND trivet_sim ${scenario} --seeds 1-${histories})
+    set_tests_properties(Sim.${scenario}_sample PROPERTIES LABELS sim)
+    trivet_quick_test(Sim.${scenario}_sample trivet_sim)
+  endif()
+endfunction()
+trivet_sim_sample(txn txn 400)
+trivet_sim_sample(txn_on_files txn 400)
+trivet_sim_sample(lock lock 400)
+trivet_sim_sample(ring ring 100)
 
 # 5,000 histories of each scenario, in shards that run side by side.
 set(shards 4)
@@ -70,7 +89,7 @@ foreach(scenario IN ITEMS txn lock ring)
     add_test(NAME Sim.${scenario}_shard_${shard}
              COMMAND trivet_sim ${scenario} --seeds ${first}-${last})
     set_tests_properties(Sim.${scenario}_shard_${shard}
-                         PROPERTIES LABELS sim TIMEOUT 600)
+                         PROPERTIES LABELS sim-long TIMEOUT 600)
   endforeach()
 
   # The same histories from each program, from every run, however many
@@ -79,7 +98,7 @@ foreach(scenario IN ITEMS txn lock ring)
     NAME Sim.${scenario}_is_repeatable
     COMMAND ${CMAKE_COMMAND} "-DPROGRAMS=${programs}" -DSCENARIO=${scenario}
             -P ${CMAKE_CURRENT_SOURCE_DIR}/repeat.cmake)
-  set_tests_properties(Sim.${scenario}_is_repeatable PROPERTIES LABELS sim)
+  set_tests_properties(Sim.${scenario}_is_repeatable PROPERTIES LABELS sim-long)
   file(STRINGS seeds.txt once_failed REGEX "^history ${scenario} ")
   if(once_failed)
     add_test(NAME Sim.${scenario}_seeds_that_once_failed
@@ -96,7 +115,7 @@ if(txn IN_LIST modules)
     add_test(NAME Sim.txn_on_files_shard_${shard}
              COMMAND trivet_sim txn_on_files --seeds ${first}-${last})
     set_tests_properties(Sim.txn_on_files_shard_${shard}
-                         PROPERTIES LABELS sim TIMEOUT 600)
+                         PROPERTIES LABELS sim-long TIMEOUT 600)
   endforeach()
   add_test(NAME Sim.long_txn COMMAND trivet_sim long_txn --seeds 1-25)
   add_test(NAME Sim.txn_on_files_seeds_that_once_failed
@@ -104,7 +123,7 @@ if(txn IN_LIST modules)
                    ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)
   set_tests_properties(Sim.txn_on_files_seeds_that_once_failed
                        PROPERTIES LABELS sim)
-  set_tests_properties(Sim.long_txn PROPERTIES LABELS sim TIMEOUT 600)
+  set_tests_properties(Sim.long_txn PROPERTIES LABELS sim-long TIMEOUT 600)
 endif()
 
 # No fault is dead.
@@ -112,11 +131,12 @@ trivet_test(
   NAME sim_fault_classes_test
   SOURCES fault_classes_test.cc
   DEPS sim_worlds
-  LABELS sim)
+  LABELS sim-long)
 trivet_test(
   NAME sim_file_disk_test
   SOURCES file_disk_test.cc file_disk.cc
-  DEPS test_memory_disk trivet::testkit trivet::file)
+  DEPS test_memory_disk trivet::testkit trivet::file
+  LABELS long)
 
 # A history's scripts lead to what it did, and a planted bug's to what it did.
 if(txn IN_LIST modules)
@@ -124,7 +144,7 @@ if(txn IN_LIST modules)
     NAME sim_script_test
     SOURCES script_test.cc
     DEPS sim_worlds txn_test_scripts
-    LABELS sim)
+    LABELS sim-long)
   trivet_test(
     NAME sim_script_mutant_test
     SOURCES script_mutant_test.cc bugs.cc ../txn/script_parser.cc
@@ -136,7 +156,9 @@ if(NOT TARGET trivet_mutants)
   return()
 endif()
 
+add_dependencies(mutants trivet_sim trivet_sim_mutants)
 if(txn IN_LIST modules)
+  add_dependencies(mutants txn_script_test)
   add_test(
     NAME Sim.a_failing_seed_becomes_a_script
     COMMAND ${CMAKE_COMMAND} -DMUTANTS=$<TARGET_FILE:trivet_sim_mutants>

@@ -11,7 +11,7 @@ endif()
 if(TARGET trivet_txn)
   list(APPEND subjects txn_checkers faulty_resource)
 endif()
-foreach(subject IN LISTS subjects)
-  trivet_test(NAME testing_${subject}_test SOURCES ${subject}_test.cc
-              DEPS trivet::testkit)
-endforeach()
+list(TRANSFORM subjects APPEND _test.cc)
+trivet_test(NAME testing_test QUICK SOURCES ${subjects} DEPS trivet::testkit
+            LONG SimDeath.AHistoryThatNeverEnds* SimDeath.TheLimitIs*
+                 SimMain.TheNumberOfJobs*)

@@ -2,24 +2,20 @@
 trivet_test_objects(txn_test_scripts SOURCES script_parser.cc script_runner.cc
                     DEPS trivet::txn)
 trivet_test(
-  NAME txn_script_test
-  SOURCES script_test.cc
+  NAME txn_script_test QUICK
+  SOURCES codec_test.cc decision_test.cc direct_world.cc matrix_test.cc
+          memory_test.cc recorded_test.cc script_test.cc transaction_test.cc
+          walk_test.cc
   DEPS txn_test_scripts
   LABELS script)
+trivet_test(
+  NAME txn_driver_test QUICK
+  SOURCES driver_calls_test.cc driver_commit_test.cc driver_destruction_test.cc
+          driver_every_call_test.cc driver_every_fault_test.cc
+          driver_file_log_test.cc driver_open_test.cc driver_recovery_test.cc
+          driver_threads_test.cc mailer_test.cc
+  DEPS trivet::txn trivet::thread trivet::inprocess trivet::file)
 
-foreach(subject calls commit destruction every_call every_fault open recovery)
-  trivet_test(NAME txn_driver_${subject}_test
-              SOURCES driver_${subject}_test.cc DEPS trivet::txn)
-endforeach()
-trivet_test(NAME txn_mailer_test SOURCES mailer_test.cc DEPS trivet::txn)
-if(TARGET trivet_thread AND TARGET trivet_inprocess AND TARGET trivet_file)
-  foreach(subject file_log threads)
-    trivet_test(
-      NAME txn_driver_${subject}_test
-      SOURCES driver_${subject}_test.cc
-      DEPS trivet::txn trivet::thread trivet::inprocess trivet::file)
-  endforeach()
-endif()
 # Not where ThreadSanitizer brings an operator new that nobody can replace.
 if(TARGET trivet_thread AND TARGET trivet_inprocess AND TARGET trivet_file
    AND TARGET trivet_lock AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
@@ -27,37 +23,21 @@ if(TARGET trivet_thread AND TARGET trivet_inprocess AND TARGET trivet_file
     NAME txn_out_of_memory_test
     SOURCES out_of_memory_test.cc
     DEPS trivet::txn trivet::lock trivet::thread trivet::inprocess trivet::file
+    LABELS long
     TIMEOUT 1800)
 endif()
-trivet_test(
-  NAME txn_matrix_test
-  SOURCES matrix_test.cc
-  DEPS txn_test_scripts
-  LABELS script)
 
-trivet_test(NAME txn_decision_test SOURCES decision_test.cc direct_world.cc
-            DEPS trivet::txn)
-trivet_test(NAME txn_codec_test SOURCES codec_test.cc DEPS txn_test_scripts)
-trivet_test(NAME txn_transaction_test SOURCES transaction_test.cc
-            DEPS trivet::txn)
-trivet_test(
-  NAME txn_recorded_test
-  SOURCES recorded_test.cc
-  DEPS txn_test_scripts
-  LABELS script)
-trivet_test(NAME txn_memory_test SOURCES memory_test.cc DEPS trivet::txn)
-trivet_test(NAME txn_walk_test SOURCES walk_test.cc DEPS trivet::txn)
 trivet_test_objects(txn_test_model SOURCES model.cc model_check.cc
                     DEPS trivet::txn)
 trivet_test(NAME txn_model_test SOURCES model_test.cc DEPS txn_test_model
-            TIMEOUT 300)
+            LABELS long TIMEOUT 300)
 
 if(TARGET trivet_testkit)
   trivet_test_objects(txn_test_enumeration
                       SOURCES enumeration.cc small_world.cc
                       DEPS trivet::txn trivet::testkit)
   trivet_test(NAME txn_enumeration_test SOURCES enumeration_test.cc
-              DEPS txn_test_enumeration TIMEOUT 3600)
+              DEPS txn_test_enumeration LABELS long TIMEOUT 3600)
 endif()
 
 # Both find planted bugs.

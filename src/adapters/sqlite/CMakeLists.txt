@@ -11,4 +11,4 @@ trivet_library(
           worker.cc
   HEADERS adapters/sqlite
   PUBLIC_DEPS trivet::lock
-  PRIVATE_DEPS absl::strings SQLite::SQLite3)
+  PRIVATE_DEPS absl::strings SQLite3::SQLite3)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-trivet_test(NAME open_lock_backend_test SOURCES open_lock_backend_test.cc
+trivet_test(NAME open_lock_backend_test QUICK
+            SOURCES open_lock_backend_test.cc
             DEPS trivet::backends absl::strings)
 target_compile_definitions(
   open_lock_backend_test

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The contract of every LockBackend is tried in tests/conformance.
 trivet_test(
-  NAME memory_lock_backend_test
+  NAME memory_lock_backend_test QUICK
   SOURCES memory_lock_backend_test.cc
   DEPS trivet::memory absl::strings)

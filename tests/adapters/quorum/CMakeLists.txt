@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # The contract of every LockBackend is tried in tests/conformance.
 trivet_test(
-  NAME quorum_lock_backend_test
+  NAME quorum_lock_backend_test QUICK
   SOURCES quorum_every_order_test.cc quorum_lifetime_test.cc
           quorum_lock_backend_test.cc
-  DEPS trivet::quorum absl::strings)
+  DEPS trivet::quorum absl::strings
+  LONG *EveryOrderTest.*/Of5)
 if(TARGET trivet_thread)
   trivet_test(
     NAME quorum_thread_test
@@ -16,7 +17,7 @@ if(TARGET trivet_testkit)
     NAME quorum_history_test
     SOURCES quorum_history_test.cc
     DEPS trivet::quorum trivet::memory trivet::testkit absl::strings
-    LABELS sim TIMEOUT 600)
+    LABELS sim-long TIMEOUT 600)
 endif()
 trivet_add_room(servers TARGETS trivet_testkit trivet_thread trivet_redis
                                 trivet_test_servers)

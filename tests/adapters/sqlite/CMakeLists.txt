@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(subject lock_backend versioned_store fence power_loss fault)
-  trivet_test(NAME sqlite_${subject}_test SOURCES sqlite_${subject}_test.cc
-              DEPS trivet::sqlite SQLite::SQLite3)
-endforeach()
+trivet_test(
+  NAME sqlite_test QUICK
+  SOURCES sqlite_fault_test.cc sqlite_fence_test.cc sqlite_lock_backend_test.cc
+          sqlite_power_loss_test.cc sqlite_versioned_store_test.cc
+  DEPS trivet::sqlite SQLite3::SQLite3)
 
 # The nemesis, without servers.
 if(TARGET trivet_testkit AND TARGET trivet_thread)
@@ -12,9 +13,8 @@ if(TARGET trivet_testkit AND TARGET trivet_thread)
     SOURCES sqlite_nemesis_test.cc ${nemesis}/nemesis.cc
             ${nemesis}/nemesis_client.cc ${nemesis}/tcp_proxy.cc
     DEPS trivet::testkit trivet::lock trivet::sqlite trivet::thread
-         absl::flat_hash_map SQLite::SQLite3)
+         absl::flat_hash_map SQLite3::SQLite3)
   if(TARGET servers)
-    add_dependencies(servers sqlite_nemesis_test sqlite_lock_backend_test
-                     sqlite_versioned_store_test)
+    add_dependencies(servers sqlite_nemesis_test sqlite_test)
   endif()
 endif()

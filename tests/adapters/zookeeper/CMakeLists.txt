@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # What needs no server. The rest stands in servers/.
-foreach(subject leases history)
-  trivet_test(NAME zookeeper_${subject}_test
-              SOURCES zookeeper_${subject}_test.cc toy_zookeeper.cc
-              DEPS trivet::zookeeper absl::str_format)
-endforeach()
-foreach(subject connection nonsense)
-  trivet_test(NAME zookeeper_${subject}_test
-              SOURCES zookeeper_${subject}_test.cc DEPS trivet::zookeeper)
-endforeach()
+trivet_test(
+  NAME zookeeper_test
+  SOURCES toy_zookeeper.cc zookeeper_connection_test.cc
+          zookeeper_history_test.cc zookeeper_leases_test.cc
+          zookeeper_nonsense_test.cc
+  DEPS trivet::zookeeper absl::str_format
+  LONG ZooKeeperHistoryTest.*)
 trivet_add_room(servers TARGETS trivet_testkit trivet_thread
                                 trivet_test_servers)

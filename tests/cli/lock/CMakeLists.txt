@@ -4,3 +4,7 @@ target_compile_definitions(cli_lock_run_test
                            PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>"
                                    $<$<TARGET_EXISTS:trivet_redis>:TRIVET_CLI_REDIS>)
 add_dependencies(cli_lock_run_test trivet_cli)
+
+# The smoke run of `dev.sh test`: the manual's commands.
+trivet_add_batch(cli.LockSmoke cli_lock_run_test *.WhatTheReadmeSaysWorks unit)
+trivet_quick_test(cli.LockSmoke cli_lock_run_test)

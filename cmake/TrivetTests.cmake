@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: Apache-2.0
+# The functions that define test programs and register them with ctest.
+include(GoogleTest)
+
+# Each of these targets builds the programs that one command runs.
+add_custom_target(quick)    # For `dev.sh test`.
+add_custom_target(mutants)  # For `dev.sh check mutants`.
+add_custom_target(threads)  # For `dev.sh check tsan`.
+add_custom_target(sanitized)  # For the sanitizer stage of CI.
+
+# Whether a test makes threads, itself or by what it links.
+function(trivet_has_threads out)
+  cmake_parse_arguments(arg "" "" "DEPS" ${ARGN})
+  set(${out} FALSE PARENT_SCOPE)
+  if(arg_DEPS MATCHES "trivet::(thread|file|sqlite|redis|zookeeper|etcd|postgres|backends)|shop_sources")
+    set(${out} TRUE PARENT_SCOPE)
+  endif()
+  foreach(source IN LISTS arg_UNPARSED_ARGUMENTS)
+    file(STRINGS ${source} found REGEX "std::thread" LIMIT_COUNT 1)
+    if(found)
+      set(${out} TRUE PARENT_SCOPE)
+    endif()
+  endforeach()
+endfunction()
+
+# trivet_test_objects(NAME SOURCES ... [DEPS ...])
+# What several test programs share, or what takes long to run: compiled once, and
+# as the libraries are. Each program names it in its DEPS.
+function(trivet_test_objects name)
+  cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
+  add_library(${name} OBJECT EXCLUDE_FROM_ALL ${arg_SOURCES})
+  trivet_compile_options(${name})
+  target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
+  target_link_libraries(${name} PUBLIC ${arg_DEPS} PRIVATE GTest::gmock)
+endfunction()
+
+# trivet_quick_test(TEST PROGRAM)
+# Adds the ctest test TEST, which runs the target PROGRAM, to `dev.sh test`.
+function(trivet_quick_test test program)
+  set_property(TEST ${test} APPEND PROPERTY LABELS quick)
+  add_dependencies(quick ${program})
+endfunction()
+
+# Registers the cases of `program` that match `filter` as one ctest test. A
+# filter that matches no case fails the test.
+function(trivet_add_batch test program filter labels)
+  add_test(NAME ${test}
+           COMMAND ${program} --gtest_filter=${filter} --gtest_brief=1
+           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(
+    ${test} PROPERTIES LABELS "${labels}" TIMEOUT 900
+                       FAIL_REGULAR_EXPRESSION "=\\] 0 tests from")
+endfunction()
+
+# trivet_test(NAME lock_test SOURCES ... [DEPS ...] [LABELS unit]
+#             [TIMEOUT seconds] [QUICK] [LONG pattern ...])
+# Defines a GoogleTest program. Each case is a ctest test with the given label
+# and TIMEOUT. A program with the label "mutant" needs TRIVET_BUILD_MUTANTS.
+#
+# With TRIVET_BATCH_TESTS, all cases run in one process, except in programs with
+# the label "servers". Then:
+#   QUICK  adds the program to `dev.sh test`.
+#   LONG   lists GoogleTest patterns of cases that take seconds. Each pattern is
+#          a ctest test with the label "long", which `dev.sh test` leaves out.
+function(trivet_test)
+  cmake_parse_arguments(arg "QUICK" "NAME;TIMEOUT" "SOURCES;DEPS;LABELS;LONG"
+                        ${ARGN})
+  if(arg_LABELS MATCHES "mutant" AND NOT TARGET trivet_mutants)
+    list(TRANSFORM arg_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+    set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT ${arg_SOURCES})
+    return()
+  endif()
+  add_executable(${arg_NAME} ${arg_SOURCES})
+  trivet_compile_options(${arg_NAME})
+  target_compile_options(${arg_NAME} PRIVATE ${TRIVET_TEST_OPTIONS})
+  target_include_directories(${arg_NAME} PRIVATE ${PROJECT_SOURCE_DIR})
+  target_link_libraries(${arg_NAME} PRIVATE ${arg_DEPS} GTest::gmock
+                                            GTest::gtest_main)
+  if(NOT arg_LABELS)
+    set(arg_LABELS unit)
+  endif()
+  if(NOT arg_TIMEOUT)
+    set(arg_TIMEOUT 120)
+  endif()
+  if(arg_LABELS MATCHES "mutant")
+    add_dependencies(mutants ${arg_NAME})
+  endif()
+  if(NOT arg_LABELS MATCHES "examples|long|mutant|servers|tidy")
+    add_dependencies(sanitized ${arg_NAME})
+  endif()
+  trivet_has_threads(threads ${arg_SOURCES} DEPS ${arg_DEPS})
+  if(threads AND NOT arg_LABELS MATCHES "examples|mutant|slow|tidy")
+    string(APPEND arg_LABELS -threads)  # Not a list, which would be torn apart.
+    add_dependencies(threads ${arg_NAME})
+  endif()
+
+  if(TRIVET_BATCH_TESTS AND NOT arg_LABELS MATCHES "servers")
+    list(JOIN arg_LONG ":" long)
+    trivet_add_batch(${arg_NAME} ${arg_NAME} "*-${long}" ${arg_LABELS})
+    if(arg_QUICK)
+      trivet_quick_test(${arg_NAME} ${arg_NAME})
+    endif()
+    foreach(pattern IN LISTS arg_LONG)
+      trivet_add_batch(${arg_NAME}/${pattern} ${arg_NAME} ${pattern}
+                       "${arg_LABELS};long")
+    endforeach()
+    return()
+  endif()
+
+  if(arg_LABELS MATCHES "script")
+    # Each is a test. Tests are listed after linking, and so again for a new one.
+    file(GLOB scripts CONFIGURE_DEPENDS scripts/*.txt)
+    set_target_properties(${arg_NAME} PROPERTIES LINK_DEPENDS "${scripts}")
+  endif()
+  gtest_discover_tests(
+    ${arg_NAME}
+    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
+    DISCOVERY_TIMEOUT 60
+    NO_PRETTY_VALUES
+    PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT} COST
+               ${arg_TIMEOUT})
+endfunction()

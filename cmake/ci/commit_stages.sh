@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=sh disable=SC2046,SC2086,SC2154,SC2034
+#
+# The stages that .ci/run adds to `dev.sh test`. Sourced by cmake/dev.sh; run
+# one with `sh cmake/dev.sh stage NAME`.
+
+# The tests that `dev.sh test` leaves out and that need no server.
+remaining_tests() {
+  deps $ci_packages
+  build_test ON
+  run_tests remaining test -LE "quick|slow" -j $((jobs + 1))  # Some only wait.
+}
+
+# ASan and UBSan, on the tests that are not long.
+sanitizers() {
+  target=sanitized
+  build_asan
+  # "-L ." drops the unlabelled placeholders of the servers' test programs.
+  run_tests sanitizers asan -L . -LE "long|$not_sanitized" -j $((jobs + 1))
+}
+
+# Each store's conformance suite on its real server, under the sanitizers.
+conformance() {
+  target=$(find tests/adapters -name '*_conformance_test.cc' \
+    -exec basename {} .cc \;)
+  build_asan
+  # Most of the time is spent waiting for leases to expire.
+  run_tests conformance asan -L servers -R 'Suite\.' -j $((3 * jobs))
+  rerun_skipped conformance
+}
+
+# Labels of tests that run a compiler or need a server.
+not_sanitized="slow|packaging|examples|tidy|header|must_not_compile|servers"
+
+build_asan() {
+  deps $ci_packages $servers_packages
+  sh cmake/ci/servers.sh build/servers
+  build asan -C cmake/ci/asan.cmake -DTRIVET_SERVERS="$PWD/build/servers" \
+    $(network_stores ON)
+  export ASAN_OPTIONS=malloc_context_size=8  # Longer stacks cost up to 10 %.
+}
+
+# rerun_skipped STAGE: a conformance test skips itself if a busy machine made it
+# miss a deadline. Runs the skipped tests again, one at a time.
+rerun_skipped() {
+  : >"build/$1.again.log"
+  skipped=$(sed -n 's/^[[:space:]]*\([0-9]*\) - .* (Skipped)$/,\1/p' \
+    "build/$1.ctest.log" | tr -d '\n')
+  [ -z "$skipped" ] || ctest --test-dir build/asan -I "0,0,0$skipped" \
+    --output-on-failure --output-log "$PWD/build/$1.again.log"
+}

@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=sh disable=SC2086,SC2154,SC2034
+#
+# The Debian packages that each command needs, and their installation.
+# Sourced by cmake/dev.sh.
+
+core_packages="cmake ninja-build g++ libabsl-dev libxxhash-dev libsqlite3-dev"
+tool_packages="$core_packages libcli11-dev nlohmann-json3-dev"
+test_packages="$tool_packages libgmock-dev"
+release_packages="$tool_packages libhiredis-dev libpq-dev"
+bench_packages="$core_packages libbenchmark-dev nlohmann-json3-dev pkg-config
+                libmemcached-dev"
+ci_packages="$test_packages $release_packages $bench_packages git file dpkg-dev
+             clang clang-tidy-22 libclang-rt-dev libgrpc++-dev libprotobuf-dev
+             protobuf-compiler protobuf-compiler-grpc"
+check_packages="$ci_packages ccache spin llvm python3-minimal
+                g++-aarch64-linux-gnu g++-s390x-linux-gnu qemu-user-static"
+# The servers' libraries, and other clients of the same stores. The package
+# zookeeper starts no server; zookeeperd would.
+servers_packages="libjemalloc2 liblzf1 python3-redis libicu72 libxml2 tzdata
+                  openssl libevent-2.1-7 libc-ares2 zookeeper
+                  libzookeeper-mt-dev
+                  default-jdk-headless libcurator-recipes-java
+                  libcurator-framework-java libcurator-client-java
+                  libslf4j-java python3-kazoo"
+
+by_hand() {
+  cat >&2 <<TEXT
+dev.sh: $1. Please install by hand:
+  to build and for the demonstration:
+    CMake 3.22 or newer, Ninja, a C++17 compiler (g++ 12, clang 14 or newer),
+    abseil-cpp (20220623 or newer), xxHash (0.8 or newer), SQLite
+  for the tool and the tests as well:
+    CLI11, nlohmann-json, GoogleTest with GoogleMock
+  for 'bench' as well:
+    Google Benchmark; optionally libmemcached and pkg-config; gnuplot for --full
+  for 'tidy' and 'check' as well:
+    clang with its sanitizer run-time, llvm, clang-tidy 22, spin, Python 3,
+    hiredis, libpq, gRPC and protobuf
+On Debian, as root:
+  apt-get install --no-install-recommends $2
+Then run: TRIVET_DEPS=present sh cmake/dev.sh ...
+TEXT
+  exit 1
+}
+
+# as_root COMMAND...: uses sudo, unless the user is root.
+as_root() {
+  if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi
+}
+
+is_installed() {
+  [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
+}
+
+# deps PACKAGE...: installs those that are missing.
+deps() {
+  [ "${TRIVET_DEPS:-}" != present ] || return 0
+  command -v apt-get >/dev/null || by_hand "there is no apt here" "$*"
+  missing=
+  for package in $(printf '%s\n' "$@" | sort -u); do
+    is_installed "$package" || missing="$missing $package"
+  done
+  [ -n "$missing" ] || return 0
+  say "installing:$missing"
+  as_root true ||
+    by_hand "installing packages needs root or sudo" "${missing# }"
+  # One unreachable source fails the update, though the install may not need it.
+  as_root apt-get update -qq || :
+  quietly build/apt.log as_root env DEBIAN_FRONTEND=noninteractive \
+    apt-get install -y -qq --no-install-recommends $missing
+}
+
+# Debian's abseil is not instrumented: ThreadSanitizer does not see what its
+# mutexes order, and reports what is no race. So 'tsan' builds one of its own,
+# from the source package, which comes from where the machine has its packages
+# from; the machine's own lists stay as they are.
+abseil_source() {
+  from=$PWD/build/abseil-source
+  [ ! -d "$from/abseil" ] && [ ! -d build/tsan-abseil ] || return 0
+  if [ "${TRIVET_DEPS:-}" = present ]; then
+    fail "'tsan' needs the source of abseil, which is not downloaded" \
+      "with TRIVET_DEPS=present; or put an abseil for C++17 that was built" \
+      "with clang++ -fsanitize=thread into build/tsan-abseil"
+  fi
+  say "getting the source of abseil"
+  rm -rf "$from"
+  mkdir -p "$from/lists/partial" "$from/cache"
+  cat >"$from/apt.conf" <<CONF
+Dir::Etc::SourceList "$from/sources.list";
+Dir::Etc::SourceParts "-";
+Dir::Etc::Trusted "/usr/share/keyrings/debian-archive-keyring.gpg";
+Dir::State::Lists "$from/lists";
+Dir::Cache "$from/cache";
+APT::Sandbox::User "root";
+CONF
+  # shellcheck disable=SC2016  # Those are apt's own.
+  line='deb-src $(REPO_URI) $(CODENAME) $(COMPONENT)'
+  (
+    cd "$from" && as_root apt-get update -qq &&
+      apt-get indextargets --format "$line" 'Created-By: Packages' \
+        'Origin: Debian' | sort -u >sources.list &&
+      apt-get -c apt.conf update -qq &&
+      apt-get -c apt.conf source -qq libabsl-dev && mv abseil-*/ abseil
+  ) >build/apt.log 2>&1 ||
+    { cat build/apt.log >&2; rm -f build/apt.log; fail "apt-get failed"; }
+  rm -f build/apt.log
+}

@@ -1,0 +1,40 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=sh disable=SC2046,SC2086,SC2154,SC2034
+#
+# Runs clang-tidy. Sourced by cmake/dev.sh.
+
+# Files that tests, bench and examples had in this commit are not checked.
+tidy_baseline=99f5c45
+
+# Prints the sources in src, and the C++ files added elsewhere since the
+# baseline. Headers in src and include are checked through those sources.
+tidy_files() {
+  git cat-file -e "$tidy_baseline" ||
+    fail "tidy needs commit $tidy_baseline; run: git fetch --unshallow"
+  find src -name '*.cc'
+  set -- '*.cc' '*.h' ':!src'
+  git diff --name-only --find-renames --diff-filter=A "$tidy_baseline" -- "$@"
+  git ls-files --others --exclude-standard -- "$@"
+}
+
+# run_tidy EXTRA-CHECKS [FILE...]
+run_tidy() {
+  checks=$1
+  shift
+  deps $ci_packages libzookeeper-mt-dev
+  files=${*:-$(tidy_files)}
+  configure tidy -DCMAKE_EXPORT_COMPILE_COMMANDS=ON \
+    -DCMAKE_CXX_COMPILER=clang++ -DTRIVET_BUILD_MUTANTS=OFF \
+    -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)
+  say "clang-tidy: $(echo "$files" | wc -w) files"
+  # Headers and examples have no compile command and borrow a neighbour's.
+  echo "$files" | xargs -P "$jobs" -n 1 clang-tidy-22 -p build/tidy --quiet \
+    --checks="$checks" --extra-arg=-fno-caret-diagnostics \
+    --extra-arg="-I$PWD" --extra-arg="-I$PWD/include"
+}
+
+# All checks of .clang-tidy.
+tidy() { run_tidy '' "$@"; }
+
+# For CI: all but the static analyzer, which takes most of the time.
+lint() { run_tidy '-clang-analyzer-*' "$@"; }

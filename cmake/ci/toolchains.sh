@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=sh disable=SC2046,SC2086,SC2154,SC2034
+#
+# `check toolchains`: trivet builds without warnings and passes its tests on
+# newer systems. Sourced by cmake/dev.sh.
+
+toolchains() {
+  for part in "bare_debian trixie" clang_19 newest_gcc; do
+    sh "$self" stage $part
+  done
+}
+
+# bare_debian CODENAME: runs the README's commands in a new minimal Debian.
+bare_debian() {
+  deps debootstrap debian-archive-keyring git
+  as_root apt-get update -qq || :
+  # shellcheck disable=SC2016  # apt expands it.
+  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' |
+    head -n 1)
+  [ -n "$mirror" ] || fail "toolchains: apt's sources have no Debian mirror"
+  # The new system has a sudo without a password: keep other users out of it.
+  scratch=$(mktemp -d "$PWD/build/$1.XXXXXX")
+  trap 'as_root rm -rf --one-file-system "$scratch"' EXIT
+  system=$scratch/system
+  say "installing Debian $1"
+  quietly "build/$1.debootstrap.log" as_root unshare --mount \
+    debootstrap --variant=minbase --include=sudo "$1" "$system" "$mirror"
+  as_root cp /etc/hosts "$system/etc"
+  apt-config dump Acquire::http Acquire::Check-Valid-Until Acquire::Check-Date |
+    as_root tee "$system/etc/apt/apt.conf.d/host" >/dev/null
+  as_root mkdir "$system/trivet"
+  git ls-files -z --cached --others --exclude-standard | tar -c --null -T - |
+    as_root tar -x -C "$system/trivet"
+
+  say "running the README's commands; output in build/$1.log"
+  # The namespaces end with the command, and so do its mounts and processes.
+  # shellcheck disable=SC2016
+  quietly "build/$1.log" as_root unshare --mount --pid --fork --kill-child \
+    sh -ec 'mount -t proc proc "$1/proc"
+            mount --rbind /dev "$1/dev"
+            chroot "$1" sh /trivet/cmake/ci/new_user.sh' sh "$system"
+  ! grep -E ':[0-9]+: warning: ' "build/$1.log" || fail "warnings on Debian $1"
+  figure "README on bare Debian $1" \
+    "$(sed -n 's/^elapsed: //p' "build/$1.log" | paste -sd ' ')" "passes"
+}
+
+# try_toolchain NAME CMAKE-ARGUMENT...
+try_toolchain() {
+  build "$@" -DTRIVET_WERROR=ON -DTRIVET_BATCH_TESTS=ON \
+    -DTRIVET_BUILD_MUTANTS=OFF $(network_stores ON)
+  ! grep -A 8 '^CMake.* Warning' "build/$1.configure.log" ||
+    fail "CMake warns in build/$1"
+  run_tests "$1" "$1" -LE "slow|long" -j $((jobs + 1))
+}
+
+clang_19() {
+  deps $ci_packages clang-19
+  try_toolchain clang-19 -C cmake/ci/test.cmake -DCMAKE_CXX_COMPILER=clang++-19
+  figure "clang 19" "passes, no warnings" "passes, no warnings"
+}
+
+# The newest g++, CMake and libraries of conda-forge. This is not a unity build,
+# so it also finds missing includes.
+newest_gcc() {
+  command -v micromamba >/dev/null ||
+    fail "toolchains needs micromamba on the PATH, to install from conda-forge"
+  prefix=$PWD/build/conda
+  [ -d "$prefix" ] || quietly build/conda.log \
+    micromamba create -y -p "$prefix" --override-channels -c conda-forge \
+    'gxx>=16' 'cmake>=4.4' 'libabseil>=20260526' ninja pkg-config xxhash gtest \
+    gmock benchmark cli11 nlohmann_json sqlite libhiredis libpq libgrpc zlib
+  export PATH="$prefix/bin:$PATH" CMAKE_PREFIX_PATH="$prefix"
+  export PKG_CONFIG_LIBDIR="$prefix/lib/pkgconfig"
+  try_toolchain newest-gcc -DCMAKE_CXX_COMPILER="$prefix/bin/g++"
+  figure "g++ $(g++ -dumpversion), $(cmake --version | head -n 1)" \
+    "passes, no warnings" "passes, no warnings"
+}
