@@ -77,11 +77,11 @@ class Resource {
       const auto& [grant_after, after] = beliefs[i];
       if (after.from >= before.to) continue;
       const MonotonicTime granted_after = before.from - kHeardWithin;
-      const bool lost = std::any_of(losses.begin(), losses.end(),
-                                    [&, &after = after](const Belief& loss) {
-                                      return loss.to >= granted_after &&
-                                             loss.from <= after.from;
-                                    });
+      const bool lost =
+          std::any_of(losses.begin(), losses.end(),
+                      [&, next = after.from](const Belief& loss) {
+                        return loss.to >= granted_after && loss.from <= next;
+                      });
       if (lost) continue;
       violations->Add(
           "Exclusion",

@@ -14,3 +14,8 @@ trivet_library(
   HEADERS adapters/postgres
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::strings PostgreSQL::PostgreSQL)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  # clang 19 reports a deprecated call inside libstdc++ 12's std::stable_sort.
+  set_source_files_properties(
+    postgres_client.cc PROPERTIES COMPILE_OPTIONS -Wno-deprecated-declarations)
+endif()

@@ -53,7 +53,9 @@ void MemoryDisk::Put(absl::Cord* file, uint64_t offset,
                      const absl::Cord& bytes) {
   if (bytes.empty()) return;
   if (file->size() < offset) {
-    file->Append(std::string(offset - file->size(), '\0'));
+    // Not a temporary: clang 19 cannot link that overload in Debian's abseil.
+    const std::string zeros(offset - file->size(), '\0');
+    file->Append(zeros);
   }
   const absl::Cord behind = file->Subcord(offset + bytes.size(), file->size());
   file->RemoveSuffix(file->size() - offset);
@@ -160,7 +162,7 @@ void MemoryDisk::SetContents(const std::string& directory,
     state_.files.emplace_back();
   }
   State::File& file = state_.files[static_cast<size_t>(at->second)];
-  file.bytes = file.durable = absl::Cord(std::move(bytes));
+  file.bytes = file.durable = absl::Cord(bytes);
   file.unsynced.clear();
 }
 
@@ -291,7 +293,7 @@ int64_t MemoryDisk::Write(int file, const char* from, size_t size,
   const int error = Enter(true);
   if (error != 0) size /= 2;
   if (calls_ == shorten_at_) size = (size + 1) / 2;
-  const absl::Cord bytes(std::string(from, size));
+  const absl::Cord bytes(absl::string_view(from, size));
   State::File& to = FileOf(file);
   Put(&to.bytes, offset, bytes);
   to.unsynced.push_back({offset, bytes});
