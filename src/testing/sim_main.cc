@@ -259,7 +259,8 @@ class SimProgram {
     Print(absl::StrCat("shrunk in ", shrunk.runs, " runs",
                        shrunk.complete ? "" : ", and given up there", ":\n",
                        shrunk.result.history.trace, Describe(shrunk.result),
-                       "to see it again:\n", ToString({replay})));
+                       "to see it again:\n",
+                       ToString(std::vector<Replay>{replay})));
     kept_.back() = std::move(replay);
     const absl::Status kept_again = Keep();
     if (!kept_again.ok()) return Refuse(kept_again);
