@@ -105,6 +105,8 @@ void Cold(benchmark::State& state) {
   }
 }
 
+// Google Benchmark owns what RegisterBenchmark allocates.
+// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks)
 template <typename Ring>
 void Register(const std::string& name, const std::vector<int64_t>& nodes) {
   const auto add = [&](const char* mode, void (*run)(benchmark::State&)) {
@@ -127,6 +129,7 @@ const bool registered = [] {
 #endif
   return true;
 }();
+// NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
 }  // namespace
 }  // namespace trivet::bench

@@ -13,7 +13,7 @@ bench_packages="$core_packages libbenchmark-dev nlohmann-json3-dev pkg-config
 ci_packages="$test_packages $release_packages $bench_packages git file dpkg-dev
              clang clang-tidy-22 libclang-rt-dev llvm libgrpc++-dev
              libprotobuf-dev protobuf-compiler protobuf-compiler-grpc"
-check_packages="$ci_packages ccache spin python3-minimal
+check_packages="$ci_packages ccache clang-tidy-19 spin python3-minimal
                 g++-aarch64-linux-gnu g++-s390x-linux-gnu qemu-user-static"
 # The servers' libraries, and other clients of the same stores. The package
 # zookeeper starts no server; zookeeperd would.
@@ -35,8 +35,8 @@ dev.sh: $1. Please install by hand:
   for 'bench' as well:
     Google Benchmark; optionally libmemcached and pkg-config; gnuplot for --full
   for 'tidy' and 'check' as well:
-    clang with its sanitizer run-time, llvm, clang-tidy 22, spin, Python 3,
-    hiredis, libpq, gRPC and protobuf
+    clang with its sanitizer run-time, llvm, clang-tidy 19 and 22, spin,
+    Python 3, hiredis, libpq, gRPC and protobuf
 On Debian, as root:
   apt-get install --no-install-recommends $2
 Then run: TRIVET_DEPS=present sh cmake/dev.sh ...

@@ -17,24 +17,31 @@ tidy_files() {
   git ls-files --others --exclude-standard -- "$@"
 }
 
-# run_tidy EXTRA-CHECKS [FILE...]
+# run_tidy PROGRAM EXTRA-CHECKS [FILE...]
 run_tidy() {
-  checks=$1
-  shift
-  deps $ci_packages libzookeeper-mt-dev
+  program=$1
+  checks=$2
+  shift 2
+  deps $ci_packages libzookeeper-mt-dev "$program"
   files=${*:-$(tidy_files)}
   configure tidy -DCMAKE_EXPORT_COMPILE_COMMANDS=ON \
     -DCMAKE_CXX_COMPILER=clang++ -DTRIVET_BUILD_MUTANTS=OFF \
     -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)
-  say "clang-tidy: $(echo "$files" | wc -w) files"
+  say "$program: $(echo "$files" | wc -w) files"
   # Headers and examples have no compile command and borrow a neighbour's.
-  echo "$files" | xargs -P "$jobs" -n 1 clang-tidy-22 -p build/tidy --quiet \
+  echo "$files" | xargs -P "$jobs" -n 1 "$program" -p build/tidy --quiet \
     --checks="$checks" --extra-arg=-fno-caret-diagnostics \
     --extra-arg="-I$PWD" --extra-arg="-I$PWD/include"
 }
 
-# All checks of .clang-tidy.
-tidy() { run_tidy '' "$@"; }
+# For CI: all checks but the static analyzer, which takes most of the time.
+# Version 22 skips system headers and is several times faster than 19.
+lint() { run_tidy clang-tidy-22 '-clang-analyzer-*' "$@"; }
 
-# For CI: all but the static analyzer, which takes most of the time.
-lint() { run_tidy '-clang-analyzer-*' "$@"; }
+# Adds the analyzer, of version 19. That of 22 takes parameters passed by value
+# to be destroyed twice.
+tidy() {
+  lint "$@"
+  linted='-abseil-*,-bugprone-*,-concurrency-*,-cppcoreguidelines-*,-misc-*'
+  run_tidy clang-tidy-19 "$linted,-performance-*,-readability-*" "$@"
+}
