@@ -50,6 +50,9 @@ function(trivet_add_batch test program filter labels)
   set_tests_properties(
     ${test} PROPERTIES LABELS "${labels}" TIMEOUT 900
                        FAIL_REGULAR_EXPRESSION "=\\] 0 tests from")
+  if(labels MATCHES "long")  # `dev.sh check asan` slows these down tenfold.
+    set_tests_properties(${test} PROPERTIES TIMEOUT 3600)
+  endif()
 endfunction()
 
 # trivet_test(NAME lock_test SOURCES ... [DEPS ...] [LABELS unit]

@@ -213,9 +213,11 @@ tsan() {
     rm -rf "$at"
   fi
   export target=threads
-  build tsan -C cmake/ci/tsan.cmake
+  build tsan -C cmake/ci/tsan.cmake -C cmake/ci/unity.cmake \
+    -DTRIVET_BATCH_TESTS=ON
   export TSAN_OPTIONS="suppressions='$PWD/cmake/ci/tsan.supp'"
-  run_tests tsan tsan -L threads
+  # The long cases of these two programs start no threads.
+  run_tests tsan tsan -L threads -E '^(lock|ring)_test/'
 }
 
 # The protocols as models, all of their states.
