@@ -27,8 +27,8 @@
 #include "src/internal/mutex_lock.h"
 #include "src/internal/pump.h"
 #include "src/internal/quoted.h"
-#include "src/internal/random.h"
 #include "src/internal/wait.h"
+#include "src/txn/log_id.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
 #include "src/txn/peer_table.h"
@@ -95,8 +95,8 @@ absl::Status CheckOwn(const std::vector<LoggedRecord>& records,
 }
 
 // The id of the log that holds `records`: a new one if there are none.
-absl::StatusOr<std::string> IdentityOf(
-    const std::vector<LoggedRecord>& records) {
+absl::StatusOr<std::string> IdentityOf(const std::vector<LoggedRecord>& records,
+                                       const std::string& owner) {
   std::optional<std::string> id;
   for (const LoggedRecord& logged : records) {
     const auto* identity = std::get_if<LogIdentity>(&logged.record);
@@ -109,7 +109,7 @@ absl::StatusOr<std::string> IdentityOf(
     id = identity->id;
   }
   if (id.has_value()) return *std::move(id);
-  if (records.empty()) return internal::UniqueId();
+  if (records.empty()) return internal::NewLogId(owner);
   return absl::DataLossError(
       absl::StrCat("of its ", records.size(), " records, from ",
                    records.front().index, " on, none is its identity"));
@@ -381,7 +381,7 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
   absl::StatusOr<internal::ClaimedLog> claimed = internal::ClaimLog(
       log, options.epoch.value_or(0), owner, BelongsToCoordinator, &table);
   if (!claimed.ok()) return claimed.status();
-  absl::StatusOr<std::string> id = IdentityOf(claimed->records);
+  absl::StatusOr<std::string> id = IdentityOf(claimed->records, name);
   if (!id.ok()) return internal::UnfitLog(owner, id.status());
 
   RoleIdentity self;
@@ -391,6 +391,13 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
   if (const absl::Status own = CheckOwn(claimed->records, self, table);
       !own.ok()) {
     return internal::UnfitLog(owner, own);
+  }
+  if (internal::NamesAnotherOwner(*id, name)) {
+    return internal::UnfitLog(
+        owner, absl::DataLossError(absl::StrCat(
+                   "it belongs to a coordinator with another name; open it "
+                   "under that name, which precedes \"#",
+                   *id, "\" in its transaction ids")));
   }
   const uint64_t seed = internal::JitterSeed(name, self.epoch);
   CoordinatorMachine machine(self, options, seed, claimed->records);

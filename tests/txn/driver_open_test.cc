@@ -2,6 +2,7 @@
 //
 // Opening: options, names, and logs of every kind.
 
+#include <fstream>
 #include <memory>
 #include <string>
 #include <utility>
@@ -199,6 +200,39 @@ TEST_F(DriverOpenTest, RecordsWithoutAnIdentityAreDataLoss) {
   EXPECT_EQ(status.code(), absl::StatusCode::kDataLoss);
   EXPECT_THAT(Text(status),
               AllOf(HasSubstr("coordinator \"bank\""), HasSubstr("identity")));
+}
+
+TEST_F(DriverOpenTest, LogWithoutCommitOpensUnderItsOwnNameOnly) {
+  ASSERT_TRUE(OpenCoordinator().ok());
+  const std::string name = FullName();
+  coordinator_.reset();
+  const absl::Status status = OpenCoordinator({}, "bonk");
+  EXPECT_EQ(status.code(), absl::StatusCode::kDataLoss);
+  EXPECT_THAT(Text(status),
+              AllOf(HasSubstr("another name"), HasSubstr(name.substr(4))));
+  ASSERT_TRUE(OpenCoordinator().ok());
+  EXPECT_EQ(FullName(), name);
+}
+
+TEST_F(DriverOpenTest, LogThatNamesNoOwnerOpensUnchanged) {
+  const std::string id = "00112233445566778899aabbccddeeff";
+  log_.Plant(Records()(LogIdentity{id}));
+  ASSERT_TRUE(OpenCoordinator().ok());
+  EXPECT_EQ(FullName(), "bank#" + id);
+  EXPECT_THAT(log_.Records(), SizeIs(1));
+}
+
+TEST_F(DriverOpenTest, GoldenLogIdsNameTheirOwners) {
+  std::ifstream golden("tests/golden/txn_log_id_v2.txt");
+  int lines = 0;
+  for (std::string owner, id; golden >> owner >> id; ++lines) {
+    MemoryLogStore log;
+    log.Plant(Records()(LogIdentity{id}));
+    EXPECT_TRUE(absl::IsDataLoss(
+        Coordinator::Open(&executor_, &net_, &log, "other", {}).status()));
+    EXPECT_TRUE(Coordinator::Open(&executor_, &net_, &log, owner, {}).ok());
+  }
+  EXPECT_EQ(lines, 3);
 }
 
 TEST_F(DriverOpenTest, TwoIdentitiesInOneLogAreDataLoss) {

@@ -65,9 +65,10 @@ class TRIVET_EXPORT Coordinator {
   // deposed. The lease may be wrong at any time; the log may not. A name has 1
   // to 479 bytes.
   //
-  // An empty log gets its identity here. One that was lost must not be replaced
-  // by an empty one while participants may still be in doubt about it: they
-  // will ask for the lost one, and nobody answers in its place.
+  // An empty log gets its identity here, and from then on opens under this name
+  // only. A log that was lost must not be replaced by an empty one while
+  // participants may still be in doubt about it: they will ask for the lost
+  // one, and nobody answers in its place.
   //
   // kAborted: a later epoch has claimed the log. kDataLoss: the log holds bytes
   // that are not this coordinator's records, but another's, or a participant's,

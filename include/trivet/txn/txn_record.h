@@ -45,7 +45,8 @@ namespace trivet {
 inline namespace v0_1 {
 
 // The log's own name: 32 hexadecimal digits, drawn when the log was new, so
-// that a lost or recreated log cannot reuse a transaction's name.
+// that a lost or recreated log cannot reuse a transaction's name. Coordinator
+// includes a checksum of its own name in them.
 struct LogIdentity {
   std::string id;
 };

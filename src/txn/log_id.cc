@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/txn/log_id.h"
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "absl/strings/str_cat.h"
+#include "src/internal/crc32c.h"
+#include "src/internal/random.h"
+#include "src/internal/strings.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+constexpr size_t kRandomDigits = 12;
+constexpr std::string_view kOwnerMarker = "6f776e65723a";
+
+std::string OwnerDigits(std::string_view owner) {
+  return absl::StrCat(Sv(kOwnerMarker),
+                      absl::Hex(Crc32c(owner), absl::kZeroPad8));
+}
+
+}  // namespace
+
+std::string NewLogId(std::string_view owner) {
+  return UniqueId().substr(0, kRandomDigits) + OwnerDigits(owner);
+}
+
+bool NamesAnotherOwner(std::string_view id, std::string_view owner) {
+  return id.find(kOwnerMarker, kRandomDigits) == kRandomDigits &&
+         id.substr(kRandomDigits) != OwnerDigits(owner);
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
