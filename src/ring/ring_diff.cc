@@ -79,7 +79,7 @@ struct BothMemberships {
 class PreferenceListAt {
  public:
   PreferenceListAt(const Rep& rep, const std::vector<Member>& member_of,
-                   size_t member_count, size_t replicas)
+                   size_t member_count, size_t replicas, ReplicaPolicy policy)
       : rep_(rep),
         member_of_(member_of),
         listed_(member_count),
@@ -91,6 +91,7 @@ class PreferenceListAt {
       if (!listed_[owner]) list_.push_back(owner);
       listed_[owner] = true;
     }
+    if (policy == ReplicaPolicy::kPreferZones) UseZones();
   }
 
   // The next point, going backwards; none when all have been passed.
@@ -111,11 +112,37 @@ class PreferenceListAt {
   bool Lists(Member member) const { return listed_[member]; }
 
  private:
+  void UseZones() {
+    zone_of_.resize(listed_.size());
+    for (size_t node = 0; node < member_of_.size(); ++node) {
+      zone_of_[member_of_[node]] = rep_.zone_of[node];
+    }
+    zone_counts_.resize(rep_.zone_sizes.size());
+    // A small zone may be anywhere, so the first list takes a full turn.
+    for (size_t v = rep_.vnodes.size(); v > 0; --v) {
+      MoveToFront(member_of_[rep_.vnodes.owner(v - 1)]);
+    }
+  }
+
+  // Returns the position of the member that `newcomer` displaces: the last one,
+  // or with zones the last one of the zones that have the most members.
+  size_t Displaced(Member newcomer) {
+    if (zone_of_.empty()) return list_.size() - 1;
+    for (const Member member : list_) zone_counts_[zone_of_[member]] = 0;
+    zone_counts_[zone_of_[newcomer]] = 1;
+    std::pair<uint32_t, size_t> worst;
+    for (size_t i = 0; i < list_.size(); ++i) {
+      worst = std::max(worst, {++zone_counts_[zone_of_[list_[i]]], i});
+    }
+    return worst.second;
+  }
+
   void MoveToFront(Member owner) {
-    auto at = list_.end() - 1;
+    auto at = list_.begin();
     if (listed_[owner]) {
       at = std::find(list_.begin(), list_.end(), owner);
     } else {
+      at += static_cast<ptrdiff_t>(Displaced(owner));
       listed_[*at] = false;
       listed_[owner] = true;
       *at = owner;
@@ -125,8 +152,10 @@ class PreferenceListAt {
 
   const Rep& rep_;
   const std::vector<Member>& member_of_;
-  std::vector<bool> listed_;  // By Member.
-  std::vector<Member> list_;
+  std::vector<bool> listed_;           // By Member.
+  std::vector<Member> list_;           // In ring order.
+  std::vector<uint32_t> zone_of_;      // By Member. Empty if zones are ignored.
+  std::vector<uint32_t> zone_counts_;  // Scratch space of Displaced.
   size_t vnodes_left_;
 };
 
@@ -215,6 +244,11 @@ std::vector<RangeTransfer> Diff(const HashRing& before, const HashRing& after) {
 
 std::vector<RangeTransfer> Diff(const HashRing& before, const HashRing& after,
                                 size_t replicas) {
+  return Diff(before, after, replicas, ReplicaPolicy::kPreferenceList);
+}
+
+std::vector<RangeTransfer> Diff(const HashRing& before, const HashRing& after,
+                                size_t replicas, ReplicaPolicy policy) {
   const Rep& b = internal::RingAccess::Of(before);
   const Rep& a = internal::RingAccess::Of(after);
   TRIVET_INVARIANT(b.options.placement == a.options.placement &&
@@ -224,8 +258,8 @@ std::vector<RangeTransfer> Diff(const HashRing& before, const HashRing& after,
 
   const BothMemberships members(b.nodes, a.nodes);
   const size_t count = members.ids.size();
-  PreferenceListAt had(b, members.of_before, count, replicas);
-  PreferenceListAt has(a, members.of_after, count, replicas);
+  PreferenceListAt had(b, members.of_before, count, replicas, policy);
+  PreferenceListAt has(a, members.of_after, count, replicas, policy);
   TransferLog log(count);
   const Token last = std::max(b.vnodes.token(b.vnodes.size() - 1),
                               a.vnodes.token(a.vnodes.size() - 1));

@@ -16,6 +16,10 @@
 //
 //   Diff(before, after, 3);  // What each newcomer to a list of 3 must copy.
 //
+// If the copies were placed by HashRing::PreferZones, say so:
+//
+//   Diff(before, after, 3, ReplicaPolicy::kPreferZones);
+//
 // A transfer's source had the data in `before`. If any node that had it is
 // still a member of `after`, the source is one: a node that was removed because
 // it was lost with its disk is asked only for what nobody else has.
@@ -79,9 +83,21 @@ TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
 // `from` is the first node of the list in `before` that is on the list in
 // `after` too, and so keeps its copy; else the first that is still a member of
 // `after`; else, all of them gone, the first. O(vnodes of both x replicas).
+//
+// Ignores zones. For copies placed by PreferZones, use the overload below.
 TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
                                               const HashRing& after,
                                               size_t replicas);
+
+// The method of HashRing that chooses the nodes for a key's copies.
+enum class ReplicaPolicy { kPreferenceList, kPreferZones };
+
+// The same for copies placed by `policy`. The source is chosen as above, with
+// the list in ring order. With kPreferZones, changing a node's zone moves data.
+TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
+                                              const HashRing& after,
+                                              size_t replicas,
+                                              ReplicaPolicy policy);
 
 }  // namespace v0_1
 }  // namespace trivet

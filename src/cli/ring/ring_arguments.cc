@@ -131,7 +131,8 @@ std::string Contradiction(const RingCommand& ring) {
   const bool no_keys = ring.keys.empty() && ring.keys_file.empty();
   const bool no_change =
       ring.removed.empty() && ring.added.empty() && ring.reweighed.empty();
-  if (ring.zones && no_keys) return "--zones needs --key or --keys";
+  if (ring.zones && no_keys && no_change)
+    return "--zones needs --key or --keys, or --add, --remove or --reweight";
   if (ring.arcs && no_change)
     return "--arcs needs --add, --remove or --reweight";
   if (ring.arcs && !no_keys) return "--arcs excludes --key and --keys";

@@ -20,6 +20,7 @@
 #include "src/cli/text.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
+#include "trivet/ring/ring_diff.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -122,8 +123,11 @@ absl::Status RunRingCommand(const RingCommand& command, std::ostream& out) {
   if (!command.keys.empty() || !command.keys_file.empty())
     return AnswerKeys(command, *ring, changed, out);
   RingReport report = {members->options, RingView(*ring), {}, command.arcs};
-  if (changed.has_value())
-    report.change.emplace(*ring, *changed, command.replicas);
+  if (changed.has_value()) {
+    report.change.emplace(*ring, *changed, command.replicas,
+                          command.zones ? ReplicaPolicy::kPreferZones
+                                        : ReplicaPolicy::kPreferenceList);
+  }
   switch (command.format) {
     case RingCommand::kTable:
       PrintTable(report, out);

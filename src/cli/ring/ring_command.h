@@ -36,9 +36,9 @@ struct RingCommand {
   // If any key is asked for, these are answered and nothing else.
   std::vector<std::string> keys;
   std::string keys_file;  // Empty: none.
-  bool zones = false;
 
   uint32_t replicas = 1;
+  bool zones = false;
   bool arcs = false;
   Format format = kTable;
 };

@@ -43,8 +43,9 @@ RingView::RingView(const HashRing& of) : ring(of), shares(of.Shares()) {
   max_over_mean = *max;
 }
 
-Moves::Moves(const HashRing& before, const HashRing& after, size_t on_nodes)
-    : replicas(on_nodes), transfers(Diff(before, after, on_nodes)) {
+Moves::Moves(const HashRing& before, const HashRing& after, size_t on_nodes,
+             ReplicaPolicy policy)
+    : replicas(on_nodes), transfers(Diff(before, after, on_nodes, policy)) {
   struct Sum {
     absl::uint128 length = 0;
     size_t arcs = 0;

@@ -41,7 +41,8 @@ struct Move {
 };
 
 struct Moves {
-  Moves(const HashRing& before, const HashRing& after, size_t on_nodes);
+  Moves(const HashRing& before, const HashRing& after, size_t on_nodes,
+        ReplicaPolicy policy);
 
   size_t replicas;
   double share = 0;         // Of the circle; beyond 1 if keys are copied twice.
@@ -50,8 +51,9 @@ struct Moves {
 };
 
 struct Change {
-  Change(const HashRing& from, const HashRing& to, size_t replicas)
-      : after(to), moves(from, to, replicas) {}
+  Change(const HashRing& from, const HashRing& to, size_t replicas,
+         ReplicaPolicy policy = ReplicaPolicy::kPreferenceList)
+      : after(to), moves(from, to, replicas, policy) {}
 
   RingView after;
   Moves moves;

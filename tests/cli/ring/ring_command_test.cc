@@ -332,5 +332,14 @@ TEST_F(RingCommandTest, InputsHaveLimits) {
   EXPECT_EQ(Error(), "/dev/zero: it is too long; the limit is 268435456 bytes");
 }
 
+TEST_F(RingCommandTest, MovesFollowZones) {
+  command_.members_file = File("zoned", "a 1 east\nb 1 east\n");
+  command_.added = {"c 1 west"};
+  command_.replicas = 2;
+  EXPECT_LT(RunJson()["moves"]["share"], 0.9);
+  command_.zones = true;  // The only node in the west gets every key.
+  EXPECT_EQ(RunJson()["moves"]["share"], 1.0);
+}
+
 }  // namespace
 }  // namespace trivet
