@@ -2,6 +2,7 @@
 
 #include "src/cli/input.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
@@ -11,12 +12,12 @@
 #include <string>
 #include <string_view>
 #include <system_error>
-#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "src/cli/text_decoder.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -43,6 +44,15 @@ absl::Status WithInput(const std::string& name,
   return status.ok() ? status : InInput(name, status);
 }
 
+// Waits for one byte only, so that a pipe's lines are answered as they arrive.
+// Returns "" at the end.
+std::string ReadAvailable(std::istream& in) {
+  char bytes[8192];
+  if (!in.get(bytes[0])) return "";
+  return {bytes,
+          1 + static_cast<size_t>(in.readsome(bytes + 1, sizeof bytes - 1))};
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> ReadInput(const std::string& name) {
@@ -67,20 +77,35 @@ absl::StatusOr<std::string> ReadInput(const std::string& name) {
 absl::Status ReadLines(const std::string& name,
                        absl::FunctionRef<bool(std::string_view)> take) {
   return WithInput(name, [&](std::istream& in) {
-    std::vector<char> buffer(kLineSizeMax + 2);  // With CR and the final NUL.
-    for (uint64_t number = 1;; ++number) {
-      in.getline(buffer.data(), static_cast<std::streamsize>(buffer.size()));
-      auto size = static_cast<size_t>(in.gcount());
-      if (in.eof() ? size == 0 : in.bad()) return absl::OkStatus();
-      const bool ended = in.good();
-      if (ended) --size;  // The LF counts as read.
-      if (size > 0 && buffer[size - 1] == '\r' && ended) --size;
-      if (size > kLineSizeMax || (in.fail() && !in.eof()))
-        return absl::InvalidArgumentError(
-            absl::StrCat("line ", number, " is too long; the limit is ",
-                         kLineSizeMax, " bytes"));
-      if (!take(std::string_view(buffer.data(), size))) return absl::OkStatus();
+    TextDecoder decoder;
+    std::string text;  // From the start of the next line on.
+    uint64_t number = 1;
+    for (bool at_end = false; !at_end;) {
+      const std::string bytes = ReadAvailable(in);
+      at_end = bytes.empty();
+      absl::Status decoded =
+          at_end ? decoder.Finish(&text) : decoder.Feed(bytes, &text);
+      if (!decoded.ok() || in.bad()) return decoded;
+      size_t begin = 0;
+      for (; begin < text.size(); ++number) {
+        const size_t end = std::min(text.find('\n', begin), text.size());
+        const bool has_lf = end < text.size();
+        std::string_view line(&text[begin], end - begin);
+        if ((has_lf || !at_end) && !line.empty() && line.back() == '\r') {
+          line.remove_suffix(1);
+        }
+        if (line.size() > kLineSizeMax) {
+          return absl::InvalidArgumentError(
+              absl::StrCat("line ", number, " is too long; the limit is ",
+                           kLineSizeMax, " bytes"));
+        }
+        if (!has_lf && !at_end) break;
+        if (!take(line)) return absl::OkStatus();
+        begin = end + 1;
+      }
+      text.erase(0, begin);
     }
+    return absl::OkStatus();
   });
 }
 

@@ -24,7 +24,7 @@ absl::StatusOr<std::string> ReadInput(const std::string& name);
 
 // Calls `take` with each line, as it comes in, without its LF or CRLF. An empty
 // line is one too, but nothing comes after the last LF. Ends early, and well,
-// once `take` returns false.
+// once `take` returns false. The text goes through a TextDecoder.
 constexpr size_t kLineSizeMax = size_t{1} << 20;
 absl::Status ReadLines(const std::string& name,
                        absl::FunctionRef<bool(std::string_view)> take);

@@ -2,6 +2,7 @@
 
 #include "src/cli/text.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -119,6 +120,15 @@ std::string XmlText(std::string_view shown) {
   return absl::StrReplaceAll(
       internal::Sv(shown),
       {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}, {"\"", "&quot;"}});
+}
+
+bool HasInvisibleCharacter(std::string_view bytes) {
+  while (!bytes.empty()) {
+    const Character c = FirstOf(bytes);
+    if (c.size > 1 && !IsVisible(c.code)) return true;
+    bytes.remove_prefix(std::max<size_t>(c.size, 1));
+  }
+  return false;
 }
 
 bool IsUtf8(std::string_view bytes) {

@@ -36,6 +36,10 @@ std::string Fitted(std::string_view shown, size_t width);
 // XML has no way to say a control character.
 std::string XmlText(std::string_view shown);
 
+// Whether `bytes` has a character such as a zero-width space, which pasted text
+// brings along. Plain ASCII and bytes that are not UTF-8 do not count.
+bool HasInvisibleCharacter(std::string_view bytes);
+
 // JSON has no other strings.
 bool IsUtf8(std::string_view bytes);
 

@@ -4,7 +4,6 @@
 // was understood and is written out again in either form is understood as the
 // same.
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -15,6 +14,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "src/cli/ring/members_file.h"
+#include "src/cli/text.h"
 #include "tests/fuzz/allocations.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/fuzz/input.h"
@@ -73,16 +73,11 @@ void Run(const std::string& text) {
   if (!file.ok()) return CheckError(file.status());
 
   FUZZ_CHECK(!file->nodes.empty());
-  const bool is_json =
-      text.find_first_of("[{") == text.find_first_not_of(" \t\r\n");
-  if (!is_json) {
-    for (const RingNode& node : file->nodes) CheckPlain(node.id + node.zone);
+  for (const std::string& note : file->notes) CheckPlain(note);
+  for (const RingNode& node : file->nodes) {
+    // Lines take any bytes, JSON does not.
+    if (!cli::IsUtf8(node.id) || !cli::IsUtf8(node.zone)) return;
   }
-  const bool is_utf8 =
-      is_json || std::all_of(text.begin(), text.end(), [](char byte) {
-        return static_cast<unsigned char>(byte) < 0x80;
-      });
-  if (!is_utf8) return;  // Lines take any bytes, JSON does not.
   const absl::StatusOr<cli::MembersFile> again =
       cli::ParseMembers(JsonOf(*file));
   FUZZ_CHECK(again.ok() && again->nodes == file->nodes);

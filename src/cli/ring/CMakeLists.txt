@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_cli_library(
   trivet_cli_ring
-  SOURCES members_file.cc members_json.cc ring_arcs.cc ring_command.cc
+  SOURCES member_row.cc members_file.cc members_json.cc members_lines.cc
+          ring_arcs.cc ring_command.cc
           ring_json.cc ring_keys.cc ring_options.cc ring_report.cc ring_svg.cc
           ring_table.cc
   DEPS trivet_cli_text trivet::ring

@@ -7,6 +7,7 @@
 #define TRIVET_SRC_CLI_RING_MEMBER_LIST_H_
 
 #include <cstddef>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -29,6 +30,9 @@ class MemberList {
   // The error `reason`, of the text at `offset`.
   absl::Status Refuse(size_t offset, std::string_view reason) const;
 
+  // Adds a note for the user, unless there is one on this `topic` already.
+  void Note(size_t offset, const char* topic, const std::string& text);
+
   MembersFile file;
 
  private:
@@ -36,7 +40,16 @@ class MemberList {
 
   std::string_view text_;
   std::unordered_map<std::string, size_t> offset_of_;  // By id.
+  std::set<std::string> topics_;
 };
+
+// kInvalidArgument: `text` is no weight.
+absl::Status SetWeight(std::string_view text, RingNode* node);
+
+// Whether `line` is like the "[cache]" of an INI file.
+bool IsSectionName(std::string_view line);
+
+absl::Status ParseMemberLines(std::string_view text, MemberList* members);
 
 // Reads JSON, up to its end.
 absl::Status ParseJsonMembers(std::string_view text, MemberList* members);

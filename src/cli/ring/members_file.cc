@@ -4,8 +4,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,8 +15,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "src/cli/ring/member_list.h"
-#include "src/cli/ring/ring_options.h"
+#include "src/cli/ring/member_row.h"
 #include "src/cli/text.h"
+#include "src/cli/text_decoder.h"
 #include "src/internal/strings.h"
 #include "trivet/ring/placement.h"
 
@@ -52,65 +51,53 @@ absl::StatusOr<RingNode> ParseNode(std::string_view text, size_t words_min,
   RingNode node;
   node.id = std::string(words[0]);
   if (words.size() > 1) {
-    const std::optional<uint32_t> weight = NumberOf(words[1]);
-    if (!weight.has_value() || *weight == 0) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("weight ", Brief(words[1]), " of node ", Brief(node.id),
-                       " is not a whole number from 1 to 4294967295"));
-    }
-    node.weight = *weight;
+    absl::Status status = SetWeight(words[1], &node);
+    if (!status.ok()) return status;
   }
   if (words.size() > 2) node.zone = std::string(words[2]);
   return node;
 }
 
-// Where in `line` stands a control character: it is no text then, but UTF-16,
-// or an archive, or worse.
-std::optional<size_t> FindControl(std::string_view line) {
-  if (!line.empty() && line.back() == '\r') line.remove_suffix(1);
-  for (size_t i = 0; i < line.size(); ++i) {
-    const auto byte = static_cast<unsigned char>(line[i]);
-    if ((byte < 0x20 && byte != '\t') || byte == 0x7F) return i;
+// Blanks out a Markdown code fence around the whole text, which keeps the line
+// numbers. Returns whether there was one.
+bool RemoveCodeFence(std::string* text) {
+  const size_t open = text->find_first_not_of(kBlank);
+  const size_t body = text->find('\n', open);
+  const size_t close = text->find("```", body);
+  if (close == text->npos || text->compare(open, 3, "```") != 0 ||
+      text->find_first_not_of(kBlank, close + 3) != text->npos) {
+    return false;
   }
-  return std::nullopt;
+  text->resize(close);
+  text->replace(open, body - open, body - open, ' ');
+  return true;
 }
 
-// The line without its comment. A '#' within a word is a part of it.
-std::string_view WithoutComment(std::string_view line) {
-  for (size_t at = line.find('#'); at != std::string_view::npos;
-       at = line.find('#', at + 1)) {
-    if (at == 0 || absl::StrContains(internal::Sv(kBlank), line[at - 1]))
-      return line.substr(0, at);
-  }
-  return line;
-}
-
-absl::Status ParseLines(std::string_view text, MemberList* members) {
-  for (size_t begin = 0; begin < text.size();) {
-    const size_t end = std::min(text.find('\n', begin), text.size());
-    const std::string_view line = text.substr(begin, end - begin);
-    if (const std::optional<size_t> at = FindControl(line); at.has_value()) {
-      return members->Refuse(
-          begin + *at,
-          absl::StrCat("control character ", Brief(line.substr(*at, 1)),
-                       "; an id that has one can stand in JSON"));
-    }
-    const std::string_view words = WithoutComment(line);
-    if (const size_t at = words.find_first_not_of(kBlank);
-        at != std::string_view::npos) {
-      absl::StatusOr<RingNode> member = ParseMember(words.substr(at));
-      const absl::Status status =
-          member.ok() ? members->Add(*std::move(member), begin + at)
-                      : members->Refuse(begin + at,
-                                        std::string(member.status().message()));
-      if (!status.ok()) return status;
-    }
-    begin = end + 1;
-  }
-  return absl::OkStatus();
+// An IPv6 address and the section of an INI file also start with '['.
+bool IsJson(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of(kBlank), text.size()));
+  if (text.substr(0, 1) != "[") return text.substr(0, 1) == "{";
+  const size_t after_digits =
+      text.find_first_not_of("0123456789abcdefABCDEF", 1);
+  if (after_digits != text.npos && text[after_digits] == ':') return false;
+  return !IsSectionName(text.substr(0, text.find_first_of(kBlank)));
 }
 
 }  // namespace
+
+absl::Status SetWeight(std::string_view text, RingNode* node) {
+  node->weight = WeightOf(text).value_or(0);
+  if (node->weight > 0) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("weight ", Brief(text), " of node ", Brief(node->id),
+                   " is not a whole number from 1 to 4294967295"));
+}
+
+void MemberList::Note(size_t offset, const char* topic,
+                      const std::string& text) {
+  if (!topics_.insert(topic).second) return;
+  file.notes.push_back(absl::StrCat(PlaceOf(offset), ": ", text));
+}
 
 absl::Status MemberList::Add(RingNode node, size_t offset) {
   constexpr size_t kSizeMax = 255;  // HashRing's; here the place is known.
@@ -155,15 +142,26 @@ absl::StatusOr<RingNode> ParseWeight(std::string_view text) {
   return ParseNode(text, 2, 2, "a new weight is 'id weight'");
 }
 
-absl::StatusOr<MembersFile> ParseMembers(std::string_view text) {
+absl::StatusOr<MembersFile> ParseMembers(std::string_view bytes) {
+  std::string text;
+  TextDecoder decoder;
+  absl::Status status = decoder.Feed(bytes, &text);
+  if (status.ok()) status = decoder.Finish(&text);
+  if (!absl::StrContains(text, '\n')) {
+    std::replace(text.begin(), text.end(), '\r', '\n');
+  }
+  const bool fenced = RemoveCodeFence(&text);
   MemberList members(text);
-  if (text.substr(0, 3) == "\xEF\xBB\xBF")
-    return members.Refuse(0, "a byte order mark; save the file without one");
-  const size_t first = text.find_first_not_of(kBlank);
-  const bool json = first != std::string_view::npos &&
-                    (text[first] == '[' || text[first] == '{');
-  absl::Status status =
-      json ? ParseJsonMembers(text, &members) : ParseLines(text, &members);
+  if (!status.ok()) {
+    return members.Refuse(text.size(), std::string(status.message()));
+  }
+  if (LooksLikeUtf16(text)) {
+    return members.Refuse(
+        0, "the file is UTF-16 without a byte-order mark; save it as UTF-8");
+  }
+  if (fenced) members.Note(0, "fence", "skipped a Markdown code fence");
+  status = IsJson(text) ? ParseJsonMembers(text, &members)
+                        : ParseMemberLines(text, &members);
   if (!status.ok()) return status;
   if (members.file.nodes.empty())
     return absl::InvalidArgumentError("there are no members in it");

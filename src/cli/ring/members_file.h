@@ -7,17 +7,19 @@
 //   cache-2   2
 //   cache-3   1       east
 //
-// or, if its first character that is not blank is '[' or '{', of JSON:
+// or of JSON:
 //
 //   [{"id": "cache-1"}, {"id": "cache-2", "weight": 2, "zone": "east"}]
 //
 //   {"placement": "trivet", "vnodes_per_weight": 160, "nodes": [...]}
 //
-// Nothing is guessed: what is not understood is refused with its place.
+// src/cli/README.md lists the other forms of lines. An ambiguous one is
+// refused.
 
 #ifndef TRIVET_SRC_CLI_RING_MEMBERS_FILE_H_
 #define TRIVET_SRC_CLI_RING_MEMBERS_FILE_H_
 
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -31,6 +33,9 @@ namespace cli {
 struct MembersFile {
   std::vector<RingNode> nodes;
   HashRingOptions options;  // The defaults, but for what the file says.
+
+  // For the user: where a line was not taken word for word, or looks wrong.
+  std::vector<std::string> notes = {};
 };
 
 // Reads one node: "id", "id weight" or "id weight zone".
@@ -43,7 +48,7 @@ absl::StatusOr<RingNode> ParseWeight(std::string_view text);
 // Reads a whole file. kInvalidArgument names the line and the column, the field
 // or word, its value and what is expected. Every id is there once. Whether the
 // members make a ring is for HashRing::Builder to say.
-absl::StatusOr<MembersFile> ParseMembers(std::string_view text);
+absl::StatusOr<MembersFile> ParseMembers(std::string_view bytes);
 
 }  // namespace cli
 }  // namespace v0_1

@@ -22,6 +22,7 @@
 #include "absl/strings/str_join.h"
 #include "nlohmann/json.hpp"
 #include "src/cli/ring/member_list.h"
+#include "src/cli/ring/member_row.h"
 #include "src/cli/ring/ring_options.h"
 #include "src/cli/text.h"
 #include "src/internal/strings.h"
@@ -90,9 +91,12 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
     return Take({absl::StrCat(n), {}, n});
   }
   bool number_float(double, const std::string& written) override {
-    return Take({written.substr(0, kNumberShown), {}});
+    return Take(
+        {written.substr(0, kNumberShown), {}, WeightOf(written).value_or(0)});
   }
-  bool string(std::string& text) override { return Take({Brief(text), text}); }
+  bool string(std::string& text) override {
+    return Take({Brief(text), text, WeightOf(text).value_or(0)});
+  }
   bool binary(binary_t&) override { return Take({"binary", {}}); }
 
   bool start_array(size_t) override {
@@ -155,9 +159,7 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
 
   bool parse_error(size_t, const std::string&,
                    const nlohmann::json::exception& error) override {
-    return Refuse(absl::StrCat(
-        "not JSON, as which a file is read that begins with '[' or '{': ",
-        Reason(error.what())));
+    return Refuse(absl::StrCat("invalid JSON: ", Reason(error.what())));
   }
 
  private:
@@ -213,12 +215,18 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
       return Refuse(absl::StrCat("there is ", value.shown,
                                  " instead of a list or an object"));
     }
+    if (where_ == kList && value.text.has_value()) {
+      ++nodes_;
+      status_ = members_->Add({*value.text, 1, ""}, Offset());
+      return status_.ok();
+    }
     if (where_ == kList)
       return Refuse(
           absl::StrCat(Place(), " is ", value.shown, "; it must be an object"));
     if (where_ == kNode && field_ == "weight")
       return TakeNumber(value, &node_.weight);
     if (where_ == kNode) {
+      if (field_ == "zone" && value.shown == "null") return true;
       if (!value.text.has_value()) return RefuseValue(value, "a string");
       (field_ == "id" ? node_.id : node_.zone) = *value.text;
       return true;

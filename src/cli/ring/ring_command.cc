@@ -2,15 +2,18 @@
 
 #include "src/cli/ring/ring_command.h"
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <ostream>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/cli/input.h"
 #include "src/cli/ring/members_file.h"
@@ -18,6 +21,8 @@
 #include "src/cli/ring/ring_options.h"
 #include "src/cli/ring/ring_report.h"
 #include "src/cli/text.h"
+#include "src/cli/text_decoder.h"
+#include "src/internal/strings.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 #include "trivet/ring/ring_diff.h"
@@ -83,16 +88,44 @@ absl::StatusOr<HashRing> Changed(const HashRing& ring,
   return changed;
 }
 
+// Any bytes can be a key, so a line is never changed. Returns why this one may
+// not be the key that its author meant, or null.
+const char* DoubtAboutKey(std::string_view key, bool is_first) {
+  if (key.empty()) return nullptr;
+  if (LooksLikeUtf16(key)) return "looks like UTF-16 without a byte-order mark";
+  if (key.find('\r') != key.npos) return "has a carriage return without LF";
+  if (key.find_first_of(",;\t") != key.npos) return "has a column separator";
+  if (key.find_first_of("\"'`") == 0 || key.substr(0, 3) == "\u201C") {
+    return "starts with a quote";
+  }
+  if (key.front() == ' ' || key.back() == ' ') return "has blanks around it";
+  if (HasInvisibleCharacter(key)) return "has an invisible character";
+  for (const char* const heading : {"key", "keys", "id"}) {
+    if (is_first && absl::EqualsIgnoreCase(internal::Sv(key), heading)) {
+      return "looks like a heading";
+    }
+  }
+  return nullptr;
+}
+
 absl::Status AnswerKeys(const RingCommand& command, const HashRing& ring,
                         const std::optional<HashRing>& changed,
-                        std::ostream& out) {
+                        std::ostream& out, std::ostream& notes) {
   const KeyFormat format = {command.replicas, command.zones,
                             command.format == RingCommand::kJson};
   KeyPrinter printer(ring, changed, format, out);
   for (const std::string& key : command.keys) printer.Print(key);
   if (!command.keys_file.empty()) {
+    uint64_t line = 0;
+    std::set<std::string_view> noted;
     const absl::Status status =
         ReadLines(command.keys_file, [&](std::string_view key) {
+          const char* const doubt = DoubtAboutKey(key, ++line == 1);
+          if (doubt != nullptr && noted.insert(doubt).second) {
+            notes << "trivet: note: " << command.keys_file << ": line " << line
+                  << " " << doubt
+                  << "; the whole line is the key: " << Brief(key) << "\n";
+          }
           printer.Print(key);
           return out.good();  // For a full disk the rest is of no use.
         });
@@ -104,11 +137,22 @@ absl::Status AnswerKeys(const RingCommand& command, const HashRing& ring,
 
 }  // namespace
 
-absl::Status RunRingCommand(const RingCommand& command, std::ostream& out) {
+absl::Status RunRingCommand(const RingCommand& command, std::ostream& out,
+                            std::ostream& notes) {
   if (command.replicas == 0)
     return absl::InvalidArgumentError("--replicas is 0; it must be at least 1");
   absl::StatusOr<MembersFile> members = LoadMembers(command);
   if (!members.ok()) return members.status();
+  for (const std::string& note : members->notes) {
+    notes << "trivet: note: " << command.members_file << ": " << note << "\n";
+  }
+  for (const std::string& text : command.added) {
+    const absl::StatusOr<RingNode> node = ParseMember(text);
+    const absl::StatusOr<MembersFile> in_file = ParseMembers(text);
+    if (!node.ok() || (in_file.ok() && in_file->nodes[0] == *node)) continue;
+    notes << "trivet: note: --add takes the id " << Brief(node->id)
+          << " literally; its form is 'id [weight [zone]]'\n";
+  }
   HashRing::Builder builder(members->options);
   for (RingNode& node : members->nodes) builder.Add(std::move(node));
   const absl::StatusOr<HashRing> ring = builder.Build();
@@ -121,7 +165,7 @@ absl::Status RunRingCommand(const RingCommand& command, std::ostream& out) {
   }
 
   if (!command.keys.empty() || !command.keys_file.empty())
-    return AnswerKeys(command, *ring, changed, out);
+    return AnswerKeys(command, *ring, changed, out, notes);
   RingReport report = {members->options, RingView(*ring), {}, command.arcs};
   if (changed.has_value()) {
     report.change.emplace(*ring, *changed, command.replicas,

@@ -6,6 +6,7 @@
 #define TRIVET_SRC_CLI_RING_RING_COMMAND_H_
 
 #include <cstdint>
+#include <iostream>
 #include <optional>
 #include <ostream>
 #include <string>
@@ -45,8 +46,10 @@ struct RingCommand {
 
 // Prints the shares of the nodes and what the change moves, or who has the
 // keys. The change is made in one go: removed, then added, then reweighed.
-// An error names the file and the place in it, or the option.
-absl::Status RunRingCommand(const RingCommand& command, std::ostream& out);
+// An error names the file and the place in it, or the option. Remarks on how
+// input was read go to `notes`.
+absl::Status RunRingCommand(const RingCommand& command, std::ostream& out,
+                            std::ostream& notes = std::cerr);
 
 }  // namespace cli
 }  // namespace v0_1

@@ -63,13 +63,14 @@ TEST(MembersFileTest, JsonCanSayEveryIdThatIsUtf8) {
 
 TEST(MembersFileTest, BadLinesAreRefusedWithTheirPlace) {
   const std::string long_word(256, 'x');
-  const std::string weight = " is not a whole number from 1 to 4294967295";
+  const std::string form =
+      "; write one member per line, as 'id [weight [zone]]', and start other "
+      "lines with '#'; or use JSON, which takes any id literally";
+  const std::string weight =
+      " is not a whole number from 1 to 4294967295" + form;
   ExpectErrors({
       {"", "there are no members in it"},
       {"\n # nobody\n", "there are no members in it"},
-      {"\xEF\xBB\xBF"
-       "a\n",
-       "line 1, column 1: a byte order mark; save the file without one"},
       {"a\nb 0", "line 2, column 1: weight \"0\" of node \"b\"" + weight},
       {"a\n b -1", "line 2, column 2: weight \"-1\" of node \"b\"" + weight},
       {"b +1", "line 1, column 1: weight \"+1\" of node \"b\"" + weight},
@@ -78,8 +79,8 @@ TEST(MembersFileTest, BadLinesAreRefusedWithTheirPlace) {
        "line 1, column 1: weight \"4294967296\" of node \"b\"" + weight},
       {"b two", "line 1, column 1: weight \"two\" of node \"b\"" + weight},
       {"a 1 east west",
-       "line 1, column 1: a member is 'id [weight [zone]]', but \"a 1 east "
-       "west\" has 4 words"},
+       "line 1, column 1: \"a 1 east west\" has 4 fields, and the limit is 3" +
+           form},
       {"a\nb\n\n a 2",
        "line 4, column 2: node \"a\" is there already, at line 1, column 1"},
       {long_word, "line 1, column 1: id \"" + std::string(64, 'x') +
@@ -114,14 +115,14 @@ TEST(MembersFileTest, BadJsonIsRefusedWithItsPlaceFieldAndValue) {
        "line 1, column 22: node 1: weight is 0" + number},
       {R"([{"id":"a","weight":-1}])",
        "line 1, column 23: node 1: weight is -1" + number},
-      {R"([{"id":"a","weight":1.0}])",
-       "line 1, column 24: node 1: weight is 1.0" + number},
+      {R"([{"id":"a","weight":1.5}])",
+       "line 1, column 24: node 1: weight is 1.5" + number},
       {R"([{"id":"a","weight":4294967296}])",
        "line 1, column 31: node 1: weight is 4294967296" + number},
       {R"([{"id":"a","weight":18446744073709551617}])",
        "line 1, column 41: node 1: weight is 18446744073709551617" + number},
-      {R"([{"id":"a","weight":"2"}])",
-       "line 1, column 23: node 1: weight is \"2\"" + number},
+      {R"([{"id":"a","weight":"x"}])",
+       "line 1, column 23: node 1: weight is \"x\"" + number},
       {R"([{"id":"a","weight":null}])",
        "line 1, column 24: node 1: weight is null" + number},
       {R"([{"id":"a","weight":[1]}])",
@@ -159,11 +160,9 @@ TEST(MembersFileTest, BadJsonIsRefusedWithItsPlaceFieldAndValue) {
 }
 
 TEST(MembersFileTest, WhatIsNotJsonIsRefusedWithThePlaceAndTheReason) {
-  const std::string rule =
-      "not JSON, as which a file is read that begins with '[' or '{': ";
+  const std::string rule = "invalid JSON: ";
   const std::vector<Bad> table = {
       {"[", "line 1, column 1: " + rule},
-      {"[::1]:80\n", "line 1, column 2: " + rule},
       {"[{\"id\":\n'a'}]", "line 2, column 1: " + rule},
       {"[{\"id\":\"a\"}]\n]", "line 2, column 1: " + rule},
       {"[{\"id\":\"a\"},]", "line 1, column 13: " + rule},
@@ -184,7 +183,7 @@ TEST(MembersFileTest, HugeAndHostileTextsEndInAnError) {
   EXPECT_THAT(ErrorOf(deep), HasSubstr("node 1 is a list"));
   EXPECT_THAT(ErrorOf("[{\"id\":" + deep), HasSubstr("id is a list"));
   EXPECT_LT(ErrorOf(std::string(1000000, 'x')).size(), 200U);
-  EXPECT_LT(ErrorOf("a " + std::string(1000000, 'x')).size(), 200U);
+  EXPECT_LT(ErrorOf("a " + std::string(1000000, 'x')).size(), 300U);
   EXPECT_LT(ErrorOf("[" + std::string(1000000, 'x')).size(), 200U);
   EXPECT_LT(
       ErrorOf("[{\"id\":\"a\",\"weight\":1." + std::string(1000000, '1') + "}]")

@@ -81,7 +81,7 @@ while IFS='|' read -r text error; do
 done <<'TABLE'
 |there are no members in it
 # nobody\n|there are no members in it
-\357\273\277a\n|line 1, column 1: a byte order mark
+\377\376a|line 1, column 1: the file is damaged UTF-16
 a\nb x\n|line 2, column 1: weight "x" of node "b"
 a\nb\na\n|line 3, column 1: node "a" is there already, at line 1, column 1
 \377\376a\000\n|line 1, column 4: control character "\\x00"

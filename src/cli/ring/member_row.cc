@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/cli/ring/member_row.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_join.h"
+#include "src/cli/ring/ring_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace cli {
+namespace {
+
+class RowScanner {
+ public:
+  RowScanner(std::string_view line, bool tabs_separate)
+      : line_(line), rest_(line), tabs_separate_(tabs_separate) {}
+
+  absl::StatusOr<MemberRow> Scan() {
+    SkipBlanks();
+    if (Take("- ") || Take("* ") || Take("\u2022 ") || Take("|")) {
+      row_.is_plain = false;
+    }
+    std::vector<std::vector<std::string>> cells(1);  // Of words.
+    for (SkipBlanks(); !rest_.empty() && !AtComment(); SkipBlanks()) {
+      if (!AtSeparator()) {
+        absl::StatusOr<std::string> word = Word();
+        if (!word.ok()) return word.status();
+        cells.back().push_back(*std::move(word));
+        continue;
+      }
+      if (cells.size() > 1 && row_.separator != rest_[0]) {
+        return absl::InvalidArgumentError("the line mixes separators");
+      }
+      row_.separator = rest_[0];
+      row_.is_plain = false;
+      rest_.remove_prefix(1);
+      cells.emplace_back();
+    }
+    while (cells.size() > 1 && cells.back().empty()) cells.pop_back();
+    if (cells.size() == 1) {
+      row_.fields = std::move(cells[0]);
+      row_.separator = ' ';
+    } else {
+      for (const auto& words : cells) {
+        row_.fields.push_back(absl::StrJoin(words, " "));
+      }
+    }
+    while (!row_.fields.empty() && row_.fields.back().empty()) {
+      row_.fields.pop_back();
+    }
+    return std::move(row_);
+  }
+
+ private:
+  static constexpr std::string_view kNoBreakSpace = "\u00A0";
+
+  bool At(std::string_view text) const {
+    return rest_.substr(0, text.size()) == text;
+  }
+  bool Take(std::string_view text) {
+    if (!At(text)) return false;
+    rest_.remove_prefix(text.size());
+    return true;
+  }
+  bool AtSeparator() const {
+    return At(",") || At(";") || At("|") || (tabs_separate_ && At("\t"));
+  }
+  // Not directly after a separator, where it is a spreadsheet's "#N/A".
+  bool AtComment() const {
+    const size_t at = line_.size() - rest_.size();
+    if (!At("#") || at == 0) return At("#");
+    return line_[at - 1] == ' ' || (line_[at - 1] == '\t' && !tabs_separate_);
+  }
+  bool AtWordEnd() const {
+    return rest_.empty() || AtSeparator() || At(" ") || At("\t") ||
+           At(kNoBreakSpace);
+  }
+
+  void SkipBlanks() {
+    while (!rest_.empty() && AtWordEnd() && !AtSeparator()) {
+      if (Take(kNoBreakSpace)) {
+        row_.is_plain = false;
+      } else {
+        rest_.remove_prefix(1);
+      }
+    }
+  }
+
+  absl::StatusOr<std::string> Word() {
+    constexpr std::pair<std::string_view, std::string_view> kQuotes[] = {
+        {"\"", "\""},
+        {"'", "'"},
+        {"`", "`"},
+        {"\u201C", "\u201D"},
+        {"\u2018", "\u2019"}};
+    for (const auto& [open, close] : kQuotes) {
+      if (Take(open)) return QuotedWord(close);
+    }
+    std::string word;
+    for (; !AtWordEnd(); rest_.remove_prefix(1)) word += rest_[0];
+    return word;
+  }
+
+  // As in CSV, a doubled quote stands for one.
+  absl::StatusOr<std::string> QuotedWord(std::string_view close) {
+    row_.is_plain = false;
+    row_.has_quotes = true;
+    std::string word;
+    while (true) {
+      const size_t end = rest_.find(close);
+      if (end == rest_.npos) {
+        return absl::InvalidArgumentError("a quote is not closed");
+      }
+      word += rest_.substr(0, end);
+      rest_.remove_prefix(end + close.size());
+      if (AtWordEnd()) return word;
+      if (!Take(close)) {
+        return absl::InvalidArgumentError("text follows a closing quote");
+      }
+      word += close;
+    }
+  }
+
+  const std::string_view line_;
+  std::string_view rest_;
+  const bool tabs_separate_;
+  MemberRow row_;
+};
+
+}  // namespace
+
+absl::StatusOr<MemberRow> SplitRow(std::string_view line, bool tabs_separate) {
+  return RowScanner(line, tabs_separate).Scan();
+}
+
+std::optional<uint32_t> WeightOf(std::string_view text) {
+  // Not "2.000", which is two thousand in many countries.
+  const size_t point = std::min(text.find('.'), text.size());
+  const std::string_view fraction = text.substr(point);
+  if (!fraction.empty() && fraction != ".0" && fraction != ".00") {
+    return std::nullopt;
+  }
+  const std::optional<uint32_t> weight = NumberOf(text.substr(0, point));
+  return weight == 0U ? std::nullopt : weight;
+}
+
+}  // namespace cli
+}  // namespace v0_1
+}  // namespace trivet

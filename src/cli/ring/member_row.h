@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Splits one line of a members file into fields.
+
+#ifndef TRIVET_SRC_CLI_RING_MEMBER_ROW_H_
+#define TRIVET_SRC_CLI_RING_MEMBER_ROW_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace cli {
+
+struct MemberRow {
+  std::vector<std::string> fields;  // Without quotes and trailing empty fields.
+  char separator = ' ';  // The comma, semicolon, bar or tab; ' ' for blanks.
+  bool is_plain = true;  // Nothing but words, blanks and a comment.
+  bool has_quotes = false;
+};
+
+// A tab is a blank unless `tabs_separate`. A list's
+// bullet and a comma or semicolon at the end are dropped.
+// kInvalidArgument: a quote is open or misplaced, or separators are mixed.
+absl::StatusOr<MemberRow> SplitRow(std::string_view line, bool tabs_separate);
+
+// Reads "2" or "2.0". nullopt unless the number is whole and in 1..2^32 - 1.
+std::optional<uint32_t> WeightOf(std::string_view text);
+
+}  // namespace cli
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLI_RING_MEMBER_ROW_H_
