@@ -12,6 +12,7 @@
 #include <memory>
 #include <utility>
 
+#include "absl/status/status.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -22,9 +23,26 @@ namespace internal {
 // a child of the bare system call, nor one before the first call of this.
 TRIVET_EXPORT uint64_t ForkGeneration();
 
-// For a destructor in a forked child: another thread of the parent may have been
-// inside when the process was forked. Nothing in there can be trusted to be
-// whole, so it stays.
+// Tells an object whether it is a forked child's copy. Such a copy has no
+// threads and shares its connections with the parent, so it must do nothing.
+class ForkGuard {
+ public:
+  bool IsForked() const { return generation_ != ForkGeneration(); }
+
+  // kFailedPrecondition in a forked child.
+  absl::Status CheckNotForked() const {
+    if (!IsForked()) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        "the store was opened by this process's parent; open it anew");
+  }
+
+ private:
+  const uint64_t generation_ = ForkGeneration();
+};
+
+// For a destructor in a forked child: another thread of the parent may have
+// been inside when the process was forked. Nothing in there can be trusted to
+// be whole, so it stays.
 template <typename Impl>
 void LeaveToParent(std::shared_ptr<Impl> impl) {
   // NOLINTNEXTLINE(bugprone-unhandled-exception-at-new): or it ends so.

@@ -19,10 +19,9 @@ inline namespace v0_1 {
 namespace internal {
 
 // Readable and short, whatever bytes the name has and however many.
-inline std::string Quoted(std::string_view name) {
-  constexpr size_t kShown = 64;
-  return absl::StrCat("\"", absl::CHexEscape(Sv(name.substr(0, kShown))),
-                      name.size() > kShown ? "\"..." : "\"");
+inline std::string Quoted(std::string_view name, size_t size_max = 64) {
+  return absl::StrCat("\"", absl::CHexEscape(Sv(name.substr(0, size_max))),
+                      name.size() > size_max ? "\"..." : "\"");
 }
 
 }  // namespace internal

@@ -19,10 +19,12 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/crc32c.h"
 #include "src/internal/mutant.h"
 #include "src/internal/mutex_lock.h"
+#include "src/lock/backend_checks.h"
 #include "src/lock/cas_register.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -316,33 +318,6 @@ void CasLockBackend::Impl::Close() {
 
 // --- CasLockBackend ----------------------------------------------------------
 
-namespace {
-
-absl::Status CheckSize(const char* field, size_t size, size_t size_min,
-                       size_t size_max) {
-  if (size >= size_min && size <= size_max) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      "LeaseKey." + std::string(field) + " has " + std::to_string(size) +
-      " bytes, must have " + std::to_string(size_min) + " to " +
-      std::to_string(size_max));
-}
-
-absl::Status Check(const LeaseKey& key, absl::Duration ttl) {
-  absl::Status valid =
-      CheckSize("lock", key.lock.size(), 1, internal::kLockNameMax);
-  valid.Update(
-      CheckSize("lease_id", key.lease_id.size(), 1, internal::kLeaseIdMax));
-  valid.Update(CheckSize("owner", key.owner.size(), 0, internal::kOwnerMax));
-  if (ttl <= absl::ZeroDuration() || ttl > kTtlMax) {
-    valid.Update(absl::InvalidArgumentError(
-        "ttl is " + absl::FormatDuration(ttl) +
-        ", must be positive and at most " + absl::FormatDuration(kTtlMax)));
-  }
-  return valid;
-}
-
-}  // namespace
-
 // Not from make_shared: calls in flight hold weak pointers.
 CasLockBackend::CasLockBackend(Executor* executor, VersionedStore* store)
     : impl_(new Impl(executor, store)) {}
@@ -360,7 +335,8 @@ LockBackendTraits CasLockBackend::Traits() const {
 void CasLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                              MonotonicTime deadline,
                              Done<std::optional<LeaseGrant>> done) {
-  const absl::Status valid = Check(key, ttl);
+  const absl::Status valid =
+      internal::CheckLease(Traits(), key, ttl, internal::kOwnerMax);
   if (!valid.ok()) return std::move(done)(valid);
   impl_->Start(Method::kAcquire, key, ttl, deadline, std::move(done));
 }
@@ -368,14 +344,16 @@ void CasLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
 void CasLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                            MonotonicTime deadline,
                            Done<std::optional<LeaseGrant>> done) {
-  const absl::Status valid = Check(key, ttl);
+  const absl::Status valid =
+      internal::CheckLease(Traits(), key, ttl, internal::kOwnerMax);
   if (!valid.ok()) return std::move(done)(valid);
   impl_->Start(Method::kRenew, key, ttl, deadline, std::move(done));
 }
 
 void CasLockBackend::Release(const LeaseKey& key, MonotonicTime deadline,
                              Done<bool> done) {
-  const absl::Status valid = Check(key, kTtlMax);
+  const absl::Status valid =
+      internal::CheckLease(Traits(), key, kTtlMax, internal::kOwnerMax);
   if (!valid.ok()) return std::move(done)(valid);
   // Whether it was ours to free or had ended already: it is not held.
   impl_->Start(
@@ -390,7 +368,7 @@ void CasLockBackend::Release(const LeaseKey& key, MonotonicTime deadline,
 void CasLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                              Done<std::optional<LeaseHolder>> done) {
   const absl::Status valid =
-      CheckSize("lock", key.lock.size(), 1, internal::kLockNameMax);
+      internal::CheckSize("LeaseKey.lock", key.lock, 1, internal::kLockNameMax);
   if (!valid.ok()) return std::move(done)(valid);
   impl_->Inspect(key, std::move(done));
 }

@@ -17,6 +17,7 @@
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
 #include "src/internal/mutant.h"
+#include "src/lock/backend_checks.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lease_options.h"
@@ -29,20 +30,6 @@ namespace {
 // Of how many unanswered requests the time of sending is remembered. A backend
 // that answers the ninth last request is as good as one that does not answer.
 constexpr size_t kSentMax = 8;
-
-// What a repeat of the same request will not cure.
-bool IsPermanent(const absl::Status& error) {
-  switch (error.code()) {
-    case absl::StatusCode::kInvalidArgument:
-    case absl::StatusCode::kPermissionDenied:
-    case absl::StatusCode::kUnauthenticated:
-    case absl::StatusCode::kUnimplemented:
-    case absl::StatusCode::kDataLoss:
-      return true;
-    default:
-      return false;
-  }
-}
 
 using GrantReply = absl::StatusOr<std::optional<LeaseGrant>>;
 
@@ -326,7 +313,7 @@ MonotonicTime LeaseMachine::Answered(uint64_t request) {
 
 void LeaseMachine::Failed(const absl::Status& error, Effects* effects) {
   so_far_ = NoAnswer(error);
-  if (IsPermanent(error)) {
+  if (internal::IsPermanent(error)) {
     if (IsWanted()) return StartRelease(error, effects);
     if (state_ == LeaseState::kReleasing) {
       return Enter(LeaseState::kReleased, error, effects);

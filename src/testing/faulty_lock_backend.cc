@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -38,6 +39,10 @@ FaultyLockBackend::~FaultyLockBackend() {
 
 LockBackendTraits FaultyLockBackend::Traits() const {
   return backend_->Traits();
+}
+
+std::vector<std::string> FaultyLockBackend::SafetyWarnings() const {
+  return backend_->SafetyWarnings();
 }
 
 // There, unless the request is lost; back, unless the reply is. `ask` takes the

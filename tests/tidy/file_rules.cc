@@ -70,8 +70,10 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
     if (room == "adapters/backends" && StartsWith(header, "trivet/adapters/")) {
       return true;  // It opens them all.
     }
-    // adapters/net is for all that talk to a server.
+    // What the stores share.
     return target == "host" || target == "adapters/net" ||
+           target == "adapters/common" ||
+           header == "src/lock/backend_checks.h" ||
            interfaces.count(header) > 0;
   }
   const auto found = open.find(room);

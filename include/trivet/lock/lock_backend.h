@@ -36,6 +36,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -123,6 +124,11 @@ class TRIVET_EXPORT LockBackend {
   // clocks: never act upon it. kUnimplemented, by default: it cannot tell.
   virtual void Inspect(const LeaseKey& key, MonotonicTime deadline,
                        Done<std::optional<LeaseHolder>> done);
+
+  // Describes settings of the store that can give a lock two holders, such as a
+  // Redis that evicts keys. Log them. A backend with a server knows them once
+  // it has answered a request. Never blocks. The default returns none.
+  virtual std::vector<std::string> SafetyWarnings() const { return {}; }
 };
 
 }  // namespace v0_1

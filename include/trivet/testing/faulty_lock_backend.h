@@ -21,6 +21,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
@@ -49,6 +50,7 @@ class TRIVET_EXPORT FaultyLockBackend : public LockBackend {
   ~FaultyLockBackend() override;
 
   LockBackendTraits Traits() const override;
+  std::vector<std::string> SafetyWarnings() const override;
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override;
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,

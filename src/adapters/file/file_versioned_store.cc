@@ -20,6 +20,7 @@
 #include "src/adapters/file/file_log_factory.h"
 #include "src/adapters/file/file_ops.h"
 #include "src/adapters/file/register_record.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/mutex_lock.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/host/log_store.h"
@@ -39,14 +40,6 @@ FileLogOptions LogOptions() {
   options.segment_size = size_t{2} << 20;
   options.record_size_max = size_t{1} << 20;  // A register is much smaller.
   return options;
-}
-
-absl::Status CheckSize(const char* what, size_t size, size_t size_max) {
-  if (size <= size_max) return absl::OkStatus();
-  return absl::InvalidArgumentError(std::string("FileVersionedStore: a ") +
-                                    what + " of " + std::to_string(size) +
-                                    " bytes; the limit is " +
-                                    std::to_string(size_max));
 }
 
 // Of the log, as an error of the store: kAborted would mean something else.
@@ -242,7 +235,7 @@ FileVersionedStore::FileVersionedStore(std::unique_ptr<Impl> impl)
 FileVersionedStore::~FileVersionedStore() = default;
 
 void FileVersionedStore::Get(std::string key, Done<VersionedValue> done) {
-  absl::Status checked = CheckSize("key", key.size(), kKeySizeMax);
+  absl::Status checked = internal::CheckRegister<FileVersionedStore>(key);
   if (!checked.ok()) return std::move(done)(std::move(checked));
   impl_->Get(key, std::move(done));
 }
@@ -250,10 +243,8 @@ void FileVersionedStore::Get(std::string key, Done<VersionedValue> done) {
 void FileVersionedStore::CompareAndSet(std::string key,
                                        uint64_t expected_version,
                                        std::string value, Done<uint64_t> done) {
-  absl::Status checked = CheckSize("key", key.size(), kKeySizeMax);
-  if (checked.ok()) {
-    checked = CheckSize("value", value.size(), kValueSizeMax);
-  }
+  absl::Status checked =
+      internal::CheckRegister<FileVersionedStore>(key, value);
   if (!checked.ok()) return std::move(done)(std::move(checked));
   impl_->CompareAndSet(std::move(key), expected_version, std::move(value),
                        std::move(done));

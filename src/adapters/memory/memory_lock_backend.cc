@@ -20,9 +20,11 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/mutant.h"
 #include "src/internal/mutex_lock.h"
+#include "src/lock/backend_checks.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -35,25 +37,6 @@ namespace {
 constexpr size_t kBytesMax = 512;
 
 using Hint = absl::AnyInvocable<void() &&>;
-
-absl::Status CheckSize(const char* field, const std::string& bytes) {
-  if (!bytes.empty() && bytes.size() <= kBytesMax) return absl::OkStatus();
-  return absl::InvalidArgumentError("LeaseKey." + std::string(field) + " has " +
-                                    std::to_string(bytes.size()) +
-                                    " bytes, must have 1 to " +
-                                    std::to_string(kBytesMax));
-}
-
-absl::Status Check(const LeaseKey& key, absl::Duration ttl) {
-  absl::Status valid = CheckSize("lock", key.lock);
-  valid.Update(CheckSize("lease_id", key.lease_id));
-  if (!valid.ok()) return valid;
-  if (ttl <= absl::ZeroDuration()) {
-    return absl::InvalidArgumentError("ttl is " + absl::FormatDuration(ttl) +
-                                      ", must be positive");
-  }
-  return absl::OkStatus();
-}
 
 // A lease, or a place in the queue.
 struct Claim {
@@ -332,7 +315,8 @@ LockBackendTraits MemoryLockBackend::Traits() const {
 void MemoryLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                                 MonotonicTime,
                                 Done<std::optional<LeaseGrant>> done) {
-  const absl::Status valid = Check(key, ttl);
+  const absl::Status valid =
+      internal::CheckLease(Traits(), key, ttl, /*owner_max=*/SIZE_MAX);
   if (!valid.ok()) return std::move(done)(valid);
   std::move(done)(impl_->Acquire(key, ttl));
 }
@@ -340,14 +324,16 @@ void MemoryLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
 void MemoryLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                               MonotonicTime,
                               Done<std::optional<LeaseGrant>> done) {
-  const absl::Status valid = Check(key, ttl);
+  const absl::Status valid =
+      internal::CheckLease(Traits(), key, ttl, /*owner_max=*/SIZE_MAX);
   if (!valid.ok()) return std::move(done)(valid);
   std::move(done)(impl_->Renew(key, ttl));
 }
 
 void MemoryLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                 Done<bool> done) {
-  const absl::Status valid = Check(key, absl::InfiniteDuration());
+  const absl::Status valid = internal::CheckLease(
+      Traits(), key, absl::InfiniteDuration(), /*owner_max=*/SIZE_MAX);
   if (!valid.ok()) return std::move(done)(valid);
   impl_->Release(key);
   std::move(done)(true);
@@ -360,7 +346,8 @@ void MemoryLockBackend::AwaitRelease(const LeaseKey& key,
 
 void MemoryLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                 Done<std::optional<LeaseHolder>> done) {
-  const absl::Status valid = CheckSize("lock", key.lock);
+  const absl::Status valid =
+      internal::CheckSize("LeaseKey.lock", key.lock, 1, kBytesMax);
   if (!valid.ok()) return std::move(done)(valid);
   std::move(done)(impl_->Inspect(key));
 }

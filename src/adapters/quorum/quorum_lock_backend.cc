@@ -22,6 +22,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/random.h"
+#include "src/lock/backend_checks.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -32,7 +33,6 @@ inline namespace v0_1 {
 namespace {
 
 constexpr size_t kMembersMin = 3;
-constexpr size_t kBytesMax = 512;  // Of a lease id, and of an owner.
 
 // Rounds are looked through for old ones when there are twice as many as were
 // left the last time, and at least so many.
@@ -42,14 +42,6 @@ using Grant = std::optional<LeaseGrant>;
 using Reply = absl::StatusOr<Grant>;
 
 enum class Method { kAcquire, kRenew, kRelease };
-
-absl::Status CheckSize(const char* field, size_t size, size_t size_min,
-                       size_t size_max) {
-  if (size >= size_min && size <= size_max) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("LeaseKey.", field, " has ",
-                                                 size, " bytes, must have ",
-                                                 size_min, " to ", size_max));
-}
 
 absl::Status Gone() {
   return absl::UnavailableError("the backend is being destroyed");
@@ -62,7 +54,8 @@ absl::Status Gone() {
 //   Start -> Ask, member by member -> OnAnswer -> Judge -> Decide -> Finish
 //                                     OnTimer -----------'
 class QuorumLockBackend::Impl
-    : public std::enable_shared_from_this<QuorumLockBackend::Impl> {
+    : public internal::ForkGuard,
+      public std::enable_shared_from_this<QuorumLockBackend::Impl> {
  public:
   Impl(Executor* executor, std::vector<LockBackend*> members,
        const LockBackendTraits& traits)
@@ -72,9 +65,7 @@ class QuorumLockBackend::Impl
         traits_(traits) {}
 
   const LockBackendTraits& traits() const { return traits_; }
-  bool IsForked() const {
-    return fork_generation_ != internal::ForkGeneration();
-  }
+  const std::vector<LockBackend*>& members() const { return members_; }
   void Start(Method method, const LeaseKey& key, absl::Duration ttl,
              MonotonicTime deadline, Done<Grant> done);
   void Close();
@@ -123,7 +114,6 @@ class QuorumLockBackend::Impl
   };
 
   bool Enter() { return !IsForked() && gate_.Enter(); }
-  absl::Status Check(const LeaseKey& key, absl::Duration ttl) const;
   RoundPtr RoundOf(Method method, const LeaseKey& key, absl::Duration ttl,
                    MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ForgetOldRounds(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -146,7 +136,6 @@ class QuorumLockBackend::Impl
   const std::vector<LockBackend*> members_;
   const size_t majority_;
   const LockBackendTraits traits_;
-  const uint64_t fork_generation_ = internal::ForkGeneration();
   internal::CallGate gate_;
 
   absl::Mutex mu_;  // Also of what is in rounds and calls.
@@ -159,30 +148,11 @@ class QuorumLockBackend::Impl
       MonotonicTime::InfiniteFuture();
 };
 
-absl::Status QuorumLockBackend::Impl::Check(const LeaseKey& key,
-                                            absl::Duration ttl) const {
-  absl::Status sound =
-      CheckSize("lock", key.lock.size(), 1, traits_.lock_name_max);
-  sound.Update(CheckSize("lease_id", key.lease_id.size(), 1, kBytesMax));
-  sound.Update(CheckSize("owner", key.owner.size(), 0, kBytesMax));
-  if (ttl <= absl::ZeroDuration() || ttl < traits_.ttl_min ||
-      ttl > traits_.ttl_max) {
-    sound.Update(absl::InvalidArgumentError(absl::StrCat(
-        "ttl is ", absl::FormatDuration(ttl), ", must be positive and in ",
-        absl::FormatDuration(traits_.ttl_min), "..",
-        absl::FormatDuration(traits_.ttl_max), ", as all members take")));
-  }
-  return sound;
-}
-
 void QuorumLockBackend::Impl::Start(Method method, const LeaseKey& key,
                                     absl::Duration ttl, MonotonicTime deadline,
                                     Done<Grant> done) {
-  if (IsForked()) {
-    return std::move(done)(absl::FailedPreconditionError(
-        "the backend was created by this process's parent; create it anew"));
-  }
-  absl::Status sound = Check(key, ttl);
+  if (IsForked()) return std::move(done)(CheckNotForked());
+  absl::Status sound = internal::CheckLease(traits_, key, ttl);
   if (!sound.ok()) return std::move(done)(std::move(sound));
   const auto self = shared_from_this();  // `done` may destroy the backend.
   if (!gate_.Enter()) return std::move(done)(Gone());
@@ -544,6 +514,15 @@ QuorumLockBackend::~QuorumLockBackend() {
 }
 
 LockBackendTraits QuorumLockBackend::Traits() const { return impl_->traits(); }
+
+std::vector<std::string> QuorumLockBackend::SafetyWarnings() const {
+  std::vector<std::string> all;
+  for (const LockBackend* const member : impl_->members()) {
+    const std::vector<std::string> warnings = member->SafetyWarnings();
+    all.insert(all.end(), warnings.begin(), warnings.end());
+  }
+  return all;
+}
 
 void QuorumLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                                 MonotonicTime deadline, Done<Grant> done) {

@@ -1,8 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME sqlite
-  SOURCES database.cc
-          fork_guard.cc
+  SOURCES connection_count.cc
+          database.cc
+          database_locks.cc
+          file_checks.cc
+          lock_descriptor.cc
+          locking_vfs.cc
           machine_clock.cc
           sqlite_fence.cc
           sqlite_lock_backend.cc

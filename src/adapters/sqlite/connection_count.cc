@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/adapters/sqlite/fork_guard.h"
+#include "src/adapters/sqlite/connection_count.h"
 
 #include <atomic>
 #include <cstdint>
@@ -19,7 +19,7 @@ std::atomic<uint64_t> generation_of_users = 0;  // Of forks.
 
 }  // namespace
 
-absl::Status ForkGuard::Enter() {
+absl::Status ConnectionCount::Enter() {
   if (generation_of_users != ForkGeneration()) {
     if (users != 0) {
       return absl::FailedPreconditionError(
@@ -34,7 +34,7 @@ absl::Status ForkGuard::Enter() {
   return absl::OkStatus();
 }
 
-ForkGuard::~ForkGuard() {
+ConnectionCount::~ConnectionCount() {
   if (entered_) --users;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ForkGuard: keeps a forked child from using SQLite while its parent did.
+// ConnectionCount: counts this process's connections, so that a child forked while one was open is kept from using SQLite.
 //
 // SQLite remembers for a whole process which locks it has on a file. A forked
 // child inherits what is remembered and not the locks: what it opens then it
@@ -9,8 +9,8 @@
 //
 // Thread safety: thread-safe, also in a forked child.
 
-#ifndef TRIVET_SRC_ADAPTERS_SQLITE_FORK_GUARD_H_
-#define TRIVET_SRC_ADAPTERS_SQLITE_FORK_GUARD_H_
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_CONNECTION_COUNT_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_CONNECTION_COUNT_H_
 
 #include "absl/status/status.h"
 #include "trivet/config.h"
@@ -19,12 +19,12 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-class ForkGuard {
+class ConnectionCount {
  public:
-  ForkGuard() = default;
-  ~ForkGuard();
-  ForkGuard(const ForkGuard&) = delete;
-  ForkGuard& operator=(const ForkGuard&) = delete;
+  ConnectionCount() = default;
+  ~ConnectionCount();
+  ConnectionCount(const ConnectionCount&) = delete;
+  ConnectionCount& operator=(const ConnectionCount&) = delete;
 
   // Before SQLite is used; until this is destroyed. kFailedPrecondition: this
   // process was forked while its parent used it. REQUIRES: called once.
@@ -38,4 +38,4 @@ class ForkGuard {
 }  // namespace v0_1
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_ADAPTERS_SQLITE_FORK_GUARD_H_
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_CONNECTION_COUNT_H_

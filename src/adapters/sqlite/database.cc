@@ -17,6 +17,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "src/adapters/sqlite/file_checks.h"
+#include "src/adapters/sqlite/locking_vfs.h"
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
 
@@ -46,17 +48,28 @@ absl::StatusCode CodeOf(int code) {
   }
 }
 
-absl::Status ErrorOf(sqlite3* connection, std::string_view what) {
-  return SqliteError(what, sqlite3_extended_errcode(connection),
-                     sqlite3_errmsg(connection));
+// SQLite's own message does not say why a file cannot be opened, and its errno
+// may be that of a second, read-only attempt.
+absl::Status ErrorOf(sqlite3* connection, std::string_view what,
+                     const char* path = nullptr) {
+  const int code = sqlite3_errcode(connection) & 0xff;
+  if (path == nullptr) path = sqlite3_db_filename(connection, "main");
+  const bool has_errno = code == SQLITE_CANTOPEN || code == SQLITE_IOERR;
+  if (path != nullptr && *path != '\0' &&
+      (has_errno || code == SQLITE_READONLY)) {
+    absl::Status cause = CheckDatabaseAccess(path);
+    if (!cause.ok()) return cause;
+    cause = FileError(path, sqlite3_system_errno(connection));
+    if (has_errno && absl::IsResourceExhausted(cause)) return cause;
+  }
+  return SqliteError(what, code, sqlite3_errmsg(connection));
 }
 
 }  // namespace
 
 absl::Status SqliteError(std::string_view what, int code,
                          const char* explanation) {
-  return absl::Status(CodeOf(code), absl::StrCat(Sv(what), ": ", explanation,
-                                                 " (SQLite's ", code, ")"));
+  return absl::Status(CodeOf(code), absl::StrCat(Sv(what), ": ", explanation));
 }
 
 // --- SqlRow ------------------------------------------------------------------
@@ -114,6 +127,7 @@ int SqlStatement::Bind(std::initializer_list<SqlValue> values) {
 SqlRow SqlStatement::ReadRow() {
   SqlRow row;
   const int columns = sqlite3_column_count(statement_.get());
+  row.columns_.reserve(static_cast<size_t>(columns));
   for (int i = 0; i < columns; ++i) {
     auto& column = row.columns_.emplace_back();
     switch (sqlite3_column_type(statement_.get(), i)) {
@@ -165,14 +179,21 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(
   std::unique_ptr<Database> database(new Database(path, std::move(patience)));
   const absl::Status entered = database->guard_.Enter();
   if (!entered.ok()) return database->Named(entered);
+  database->vfs_ = std::make_unique<LockingVfs>();
   const int code = sqlite3_open_v2(
       path.c_str(), &database->connection_,
       SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX |
           SQLITE_OPEN_PRIVATECACHE | SQLITE_OPEN_EXRESCODE,
-      nullptr);
+      database->vfs_->name());
+  if (code == SQLITE_NOLFS) {
+    return database->Named(absl::UnimplementedError(
+        "this system lacks F_OFD_SETLK; use Linux 3.15 or newer"));
+  }
   if (code != SQLITE_OK) {
-    return database->Named(
-        SqliteError("cannot open it", code, sqlite3_errstr(code)));
+    const absl::Status cause =
+        ErrorOf(database->connection_, "cannot open it", path.c_str());
+    sqlite3_close(std::exchange(database->connection_, nullptr));
+    return database->Named(cause);
   }
   sqlite3_busy_handler(
       database->connection_,
@@ -208,13 +229,21 @@ absl::Status Database::UseWal() {
 Database::~Database() {
   if (connection_ == nullptr) return;
   statements_.clear();
+  // Empty the log instead of letting SQLite delete it. A process that has lost
+  // its POSIX locks may still be using it, unnoticed.
+  sqlite3_busy_handler(connection_, nullptr, nullptr);
+  if (CheckPlace().ok()) {
+    sqlite3_wal_checkpoint_v2(connection_, nullptr, SQLITE_CHECKPOINT_TRUNCATE,
+                              nullptr, nullptr);
+  }
+  sqlite3_db_config(connection_, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
   sqlite3_close(connection_);
 }
 
 absl::Status Database::Named(const absl::Status& status) const {
   return absl::Status(
       status.code(),
-      absl::StrCat("database ", Quoted(path_), ": ",
+      absl::StrCat("database ", Quoted(path_, PATH_MAX), ": ",
                    Sv(std::string_view(status.message().data(),
                                        status.message().size()))));
 }

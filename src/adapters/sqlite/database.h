@@ -28,7 +28,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/adapters/sqlite/fork_guard.h"
+#include "src/adapters/sqlite/connection_count.h"
+#include "src/adapters/sqlite/locking_vfs.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -105,6 +106,11 @@ class Database {
   absl::Status Commit();
   void Rollback();
 
+  // The absolute path, with symbolic links resolved.
+  std::string real_path() const {
+    return sqlite3_db_filename(connection_, "main");
+  }
+
   // What SQLite itself failed with first since it began to write.
   const absl::Status& error() const { return error_; }
 
@@ -116,7 +122,8 @@ class Database {
 
   const std::string path_;
   const Patience patience_;
-  ForkGuard guard_;
+  ConnectionCount guard_;
+  std::unique_ptr<LockingVfs> vfs_;
   sqlite3* connection_ = nullptr;
   std::optional<bool> durable_;  // As it is set.
   absl::Status error_;

@@ -281,6 +281,10 @@ LockBackendTraits SqliteLockBackend::Traits() const {
   return traits;
 }
 
+std::vector<std::string> SqliteLockBackend::SafetyWarnings() const {
+  return impl_->worker()->warnings();
+}
+
 // A grant must be there after a loss of power: its token was given out. A
 // renewal or a release that is lost then is the loss of a machine of which no
 // process is left.

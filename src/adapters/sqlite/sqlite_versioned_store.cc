@@ -2,11 +2,11 @@
 
 #include "trivet/adapters/sqlite/sqlite_versioned_store.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -14,6 +14,7 @@
 #include "src/adapters/sqlite/database.h"
 #include "src/adapters/sqlite/tables.h"
 #include "src/adapters/sqlite/worker.h"
+#include "src/internal/argument_checks.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 #include "trivet/host/versioned_store.h"
 
@@ -24,13 +25,6 @@ namespace {
 using internal::Database;
 using internal::MakeTable;
 using internal::SqliteWorker;
-
-absl::Status CheckSize(const char* what, size_t size, size_t size_max) {
-  if (size <= size_max) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("SqliteVersionedStore: a ", what, " of ", size,
-                   " bytes; the limit is ", size_max));
-}
 
 absl::StatusOr<VersionedValue> ReadRegister(Database* database,
                                             const std::string& key) {
@@ -100,8 +94,12 @@ SqliteVersionedStore::SqliteVersionedStore(std::unique_ptr<Impl> impl)
 
 SqliteVersionedStore::~SqliteVersionedStore() = default;
 
+std::vector<std::string> SqliteVersionedStore::SafetyWarnings() const {
+  return impl_->worker()->warnings();
+}
+
 void SqliteVersionedStore::Get(std::string key, Done<VersionedValue> done) {
-  absl::Status checked = CheckSize("key", key.size(), kKeySizeMax);
+  absl::Status checked = internal::CheckRegister<SqliteVersionedStore>(key);
   if (!checked.ok()) return std::move(done)(std::move(checked));
   impl_->worker()->Add<VersionedValue>(
       /*durable=*/false,
@@ -115,10 +113,8 @@ void SqliteVersionedStore::CompareAndSet(std::string key,
                                          uint64_t expected_version,
                                          std::string value,
                                          Done<uint64_t> done) {
-  absl::Status checked = CheckSize("key", key.size(), kKeySizeMax);
-  if (checked.ok()) {
-    checked = CheckSize("value", value.size(), kValueSizeMax);
-  }
+  absl::Status checked =
+      internal::CheckRegister<SqliteVersionedStore>(key, value);
   if (!checked.ok()) return std::move(done)(std::move(checked));
   impl_->worker()->Add<uint64_t>(
       /*durable=*/true,

@@ -2,14 +2,11 @@
 
 #include "src/adapters/sqlite/worker.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
 #include <memory>
 #include <string>
-#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -20,8 +17,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/database.h"
-#include "src/internal/fork_generation.h"
-#include "src/internal/invariant.h"
+#include "src/adapters/sqlite/file_checks.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
@@ -41,20 +38,14 @@ absl::Status Check(const std::string& path, const SqliteOptions& options) {
         absl::StrCat("the path of a database is ", Quoted(path),
                      "; it must name a file that other processes can open"));
   }
-  constexpr absl::Duration kMin = absl::Milliseconds(1);
-  constexpr absl::Duration kMax = absl::Minutes(1);
-  if (options.busy_timeout < kMin || options.busy_timeout > kMax) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "SqliteOptions.busy_timeout is ",
-        absl::FormatDuration(options.busy_timeout), "; it must be in 1ms..1m"));
-  }
-  return absl::OkStatus();
+  return CheckDuration("SqliteOptions.busy_timeout", options.busy_timeout,
+                       absl::Milliseconds(1), absl::Minutes(1));
 }
 
 }  // namespace
 
 SqliteWorker::SqliteWorker(absl::Duration busy_timeout)
-    : generation_(ForkGeneration()), busy_timeout_(busy_timeout) {}
+    : busy_timeout_(busy_timeout) {}
 
 absl::StatusOr<SqliteWorker::Owner> SqliteWorker::Open(
     const std::string& path, const SqliteOptions& options,
@@ -62,6 +53,10 @@ absl::StatusOr<SqliteWorker::Owner> SqliteWorker::Open(
   absl::Status sound = Check(path, options);
   if (!sound.ok()) return sound;
   Owner worker(new SqliteWorker(options.busy_timeout));
+  if (const auto warning = NetworkFileSystemWarning(path)) {
+    if (options.strict) return absl::InvalidArgumentError(*warning);
+    worker->warnings_.push_back(*warning);
+  }
   auto database = Database::Open(path, [self = worker.get()](int times) {
     return self->WaitForOthers(times);
   });
@@ -69,48 +64,29 @@ absl::StatusOr<SqliteWorker::Owner> SqliteWorker::Open(
   worker->database_ = *std::move(database);
   absl::Status started = worker->Transact(
       /*durable=*/true, [&] { return prepare(worker->database_.get()); });
-  if (started.ok()) started = worker->Start();
+  if (started.ok()) {
+    started = worker->thread_.Start([self = worker.get()] { self->Work(); });
+  }
   if (!started.ok()) return started;
   return worker;
 }
 
-// By pthread_create, because std::thread reports failure by an exception.
-absl::Status SqliteWorker::Start() {
-  const auto run = [](void* self) -> void* {
-    static_cast<SqliteWorker*>(self)->Work();
-    return nullptr;
-  };
-  const int error = pthread_create(&thread_, nullptr, run, this);
-  if (error != 0) {
-    return absl::ResourceExhaustedError(absl::StrCat(
-        "no thread for a database: ", std::generic_category().message(error)));
-  }
-  runs_ = true;
-  return absl::OkStatus();
-}
-
 void SqliteWorker::Delete::operator()(SqliteWorker* worker) const {
-  if (worker->generation_ == ForkGeneration()) delete worker;
+  if (!worker->IsForked()) delete worker;
 }
 
-SqliteWorker::~SqliteWorker() {
-  if (!runs_) return;
-  TRIVET_INVARIANT(!pthread_equal(thread_, pthread_self()),
-                   "REQUIRES: not destroyed by one of its own callbacks");
+void SqliteWorker::Stop() {
   {
     const MutexLock lock(&mu_);
     closing_ = true;
     wake_.Signal();
     closed_.Signal();
   }
-  pthread_join(thread_, nullptr);
+  thread_.Join();
 }
 
 void SqliteWorker::Push(Ask ask) {
-  if (generation_ != ForkGeneration()) {
-    return std::move(ask.tell)(absl::FailedPreconditionError(
-        "the database was opened by this process's parent; open it anew"));
-  }
+  if (IsForked()) return std::move(ask.tell)(CheckNotForked());
   const MutexLock lock(&mu_);
   queue_.push_back(std::move(ask));
   wake_.Signal();

@@ -11,9 +11,6 @@
 #ifndef TRIVET_SRC_ADAPTERS_SQLITE_WORKER_H_
 #define TRIVET_SRC_ADAPTERS_SQLITE_WORKER_H_
 
-#include <pthread.h>
-
-#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -26,7 +23,9 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/adapters/common/background_thread.h"
 #include "src/adapters/sqlite/database.h"
+#include "src/internal/fork_generation.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 #include "trivet/config.h"
 
@@ -34,7 +33,7 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-class SqliteWorker {
+class SqliteWorker : public ForkGuard {
  public:
   // In a forked child the worker is its parent's, and left alone.
   struct Delete {
@@ -49,7 +48,11 @@ class SqliteWorker {
 
   // Does what was asked; waits for no other process any more.
   // REQUIRES: not called by `tell`.
-  ~SqliteWorker();
+  void Stop();
+  ~SqliteWorker() { Stop(); }
+
+  // See LockBackend::SafetyWarnings.
+  const std::vector<std::string>& warnings() const { return warnings_; }
 
   // Asks for what `act` answers, a StatusOr<T>(Database*), inside a
   // transaction; again, if that came to nothing. An error of SQLite's own ends
@@ -78,19 +81,17 @@ class SqliteWorker {
   };
 
   explicit SqliteWorker(absl::Duration busy_timeout);
-  absl::Status Start();
   void Push(Ask ask);
   bool WaitForOthers(int times);
   void Work();
   void Do(std::vector<Ask>* asks);
   absl::Status Transact(bool durable, absl::FunctionRef<absl::Status()> act);
 
-  const uint64_t generation_;  // Of forks.
   const absl::Duration busy_timeout_;
   absl::Duration waited_;  // For another process, so far.
   std::unique_ptr<Database> database_;
-  pthread_t thread_{};
-  bool runs_ = false;
+  std::vector<std::string> warnings_;
+  BackgroundThread thread_;
 
   absl::Mutex mu_;
   absl::CondVar wake_;    // There is something to do, or no more.

@@ -225,7 +225,9 @@ TEST_F(SqliteLockBackendTest, TheDestructorWaitsForNoOtherProcess) {
 TEST_F(SqliteLockBackendTest, AFileThatIsNotThereAnyMoreIsNotBelieved) {
   const auto one = OpenOn(machine_, path_);
   EXPECT_EQ(TokenOf(Acquire(one.get(), a_, kTtl)), 1U);
-  std::filesystem::remove(path_);
+  for (const char* suffix : {"", "-wal", "-shm"}) {
+    std::filesystem::remove(path_ + suffix);
+  }
   EXPECT_TRUE(absl::IsDataLoss(Renew(one.get(), a_, kTtl).status()));
   const auto two = OpenOn(machine_, path_);
   EXPECT_EQ(TokenOf(Acquire(two.get(), b_, kTtl)), 1U);
@@ -267,7 +269,7 @@ TEST_F(SqliteLockBackendTest, WhatCannotBeOpenedIsRefusedByName) {
               HasSubstr("busy_timeout is 0; it must be in 1ms..1m"));
   const absl::Status nowhere = error(folder_.Sub("no/such/folder.db"), second);
   EXPECT_THAT(std::string(nowhere.message()),
-              HasSubstr("unable to open database file"));
+              HasSubstr("No such file or directory"));
   std::ofstream(folder_.Sub("text")) << std::string(5000, 'x');
   EXPECT_TRUE(absl::IsDataLoss(error(folder_.Sub("text"), second)));
 }

@@ -50,6 +50,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -78,6 +79,7 @@ class TRIVET_EXPORT QuorumLockBackend : public LockBackend {
   ~QuorumLockBackend() override;
 
   LockBackendTraits Traits() const override;
+  std::vector<std::string> SafetyWarnings() const override;
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override;
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,

@@ -29,8 +29,9 @@
 // alone. Other tables may be in it. Whoever may write the file may take any
 // lease in it.
 //
-// Waiting is by polling, in no order. All that was asked meanwhile is written
-// in one transaction.
+// Waiters are served in order and notified of a release. A waiter that leaves a
+// free lock untaken for 500 ms is passed over until it asks again. Concurrent
+// requests share one transaction.
 //
 // Errors: kInvalidArgument (a name or a ttl is out of bounds), kUnavailable
 // (another process wrote for longer than busy_timeout; the disk did not
@@ -53,7 +54,9 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
@@ -73,7 +76,8 @@ class TRIVET_EXPORT SqliteLockBackend : public LockBackend {
   // Opens the database at `path`, or makes it; its folder must be there.
   // kInvalidArgument: the path is empty or names a database in memory, or an
   // option is out of bounds. kUnimplemented: a newer trivet has written it.
-  // Others as above.
+  // kNotFound: the folder is missing. kPermissionDenied: the file or its folder
+  // is not writable. Others as above.
   static absl::StatusOr<std::unique_ptr<SqliteLockBackend>> Open(
       const std::string& path, SqliteOptions options = {});
 
@@ -83,6 +87,7 @@ class TRIVET_EXPORT SqliteLockBackend : public LockBackend {
   ~SqliteLockBackend() override;
 
   LockBackendTraits Traits() const override;
+  std::vector<std::string> SafetyWarnings() const override;
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override;
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,

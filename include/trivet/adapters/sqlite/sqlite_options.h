@@ -15,6 +15,10 @@ struct SqliteOptions {
   // with kUnavailable. In 1 ms..1 min. Leases should last several times as
   // long.
   absl::Duration busy_timeout = absl::Seconds(1);
+
+  // If the file is on a network file system, Open fails with kInvalidArgument
+  // instead of leaving it to SafetyWarnings().
+  bool strict = false;
 };
 
 }  // namespace v0_1

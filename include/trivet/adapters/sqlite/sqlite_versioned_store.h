@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
@@ -43,6 +44,9 @@ class TRIVET_EXPORT SqliteVersionedStore : public VersionedStore {
   void Get(std::string key, Done<VersionedValue> done) override;
   void CompareAndSet(std::string key, uint64_t expected_version,
                      std::string value, Done<uint64_t> done) override;
+
+  // Reports a network file system, as LockBackend::SafetyWarnings does.
+  std::vector<std::string> SafetyWarnings() const;
 
  private:
   class Impl;

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// DatabaseLocks: SQLite's locking protocol for one connection, on NAME and
+// NAME-shm, through LockDescriptor. The bytes are those of SQLite's "Database
+// File Format", 1.4, and "WAL-mode File Format", 2.3, so other programs
+// cooperate.
+//
+// Each method implements the sqlite3_io_methods entry of the same name and
+// returns a SQLite result code.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_DATABASE_LOCKS_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_DATABASE_LOCKS_H_
+
+#include <sqlite3.h>
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "src/adapters/sqlite/lock_descriptor.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+class DatabaseLocks {
+ public:
+  explicit DatabaseLocks(std::string path) : path_(std::move(path)) {}
+  ~DatabaseLocks() { ShmUnmap(0); }
+  DatabaseLocks(const DatabaseLocks&) = delete;
+  DatabaseLocks& operator=(const DatabaseLocks&) = delete;
+
+  // Call first. SQLITE_NOLFS: the kernel has no open file description locks.
+  int Open();
+
+  int Lock(int level);
+  int Unlock(int level);
+  int CheckReservedLock(int* reserved);
+  int ShmMap(int region, int size, int extend, void volatile** address);
+  int ShmLock(int first, int count, int flags);
+  int ShmUnmap(int remove);
+
+ private:
+  int OpenShm();
+
+  const std::string path_;
+  std::unique_ptr<LockDescriptor> file_;
+  int level_ = SQLITE_LOCK_NONE;
+  std::unique_ptr<LockDescriptor> shm_;
+  std::vector<char*> maps_;  // Consecutive parts of NAME-shm.
+  size_t map_size_ = 0;
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_DATABASE_LOCKS_H_

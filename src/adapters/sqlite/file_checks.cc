@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/sqlite/file_checks.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/statfs.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <climits>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "src/internal/quoted.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+// By statfs's f_type. 9P and FUSE are absent: both also serve local disks.
+constexpr std::pair<uint32_t, const char*> kNetworkFileSystems[] = {
+    {0x00006969, "NFS"},   {0x0000517B, "SMB"},    {0xFF534D42, "SMB"},
+    {0xFE534D42, "SMB"},   {0x5346414F, "AFS"},    {0x6B414653, "AFS"},
+    {0x73757245, "Coda"},  {0x00C36400, "CephFS"}, {0x7461636F, "OCFS2"},
+    {0x01161970, "GFS2"},  {0x0BD00BD0, "Lustre"}, {0x47504653, "GPFS"},
+    {0x19830326, "BeeGFS"}};
+
+absl::StatusCode CodeOfErrno(int error) {
+  switch (error) {
+    case ENOENT:
+    case ENOTDIR:
+      return absl::StatusCode::kNotFound;
+    case EACCES:
+    case EPERM:
+    case EROFS:
+      return absl::StatusCode::kPermissionDenied;
+    case EISDIR:
+    case ELOOP:
+    case ENAMETOOLONG:
+      return absl::StatusCode::kInvalidArgument;
+    case EMFILE:
+    case ENFILE:
+    case ENOSPC:
+    case EDQUOT:
+      return absl::StatusCode::kResourceExhausted;
+    default:
+      return absl::StatusCode::kUnavailable;
+  }
+}
+
+std::string FolderOf(const std::string& path) {
+  const size_t slash = path.rfind('/');
+  if (slash == path.npos) return ".";
+  return slash == 0 ? "/" : path.substr(0, slash);
+}
+
+int AccessError(const std::string& path, int mode) {
+  return faccessat(AT_FDCWD, path.c_str(), mode, AT_EACCESS) == 0 ? 0 : errno;
+}
+
+}  // namespace
+
+absl::Status FileError(const std::string& path, int error) {
+  return absl::Status(CodeOfErrno(error),
+                      absl::StrCat("cannot use ", Quoted(path, PATH_MAX), ": ",
+                                   std::generic_category().message(error)));
+}
+
+absl::Status CheckDatabaseAccess(const std::string& database) {
+  const std::string folder = FolderOf(database);
+  for (const char* const suffix : {"", "-wal", "-shm"}) {
+    const std::string path = database + suffix;
+    struct stat file {};
+    if (stat(path.c_str(), &file) == 0 && S_ISDIR(file.st_mode)) {
+      return FileError(path, EISDIR);
+    }
+    int error = AccessError(path, R_OK | W_OK);
+    // A missing file can be created, unless it is a dangling link.
+    const bool missing = error == ENOENT && lstat(path.c_str(), &file) != 0;
+    if (missing) error = AccessError(folder, W_OK | X_OK);
+    if (error != 0) return FileError(missing ? folder : path, error);
+  }
+  return absl::OkStatus();
+}
+
+std::optional<std::string> NetworkFileSystemWarning(
+    const std::string& database) {
+  struct statfs system {};
+  if (statfs(database.c_str(), &system) != 0 &&
+      statfs(FolderOf(database).c_str(), &system) != 0) {
+    return std::nullopt;
+  }
+  for (const auto& [type, name] : kNetworkFileSystems) {
+    if (type != static_cast<uint32_t>(system.f_type)) continue;
+    return absl::StrCat("database ", Quoted(database, PATH_MAX), " is on ",
+                        name,
+                        ", where two machines can hold the same lock; use a "
+                        "local disk or a store with a server");
+  }
+  return std::nullopt;
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

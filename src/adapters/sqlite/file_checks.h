@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Explains why a database's location is unusable or unsafe. Opens no file,
+// since closing one would drop the process's POSIX locks on it.
+
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_FILE_CHECKS_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_FILE_CHECKS_H_
+
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+// Returns "cannot use PATH: CAUSE", with the status code for the errno `error`.
+absl::Status FileError(const std::string& path, int error);
+
+// Returns the error for the first of the database, its side files and its
+// folder that this user cannot write, or OK.
+absl::Status CheckDatabaseAccess(const std::string& database);
+
+// Returns a warning if `database` is on a network file system.
+std::optional<std::string> NetworkFileSystemWarning(
+    const std::string& database);
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_FILE_CHECKS_H_

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// LockingVfs: SQLite's default VFS, with the locks of DatabaseLocks.
+//
+// SQLite's own locks vanish when any code in the process opens and closes the
+// file, as a backup or a checksum does. Another process then deletes the
+// write-ahead log, and the two processes see different databases.
+
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_LOCKING_VFS_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_LOCKING_VFS_H_
+
+#include <sqlite3.h>
+
+#include <string>
+
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+// Registered while it exists. Must outlive its connection.
+class LockingVfs {
+ public:
+  LockingVfs();
+  ~LockingVfs() { sqlite3_vfs_unregister(&vfs_); }
+  LockingVfs(const LockingVfs&) = delete;
+  LockingVfs& operator=(const LockingVfs&) = delete;
+
+  // For sqlite3_open_v2.
+  const char* name() const { return name_.c_str(); }
+
+ private:
+  const std::string name_;
+  sqlite3_vfs vfs_{};
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_LOCKING_VFS_H_
