@@ -106,3 +106,14 @@ CONF
     { cat build/apt.log >&2; rm -f build/apt.log; fail "apt-get failed"; }
   rm -f build/apt.log
 }
+
+# conda_forge NAME PACKAGE...: installs the packages to build/NAME, once.
+conda_forge() {
+  folder=$PWD/build/$1
+  shift
+  [ ! -d "$folder" ] || return 0
+  command -v micromamba >/dev/null ||
+    fail "this check installs from conda-forge and needs micromamba on the PATH"
+  quietly "$folder.log" \
+    micromamba create -y -p "$folder" --override-channels -c conda-forge "$@"
+}

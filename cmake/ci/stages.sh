@@ -95,6 +95,7 @@ servers() {
   rerun_skipped servers
   promises build/servers.ctest.log build/sqlite.log \
     build/servers.again.log >>build/figures.txt
+  sh "$self" stage valkey
 
   configure on-servers -DCMAKE_BUILD_TYPE=Release -DTRIVET_WERROR=ON \
     -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)
@@ -114,6 +115,15 @@ servers() {
   $5 ~ /<=/ {
     printf "%s|%s us, %s allocations a renewal|%s\n", $2, $3, $4, $5
   }' "$log" >>build/figures.txt
+}
+
+# The tests of Redis again, on the newest Valkey. Part of `servers`.
+valkey() {
+  conda_forge valkey valkey-server
+  export TRIVET_REDIS_SERVER="$PWD/build/valkey/bin/valkey-server"
+  run_tests valkey asan -L servers -R Redis -j $((2 * jobs))
+  rerun_skipped valkey
+  figure "$("$TRIVET_REDIS_SERVER" --version | cut -d ' ' -f 1-3)" passes passes
 }
 
 # promises LOG...: the figures of what ctest or GoogleTest says there: of each

@@ -62,11 +62,8 @@ clang_19() {
 # The newest g++, CMake and libraries of conda-forge. This is not a unity build,
 # so it also finds missing includes.
 newest_gcc() {
-  command -v micromamba >/dev/null ||
-    fail "toolchains needs micromamba on the PATH, to install from conda-forge"
   prefix=$PWD/build/conda
-  [ -d "$prefix" ] || quietly build/conda.log \
-    micromamba create -y -p "$prefix" --override-channels -c conda-forge \
+  conda_forge conda \
     'gxx>=16' 'cmake>=4.4' 'libabseil>=20260526' ninja pkg-config xxhash gtest \
     gmock benchmark cli11 nlohmann_json sqlite libhiredis libpq libgrpc zlib
   export PATH="$prefix/bin:$PATH" CMAKE_PREFIX_PATH="$prefix"

@@ -11,6 +11,10 @@ foreach(adapter memory quorum)
   endif()
 endforeach()
 
+# Each network store compiles these in.
+set(net_sources ../net/dialer.cc ../net/endpoint.cc ../net/name_lookup.cc
+                ../net/poll_loop.cc ../net/socket.cc)
+
 # trivet_client_adapter(NAME TARGETS DEBIAN)
 # An adapter of the lock module that stands on a client library: TARGETS, which
 # Debian's package DEBIAN has.

@@ -7,6 +7,7 @@ endif()
 add_library(
   trivet_test_servers STATIC
   etcd_server.cc
+  fake_dns.cc
   foreign_client.cc
   nemesis.cc
   nemesis_client.cc

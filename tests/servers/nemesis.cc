@@ -24,6 +24,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/internal/backoff.h"
+#include "tests/servers/fake_dns.h"
 #include "tests/servers/nemesis_client.h"
 #include "tests/servers/tcp_proxy.h"
 #include "tests/support/fork.h"
@@ -287,6 +288,15 @@ class Run {
       faults.push_back({"a client hears nothing", [&] { hold(false, true); },
                         [&] { cut(), hold(false, false); }});
       faults.push_back({"connections are cut", cut});
+      faults.push_back({"name look-ups hang",
+                        [&] { StallLookups(true), cut(); },
+                        [] { StallLookups(false); }});
+      faults.push_back({"idle connections are dropped", [this] {
+                          for (const Client& each : clients_) {
+                            for (const auto& proxy : each.proxies)
+                              proxy->Forget(/*idle_only=*/true);
+                          }
+                        }});
     }
     faults.push_back({"a client is stopped", [&] { kill(client.pid, SIGSTOP); },
                       [&] { kill(client.pid, SIGCONT); }});

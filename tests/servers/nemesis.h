@@ -17,8 +17,8 @@
 //   Released   When all have ended and faults have stopped, all locks are free.
 //
 // Clients are stopped, killed and started again; their connections are cut or
-// held back, in one direction or both. What happens to the server is up to the
-// subject.
+// held back, in one direction or both, or dropped while idle; their look-ups of
+// kTestHost hang. What happens to the server is up to the subject.
 
 #ifndef TRIVET_TESTS_SERVERS_NEMESIS_H_
 #define TRIVET_TESTS_SERVERS_NEMESIS_H_

@@ -2,6 +2,7 @@
 
 #include "tests/servers/redis_server.h"
 
+#include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <string>
@@ -18,22 +19,20 @@ RedisServer::RedisServer(std::vector<std::string> arguments)
   Start();
 }
 
+std::string RedisServer::Program() {
+  const char* const other = std::getenv("TRIVET_REDIS_SERVER");
+  return other != nullptr ? other : ServersFolder() + "/usr/bin/redis-server";
+}
+
 void RedisServer::Start() {
   const bool has_port = port_ != 0;
   // Somebody else may be faster at a port that was free.
   for (int tries = 0; tries < 10; ++tries) {
     if (!has_port) port_ = FreePort();
-    std::vector<std::string> words = {ServersFolder() + "/usr/bin/redis-server",
-                                      "--bind",
-                                      "127.0.0.1",
-                                      "--port",
-                                      std::to_string(port_),
-                                      "--dir",
-                                      folder_.path(),
-                                      "--save",
-                                      "",
-                                      "--daemonize",
-                                      "no"};
+    std::vector<std::string> words = {
+        Program(), "--bind",       "127.0.0.1", "--port", std::to_string(port_),
+        "--dir",   folder_.path(), "--save",    "",       "--daemonize",
+        "no"};
     words.insert(words.end(), arguments_.begin(), arguments_.end());
     process_ = std::make_unique<ServerProcess>(std::move(words));
     if (process_->Start("Ready to accept connections")) return;

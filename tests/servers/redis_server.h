@@ -20,6 +20,9 @@ class RedisServer {
   // `arguments` are words of its command line, as "--requirepass", "secret".
   explicit RedisServer(std::vector<std::string> arguments = {});
 
+  // $TRIVET_REDIS_SERVER, such as a Valkey, or else Debian's Redis.
+  static std::string Program();
+
   int port() const { return port_; }
 
   // Returns when it accepts connections. What it had written to its folder is

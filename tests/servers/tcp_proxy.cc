@@ -13,7 +13,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstddef>
 #include <list>
 #include <string>
@@ -26,6 +28,9 @@ namespace {
 
 constexpr size_t kBufferMax = 64 << 10;
 constexpr char kCut = 'c';
+constexpr char kForgetAll = 'f';
+constexpr char kForgetIdle = 'i';
+constexpr char kAwaitClosed = 'w';
 constexpr char kHold = '0';  // And two bits.
 constexpr int kToServer = 1;
 constexpr int kToClient = 2;
@@ -45,6 +50,9 @@ struct Stream {
   int bit = 0;
   std::string held;
   bool ended = false;
+  bool forgotten = false;
+  std::chrono::steady_clock::time_point used_at =
+      std::chrono::steady_clock::now();
 };
 
 class Forwarder {
@@ -93,7 +101,15 @@ class Forwarder {
       }
     }
     if (fds[1].revents != 0) Accept();
-    return fds[0].revents == 0 || Obey();
+    if (fds[0].revents != 0 && !Obey()) return false;
+    const auto is_forgotten = [](const Pair& pair) {
+      return pair.up.forgotten;
+    };
+    if (!awaited_ || std::any_of(pairs_.begin(), pairs_.end(), is_forgotten)) {
+      return true;
+    }
+    awaited_ = false;
+    return write(commands_, &kAwaitClosed, 1) == 1;
   }
 
   // False: it is over.
@@ -104,6 +120,11 @@ class Forwarder {
       if (got < 0) return errno == EAGAIN || errno == EINTR;
       if (got == 0) stream->ended = true;
       stream->held.append(buffer, static_cast<size_t>(got));
+      stream->used_at = std::chrono::steady_clock::now();
+    }
+    if (stream->forgotten) {
+      stream->held.clear();
+      return !stream->ended || stream->bit == kToClient;
     }
     if ((held_ & stream->bit) != 0) return true;
     while (!stream->held.empty()) {
@@ -150,6 +171,18 @@ class Forwarder {
     if (command == kCut) {
       for (const Pair& pair : pairs_) Close(pair);
       pairs_.clear();
+    } else if (command == kForgetAll || command == kForgetIdle) {
+      const auto idle_since =
+          std::chrono::steady_clock::now() - std::chrono::milliseconds(100);
+      for (Pair& pair : pairs_) {
+        if (command == kForgetAll ||
+            std::max(pair.up.used_at, pair.down.used_at) < idle_since) {
+          pair.up.forgotten = pair.down.forgotten = true;
+        }
+      }
+    } else if (command == kAwaitClosed) {
+      awaited_ = true;
+      return true;
     } else {
       held_ = command - kHold;
     }
@@ -160,6 +193,7 @@ class Forwarder {
   const int commands_;
   const int server_port_;
   int held_ = 0;
+  bool awaited_ = false;
   std::list<Pair> pairs_;
 };
 
@@ -198,6 +232,12 @@ TcpProxy::~TcpProxy() {
 }
 
 void TcpProxy::Cut() { Tell(kCut); }
+
+void TcpProxy::Forget(bool idle_only) {
+  Tell(idle_only ? kForgetIdle : kForgetAll);
+}
+
+void TcpProxy::AwaitForgottenClosed() { Tell(kAwaitClosed); }
 
 void TcpProxy::Hold(bool to_server, bool to_client) {
   Tell(static_cast<char>(kHold + (to_server ? kToServer : 0) +

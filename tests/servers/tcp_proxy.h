@@ -31,6 +31,14 @@ class TcpProxy {
   void Cut();  // All connections; new ones may be made.
   void Hold(bool to_server, bool to_client);
 
+  // Silently drops whatever the connections carry from now on, as a NAT does
+  // that has forgotten them. `idle_only`: those that have carried nothing for
+  // 100 ms.
+  void Forget(bool idle_only);
+
+  // Returns once the clients have closed all forgotten connections.
+  void AwaitForgottenClosed();
+
  private:
   void Tell(char command);
 

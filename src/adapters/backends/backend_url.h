@@ -37,6 +37,9 @@ struct BackendUrl {
 // kInvalidArgument: it is no URL.
 TRIVET_EXPORT absl::StatusOr<BackendUrl> ParseBackendUrl(std::string_view text);
 
+// The syntax of every store's URL, for --help.
+TRIVET_EXPORT std::string BackendUrlHelp();
+
 // "the backend's URL ..."
 absl::Status WrongUrl(std::string_view what);
 

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "src/adapters/backends/backend_url.h"
 #include "src/internal/quoted.h"
@@ -37,6 +38,7 @@
 #endif
 #ifdef TRIVET_HAS_SQLITE
 #include "trivet/adapters/sqlite/sqlite_lock_backend.h"
+#include "trivet/adapters/sqlite/sqlite_options.h"
 #endif
 #ifdef TRIVET_HAS_ZOOKEEPER
 #include "absl/time/time.h"
@@ -84,12 +86,34 @@ absl::Status HasOnly(const BackendUrl& url, Has has,
       "this trivet was built without an adapter for ", url.scheme));
 }
 
-Backend OpenSqlite(const BackendUrl& url) {
-  absl::Status sound = HasOnly(url, Has::kNoServer, {});
+[[maybe_unused]] absl::Status ReadStrict(const BackendUrl& url, bool* strict) {
+  const std::string text = url.Option("strict");
+  if (text.empty() || absl::SimpleAtob(text, strict)) return absl::OkStatus();
+  return WrongUrl(
+      absl::StrCat("has strict=", Quoted(text), "; use true or false"));
+}
+
+[[maybe_unused]] absl::Status ReadDuration(const BackendUrl& url,
+                                           const char* option,
+                                           absl::Duration* duration) {
+  const std::string text = url.Option(option);
+  if (text.empty() || absl::ParseDuration(text, duration)) {
+    return absl::OkStatus();
+  }
+  return WrongUrl(
+      absl::StrCat("has the ", option, " ", Quoted(text),
+                   ", which is no duration; add a unit: ms, s, m or h"));
+}
+
+Backend OpenSqlite(const BackendUrl& url, Executor*) {
+  absl::Status sound = HasOnly(url, Has::kNoServer, {"strict"});
   if (sound.ok() && url.path.empty()) sound = WrongUrl("names no file");
   if (!sound.ok()) return sound;
 #ifdef TRIVET_HAS_SQLITE
-  return SqliteLockBackend::Open(url.path);
+  SqliteOptions options;
+  sound = ReadStrict(url, &options.strict);
+  if (!sound.ok()) return sound;
+  return SqliteLockBackend::Open(url.path, options);
 #else
   return NotBuilt(url);
 #endif
@@ -104,11 +128,13 @@ absl::Status NumberInto(std::string_view what, const std::string& text,
 }
 #endif
 
-Backend OpenRedis(const BackendUrl& url) {
+Backend OpenRedis(const BackendUrl& url, Executor*) {
   const bool by_file = url.scheme == "redis+unix";
   absl::Status sound =
-      by_file ? HasOnly(url, Has::kNoServer, {"database", "layout"})
-              : HasOnly(url, Has::kOneServer, {"layout"});
+      by_file ? HasOnly(url, Has::kNoServer,
+                        {"database", "layout", "strict"})
+              : HasOnly(url, Has::kOneServer,
+                        {"layout", "strict"});
   if (!sound.ok()) return sound;
 #ifdef TRIVET_HAS_REDIS
   RedisOptions options;
@@ -127,6 +153,7 @@ Backend OpenRedis(const BackendUrl& url) {
           NumberInto("database", url.path.substr(1), &options.database));
     }
   }
+  sound.Update(ReadStrict(url, &options.strict));
   const std::string layout = url.Option("layout");
   if (layout == "plain") {
     options.layout = RedisLayout::kPlain;
@@ -152,7 +179,7 @@ Backend OpenRedis(const BackendUrl& url) {
   return servers;
 }
 
-Backend OpenEtcd(const BackendUrl& url) {
+Backend OpenEtcd(const BackendUrl& url, Executor*) {
   absl::Status sound =
       HasOnly(url, Has::kServers, {"prefix", "ca", "cert", "key"});
   if (sound.ok() && url.path.size() > 1) sound = WrongUrl("has a path");
@@ -173,7 +200,7 @@ Backend OpenEtcd(const BackendUrl& url) {
 #endif
 }
 
-Backend OpenPostgres(const BackendUrl& url) {
+Backend OpenPostgres(const BackendUrl& url, Executor*) {
   absl::Status sound = HasOnly(url, Has::kOneServer,
                                {"schema", "host", "sslmode", "sslrootcert"});
   if (sound.ok() && url.path.size() < 2) sound = WrongUrl("names no database");
@@ -203,7 +230,7 @@ Backend OpenPostgres(const BackendUrl& url) {
 #endif
 }
 
-Backend OpenZooKeeper(const BackendUrl& url) {
+Backend OpenZooKeeper(const BackendUrl& url, Executor*) {
   absl::Status sound = HasOnly(url, Has::kServers, {"session_timeout"});
   if (!sound.ok()) return sound;
 #ifdef TRIVET_HAS_ZOOKEEPER
@@ -212,12 +239,8 @@ Backend OpenZooKeeper(const BackendUrl& url) {
   options.username = url.user;
   options.password = url.password;
   if (url.path.size() > 1) options.base = url.path;
-  const std::string timeout = url.Option("session_timeout");
-  if (!timeout.empty() &&
-      !absl::ParseDuration(timeout, &options.session_timeout)) {
-    return WrongUrl(absl::StrCat("has the session_timeout ", Quoted(timeout),
-                                 ", which is no duration"));
-  }
+  sound = ReadDuration(url, "session_timeout", &options.session_timeout);
+  if (!sound.ok()) return sound;
   return ZooKeeperLockBackend::Open(options);
 #else
   return NotBuilt(url);
@@ -231,24 +254,53 @@ Backend OpenMemory(const BackendUrl& url, Executor* executor) {
   return std::make_unique<MemoryLockBackend>(executor);
 }
 
+// The stores. A new one needs a row here.
+struct Scheme {
+  const char* name;
+  Backend (*open)(const BackendUrl&, Executor*);
+  const char* syntax;  // What follows the colon; null for an alias.
+};
+constexpr Scheme kSchemes[] = {
+    {"sqlite", OpenSqlite, "///PATH[?strict=true]   for one machine"},
+    {"redis", OpenRedis,
+     "//[USER:PASSWORD@]HOST[:PORT][/DATABASE][?layout=plain]\n"
+     "    [&strict=true]"},
+    {"redis+unix", OpenRedis,
+     "///PATH[?database=N]   and the options of redis"},
+    {"etcd", OpenEtcd,
+     "//[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][?prefix=TEXT]"},
+    {"etcds", OpenEtcd, "//...[?ca=FILE][&cert=FILE&key=FILE]   etcd with TLS"},
+    {"postgres", OpenPostgres,
+     "//[USER[:PASSWORD]@][HOST][:PORT]/DATABASE[?schema=NAME]\n"
+     "    [&sslmode=MODE][&sslrootcert=FILE][&host=SOCKET-FOLDER]"},
+    {"postgresql", OpenPostgres, nullptr},
+    {"zk", OpenZooKeeper,
+     "//[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][/BASE]\n"
+     "    [?session_timeout=30s]   the ttl is at most half of this"},
+    {"memory", OpenMemory, "   for one process"},
+};
+
 }  // namespace
+
+std::string internal::BackendUrlHelp() {
+  std::string help;
+  for (const Scheme& scheme : kSchemes) {
+    if (scheme.syntax == nullptr) continue;
+    absl::StrAppend(&help, "  ", scheme.name, ":", scheme.syntax, "\n");
+  }
+  return help;
+}
 
 Backend OpenLockBackend(std::string_view text, Executor* executor) {
   const absl::StatusOr<BackendUrl> url = internal::ParseBackendUrl(text);
   if (!url.ok()) return url.status();
-  if (url->scheme == "sqlite") return OpenSqlite(*url);
-  if (url->scheme == "redis" || url->scheme == "redis+unix") {
-    return OpenRedis(*url);
+  std::vector<std::string> names;
+  for (const Scheme& scheme : kSchemes) {
+    if (url->scheme == scheme.name) return scheme.open(*url, executor);
+    if (scheme.syntax != nullptr) names.emplace_back(scheme.name);
   }
-  if (url->scheme == "etcd" || url->scheme == "etcds") return OpenEtcd(*url);
-  if (url->scheme == "postgres" || url->scheme == "postgresql") {
-    return OpenPostgres(*url);
-  }
-  if (url->scheme == "zk") return OpenZooKeeper(*url);
-  if (url->scheme == "memory") return OpenMemory(*url, executor);
   return WrongUrl(absl::StrCat("is of a store ", Quoted(url->scheme),
-                               "; there are sqlite, redis, redis+unix, etcd, "
-                               "etcds, postgres, zk, memory"));
+                               "; there are ", absl::StrJoin(names, ", ")));
 }
 
 }  // namespace v0_1

@@ -15,14 +15,16 @@ set_source_files_properties(${made}/etcd_messages.pb.cc PROPERTIES COMPILE_OPTIO
 
 trivet_library(
   NAME etcd
-  SOURCES ../net/poll_loop.cc
+  SOURCES ${net_sources}
           etcd_calls.cc
           etcd_client.cc
+          etcd_connector.cc
           etcd_lock_backend.cc
           etcd_place.cc
           etcd_terms.cc
           etcd_versioned_store.cc
           etcd_waits.cc
+          etcd_watches.cc
           ${made}/etcd_messages.pb.cc
   HEADERS adapters/etcd
   PUBLIC_DEPS trivet::lock

@@ -14,20 +14,21 @@
 #include <grpcpp/support/channel_arguments.h>
 #include <grpcpp/support/slice.h>
 #include <grpcpp/support/status.h>
-#include <pthread.h>
-#include <signal.h>
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
-#include <system_error>
 #include <utility>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/internal/invariant.h"
+#include "src/adapters/net/endpoint.h"
 #include "src/internal/mutex_lock.h"
 
 namespace trivet {
@@ -39,8 +40,13 @@ namespace {
 // drops what is cancelled, if it can.
 constexpr absl::Duration kLastWords = absl::Seconds(1);
 
+std::string HostAndPort(const std::string& host, int port) {
+  return absl::StrContains(host, ':') ? absl::StrCat("[", host, "]:", port)
+                                      : absl::StrCat(host, ":", port);
+}
+
 std::shared_ptr<grpc::Channel> MakeChannel(
-    const std::string& endpoint,
+    const std::string& endpoint, const std::string& address,
     const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
   grpc::ChannelArguments arguments;
   // Each has a TCP connection of its own: a new one is made because the old one
@@ -48,8 +54,12 @@ std::shared_ptr<grpc::Channel> MakeChannel(
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   // Proxies of the environment are for the web.
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  return grpc::CreateCustomChannel(absl::StrCat("dns:///", endpoint),
-                                   credentials, arguments);
+  // The name that the server's certificate must have.
+  arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, endpoint);
+  const std::string target =
+      absl::StrCat(address[0] == '[' ? "ipv6:" : "ipv4:",
+                   absl::StrReplaceAll(address, {{"%", "%25"}}));
+  return grpc::CreateCustomChannel(target, credentials, arguments);
 }
 
 grpc::ByteBuffer BufferOf(const std::string& bytes) {
@@ -66,30 +76,28 @@ std::string BytesOf(const grpc::ByteBuffer& buffer) {
 
 }  // namespace
 
-SignalsBlocked::SignalsBlocked() {
-  sigset_t all;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before_);
-}
-
-SignalsBlocked::~SignalsBlocked() {
-  pthread_sigmask(SIG_SETMASK, &before_, nullptr);
-}
-
 EtcdConnection::EtcdConnection(
-    std::string endpoint,
+    const Endpoint& endpoint, const std::string& address,
     const std::shared_ptr<grpc::ChannelCredentials>& credentials)
-    : endpoint_(std::move(endpoint)),
-      stub_(MakeChannel(endpoint_, credentials)) {}
+    : endpoint_(HostAndPort(endpoint.host, endpoint.port)),
+      stub_(MakeChannel(endpoint_, HostAndPort(address, endpoint.port),
+                        credentials)) {}
 
-// What gRPC tells of it on the queue it tells by the call's address.
+// Identifies an operation on the completion queue. A stream has two at a time.
+struct EtcdCalls::Tag {
+  Call* call;
+  bool is_write;
+};
+
 class EtcdCalls::Call {
  public:
   explicit Call(Request request) : request_(std::move(request)) {
-    context_.set_deadline(gpr_time_add(
-        gpr_now(GPR_CLOCK_MONOTONIC),
-        gpr_time_from_nanos(absl::ToInt64Nanoseconds(request_.timeout),
-                            GPR_TIMESPAN)));
+    if (request_.timeout < absl::InfiniteDuration()) {
+      context_.set_deadline(gpr_time_add(
+          gpr_now(GPR_CLOCK_MONOTONIC),
+          gpr_time_from_nanos(absl::ToInt64Nanoseconds(request_.timeout),
+                              GPR_TIMESPAN)));
+    }
     if (!request_.token.empty()) context_.AddMetadata("token", request_.token);
   }
   virtual ~Call() = default;
@@ -99,20 +107,22 @@ class EtcdCalls::Call {
   virtual void Start(grpc::CompletionQueue* queue) = 0;
 
   // What was begun last has come to its end. False: so has the call.
-  virtual bool Proceed(bool ok) = 0;
+  virtual bool Proceed(const Tag& completed, bool ok) = 0;
 
   virtual bool is_question() const { return true; }
+  const EtcdConnection* connection() const { return request_.to.get(); }
   void Cancel() { context_.TryCancel(); }
   void set_number(uint64_t number) { number_ = number; }
   uint64_t number() const { return number_; }
 
  protected:
-  void* tag() { return this; }
+  void* tag() { return &tag_; }
 
   const Request request_;
   grpc::ClientContext context_;
 
  private:
+  Tag tag_{this, false};
   uint64_t number_ = 0;
 };
 
@@ -128,7 +138,7 @@ class EtcdCalls::Question final : public Call {
     reader_->Finish(&answer_, &status_, tag());
   }
 
-  bool Proceed(bool) override {
+  bool Proceed(const Tag&, bool) override {
     std::move(done_)(status_, BytesOf(answer_));
     return false;
   }
@@ -158,36 +168,60 @@ class EtcdCalls::Listener final : public Call {
     stream_->StartCall(tag());
   }
 
-  bool Proceed(bool ok) override {
-    if (state_ == State::kEnding) return false;
-    if (ok && state_ == State::kStarting) {
-      state_ = State::kSaying;
-      stream_->Write(BufferOf(request_.bytes), tag());
-      return true;
-    }
-    bool more = ok;
-    if (state_ == State::kListening) {
+  void Send(std::string bytes) {
+    const MutexLock lock(&mu_);
+    unsent_.push_back(std::move(bytes));
+    WriteNext();
+  }
+
+  bool Proceed(const Tag& completed, bool ok) override {
+    if (completed.is_write) return Written(ok);
+    if (state_ == State::kFinishing) return false;
+    if (!ok || state_ == State::kOpen) {
       const std::string message = BytesOf(message_);
-      more = heard_(ok ? &message : nullptr) && ok;
-    } else if (!ok) {
-      heard_(nullptr);
+      ok = heard_(ok ? &message : nullptr) && ok;
     }
-    if (more) {
-      state_ = State::kListening;
+    const MutexLock lock(&mu_);
+    state_ = ok ? State::kOpen : State::kClosing;
+    if (ok) {
       stream_->Read(&message_, tag());
     } else {
-      state_ = State::kEnding;
       context_.TryCancel();
-      stream_->Finish(&status_, tag());
     }
+    WriteNext();
     return true;
   }
 
  private:
-  enum class State { kStarting, kSaying, kListening, kEnding };
+  enum class State { kStarting, kOpen, kClosing, kFinishing };
+
+  bool Written(bool ok) {
+    const MutexLock lock(&mu_);
+    writing_ = false;
+    if (!ok) unsent_.clear();  // The read fails too, and ends the stream.
+    WriteNext();
+    return true;
+  }
+
+  // gRPC allows one write at a time, and Finish must come after the last.
+  void WriteNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    if (writing_) return;
+    if (state_ == State::kClosing) {
+      state_ = State::kFinishing;
+      stream_->Finish(&status_, tag());
+    } else if (state_ == State::kOpen && !unsent_.empty()) {
+      writing_ = true;
+      stream_->Write(BufferOf(unsent_.front()), &write_tag_);
+      unsent_.pop_front();
+    }
+  }
 
   Heard heard_;
-  State state_ = State::kStarting;
+  Tag write_tag_{this, true};
+  absl::Mutex mu_;
+  State state_ = State::kStarting;  // Set by the queue's thread, under mu_.
+  bool writing_ ABSL_GUARDED_BY(mu_) = false;
+  std::deque<std::string> unsent_ ABSL_GUARDED_BY(mu_) = {request_.bytes};
   grpc::ByteBuffer message_;
   grpc::Status status_;
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
@@ -196,25 +230,12 @@ class EtcdCalls::Listener final : public Call {
 EtcdCalls::EtcdCalls() = default;
 EtcdCalls::~EtcdCalls() { Stop(); }
 
-// By pthread_create, because std::thread reports failure by an exception.
 absl::Status EtcdCalls::Start() {
-  const auto run = [](void* self) -> void* {
-    static_cast<EtcdCalls*>(self)->Run();
-    return nullptr;
-  };
-  const int error = pthread_create(&thread_, nullptr, run, this);
-  if (error != 0) {
-    return absl::ResourceExhaustedError(absl::StrCat(
-        "no thread for a client: ", std::generic_category().message(error)));
-  }
-  runs_ = true;
-  return absl::OkStatus();
+  return thread_.Start([this] { Run(); });
 }
 
 void EtcdCalls::Stop() {
-  if (!std::exchange(runs_, false)) return;
-  TRIVET_INVARIANT(!pthread_equal(thread_, pthread_self()),
-                   "REQUIRES: not destroyed by one of its own callbacks");
+  if (!thread_.joinable()) return;
   {
     const MutexLock lock(&mu_);
     stopped_ = true;
@@ -226,7 +247,7 @@ void EtcdCalls::Stop() {
     mu_.AwaitWithTimeout(absl::Condition(+is_empty, &calls_), kLastWords);
     for (const auto& [number, call] : calls_) call->Cancel();
   }
-  pthread_join(thread_, nullptr);
+  thread_.Join();
 }
 
 void EtcdCalls::Ask(Request request, Answered done) {
@@ -261,12 +282,30 @@ void EtcdCalls::Cancel(uint64_t listening) {
   if (call != calls_.end()) call->second->Cancel();
 }
 
+void EtcdCalls::Send(uint64_t listening, std::string bytes) {
+  const MutexLock lock(&mu_);
+  const auto call = calls_.find(listening);
+  if (call == calls_.end()) return;
+  static_cast<Listener&>(*call->second).Send(std::move(bytes));
+}
+
+void EtcdCalls::CancelStreams(const EtcdConnection& connection) {
+  const MutexLock lock(&mu_);
+  for (const auto& [number, call] : calls_) {
+    if (!call->is_question() && call->connection() == &connection) {
+      call->Cancel();
+    }
+  }
+}
+
 void EtcdCalls::Run() {
   void* tag = nullptr;
   bool ok = false;
   while (queue_.Next(&tag, &ok)) {
-    Call* const call = static_cast<Call*>(tag);
-    if (!call->Proceed(ok)) Forget(call->number());
+    const Tag completed = *static_cast<Tag*>(tag);
+    if (!completed.call->Proceed(completed, ok)) {
+      Forget(completed.call->number());
+    }
   }
 }
 

@@ -15,8 +15,6 @@
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/support/status.h>
-#include <pthread.h>
-#include <signal.h>
 
 #include <cstdint>
 #include <memory>
@@ -28,30 +26,19 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/adapters/common/background_thread.h"
+#include "src/adapters/net/endpoint.h"
 #include "trivet/config.h"
 
 namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// While one exists, threads that its thread makes get none of the host's
-// signals; those that they make neither. gRPC makes its threads when it is used
-// first.
-class SignalsBlocked {
- public:
-  SignalsBlocked();
-  ~SignalsBlocked();
-  SignalsBlocked(const SignalsBlocked&) = delete;
-  SignalsBlocked& operator=(const SignalsBlocked&) = delete;
-
- private:
-  sigset_t before_;
-};
-
 // A connection to one endpoint, made when it is first used.
 class EtcdConnection {
  public:
-  EtcdConnection(std::string endpoint,
+  // Connects to `address`, a numeric one of `endpoint`.
+  EtcdConnection(const Endpoint& endpoint, const std::string& address,
                  const std::shared_ptr<grpc::ChannelCredentials>& credentials);
 
   const std::string& endpoint() const { return endpoint_; }
@@ -96,8 +83,15 @@ class EtcdCalls {
   uint64_t Listen(Request request, Heard heard);
   void Cancel(uint64_t listening);
 
+  // Sends another message on a stream of Listen, unless that has ended.
+  void Send(uint64_t listening, std::string bytes);
+
+  // Ends all streams over `connection`.
+  void CancelStreams(const EtcdConnection& connection);
+
  private:
   class Call;
+  struct Tag;
   class Question;
   class Listener;
   using Calls = std::unordered_map<uint64_t, std::unique_ptr<Call>>;
@@ -107,8 +101,7 @@ class EtcdCalls {
   void Forget(uint64_t call);
 
   grpc::CompletionQueue queue_;
-  pthread_t thread_{};
-  bool runs_ = false;
+  BackgroundThread thread_;
   absl::Mutex mu_;
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
   uint64_t begun_ ABSL_GUARDED_BY(mu_) = 0;

@@ -27,12 +27,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
+#include "src/adapters/common/background_thread.h"
 #include "src/adapters/etcd/etcd_calls.h"
+#include "src/adapters/etcd/etcd_watches.h"
+#include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
-#include "src/internal/random.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 
 namespace trivet {
@@ -41,11 +44,7 @@ namespace internal {
 namespace {
 
 constexpr char kAuthenticate[] = "/etcdserverpb.Auth/Authenticate";
-constexpr char kWatch[] = "/etcdserverpb.Watch/Watch";
 constexpr size_t kPrefixMax = 512;
-
-// A watch that hears nothing cannot tell whether there is anything to hear.
-constexpr absl::Duration kWatchMax = absl::Minutes(1);
 
 // gRPC makes threads when it is used first, and keeps some for ever. They are
 // not there in a forked child, which would wait for them.
@@ -72,9 +71,9 @@ absl::Status Check(const EtcdOptions& options) {
   }
   for (const std::string& endpoint : options.endpoints) {
     if (IsEndpoint(endpoint)) continue;
-    return absl::InvalidArgumentError(absl::StrCat("EtcdOptions.endpoints has ",
-                                                   Quoted(endpoint),
-                                                   "; it must be HOST:PORT"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "EtcdOptions.endpoints has ", Quoted(WithoutCredentials(endpoint)),
+        "; it must be HOST:PORT"));
   }
   if (options.username.empty() != options.password.empty()) {
     return absl::InvalidArgumentError(
@@ -91,19 +90,12 @@ absl::Status Check(const EtcdOptions& options) {
         "EtcdOptions has one of cert_file and key_file; it must have both or "
         "none");
   }
-  if (options.prefix.size() > kPrefixMax) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("EtcdOptions.prefix has ", options.prefix.size(),
-                     " bytes; the limit is ", kPrefixMax));
-  }
-  if (options.answer_timeout < absl::Milliseconds(1) ||
-      options.answer_timeout > absl::Minutes(1)) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("EtcdOptions.answer_timeout is ",
-                     absl::FormatDuration(options.answer_timeout),
-                     "; it must be in 1ms..1m"));
-  }
-  return absl::OkStatus();
+  absl::Status status =
+      CheckSize("EtcdOptions.prefix", options.prefix, 0, kPrefixMax);
+  status.Update(CheckDuration("EtcdOptions.answer_timeout",
+                              options.answer_timeout, absl::Milliseconds(1),
+                              absl::Minutes(1)));
+  return status;
 }
 
 // A file without any `part` would only be missed when a connection is made, by
@@ -140,6 +132,11 @@ bool IsAboutToken(const grpc::Status& status) {
   return status.error_code() == grpc::StatusCode::UNAUTHENTICATED ||
          absl::StrContains(status.error_message(), "auth store is old") ||
          absl::StrContains(status.error_message(), "user name is empty");
+}
+
+// A learner has not executed the request. Its code depends on etcd's version.
+bool IsFromLearner(const grpc::Status& status) {
+  return absl::StrContains(status.error_message(), "not supported for learner");
 }
 
 // Whether that is etcd's answer to a name and a password.
@@ -192,18 +189,14 @@ absl::StatusOr<std::unique_ptr<EtcdClient>> EtcdClient::Open(
   std::unique_ptr<EtcdClient> client(
       new EtcdClient(options, *std::move(credentials)));
   absl::Status started = client->calls_.Start();
+  if (started.ok()) started = client->connector_.Start();
   if (!started.ok()) return started;
   return client;
 }
 
-// Many clients share the work of one cluster: each begins somewhere.
 EtcdClient::EtcdClient(const EtcdOptions& options,
                        std::shared_ptr<grpc::ChannelCredentials> credentials)
-    : options_(options),
-      credentials_(std::move(credentials)),
-      endpoint_(RandomSeed() % options_.endpoints.size()),
-      connection_(std::make_shared<EtcdConnection>(
-          options_.endpoints[endpoint_], credentials_)) {}
+    : options_(options), connector_(options, std::move(credentials), &calls_) {}
 
 absl::Status EtcdClient::Senseless() {
   return absl::DataLossError("etcd: an answer that no etcd gives");
@@ -212,14 +205,20 @@ absl::Status EtcdClient::Senseless() {
 void EtcdClient::AskBytes(const char* method, std::string bytes, Repeat repeat,
                           Done<std::string> done) {
   Ask({method, std::move(bytes), std::move(done),
-       PollLoop::Now() + options_.answer_timeout,
-       repeat == Repeat::kMay ? options_.endpoints.size() : 1});
+       PollLoop::Now() + options_.answer_timeout, repeat});
 }
 
 void EtcdClient::Ask(Question question) {
+  question.to = connector_.Use();
+  if (question.to == nullptr) {
+    return connector_.Connect([this, question = std::move(question)](
+                                  const absl::Status& status) mutable {
+      if (!status.ok()) return std::move(question.done)(status);
+      Ask(std::move(question));
+    });
+  }
   {
     const MutexLock lock(&mu_);
-    question.to = connection_;
     question.token = token_;
   }
   if (!options_.username.empty() && question.token.empty()) {
@@ -236,12 +235,13 @@ void EtcdClient::Ask(Question question) {
 
 // Once there is one.
 void EtcdClient::AskWithToken(Question question) {
+  const std::shared_ptr<EtcdConnection> by = question.to;
   {
     const MutexLock lock(&mu_);
     early_.push_back(std::move(question));
     if (early_.size() > 1) return;  // Somebody has asked for it.
   }
-  Authenticate();
+  Authenticate(by);
 }
 
 void EtcdClient::Answered(Question question, const grpc::Status& status,
@@ -257,30 +257,32 @@ void EtcdClient::Answered(Question question, const grpc::Status& status,
     return Ask(std::move(question));
   }
   const bool unavailable = status.error_code() == grpc::StatusCode::UNAVAILABLE;
-  if (unavailable ||
+  const bool learner = IsFromLearner(status);
+  if (learner || unavailable ||
       status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) {
-    Leave(*question.to);
+    connector_.Leave(*question.to);
   }
-  if (unavailable && --question.tries > 0 && question.until > PollLoop::Now()) {
+  // Asking for a token sends nothing of the request itself.
+  const bool unsent = !options_.username.empty() && question.token.empty();
+  const bool may_repeat =
+      learner || (unavailable && (unsent || question.repeat == Repeat::kMay));
+  if (may_repeat && ++question.failures < connector_.address_count() &&
+      question.until > PollLoop::Now()) {
     return Ask(std::move(question));
   }
   std::move(question.done)(StatusOf(*question.to, status));
 }
 
-void EtcdClient::Authenticate() {
+void EtcdClient::Authenticate(const std::shared_ptr<EtcdConnection>& by) {
   trivet_v0_1_etcd::AuthenticateRequest who;
   who.set_name(options_.username);
   who.set_password(options_.password);
-  EtcdCalls::Request request{nullptr, kAuthenticate, who.SerializeAsString(),
-                             "", options_.answer_timeout};
-  {
-    const MutexLock lock(&mu_);
-    request.to = connection_;
-  }
-  calls_.Ask(request, [this, by = request.to](const grpc::Status& status,
-                                              const std::string& answer) {
-    Authenticated(by, status, answer);
-  });
+  const EtcdCalls::Request request{by, kAuthenticate, who.SerializeAsString(),
+                                   "", options_.answer_timeout};
+  calls_.Ask(request,
+             [this, by](const grpc::Status& status, const std::string& answer) {
+               Authenticated(by, status, answer);
+             });
 }
 
 void EtcdClient::Authenticated(const std::shared_ptr<EtcdConnection>& by,
@@ -288,7 +290,7 @@ void EtcdClient::Authenticated(const std::shared_ptr<EtcdConnection>& by,
                                const std::string& answer) {
   trivet_v0_1_etcd::AuthenticateResponse response;
   absl::Status refused;
-  if (IsRefusal(status)) {
+  if (IsRefusal(status) && !IsFromLearner(status)) {
     refused = absl::UnauthenticatedError(
         absl::StrCat("etcd at ", by->endpoint(),
                      " does not take the username and the password"));
@@ -316,7 +318,12 @@ void EtcdClient::Authenticated(const std::shared_ptr<EtcdConnection>& by,
 // What a server says may be what it was told.
 absl::Status EtcdClient::StatusOf(const EtcdConnection& by,
                                   const grpc::Status& status) const {
-  const std::string& said = status.error_message();
+  std::string said = status.error_message();
+  if (absl::StrContains(said, "database space exceeded")) {
+    said +=
+        "; etcd has reached its quota (--quota-backend-bytes). Run etcdctl "
+        "compact, defrag and alarm disarm, and set --auto-compaction-retention";
+  }
   const bool is_secret =
       !options_.password.empty() && absl::StrContains(said, options_.password);
   return absl::Status(CodeOf(status),
@@ -324,44 +331,12 @@ absl::Status EtcdClient::StatusOf(const EtcdConnection& by,
                                    is_secret ? "it repeats a secret" : said));
 }
 
-void EtcdClient::Leave(const EtcdConnection& connection) {
-  const MutexLock lock(&mu_);
-  if (connection_.get() != &connection) return;  // Somebody was faster.
-  endpoint_ = (endpoint_ + 1) % options_.endpoints.size();
-  connection_ = std::make_shared<EtcdConnection>(options_.endpoints[endpoint_],
-                                                 credentials_);
-}
-
 uint64_t EtcdClient::Watch(const std::string& key, int64_t revision,
-                           Deleted done) {
-  trivet_v0_1_etcd::WatchRequest watch;
-  auto& create = *watch.mutable_create_request();
-  create.set_key(key);
-  create.set_start_revision(revision);
-  create.add_filters(trivet_v0_1_etcd::WatchCreateRequest::NO_PUT);
-  create.set_prev_kv(true);
-  EtcdCalls::Request request{nullptr, kWatch, watch.SerializeAsString(), "",
-                             kWatchMax};
-  {
-    const MutexLock lock(&mu_);
-    request.to = connection_;
-    request.token = token_;
-  }
-  return calls_.Listen(
-      request, [done = std::move(done)](const std::string* message) mutable {
-        trivet_v0_1_etcd::WatchResponse said;
-        if (message != nullptr && said.ParseFromString(*message) &&
-            said.created() && !said.canceled()) {
-          return true;
-        }
-        const trivet_v0_1_etcd::WatchEvent forgotten;
-        if (said.events_size() > 0) {
-          std::move(done)(&said.events(0));
-        } else {
-          std::move(done)(said.compact_revision() > 0 ? &forgotten : nullptr);
-        }
-        return false;
-      });
+                           EtcdWatches::Deleted done) {
+  const std::shared_ptr<EtcdConnection> connection = connector_.Use();
+  if (connection == nullptr) return 0;
+  const MutexLock lock(&mu_);
+  return watches_.Watch(connection, token_, key, revision, std::move(done));
 }
 
 }  // namespace internal

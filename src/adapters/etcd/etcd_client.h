@@ -35,6 +35,8 @@
 #include "absl/synchronization/mutex.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_calls.h"
+#include "src/adapters/etcd/etcd_connector.h"
+#include "src/adapters/etcd/etcd_watches.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -62,7 +64,10 @@ class EtcdClient {
 
   // Answers with kUnavailable what has no answer yet, and all that is asked
   // from then on. REQUIRES: not called by one of its own callbacks.
-  void Stop() { calls_.Stop(); }
+  void Stop() {
+    connector_.Stop();
+    calls_.Stop();
+  }
   ~EtcdClient() { Stop(); }
 
   // `done` is called once. kNotFound: the question is about a lease that does
@@ -82,15 +87,11 @@ class EtcdClient {
         });
   }
 
-  // Looks whether `key` is deleted, at `revision` or later, and calls `done`
-  // once: with how that happened, which is empty where etcd has forgotten what
-  // did, or with nullptr if nobody looks any more, because of an error or
-  // because a minute has passed. The result is for Unwatch, which makes that
-  // soon; 0: the client is being destroyed, and `done` is not called.
-  using Deleted =
-      absl::AnyInvocable<void(const trivet_v0_1_etcd::WatchEvent*) &&>;
-  uint64_t Watch(const std::string& key, int64_t revision, Deleted done);
-  void Unwatch(uint64_t watch) { calls_.Cancel(watch); }
+  // As EtcdWatches::Watch, on the current connection. Returns 0 if there is
+  // none, and then never calls `done`.
+  uint64_t Watch(const std::string& key, int64_t revision,
+                 EtcdWatches::Deleted done);
+  void Unwatch(uint64_t watch) { watches_.Cancel(watch); }
 
   // Of an answer that no etcd gives.
   static absl::Status Senseless();
@@ -101,7 +102,8 @@ class EtcdClient {
     std::string bytes;
     Done<std::string> done;
     MonotonicTime until;  // Then nobody waits any more.
-    size_t tries;         // Of endpoints.
+    Repeat repeat;
+    size_t failures = 0;  // Of endpoints.
     bool token_is_new = false;
 
     // How it was asked last.
@@ -118,21 +120,19 @@ class EtcdClient {
   void AskWithToken(Question question);
   void Answered(Question question, const grpc::Status& status,
                 std::string answer);
-  void Authenticate();
+  void Authenticate(const std::shared_ptr<EtcdConnection>& by);
   void Authenticated(const std::shared_ptr<EtcdConnection>& by,
                      const grpc::Status& status, const std::string& answer);
   absl::Status StatusOf(const EtcdConnection& by,
                         const grpc::Status& status) const;
-  void Leave(const EtcdConnection& connection);
 
   const EtcdOptions options_;
-  const std::shared_ptr<grpc::ChannelCredentials> credentials_;
   absl::Mutex mu_;
-  size_t endpoint_ ABSL_GUARDED_BY(mu_);
-  std::shared_ptr<EtcdConnection> connection_ ABSL_GUARDED_BY(mu_);
   std::string token_ ABSL_GUARDED_BY(mu_);
   std::vector<Question> early_ ABSL_GUARDED_BY(mu_);  // Until there is a token.
   EtcdCalls calls_;
+  EtcdConnector connector_;
+  EtcdWatches watches_{&calls_};
 };
 
 }  // namespace internal

@@ -2,7 +2,6 @@
 
 #include "trivet/adapters/etcd/etcd_lock_backend.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -12,7 +11,6 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
@@ -21,6 +19,7 @@
 #include "src/adapters/etcd/etcd_waits.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/internal/fork_generation.h"
+#include "src/lock/backend_checks.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -42,24 +41,6 @@ using trivet_v0_1_etcd::RangeResponse;
 using trivet_v0_1_etcd::TxnRequest;
 using trivet_v0_1_etcd::TxnResponse;
 using Grant = std::optional<LeaseGrant>;
-
-constexpr size_t kBytesMax = 512;
-constexpr absl::Duration kTtlMin = absl::Seconds(1);
-constexpr absl::Duration kTtlMax = absl::Hours(24 * 365);
-
-absl::Status CheckSize(const char* name, const std::string& bytes, size_t min) {
-  if (bytes.size() >= min && bytes.size() <= kBytesMax) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(name, " has ", bytes.size(),
-                                                 " bytes, must have ", min,
-                                                 " to ", kBytesMax));
-}
-
-absl::Status CheckTtl(absl::Duration ttl) {
-  if (ttl >= kTtlMin && ttl <= kTtlMax) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(
-      "ttl is ", absl::FormatDuration(ttl), ", must be in ",
-      absl::FormatDuration(kTtlMin), "..", absl::FormatDuration(kTtlMax)));
-}
 
 // 63 bits of the cluster's id, as much as SQL's integers hold.
 FencingToken TokenOf(const Header& header, int64_t since) {
@@ -91,7 +72,7 @@ absl::StatusOr<Grant> GrantIn(const TxnResponse& txn, const KeyValue* place,
 
 }  // namespace
 
-class EtcdLockBackend::Impl {
+class EtcdLockBackend::Impl : public internal::ForkGuard {
  public:
   Impl(const EtcdOptions& options, std::unique_ptr<EtcdClient> client)
       : prefix_(options.prefix),
@@ -102,19 +83,20 @@ class EtcdLockBackend::Impl {
   // Its callbacks use the rest.
   ~Impl() { client_->Stop(); }
 
-  bool IsForked() const {
-    return fork_generation_ != internal::ForkGeneration();
+  LockBackendTraits Traits() const {
+    LockBackendTraits traits;
+    traits.fence = FenceStrength::kMonotonic;
+    traits.fair = true;
+    traits.notifies = true;
+    traits.ttl_min = absl::Seconds(1);
+    traits.ttl_max = internal::kStoreTtlMax;
+    return traits;
   }
 
-  absl::Status Check(const LeaseKey& key) const {
-    if (IsForked()) {
-      return absl::FailedPreconditionError(
-          "the backend was opened by this process's parent; open it anew");
-    }
-    absl::Status sound = CheckSize("LeaseKey.lock", key.lock, 1);
-    sound.Update(CheckSize("LeaseKey.lease_id", key.lease_id, 1));
-    sound.Update(CheckSize("LeaseKey.owner", key.owner, 0));
-    return sound;
+  absl::Status Check(const LeaseKey& key,
+                     absl::Duration ttl = internal::kStoreTtlMax) const {
+    if (IsForked()) return CheckNotForked();
+    return internal::CheckLease(Traits(), key, ttl);
   }
 
   void Acquire(const LeaseKey& key, absl::Duration ttl, Done<Grant> done);
@@ -159,7 +141,6 @@ class EtcdLockBackend::Impl {
         };
   }
 
-  const uint64_t fork_generation_ = internal::ForkGeneration();
   const std::string prefix_;
   const std::unique_ptr<EtcdClient> client_;
   internal::EtcdTerms terms_;
@@ -303,29 +284,18 @@ EtcdLockBackend::~EtcdLockBackend() {
   if (!impl_->IsForked()) delete impl_;
 }
 
-LockBackendTraits EtcdLockBackend::Traits() const {
-  LockBackendTraits traits;
-  traits.fence = FenceStrength::kMonotonic;
-  traits.fair = true;
-  traits.notifies = true;
-  traits.ttl_min = kTtlMin;
-  traits.ttl_max = kTtlMax;
-  traits.lock_name_max = kBytesMax;
-  return traits;
-}
+LockBackendTraits EtcdLockBackend::Traits() const { return impl_->Traits(); }
 
 void EtcdLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                               MonotonicTime, Done<Grant> done) {
-  absl::Status sound = impl_->Check(key);
-  sound.Update(CheckTtl(ttl));
+  absl::Status sound = impl_->Check(key, ttl);
   if (!sound.ok()) return std::move(done)(std::move(sound));
   impl_->Acquire(key, ttl, std::move(done));
 }
 
 void EtcdLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                             MonotonicTime, Done<Grant> done) {
-  absl::Status sound = impl_->Check(key);
-  sound.Update(CheckTtl(ttl));
+  absl::Status sound = impl_->Check(key, ttl);
   if (!sound.ok()) return std::move(done)(std::move(sound));
   impl_->Renew(key, ttl, std::move(done));
 }

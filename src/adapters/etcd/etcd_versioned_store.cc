@@ -2,7 +2,6 @@
 
 #include "trivet/adapters/etcd/etcd_versioned_store.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -10,9 +9,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/host/versioned_store.h"
@@ -31,31 +30,16 @@ using trivet_v0_1_etcd::TxnResponse;
 // No lock's name is empty, so with the '/' it begins in no lock's line.
 constexpr char kRegisters[] = "/trivet/register/";
 
-absl::Status CheckSize(const char* what, size_t size, size_t max) {
-  if (size <= max) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("a ", what, " of ", size, " bytes; the limit is ", max));
-}
-
 }  // namespace
 
-class EtcdVersionedStore::Impl {
+class EtcdVersionedStore::Impl : public internal::ForkGuard {
  public:
   Impl(const EtcdOptions& options, std::unique_ptr<EtcdClient> client)
       : prefix_(options.prefix + kRegisters), client_(std::move(client)) {}
 
-  bool IsForked() const {
-    return fork_generation_ != internal::ForkGeneration();
-  }
-
   absl::Status Check(const std::string& key, const std::string& value) const {
-    if (IsForked()) {
-      return absl::FailedPreconditionError(
-          "the store was opened by this process's parent; open it anew");
-    }
-    absl::Status sound = CheckSize("key", key.size(), kKeySizeMax);
-    sound.Update(CheckSize("value", value.size(), kValueSizeMax));
-    return sound;
+    if (IsForked()) return CheckNotForked();
+    return internal::CheckRegister<EtcdVersionedStore>(key, value);
   }
 
   void Get(const std::string& key, Done<VersionedValue> done) {
@@ -102,7 +86,6 @@ class EtcdVersionedStore::Impl {
   }
 
  private:
-  const uint64_t fork_generation_ = internal::ForkGeneration();
   const std::string prefix_;
   const std::unique_ptr<EtcdClient> client_;
 };

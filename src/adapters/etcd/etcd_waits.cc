@@ -86,18 +86,22 @@ void EtcdWaits::LookBefore(const Wait& wait, const KeyValue& mine) {
 
 void EtcdWaits::Watch(const Wait& wait, const KeyValue& mine,
                       const std::string& before, int64_t revision) {
-  const MutexLock lock(&mu_);  // GiveUp finds the watch or prevents it.
-  Waiter* const waiter = Find(wait);
-  if (waiter == nullptr) return;
-  waiter->watch = client_->Watch(
-      before, revision, [this, wait, mine](const WatchEvent* end) {
-        if (end == nullptr) return Fail(wait);
-        // Who held the lock was the first; so the next one is now.
-        if (EtcdPlace(end->prev_kv()).state == EtcdPlace::kHeld) {
-          return Tell(wait, EtcdTurn{mine, end->kv().mod_revision()});
-        }
-        LookBefore(wait, mine);
-      });
+  {
+    const MutexLock lock(&mu_);  // GiveUp finds the watch or prevents it.
+    Waiter* const waiter = Find(wait);
+    if (waiter == nullptr) return;
+    waiter->watch = client_->Watch(
+        before, revision, [this, wait, mine](const WatchEvent* end) {
+          if (end == nullptr) return Fail(wait);
+          // Who held the lock was the first; so the next one is now.
+          if (EtcdPlace(end->prev_kv()).state == EtcdPlace::kHeld) {
+            return Tell(wait, EtcdTurn{mine, end->kv().mod_revision()});
+          }
+          LookBefore(wait, mine);
+        });
+    if (waiter->watch != 0) return;
+  }
+  LookBefore(wait, mine);  // The connection was lost meanwhile.
 }
 
 void EtcdWaits::Tell(const Wait& wait, std::optional<EtcdTurn> turn) {

@@ -2,8 +2,6 @@
 
 #include "src/adapters/net/poll_loop.h"
 
-#include <pthread.h>
-#include <signal.h>
 #include <sys/eventfd.h>
 #include <sys/poll.h>
 #include <unistd.h>
@@ -18,20 +16,13 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/internal/invariant.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 namespace {
-
-absl::Status NoMore(const char* what, int error) {
-  return absl::ResourceExhaustedError(absl::StrCat(
-      "no ", what, " for a client: ", std::generic_category().message(error)));
-}
 
 // Waits until something happens or `until` has come.
 void Poll(std::vector<pollfd>* fds, MonotonicTime until) {
@@ -56,38 +47,19 @@ MonotonicTime PollLoop::Now() {
   return MonotonicTime::FromOrigin(absl::DurationFromTimespec(now));
 }
 
-// By pthread_create, because std::thread reports failure by an exception.
 absl::Status PollLoop::Start(std::vector<Client*> clients) {
   clients_ = std::move(clients);
   wake_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (wake_ < 0) return NoMore("descriptor", errno);
-  const auto run = [](void* self) -> void* {
-    static_cast<PollLoop*>(self)->Run();
-    return nullptr;
-  };
-  // The host's signals are not for this thread.
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  // But those that it may cause are.
-  for (const int own : {SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGTRAP}) {
-    sigdelset(&all, own);
-  }
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  const int error = pthread_create(&thread_, nullptr, run, this);
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  if (error != 0) return NoMore("thread", error);
-  runs_ = true;
-  return absl::OkStatus();
+  if (wake_ >= 0) return thread_.Start([this] { Run(); });
+  return absl::ResourceExhaustedError("no descriptor for a client: " +
+                                      std::generic_category().message(errno));
 }
 
 void PollLoop::Stop() {
-  if (std::exchange(runs_, false)) {
-    TRIVET_INVARIANT(!OnOwnThread(),
-                     "REQUIRES: not destroyed by one of its own callbacks");
+  if (thread_.joinable()) {
     stopping_ = true;
     Wake();
-    pthread_join(thread_, nullptr);
+    thread_.Join();
   }
   if (wake_ >= 0) close(std::exchange(wake_, -1));
 }

@@ -12,12 +12,11 @@
 #ifndef TRIVET_SRC_ADAPTERS_NET_POLL_LOOP_H_
 #define TRIVET_SRC_ADAPTERS_NET_POLL_LOOP_H_
 
-#include <pthread.h>
-
 #include <atomic>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "src/adapters/common/background_thread.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -60,7 +59,7 @@ class PollLoop {
   // not called by a Next().
   void Wake();
 
-  bool OnOwnThread() const { return pthread_equal(thread_, pthread_self()); }
+  bool OnOwnThread() const { return thread_.IsCurrent(); }
 
   // Counts also while the machine is suspended.
   static MonotonicTime Now();
@@ -70,8 +69,7 @@ class PollLoop {
 
   std::vector<Client*> clients_;
   int wake_ = -1;  // An eventfd.
-  pthread_t thread_{};
-  bool runs_ = false;
+  BackgroundThread thread_;
   std::atomic<bool> stopping_{false};
 };
 

@@ -2,7 +2,7 @@
 
 #include "src/adapters/net/socket.h"
 
-#include <netdb.h>
+#include <netinet/in.h>  // IWYU pragma: keep
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -10,18 +10,14 @@
 
 #include <cerrno>
 #include <cstddef>
-#include <cstdint>
-#include <cstring>
-#include <memory>
-#include <string>
 #include <string_view>
 #include <system_error>
 #include <utility>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "src/adapters/net/endpoint.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -56,44 +52,15 @@ bool IsForLater(int error) {
 
 }  // namespace
 
-absl::StatusOr<Socket> Socket::Dial(const std::string& host, int port,
-                                    uint32_t attempt) {
-  addrinfo hints{};
-  hints.ai_family = AF_UNSPEC;
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_NUMERICSERV;
-  addrinfo* list = nullptr;
-  const int error =
-      getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &list);
-  if (error == EAI_SYSTEM) return Failed("cannot look up its name", errno);
-  if (error != 0) {
-    return absl::UnavailableError(
-        absl::StrCat("cannot look up its name: ", gai_strerror(error)));
-  }
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(list,
-                                                             freeaddrinfo);
-  std::vector<const addrinfo*> addresses;
-  for (const addrinfo* at = list; at != nullptr; at = at->ai_next) {
-    addresses.push_back(at);
-  }
-  // Most refuse later, when nobody is here to try the next one.
-  const addrinfo& chosen = *addresses[attempt % addresses.size()];
-  const int fd = Begin(chosen.ai_family, chosen.ai_addr, chosen.ai_addrlen);
-  if (fd < 0) return Failed("cannot connect", errno);
-  return Socket(fd);
-}
-
-absl::StatusOr<Socket> Socket::DialUnix(const std::string& path) {
-  sockaddr_un address{};
-  address.sun_family = AF_UNIX;
-  if (path.size() >= sizeof address.sun_path) {
+absl::StatusOr<Socket> Socket::Dial(const SocketAddress& address) {
+  if (address.size == 0) {
     return absl::InvalidArgumentError(
-        absl::StrCat("the path of a socket has ", path.size(),
-                     " bytes; the limit is ", sizeof address.sun_path - 1));
+        absl::StrCat("the path of the socket is too long; the limit is ",
+                     sizeof(sockaddr_un::sun_path) - 1, " bytes"));
   }
-  std::memcpy(address.sun_path, path.data(), path.size());
-  const int fd = Begin(AF_UNIX, reinterpret_cast<const sockaddr*>(&address),
-                       sizeof address);
+  const int fd =
+      Begin(address.storage.ss_family,
+            reinterpret_cast<const sockaddr*>(&address.storage), address.size);
   if (fd < 0) return Failed("cannot connect", errno);
   return Socket(fd);
 }

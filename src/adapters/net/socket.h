@@ -8,13 +8,13 @@
 #define TRIVET_SRC_ADAPTERS_NET_SOCKET_H_
 
 #include <cstddef>
-#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "src/adapters/net/endpoint.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -31,12 +31,8 @@ class TRIVET_EXPORT Socket {
     return *this;
   }
 
-  // Begins to connect: to a host's name or address, of whose addresses each
-  // `attempt` tries the next, or to a socket in the file system. Looking up a
-  // name blocks. kUnavailable: the system's reason.
-  static absl::StatusOr<Socket> Dial(const std::string& host, int port,
-                                     uint32_t attempt);
-  static absl::StatusOr<Socket> DialUnix(const std::string& path);
+  // Begins to connect. kUnavailable: the system's reason.
+  static absl::StatusOr<Socket> Dial(const SocketAddress& address);
 
   int fd() const { return fd_; }
 

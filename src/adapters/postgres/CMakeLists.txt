@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME postgres
-  SOURCES ../net/poll_loop.cc
+  SOURCES ${net_sources}
           postgres_client.cc
           postgres_connection.cc
           postgres_fence.cc

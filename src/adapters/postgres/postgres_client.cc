@@ -75,6 +75,7 @@ void PostgresClient::Ready(int events) {
     if (progress.outcome.has_value()) {
       Conclude(*std::move(progress.outcome), &told);
     }
+    if (!progress.lost.ok()) Conclude({progress.lost, false, {}}, &told);
     refusal_ = connection_.status();
     if (!refusal_.ok()) FailAll(refusal_, &told);
     if (connection_.is_idle() && !queue_.empty()) AskNext();

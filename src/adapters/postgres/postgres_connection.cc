@@ -17,8 +17,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
+#include "src/adapters/net/dialer.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/adapters/net/redial.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/random.h"
@@ -79,7 +79,9 @@ PostgresConnection::PostgresConnection(const PostgresTarget* target,
     : target_(*target),
       greeting_(greeting),
       settings_(Settings(/*own_session=*/0, target->answer_timeout)),
-      jitter_seed_(RandomSeed()) {}
+      client_id_(RandomSeed()) {
+  RefreshHosts();
+}
 
 void PostgresConnection::Close() {
   PQfinish(std::exchange(connection_, nullptr));
@@ -91,31 +93,31 @@ void PostgresConnection::Close() {
   prepared_.clear();
 }
 
-void PostgresConnection::Lose(const absl::Status& why, MonotonicTime now) {
-  status_ =
-      absl::Status(why.code(), absl::StrCat(target_.name, ": ", why.message()));
-  // One that is closed now and then, being idle, has not failed.
-  if (is_up() && now - up_at_ > kRedialPauseMax) attempts_ = 0;
-  if (!is_up()) ++hosts_passed_;
+absl::Status PostgresConnection::Lose(const absl::Status& why,
+                                      MonotonicTime now) {
+  if (is_up()) {
+    dialer_->Lost(why, now);
+  } else {
+    dialer_->Rejected(why, now);
+  }
   Close();
-  dial_at_ = now + RedialPause(attempts_++, jitter_seed_);
+  return dialer_->Named(why);
 }
 
 // --- Connecting --------------------------------------------------------------
 
-absl::Status PostgresConnection::Dial() {
-  std::vector<const char*> keywords;
-  std::vector<const char*> values;
-  const auto parameters = target_.ForAttempt(hosts_passed_);
-  for (const auto& [keyword, value] : parameters) {
-    keywords.push_back(keyword.c_str());
-    values.push_back(value.c_str());
+// A service file may have been edited to name a new primary.
+void PostgresConnection::RefreshHosts() {
+  PostgresTarget::Hosts hosts = target_.ListHosts();
+  if (hosts.endpoints != hosts_.endpoints) {
+    dialer_ = std::make_unique<Dialer>(target_.name, hosts.endpoints,
+                                       Dialer::Goal::kAddress);
   }
-  keywords.push_back(nullptr);
-  values.push_back(nullptr);
-  status_ = absl::OkStatus();
-  connection_ = PQconnectStartParams(keywords.data(), values.data(),
-                                     /*expand_dbname=*/0);
+  hosts_ = std::move(hosts);
+}
+
+absl::Status PostgresConnection::Dial(const Dialer::Winner& winner) {
+  connection_ = target_.Connect(hosts_, winner);
   if (connection_ == nullptr) return absl::ResourceExhaustedError("no memory");
   PQsetNoticeReceiver(connection_, HearNotice, this);  // Or it prints.
   PQsetErrorVerbosity(connection_, PQERRORS_VERBOSE);
@@ -159,7 +161,6 @@ absl::Status PostgresConnection::HearGreeting() {
     if (result.get() == nullptr) {
       if (PQenterPipelineMode(connection_) != 1) return Broken("cannot begin");
       state_ = State::kUp;
-      up_at_ = heard_at_;
       events_ = POLLIN;
       return absl::OkStatus();
     }
@@ -219,7 +220,7 @@ bool PostgresConnection::Send(const PostgresStatement& statement, bool is_own) {
   }
   const auto [at, is_new] = prepared_.try_emplace(statement.sql);
   if (is_new) {
-    at->second = absl::StrCat("trivet_", jitter_seed_, "_", next_name_++);
+    at->second = absl::StrCat("trivet_", client_id_, "_", next_name_++);
     due_.push_back({/*is_own=*/true, statement.sql});
     if (PQsendPrepare(connection_, at->second.c_str(), statement.sql, count,
                       arguments.types.data()) != 1) {
@@ -304,7 +305,7 @@ PostgresConnection::Outcome PostgresConnection::Conclude() {
   outcome.results = std::exchange(results_, {});
   const bool complete = due_.empty() && outcome.results.size() == statements_;
   if (committed_ && complete && error_.ok() && warning_.empty()) {
-    attempts_ = 0;
+    dialer_->Confirm();
     return outcome;
   }
   outcome.undone = !committed_ && !error_.ok();
@@ -324,14 +325,13 @@ void PostgresConnection::HearNotifications(Progress* progress) {
 }
 
 PollLoop::Wait PostgresConnection::Next() const {
+  if (state_ == State::kDown) return dialer_->Next();
   PollLoop::Wait wait;
-  if (state_ == State::kDown) {
-    wait.until = dial_at_;
-    return wait;
-  }
   wait.fd = PQsocket(connection_);
   wait.events = static_cast<short>(events_);  // NOLINT(google-runtime-int)
-  if (!is_idle()) wait.until = heard_at_ + target_.answer_timeout;
+  wait.until =
+      heard_at_ + (is_idle() ? KeepAliveInterval(target_.answer_timeout)
+                             : target_.answer_timeout);
   if (!send_error_.ok()) wait.until = MonotonicTime::InfinitePast();
   return wait;
 }
@@ -343,9 +343,11 @@ PostgresConnection::Progress PostgresConnection::Advance(int events,
   if (!status.ok()) {
     // And nothing more.
   } else if (state_ == State::kDown) {
-    if (now < dial_at_) return progress;
+    RefreshHosts();
+    const auto winner = dialer_->Advance(now, target_.answer_timeout);
+    if (!winner.has_value()) return progress;
     heard_at_ = now;
-    status = Dial();
+    status = Dial(*winner);
   } else if (events != 0) {
     heard_at_ = now;
     if (state_ == State::kDialing) {
@@ -367,8 +369,10 @@ PostgresConnection::Progress PostgresConnection::Advance(int events,
         "no answer for ", absl::FormatDuration(target_.answer_timeout)));
   }
   if (!status.ok()) {
-    Lose(status, now);
-    progress.lost = true;
+    progress.lost = Lose(status, now);
+  } else if (is_idle() &&
+             now >= heard_at_ + KeepAliveInterval(target_.answer_timeout)) {
+    Run({}, Durability::kSoon, now);  // An empty transaction writes nothing.
   }
   return progress;
 }

@@ -34,6 +34,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "src/adapters/net/dialer.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
@@ -64,7 +65,7 @@ class PostgresConnection {
   PostgresConnection& operator=(const PostgresConnection&) = delete;
 
   // Whether what is asked now has a chance to be answered; otherwise why not.
-  const absl::Status& status() const { return status_; }
+  const absl::Status& status() const { return dialer_->status(); }
   bool is_up() const { return state_ == State::kUp; }
   bool is_idle() const { return is_up() && syncs_due_ == 0; }
   bool is_down() const { return state_ == State::kDown; }
@@ -73,13 +74,13 @@ class PostgresConnection {
   void Run(const std::vector<const PostgresStatement*>& statements,
            Durability durability, MonotonicTime now);
 
-  // Gives the connection up: whoever is there is not whom we look for.
-  void Lose(const absl::Status& why, MonotonicTime now);
+  // False behind a pooler, where each transaction may get another session.
+  bool has_own_session() const { return has_own_session_; }
 
   PollLoop::Wait Next() const;
 
   struct Progress {
-    bool lost = false;  // With its transaction; status() says why.
+    absl::Status lost;  // Not OK: the connection is gone, with its transaction.
     std::optional<Outcome> outcome;
     std::vector<std::string> notified;  // Channels.
   };
@@ -93,7 +94,9 @@ class PostgresConnection {
   };
 
   void Close();
-  absl::Status Dial();
+  absl::Status Lose(const absl::Status& why, MonotonicTime now);
+  void RefreshHosts();
+  absl::Status Dial(const Dialer::Winner& winner);
   absl::Status PollDial();
   absl::Status Greet();
   absl::Status HearGreeting();
@@ -109,18 +112,15 @@ class PostgresConnection {
   const PostgresTarget& target_;
   const std::string greeting_;
   const std::string settings_;  // For one transaction.
-  const uint64_t jitter_seed_;  // Nobody else has the same.
+  const uint64_t client_id_;    // Random; part of our statements' names.
 
   State state_ = State::kDown;
-  uint32_t attempts_ = 0;  // Since it answered last.
-  absl::Status status_;
-  MonotonicTime dial_at_ = MonotonicTime::InfinitePast();
+  PostgresTarget::Hosts hosts_;
+  std::unique_ptr<Dialer> dialer_;
 
   PGconn* connection_ = nullptr;
   MonotonicTime heard_at_;  // Or had no reason to hear.
-  MonotonicTime up_at_;
-  uint32_t hosts_passed_ = 0;
-  int events_ = 0;  // To wait for.
+  int events_ = 0;          // To wait for.
   int next_name_ = 0;
   std::map<const char*, std::string> prepared_;  // Names, by text.
   bool has_own_session_ = false;  // No pooler gives us another now and then.

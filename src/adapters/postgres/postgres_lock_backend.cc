@@ -2,7 +2,6 @@
 
 #include "trivet/adapters/postgres/postgres_lock_backend.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -14,7 +13,6 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_client.h"
@@ -23,6 +21,7 @@
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/postgres_waiters.h"
 #include "src/internal/fork_generation.h"
+#include "src/lock/backend_checks.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -40,17 +39,6 @@ using internal::PostgresTarget;
 using internal::PostgresWaiters;
 using Durability = PostgresClient::Durability;
 using Grant = std::optional<LeaseGrant>;
-
-constexpr size_t kBytesMax = 512;
-constexpr absl::Duration kTtlMin = absl::Milliseconds(1);
-constexpr absl::Duration kTtlMax = absl::Hours(24 * 365);
-
-absl::Status CheckSize(const char* name, const std::string& bytes, size_t min) {
-  if (bytes.size() >= min && bytes.size() <= kBytesMax) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(name, " has ", bytes.size(),
-                                                 " bytes, must have ", min,
-                                                 " to ", kBytesMax));
-}
 
 int64_t InMicroseconds(absl::Duration ttl) {
   return absl::ToInt64Microseconds(absl::Ceil(ttl, absl::Microseconds(1)));
@@ -79,7 +67,7 @@ absl::StatusOr<std::optional<LeaseHolder>> HolderIn(
 
 }  // namespace
 
-class PostgresLockBackend::Impl {
+class PostgresLockBackend::Impl : public internal::ForkGuard {
  public:
   explicit Impl(PostgresTarget target)
       : target_(std::move(target)),
@@ -90,15 +78,20 @@ class PostgresLockBackend::Impl {
     client_.Close();
   }
 
+  LockBackendTraits Traits() const {
+    LockBackendTraits traits;
+    traits.fence = FenceStrength::kMonotonic;
+    traits.notifies = true;
+    traits.ttl_min = absl::Milliseconds(1);
+    traits.ttl_max = internal::kStoreTtlMax;
+    return traits;
+  }
+
   absl::Status Start() { return loop_.Start({&client_, &waiters_}); }
 
   const PostgresSql& sql() const { return sql_; }
   PostgresWaiters& waiters() { return waiters_; }
   const std::string& schema() const { return target_.schema; }
-
-  bool IsForked() const {
-    return fork_generation_ != internal::ForkGeneration();
-  }
 
   // T is what the last statement's result is made into by `read`.
   template <typename T, typename Read>
@@ -117,24 +110,12 @@ class PostgresLockBackend::Impl {
 
  private:
   absl::Status Check(const LeaseKey& key, absl::Duration ttl) const {
-    if (IsForked()) {
-      return absl::FailedPreconditionError(
-          "the backend was opened by this process's parent; open it anew");
-    }
-    absl::Status sound = CheckSize("LeaseKey.lock", key.lock, 1);
-    sound.Update(CheckSize("LeaseKey.lease_id", key.lease_id, 1));
-    sound.Update(CheckSize("LeaseKey.owner", key.owner, 0));
-    if (ttl < kTtlMin || ttl > kTtlMax) {
-      sound.Update(absl::InvalidArgumentError(absl::StrCat(
-          "ttl is ", absl::FormatDuration(ttl), ", must be in ",
-          absl::FormatDuration(kTtlMin), "..", absl::FormatDuration(kTtlMax))));
-    }
-    return sound;
+    if (IsForked()) return CheckNotForked();
+    return internal::CheckLease(Traits(), key, ttl);
   }
 
   const PostgresTarget target_;
   const PostgresSql sql_{target_.schema};
-  const uint64_t fork_generation_ = internal::ForkGeneration();
   internal::PollLoop loop_;
   PostgresClient client_;
   PostgresWaiters waiters_;
@@ -158,13 +139,7 @@ PostgresLockBackend::~PostgresLockBackend() {
 }
 
 LockBackendTraits PostgresLockBackend::Traits() const {
-  LockBackendTraits traits;
-  traits.fence = FenceStrength::kMonotonic;
-  traits.notifies = true;
-  traits.ttl_min = kTtlMin;
-  traits.ttl_max = kTtlMax;
-  traits.lock_name_max = kBytesMax;
-  return traits;
+  return impl_->Traits();
 }
 
 void PostgresLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
@@ -203,7 +178,7 @@ void PostgresLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                   Done<bool> done) {
   if (!impl_->IsForked()) impl_->waiters().GiveUp(key.lock, key.lease_id);
   impl_->Run<bool>(
-      key, kTtlMax,
+      key, internal::kStoreTtlMax,
       {{impl_->sql().release.c_str(),
         {key.lock, key.lease_id,
          internal::PostgresChannelOf(impl_->schema(), key.lock)}}},
@@ -221,7 +196,7 @@ void PostgresLockBackend::AwaitRelease(const LeaseKey& key,
 void PostgresLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                   Done<std::optional<LeaseHolder>> done) {
   impl_->Run<std::optional<LeaseHolder>>(
-      {key.lock, "nobody", ""}, kTtlMax,
+      {key.lock, "nobody", ""}, internal::kStoreTtlMax,
       {{impl_->sql().inspect.c_str(), {key.lock}}}, Durability::kSoon, HolderIn,
       std::move(done));
 }

@@ -17,6 +17,8 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "src/lock/backend_checks.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -94,7 +96,13 @@ std::string SqlStateOf(const PGresult* error) {
 absl::Status PostgresError(std::string_view sqlstate,
                            std::string_view message) {
   const std::string text = OnOneLine(message);
-  if (StartsWithAny(sqlstate, {"28"})) return absl::UnauthenticatedError(text);
+  // PgBouncer has one code for all of its errors.
+  const auto pooler_says = [&](const char* words) {
+    return sqlstate == "08P01" && absl::StrContains(text, words);
+  };
+  if (StartsWithAny(sqlstate, {"28"}) || pooler_says("authentication failed")) {
+    return absl::UnauthenticatedError(text);
+  }
   if (StartsWithAny(sqlstate, {"42501"})) {
     return absl::PermissionDeniedError(text);
   }
@@ -110,9 +118,11 @@ absl::Status PostgresError(std::string_view sqlstate,
   if (StartsWithAny(sqlstate, {"42"})) {
     return absl::UnimplementedError(text);
   }
-  if (StartsWithAny(sqlstate, {"3D"})) return absl::NotFoundError(text);
+  if (StartsWithAny(sqlstate, {"3D"}) || pooler_says("no such database")) {
+    return Permanent(absl::NotFoundError(text));
+  }
   if (StartsWithAny(sqlstate, {"55000"})) {
-    return absl::FailedPreconditionError(text);
+    return Permanent(absl::FailedPreconditionError(text));
   }
   return absl::UnavailableError(text);
 }

@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
@@ -19,10 +18,12 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "src/adapters/net/dialer.h"
+#include "src/internal/argument_checks.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 
 namespace trivet {
@@ -94,33 +95,81 @@ absl::Status CheckSchema(const std::string& schema) {
       "no digit first");
 }
 
+PGconn* StartConnection(const Parameters& parameters) {
+  std::vector<const char*> keywords;
+  std::vector<const char*> values;
+  for (const auto& [keyword, value] : parameters) {
+    keywords.push_back(keyword.c_str());
+    values.push_back(value.c_str());
+  }
+  keywords.push_back(nullptr);
+  values.push_back(nullptr);
+  return PQconnectStartParams(keywords.data(), values.data(),
+                              /*expand_dbname=*/0);
+}
+
+// libpq applies service files only when it connects. The invalid sslmode stops
+// it after that step and before it uses the network.
+Parameters EffectiveParameters(Parameters parameters) {
+  parameters["sslmode"] = "none";
+  PGconn* const connection = StartConnection(parameters);
+  parameters = Take(PQconninfo(connection));
+  PQfinish(connection);
+  return parameters;
+}
+
+std::vector<std::string> ListIn(const Parameters& parameters,
+                                const char* keyword) {
+  const std::string list = In(parameters, keyword);
+  if (list.empty()) return {};
+  return absl::StrSplit(list, ',');
+}
+
 }  // namespace
 
-Parameters PostgresTarget::ForAttempt(uint32_t attempt) const {
-  Parameters rotated = parameters;
-  for (const char* const keyword : {"host", "hostaddr", "port"}) {
-    const auto at = rotated.find(keyword);
-    if (at == rotated.end()) continue;
-    std::vector<std::string> items = absl::StrSplit(at->second, ',');
-    std::rotate(items.begin(),
-                items.begin() + static_cast<ptrdiff_t>(attempt % items.size()),
-                items.end());
-    at->second = absl::StrJoin(items, ",");
+PostgresTarget::Hosts PostgresTarget::ListHosts() const {
+  const Parameters effective = EffectiveParameters(parameters);
+  Hosts hosts{{}, ListIn(effective, "host")};
+  std::vector<std::string> addresses = ListIn(effective, "hostaddr");
+  std::vector<std::string> ports = ListIn(effective, "port");
+  const size_t count = std::max(hosts.names.size(), addresses.size());
+  if (hosts.names.empty()) hosts.names.resize(count);
+  if (addresses.empty()) addresses.resize(count);
+  if (ports.size() <= 1) ports.assign(count, In(effective, "port"));
+  bool usable = count > 0 && hosts.names.size() == addresses.size() &&
+                ports.size() == count;
+  for (size_t i = 0; usable && i < count; ++i) {
+    const std::string& host =
+        addresses[i].empty() ? hosts.names[i] : addresses[i];
+    int port = 5432;
+    usable = !host.empty() &&
+             (ports[i].empty() || absl::SimpleAtoi(ports[i], &port)) &&
+             port > 0 && port <= 65535;
+    hosts.endpoints.push_back({host, port, host[0] == '/' || host[0] == '@'});
   }
-  return rotated;
+  if (usable) return hosts;
+  // libpq's default socket, or a mistake for libpq to report.
+  return {{{"", 0, /*is_path=*/true}}, {}};
+}
+
+PGconn* PostgresTarget::Connect(const Hosts& hosts,
+                                const Dialer::Winner& winner) const {
+  Parameters chosen = parameters;
+  if (!hosts.names.empty()) {
+    chosen["host"] = hosts.names[winner.endpoint];
+    chosen["hostaddr"] = winner.address;  // So libpq looks up no name.
+    chosen["port"] = absl::StrCat(hosts.endpoints[winner.endpoint].port);
+  }
+  return StartConnection(chosen);
 }
 
 absl::StatusOr<PostgresTarget> PostgresTargetOf(
     const PostgresOptions& options) {
   absl::Status sound = CheckSchema(options.schema);
+  sound.Update(CheckDuration("PostgresOptions.answer_timeout",
+                             options.answer_timeout, absl::Milliseconds(10),
+                             absl::Minutes(1)));
   if (!sound.ok()) return sound;
-  if (options.answer_timeout < absl::Milliseconds(10) ||
-      options.answer_timeout > absl::Minutes(1)) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("PostgresOptions.answer_timeout is ",
-                     absl::FormatDuration(options.answer_timeout),
-                     "; it must be in 10ms..1m"));
-  }
   char* error = nullptr;
   PQconninfoOption* const parsed =
       PQconninfoParse(options.connection.c_str(), &error);

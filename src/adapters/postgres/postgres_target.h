@@ -5,12 +5,16 @@
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_TARGET_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_TARGET_H_
 
-#include <cstdint>
+#include <libpq-fe.h>
+
 #include <map>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/adapters/net/dialer.h"
+#include "src/adapters/net/endpoint.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
 
@@ -24,9 +28,16 @@ struct PostgresTarget {
   std::string schema;
   absl::Duration answer_timeout;
 
-  // The parameters, beginning with another host on each attempt: libpq itself
-  // gets past one that refuses, not past one that says nothing.
-  std::map<std::string, std::string> ForAttempt(uint32_t attempt) const;
+  // The hosts that libpq would try now, whether they come from `parameters`,
+  // the environment or a service file. Looks up no name.
+  struct Hosts {
+    std::vector<Endpoint> endpoints;
+    std::vector<std::string> names;  // What each certificate must be for.
+  };
+  TRIVET_EXPORT Hosts ListHosts() const;
+
+  // Starts to connect to `winner`, one of `hosts`. Null: out of memory.
+  PGconn* Connect(const Hosts& hosts, const Dialer::Winner& winner) const;
 };
 
 // kInvalidArgument: an option is out of bounds, or `connection` is none. Says

@@ -2,7 +2,6 @@
 
 #include "trivet/adapters/postgres/postgres_versioned_store.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -17,6 +16,7 @@
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_sql.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/versioned_store.h"
@@ -31,13 +31,6 @@ using internal::PostgresSql;
 using internal::PostgresStatement;
 using internal::PostgresTarget;
 using Durability = PostgresClient::Durability;
-
-absl::Status CheckSize(const char* what, size_t size, size_t size_max) {
-  if (size <= size_max) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("PostgresVersionedStore: a ", what, " of ", size,
-                   " bytes; the limit is ", size_max));
-}
 
 absl::StatusOr<uint64_t> VersionIn(const PostgresResult& result) {
   const std::optional<int64_t> version = result.Int(0);
@@ -56,7 +49,7 @@ absl::StatusOr<VersionedValue> ValueIn(const PostgresResult& result) {
 
 }  // namespace
 
-class PostgresVersionedStore::Impl {
+class PostgresVersionedStore::Impl : public internal::ForkGuard {
  public:
   explicit Impl(PostgresTarget target)
       : target_(std::move(target)),
@@ -70,17 +63,10 @@ class PostgresVersionedStore::Impl {
 
   const PostgresSql& sql() const { return sql_; }
 
-  bool IsForked() const {
-    return fork_generation_ != internal::ForkGeneration();
-  }
-
   template <typename T, typename Read>
   void Run(PostgresStatement statement, Durability durability, Read read,
            Done<T> done) {
-    if (IsForked()) {
-      return std::move(done)(absl::FailedPreconditionError(
-          "the store was opened by this process's parent; open it anew"));
-    }
+    if (IsForked()) return std::move(done)(CheckNotForked());
     client_.Ask({std::move(statement)}, durability,
                 [read = std::move(read), done = std::move(done)](
                     absl::StatusOr<PostgresResult> result) mutable {
@@ -92,7 +78,6 @@ class PostgresVersionedStore::Impl {
  private:
   const PostgresTarget target_;
   const PostgresSql sql_{target_.schema};
-  const uint64_t fork_generation_ = internal::ForkGeneration();
   internal::PollLoop loop_;
   PostgresClient client_;
 };
@@ -115,7 +100,7 @@ PostgresVersionedStore::~PostgresVersionedStore() {
 }
 
 void PostgresVersionedStore::Get(std::string key, Done<VersionedValue> done) {
-  absl::Status checked = CheckSize("key", key.size(), kKeySizeMax);
+  absl::Status checked = internal::CheckRegister<PostgresVersionedStore>(key);
   if (!checked.ok()) return std::move(done)(std::move(checked));
   impl_->Run<VersionedValue>({impl_->sql().read.c_str(), {std::move(key)}},
                              Durability::kSoon, ValueIn, std::move(done));
@@ -125,10 +110,8 @@ void PostgresVersionedStore::CompareAndSet(std::string key,
                                            uint64_t expected_version,
                                            std::string value,
                                            Done<uint64_t> done) {
-  absl::Status checked = CheckSize("key", key.size(), kKeySizeMax);
-  if (checked.ok()) {
-    checked = CheckSize("value", value.size(), kValueSizeMax);
-  }
+  absl::Status checked =
+      internal::CheckRegister<PostgresVersionedStore>(key, value);
   if (!checked.ok()) return std::move(done)(std::move(checked));
   PostgresStatement statement{impl_->sql().create.c_str(),
                               {std::move(key), std::move(value)}};

@@ -14,6 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/common/waiter_queue.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_connection.h"
 #include "src/adapters/postgres/postgres_result.h"
@@ -33,10 +34,6 @@ constexpr absl::Duration kIdleMax = absl::Seconds(10);
 // What ends in a microsecond has ended after it.
 constexpr absl::Duration kEndsLater = absl::Milliseconds(1);
 
-void Tell(std::vector<PostgresWaiters::Hint> hints) {
-  for (PostgresWaiters::Hint& hint : hints) std::move(hint)();
-}
-
 }  // namespace
 
 int64_t PostgresChannelOf(std::string_view schema, std::string_view lock) {
@@ -51,11 +48,11 @@ PostgresWaiters::PostgresWaiters(const PostgresTarget* target,
       connection_(target, /*greeting=*/"") {}
 
 void PostgresWaiters::Await(std::string_view lock, std::string_view waiter,
-                            Hint hint) {
+                            ReleaseHint hint) {
   {
     const MutexLock guard(&mu_);
     Line& line = lines_[std::string(lock)];
-    line.waiters.push_back({std::string(waiter), std::move(hint)});
+    line.waiters.Add(waiter, std::move(hint));
     line.used_at = PollLoop::Now();
     // What a look that is under way will find is good for this one too: of a
     // release after it there is a message.
@@ -69,46 +66,35 @@ void PostgresWaiters::Await(std::string_view lock, std::string_view waiter,
 void PostgresWaiters::Answered(std::string_view lock, std::string_view waiter) {
   const MutexLock guard(&mu_);
   const auto at = lines_.find(lock);
-  if (at == lines_.end() || at->second.woken != waiter) return;
-  at->second.woken.clear();
+  if (at == lines_.end() || !at->second.waiters.ClearWoken(waiter)) return;
   at->second.look_at = PollLoop::Now();  // Messages were passed over.
 }
 
 void PostgresWaiters::GiveUp(std::string_view lock, std::string_view waiter) {
-  Waiter gone;  // Its hint is destroyed unlocked.
+  ReleaseHint gone;  // Destroyed after the mutex is released.
   {
     const MutexLock guard(&mu_);
     const auto at = lines_.find(lock);
     if (at == lines_.end()) return;
     Line& line = at->second;
-    const auto found =
-        std::find_if(line.waiters.begin(), line.waiters.end(),
-                     [&](const Waiter& one) { return one.name == waiter; });
-    if (found != line.waiters.end()) {
-      gone = std::move(*found);
-      line.waiters.erase(found);
-    }
-    if (line.woken != waiter) return;
-    line.woken.clear();
+    gone = line.waiters.Remove(waiter);
+    if (!line.waiters.ClearWoken(waiter)) return;
     line.look_at = PollLoop::Now();
   }
   loop_->Wake();
 }
 
 // Unless somebody is on the way already.
-void PostgresWaiters::WakeFirst(Line* line, MonotonicTime now, Hints* hints) {
+void PostgresWaiters::WakeFirst(Line* line, MonotonicTime now,
+                                ReleaseHints* hints) {
   const MonotonicTime vanished_at = line->woken_at + target_.answer_timeout;
-  if (!line->woken.empty() && now < vanished_at) {
+  if (line->waiters.has_woken() && now < vanished_at) {
     line->look_at = vanished_at;
     return;
   }
-  line->woken.clear();
   line->look_at = now + target_.answer_timeout;
-  if (line->waiters.empty()) return;
-  line->woken = std::move(line->waiters.front().name);
   line->woken_at = now;
-  hints->push_back(std::move(line->waiters.front().hint));
-  line->waiters.pop_front();
+  line->waiters.WakeFirst(hints);
 }
 
 PollLoop::Wait PostgresWaiters::Next() {
@@ -133,10 +119,10 @@ void PostgresWaiters::Ready(int events) {
   const MonotonicTime now = PollLoop::Now();
   const PostgresConnection::Progress progress =
       connection_.Advance(events, now);
-  Hints hints;
+  ReleaseHints hints;
   {
     const MutexLock guard(&mu_);
-    if (progress.lost) {
+    if (!progress.lost.ok()) {
       looked_at_.clear();
       for (auto& [lock, line] : lines_) {
         line.listened = false;
@@ -147,11 +133,11 @@ void PostgresWaiters::Ready(int events) {
     if (!progress.notified.empty()) Hear(progress.notified, now, &hints);
     if (connection_.is_idle()) AskNext(now);
   }
-  Tell(std::move(hints));
+  RunHints(std::move(hints));
 }
 
 void PostgresWaiters::Hear(const std::vector<std::string>& channels,
-                           MonotonicTime now, Hints* hints) {
+                           MonotonicTime now, ReleaseHints* hints) {
   for (auto& [lock, line] : lines_) {
     const std::string own =
         absl::StrCat("trivet_", PostgresChannelOf(target_.schema, lock));
@@ -162,7 +148,7 @@ void PostgresWaiters::Hear(const std::vector<std::string>& channels,
 }
 
 void PostgresWaiters::Conclude(const PostgresConnection::Outcome& outcome,
-                               MonotonicTime now, Hints* hints) {
+                               MonotonicTime now, ReleaseHints* hints) {
   const std::vector<std::string> locks = std::exchange(looked_at_, {});
   for (size_t i = 0; i < locks.size(); ++i) {
     const auto at = lines_.find(locks[i]);
@@ -189,7 +175,8 @@ void PostgresWaiters::AskNext(MonotonicTime now) {
   for (auto at = lines_.begin(); at != lines_.end();) {
     Line& line = at->second;
     const bool idle = line.waiters.empty() && line.used_at + kIdleMax <= now;
-    if (idle || !line.listened) {
+    // Behind a pooler, LISTEN would stay in a session that other clients get.
+    if (connection_.has_own_session() && (idle || !line.listened)) {
       listen.push_back(
           absl::StrCat(idle ? "UNLISTEN" : "LISTEN", " trivet_",
                        PostgresChannelOf(target_.schema, at->first)));

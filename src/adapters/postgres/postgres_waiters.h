@@ -21,16 +21,15 @@
 #define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_WAITERS_H_
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/functional/any_invocable.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/adapters/common/waiter_queue.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_connection.h"
 #include "src/adapters/postgres/postgres_result.h"
@@ -48,14 +47,12 @@ int64_t PostgresChannelOf(std::string_view schema, std::string_view lock);
 
 class PostgresWaiters final : public PollLoop::Client {
  public:
-  using Hint = absl::AnyInvocable<void() &&>;
-
   // All must outlive it; `look` is PostgresSql's.
   PostgresWaiters(const PostgresTarget* target, const std::string* look,
                   PollLoop* loop);
 
   // `waiter` waits for `lock`, behind those who wait already.
-  void Await(std::string_view lock, std::string_view waiter, Hint hint);
+  void Await(std::string_view lock, std::string_view waiter, ReleaseHint hint);
 
   // `waiter` has the lock now, or was refused.
   void Answered(std::string_view lock, std::string_view waiter);
@@ -67,13 +64,8 @@ class PostgresWaiters final : public PollLoop::Client {
   void Ready(int events) override;
 
  private:
-  struct Waiter {
-    std::string name;
-    Hint hint;
-  };
   struct Line {
-    std::deque<Waiter> waiters;
-    std::string woken;  // Who has not told yet what came of it.
+    WaiterQueue waiters;
     MonotonicTime woken_at;
     // While somebody waits; InfiniteFuture(): it is being looked at.
     MonotonicTime look_at;
@@ -81,13 +73,12 @@ class PostgresWaiters final : public PollLoop::Client {
     bool listened = false;
   };
   using Lines = std::map<std::string, Line, std::less<>>;
-  using Hints = std::vector<Hint>;
 
-  void WakeFirst(Line* line, MonotonicTime now, Hints* hints);
+  void WakeFirst(Line* line, MonotonicTime now, ReleaseHints* hints);
   void Hear(const std::vector<std::string>& channels, MonotonicTime now,
-            Hints* hints) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+            ReleaseHints* hints) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Conclude(const PostgresConnection::Outcome& outcome, MonotonicTime now,
-                Hints* hints) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+                ReleaseHints* hints) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void AskNext(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const PostgresTarget& target_;

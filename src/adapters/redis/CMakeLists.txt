@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME redis
-  SOURCES ../net/poll_loop.cc
-          ../net/socket.cc
+  SOURCES ${net_sources}
           redis_channels.cc
           redis_client.cc
           redis_connection.cc
           redis_fence.cc
+          redis_info.cc
           redis_lock_backend.cc
           redis_reply.cc
           redis_scripts.cc

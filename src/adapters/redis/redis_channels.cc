@@ -3,25 +3,21 @@
 #include "src/adapters/redis/redis_channels.h"
 
 #include <hiredis/hiredis.h>
-#include <sys/poll.h>
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
-#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
+#include "src/adapters/common/waiter_queue.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/adapters/net/socket.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/internal/mutex_lock.h"
@@ -40,27 +36,22 @@ constexpr absl::Duration kIdleMax = absl::Seconds(10);
 // Redis ends a lease in the millisecond after its last.
 constexpr absl::Duration kEndsLater = absl::Milliseconds(2);
 
-void Tell(std::vector<RedisChannels::Hint> hints) {
-  for (RedisChannels::Hint& hint : hints) std::move(hint)();
-}
-
 }  // namespace
 
 RedisChannels::RedisChannels(const RedisOptions* options, PollLoop* loop,
                              std::string prefix)
-    : options_(*options),
-      loop_(loop),
+    : loop_(loop),
       prefix_(std::move(prefix)),
-      connection_(options_, RedisConnection::Kind::kListens) {}
+      connection_(*options, RedisConnection::Kind::kListens) {}
 
 void RedisChannels::Await(std::string_view lock, std::string_view waiter,
-                          Hint hint) {
+                          ReleaseHint hint) {
   {
     const MutexLock guard(&mu_);
     const MonotonicTime now = PollLoop::Now();
     const auto [at, is_new] = channels_.try_emplace(std::string(lock));
     Channel& channel = at->second;
-    channel.waiters.push_back({std::string(waiter), std::move(hint)});
+    channel.waiters.Add(waiter, std::move(hint));
     channel.used_at = now;
     if (channel.missed_at > MonotonicTime::InfinitePast()) {
       channel.missed_at = MonotonicTime::InfinitePast();
@@ -81,47 +72,31 @@ void RedisChannels::Answered(std::string_view lock, std::string_view waiter,
   if (channel.missed_at < asked_at) {  // What it told is known by now.
     channel.missed_at = MonotonicTime::InfinitePast();
   }
-  if (channel.woken == waiter) channel.woken.clear();
+  channel.waiters.ClearWoken(waiter);
 }
 
 void RedisChannels::GiveUp(std::string_view lock, std::string_view waiter) {
-  Hints hints;
-  Waiter gone;  // Its hint is destroyed unlocked.
+  ReleaseHints hints;
+  ReleaseHint gone;  // Destroyed after the mutex is released.
   {
     const MutexLock guard(&mu_);
     const auto at = channels_.find(std::string(lock));
     if (at == channels_.end()) return;
-    std::deque<Waiter>& waiters = at->second.waiters;
-    const auto found =
-        std::find_if(waiters.begin(), waiters.end(),
-                     [&](const Waiter& one) { return one.name == waiter; });
-    if (found != waiters.end()) {
-      gone = std::move(*found);
-      waiters.erase(found);
-    }
-    if (at->second.woken == waiter) WakeFirst(&at->second, &hints);
+    gone = at->second.waiters.Remove(waiter);
+    if (at->second.waiters.ClearWoken(waiter)) WakeFirst(&at->second, &hints);
   }
-  Tell(std::move(hints));
+  RunHints(std::move(hints));
 }
 
-void RedisChannels::WakeFirst(Channel* channel, Hints* hints) {
-  channel->woken.clear();
-  if (channel->waiters.empty()) return;
-  channel->woken = std::move(channel->waiters.front().name);
-  hints->push_back(std::move(channel->waiters.front().hint));
-  channel->waiters.pop_front();
-  channel->used_at = PollLoop::Now();
+void RedisChannels::WakeFirst(Channel* channel, ReleaseHints* hints) {
+  if (!channel->waiters.empty()) channel->used_at = PollLoop::Now();
+  channel->waiters.WakeFirst(hints);
 }
 
 void RedisChannels::Listen(std::string_view command, std::string_view lock,
                            MonotonicTime now) {
   const std::string channel = absl::StrCat(prefix_, Sv(lock));
-  Send({command, channel}, now);
-}
-
-void RedisChannels::Send(absl::Span<const std::string_view> words,
-                         MonotonicTime now) {
-  const absl::StatusOr<std::string> bytes = RedisCommand(words);
+  const absl::StatusOr<std::string> bytes = RedisCommand({command, channel});
   if (!bytes.ok()) return;  // No memory: then there are no hints.
   connection_.Send(*bytes, asked_++, now);
   connection_.Flush();
@@ -131,9 +106,6 @@ PollLoop::Wait RedisChannels::Next() {
   const MutexLock lock(&mu_);
   if (channels_.empty() && connection_.is_down()) return {};  // Until needed.
   PollLoop::Wait wait = connection_.Next(asked_);
-  if (connection_.is_up() && asked_ == 0) {
-    wait.until = heard_at_ + options_.answer_timeout;
-  }
   for (const auto& [name, channel] : channels_) {
     const MonotonicTime next =
         channel.waiters.empty() ? channel.used_at + kIdleMax : channel.ends_at;
@@ -144,37 +116,26 @@ PollLoop::Wait RedisChannels::Next() {
 
 void RedisChannels::Ready(int events) {
   const MonotonicTime now = PollLoop::Now();
-  bool dial;
-  uint32_t attempt;
+  ReleaseHints hints;
   {
     const MutexLock lock(&mu_);
-    dial = connection_.WantsToDial(now) && !channels_.empty();
-    attempt = connection_.attempts();
-  }
-  absl::StatusOr<Socket> socket = Socket();
-  if (dial) socket = RedisConnection::Dial(options_, attempt);
-  Hints hints;
-  {
-    const MutexLock lock(&mu_);
-    if (dial) connection_.Adopt(std::move(socket), PollLoop::Now());
     const RedisConnection::Progress progress =
-        connection_.Advance(dial ? 0 : events, asked_, now);
-    if (progress.lost) asked_ = 0;
+        connection_.Advance(events, asked_, now);
+    if (!progress.lost.ok()) asked_ = 0;
     for (const RedisReply& reply : progress.replies) Hear(*reply, now, &hints);
-    if (progress.came_up) {
+    if (progress.came_up && connection_.is_up()) {
       for (const auto& [name, channel] : channels_) {
         Listen("SUBSCRIBE", name, now);
       }
     }
-    if ((events & POLLIN) != 0 || progress.came_up) heard_at_ = now;
     PassTime(now, &hints);
   }
-  Tell(std::move(hints));
+  RunHints(std::move(hints));
 }
 
 // What it says is an answer, or a message.
 void RedisChannels::Hear(const redisReply& reply, MonotonicTime now,
-                         Hints* hints) {
+                         ReleaseHints* hints) {
   const absl::Span<redisReply* const> parts = ElementsOf(reply);
   const auto text_at = [&](size_t i) -> std::string_view {
     return i < parts.size() ? TextOf(*parts[i]).value_or("") : "";
@@ -190,7 +151,7 @@ void RedisChannels::Hear(const redisReply& reply, MonotonicTime now,
   WakeFirst(&at->second, hints);
 }
 
-void RedisChannels::PassTime(MonotonicTime now, Hints* hints) {
+void RedisChannels::PassTime(MonotonicTime now, ReleaseHints* hints) {
   for (auto at = channels_.begin(); at != channels_.end();) {
     Channel& channel = at->second;
     if (channel.waiters.empty() && channel.used_at + kIdleMax <= now) {
@@ -204,10 +165,7 @@ void RedisChannels::PassTime(MonotonicTime now, Hints* hints) {
     }
     ++at;
   }
-  if (connection_.is_up() && asked_ == 0 &&
-      heard_at_ + options_.answer_timeout <= now) {
-    Send({"PING"}, now);
-  }
+  if (connection_.KeepAlive(asked_, now)) ++asked_;
 }
 
 }  // namespace internal

@@ -22,17 +22,14 @@
 #define TRIVET_SRC_ADAPTERS_REDIS_REDIS_CHANNELS_H_
 
 #include <cstddef>
-#include <deque>
 #include <string>
 #include <string_view>
 #include <unordered_map>
-#include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/functional/any_invocable.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "absl/types/span.h"
+#include "src/adapters/common/waiter_queue.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_reply.h"
@@ -46,14 +43,12 @@ namespace internal {
 
 class RedisChannels final : public PollLoop::Client {
  public:
-  using Hint = absl::AnyInvocable<void() &&>;
-
   // A lock's channel is `prefix` and its name. Both pointers must outlive it.
   RedisChannels(const RedisOptions* options, PollLoop* loop,
                 std::string prefix);
 
   // `waiter` waits for `lock`, behind those who wait already.
-  void Await(std::string_view lock, std::string_view waiter, Hint hint);
+  void Await(std::string_view lock, std::string_view waiter, ReleaseHint hint);
 
   // `waiter` asked for `lock` at `asked_at`, and has it now or was refused: the
   // lease on it runs out in `left`, unless it is renewed.
@@ -67,13 +62,8 @@ class RedisChannels final : public PollLoop::Client {
   void Ready(int events) override;
 
  private:
-  struct Waiter {
-    std::string name;
-    Hint hint;
-  };
   struct Channel {
-    std::deque<Waiter> waiters;
-    std::string woken;  // Who has not told yet what came of it.
+    WaiterQueue waiters;
 
     // When the lease ends that was seen last, and the first is woken.
     MonotonicTime ends_at = MonotonicTime::InfiniteFuture();
@@ -83,25 +73,20 @@ class RedisChannels final : public PollLoop::Client {
 
     MonotonicTime used_at;
   };
-  using Hints = std::vector<Hint>;
 
   void Listen(std::string_view command, std::string_view lock,
               MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void Send(absl::Span<const std::string_view> words, MonotonicTime now)
+  void Hear(const redisReply& reply, MonotonicTime now, ReleaseHints* hints)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void Hear(const redisReply& reply, MonotonicTime now, Hints* hints)
+  void PassTime(MonotonicTime now, ReleaseHints* hints)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void PassTime(MonotonicTime now, Hints* hints)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  static void WakeFirst(Channel* channel, Hints* hints);
+  static void WakeFirst(Channel* channel, ReleaseHints* hints);
 
-  const RedisOptions& options_;
   PollLoop* const loop_;
   const std::string prefix_;
   absl::Mutex mu_;
   RedisConnection connection_ ABSL_GUARDED_BY(mu_);
   size_t asked_ ABSL_GUARDED_BY(mu_) = 0;  // What has no answer yet.
-  MonotonicTime heard_at_ ABSL_GUARDED_BY(mu_);
   std::unordered_map<std::string, Channel> channels_
       ABSL_GUARDED_BY(mu_);  // By lock.
 };

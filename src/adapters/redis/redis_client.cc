@@ -5,7 +5,7 @@
 #include <sys/poll.h>
 
 #include <algorithm>
-#include <cstdint>
+#include <deque>
 #include <iterator>
 #include <string>
 #include <string_view>
@@ -16,12 +16,12 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/adapters/net/socket.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/internal/mutex_lock.h"
 #include "trivet/adapters/redis/redis_options.h"
+#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -31,29 +31,34 @@ namespace {
 
 template <typename Told>
 void Tell(std::vector<Told> told) {
-  for (Told& one : told) std::move(one.done)(std::move(one.reply));
+  for (Told& one : told) {
+    if (one.done != nullptr) std::move(one.done)(std::move(one.reply));
+  }
 }
 
 }  // namespace
 
 RedisClient::RedisClient(const RedisOptions* options, PollLoop* loop)
-    : options_(*options),
-      loop_(loop),
-      connection_(options_, RedisConnection::Kind::kAsks) {}
+    : loop_(loop), connection_(*options, RedisConnection::Kind::kAsks) {}
 
 void RedisClient::Close() {
   std::vector<Told> told;
   {
     const MutexLock lock(&mu_);
     closed_ = absl::UnavailableError("the backend is being destroyed");
-    FailAll(closed_, &told);
+    Fail(&sent_, closed_, &told);
+    Fail(&early_, closed_, &told);
   }
   Tell(std::move(told));
 }
 
 void RedisClient::Run(const RedisScript& script, std::vector<std::string> keys,
                       std::vector<std::string> arguments, Done done) {
-  Question question{&script, {absl::StrCat(keys.size())}, std::move(done)};
+  Question question{&script,
+                    {absl::StrCat(keys.size())},
+                    std::move(done),
+                    /*lease_id_at=*/1 + keys.size()};
+  question.words.reserve(1 + keys.size() + arguments.size());
   for (auto* const words : {&keys, &arguments}) {
     std::move(words->begin(), words->end(), std::back_inserter(question.words));
   }
@@ -94,15 +99,17 @@ void RedisClient::Send(Question question, std::vector<Told>* told) {
   sent_.push_back(std::move(question));
 }
 
-void RedisClient::FailAll(const absl::Status& why, std::vector<Told>* told) {
-  for (Question& question : sent_) {
+void RedisClient::Fail(std::deque<Question>* questions, const absl::Status& why,
+                       std::vector<Told>* told) {
+  for (Question& question : *questions) {
     told->push_back({std::move(question.done), why});
   }
-  for (Question& question : early_) {
-    told->push_back({std::move(question.done), why});
-  }
-  sent_.clear();
-  early_.clear();
+  questions->clear();
+}
+
+std::vector<std::string> RedisClient::warnings() {
+  const MutexLock lock(&mu_);
+  return connection_.warnings();
 }
 
 PollLoop::Wait RedisClient::Next() {
@@ -112,42 +119,32 @@ PollLoop::Wait RedisClient::Next() {
 }
 
 void RedisClient::Ready(int events) {
-  bool dial;
-  uint32_t attempt;
-  {
-    const MutexLock lock(&mu_);
-    dial = connection_.WantsToDial(PollLoop::Now());
-    attempt = connection_.attempts();
-  }
-  absl::StatusOr<Socket> socket = Socket();
-  if (dial) socket = RedisConnection::Dial(options_, attempt);
   std::vector<Told> told;
   {
     const MutexLock lock(&mu_);
-    if (dial) {
-      connection_.Adopt(std::move(socket), PollLoop::Now());
-      if (!connection_.status().ok()) FailAll(connection_.status(), &told);
-    } else {
-      told = Advance(events);
-    }
+    told = Advance(events);
   }
   Tell(std::move(told));
 }
 
 std::vector<RedisClient::Told> RedisClient::Advance(int events) {
   std::vector<Told> told;
+  const MonotonicTime now = PollLoop::Now();
   RedisConnection::Progress progress =
-      connection_.Advance(events, sent_.size(), PollLoop::Now());
+      connection_.Advance(events, sent_.size(), now);
   bool demoted = false;  // The master is another one now, perhaps elsewhere.
   for (RedisReply& reply : progress.replies) {
     Question question = std::move(sent_.front());
     sent_.pop_front();
-    if (IsError(*reply, "NOSCRIPT") && !question.in_full && !progress.lost) {
+    if (question.script == nullptr) continue;
+    if (IsError(*reply, "NOSCRIPT") && !question.in_full &&
+        progress.lost.ok()) {
       question.in_full = true;  // Nothing has happened yet.
       Send(std::move(question), &told);
       continue;
     }
-    absl::Status status = StatusOf(*reply);
+    absl::Status status =
+        StatusOf(*reply, question.words[question.lease_id_at]);
     demoted = demoted || IsError(*reply, "READONLY");
     if (status.ok()) {
       told.push_back({std::move(question.done), std::move(reply)});
@@ -155,17 +152,18 @@ std::vector<RedisClient::Told> RedisClient::Advance(int events) {
       told.push_back({std::move(question.done), std::move(status)});
     }
   }
-  if (demoted && !progress.lost) {
-    connection_.Lose(absl::UnavailableError("it is a replica now"),
-                     PollLoop::Now());
-    progress.lost = true;
+  if (demoted && progress.lost.ok()) {
+    progress.lost =
+        connection_.Lose(absl::UnavailableError("it is a replica now"), now);
   }
-  if (progress.lost) {
-    FailAll(connection_.status(), &told);
+  if (!progress.lost.ok()) {
+    Fail(&sent_, progress.lost, &told);
   } else if (progress.came_up) {
-    std::vector<Question> early = std::exchange(early_, {});
-    for (Question& question : early) Send(std::move(question), &told);
+    for (Question& question : early_) Send(std::move(question), &told);
+    early_.clear();
   }
+  if (!connection_.status().ok()) Fail(&early_, connection_.status(), &told);
+  if (connection_.KeepAlive(sent_.size(), now)) sent_.emplace_back();
   connection_.Flush();
   return told;
 }

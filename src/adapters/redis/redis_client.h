@@ -16,6 +16,7 @@
 #ifndef TRIVET_SRC_ADAPTERS_REDIS_REDIS_CLIENT_H_
 #define TRIVET_SRC_ADAPTERS_REDIS_REDIS_CLIENT_H_
 
+#include <cstddef>
 #include <deque>
 #include <string>
 #include <vector>
@@ -53,15 +54,18 @@ class RedisClient final : public PollLoop::Client {
   void Run(const RedisScript& script, std::vector<std::string> keys,
            std::vector<std::string> arguments, Done done);
 
+  std::vector<std::string> warnings();
+
   PollLoop::Wait Next() override;
   void Ready(int events) override;
 
  private:
   struct Question {
-    const RedisScript* script;
-    std::vector<std::string> words;  // That follow it.
+    const RedisScript* script = nullptr;  // Null for a PING.
+    std::vector<std::string> words;       // That follow it.
     Done done;
-    bool in_full = false;  // The script's text, not its name.
+    size_t lease_id_at = 0;  // In `words`.
+    bool in_full = false;    // The script's text, not its name.
   };
   struct Told {
     Done done;
@@ -71,16 +75,15 @@ class RedisClient final : public PollLoop::Client {
   std::vector<Told> Advance(int events) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Send(Question question, std::vector<Told>* told)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void FailAll(const absl::Status& why, std::vector<Told>* told)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  static void Fail(std::deque<Question>* questions, const absl::Status& why,
+                   std::vector<Told>* told);
 
-  const RedisOptions& options_;
   PollLoop* const loop_;
   absl::Mutex mu_;
   absl::Status closed_ ABSL_GUARDED_BY(mu_);
   RedisConnection connection_ ABSL_GUARDED_BY(mu_);
   std::deque<Question> sent_ ABSL_GUARDED_BY(mu_);
-  std::vector<Question> early_ ABSL_GUARDED_BY(mu_);  // Until it is up.
+  std::deque<Question> early_ ABSL_GUARDED_BY(mu_);  // Until it is up.
 };
 
 }  // namespace internal

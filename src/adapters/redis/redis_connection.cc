@@ -6,9 +6,8 @@
 #include <hiredis/read.h>
 #include <sys/poll.h>
 
+#include <algorithm>
 #include <cstddef>
-#include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,11 +17,12 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/net/dialer.h"
+#include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/adapters/net/redial.h"
 #include "src/adapters/net/socket.h"
+#include "src/adapters/redis/redis_info.h"
 #include "src/adapters/redis/redis_reply.h"
-#include "src/internal/random.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -31,34 +31,37 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// The value of a line "name:value" of what INFO says.
-std::string FieldOf(std::string_view info, std::string_view name) {
-  const std::string start = absl::StrCat("\n", std::string(name), ":");
-  const size_t at = info.find(start);
-  if (at == info.npos) return "";
-  const size_t from = at + start.size();
-  const size_t end = info.find_first_of("\r\n", from);
-  return std::string(info.substr(from, end == info.npos ? end : end - from));
+Endpoint EndpointOf(const RedisOptions& options) {
+  if (options.unix_socket.empty()) return {options.host, options.port};
+  return {options.unix_socket, 0, /*is_path=*/true};
+}
+
+std::string NameOf(const RedisOptions& options) {
+  if (!options.unix_socket.empty()) return "Redis at " + options.unix_socket;
+  return absl::StrCat("Redis at ", WithoutCredentials(options.host), ":",
+                      options.port);
 }
 
 }  // namespace
 
 RedisConnection::RedisConnection(const RedisOptions& options, Kind kind)
-    : options_(options), kind_(kind), jitter_seed_(RandomSeed()) {}
+    : options_(options),
+      kind_(kind),
+      dialer_(NameOf(options), {EndpointOf(options)}, Dialer::Goal::kSocket) {}
 
-absl::StatusOr<Socket> RedisConnection::Dial(const RedisOptions& options,
-                                             uint32_t attempt) {
-  return options.unix_socket.empty()
-             ? Socket::Dial(options.host, options.port, attempt)
-             : Socket::DialUnix(options.unix_socket);
+std::vector<std::string> RedisConnection::warnings() const {
+  if (info_.eviction_warning.empty()) return {};
+  return {absl::StrCat(NameOf(options_), ": ", info_.eviction_warning)};
 }
 
-void RedisConnection::Adopt(absl::StatusOr<Socket> socket, MonotonicTime now) {
-  if (!socket.ok()) return Lose(socket.status(), now);
-  socket_ = *std::move(socket);
-  state_ = State::kDialing;
-  status_ = absl::OkStatus();
-  heard_at_ = now;
+bool RedisConnection::KeepAlive(size_t asked, MonotonicTime now) {
+  if (!is_up() || asked > 0 ||
+      now < heard_at_ + KeepAliveInterval(options_.answer_timeout)) {
+    return false;
+  }
+  Send("*1\r\n$4\r\nPING\r\n", asked, now);
+  Flush();
+  return true;
 }
 
 void RedisConnection::Send(std::string_view command, size_t asked,
@@ -88,11 +91,7 @@ PollLoop::Wait RedisConnection::Next(size_t asked) const {
   wait.fd = socket_.fd();
   switch (state_) {
     case State::kDown:
-      wait.until = dial_at_;
-      return wait;
-    case State::kDialing:
-      wait.events = POLLOUT;
-      break;
+      return dialer_.Next();
     case State::kGreeting:
       wait.events = greeting_.empty() ? POLLIN : POLLIN | POLLOUT;
       break;
@@ -100,7 +99,9 @@ PollLoop::Wait RedisConnection::Next(size_t asked) const {
       wait.events = output_.empty() ? POLLIN : POLLIN | POLLOUT;
       // Whoever asks next does not wake the loop: it looks by itself.
       if (asked == 0) {
-        wait.until = PollLoop::Now() + options_.answer_timeout;
+        wait.until =
+            std::min(PollLoop::Now() + options_.answer_timeout,
+                     heard_at_ + KeepAliveInterval(options_.answer_timeout));
         return wait;
       }
       break;
@@ -112,12 +113,15 @@ PollLoop::Wait RedisConnection::Next(size_t asked) const {
 RedisConnection::Progress RedisConnection::Advance(int events, size_t asked,
                                                    MonotonicTime now) {
   Progress progress;
-  if (state_ == State::kDown) return progress;
   const bool was_up = state_ == State::kUp;
   absl::Status status = write_failed_;
-  if (status.ok() && state_ == State::kDialing && events != 0) {
-    status = socket_.Connected();
-    if (status.ok()) status = Greet();
+  if (state_ == State::kDown) {
+    auto winner = dialer_.Advance(now, options_.answer_timeout);
+    if (!winner.has_value()) return progress;
+    socket_ = std::move(winner->socket);
+    heard_at_ = now;
+    events = 0;  // They were the dialer's.
+    status = Greet();
   }
   if (status.ok() && (events & POLLIN) != 0) status = Receive(now, &progress);
   const size_t answers = kind_ == Kind::kAsks ? progress.replies.size() : 0;
@@ -126,7 +130,7 @@ RedisConnection::Progress RedisConnection::Advance(int events, size_t asked,
     status.Update(absl::UnavailableError("it answers what was not asked"));
   }
   if (status.ok() && (events & (POLLERR | POLLHUP | POLLNVAL)) != 0 &&
-      (events & POLLIN) == 0 && state_ != State::kDialing) {
+      (events & POLLIN) == 0) {
     status = absl::UnavailableError("the connection was cut");
   }
   if (status.ok()) status = WriteOut();
@@ -136,14 +140,11 @@ RedisConnection::Progress RedisConnection::Advance(int events, size_t asked,
         "no answer for ", absl::FormatDuration(options_.answer_timeout)));
   }
   progress.came_up = !was_up && state_ == State::kUp;
-  if (!status.ok()) {
-    Lose(status, now);
-    progress.lost = true;
-  }
+  if (!status.ok()) progress.lost = Lose(status, now);
   return progress;
 }
 
-// Each command of the greeting is answered once; INFO is the last.
+// INFO comes before SELECT, which a Sentinel or a cluster refuses obscurely.
 absl::Status RedisConnection::Greet() {
   std::vector<std::vector<std::string_view>> commands;
   if (!options_.password.empty()) {
@@ -151,9 +152,9 @@ absl::Status RedisConnection::Greet() {
     if (!options_.username.empty()) commands[0].push_back(options_.username);
     commands[0].push_back(options_.password);
   }
+  commands.push_back({"INFO"});
   const std::string database = absl::StrCat(options_.database);
   if (options_.database != 0) commands.push_back({"SELECT", database});
-  commands.push_back({"INFO", "server"});
   greeting_ = Output();
   for (const std::vector<std::string_view>& command : commands) {
     absl::StatusOr<std::string> bytes = RedisCommand(command);
@@ -162,26 +163,38 @@ absl::Status RedisConnection::Greet() {
   }
   greetings_due_ = commands.size();
   auth_due_ = !options_.password.empty();
+  info_due_ = true;
   state_ = State::kGreeting;
   return absl::OkStatus();
 }
 
 // An answer to the greeting.
 absl::Status RedisConnection::Hear(const redisReply& reply) {
-  absl::Status status = StatusOf(reply);
+  absl::Status status = StatusOf(reply, options_.password);
   const bool is_auth = std::exchange(auth_due_, false);
-  if (!status.ok() && is_auth && !absl::IsUnavailable(status)) {
+  if (!status.ok() && is_auth && !absl::IsUnavailable(status) &&
+      !IsError(reply, "DENIED")) {
     // What it says may quote the password.
     return absl::UnauthenticatedError("Redis refuses the user or the password");
   }
-  if (!status.ok()) return status;
-  if (--greetings_due_ > 0) return absl::OkStatus();
-  const std::optional<std::string_view> info = TextOf(reply);
-  run_id_ = info.has_value() ? FieldOf(*info, "run_id") : "";
-  if (run_id_.empty()) {
-    return absl::UnavailableError("it does not tell its run_id: is it Redis?");
+  if (status.ok() && !is_auth && std::exchange(info_due_, false)) {
+    status = CheckServer(TextOf(reply).value_or(""));
   }
-  state_ = State::kUp;
+  if (status.ok() && --greetings_due_ == 0) state_ = State::kUp;
+  return status;
+}
+
+absl::Status RedisConnection::CheckServer(std::string_view info) {
+  absl::StatusOr<RedisInfo> parsed = RedisInfo::Parse(info);
+  if (!parsed.ok()) return parsed.status();
+  // A replica still answers Inspect, so it is better than nothing.
+  if (parsed->is_replica && dialer_.HasAlternative()) {
+    return absl::UnavailableError("it is a replica");
+  }
+  if (options_.strict && !parsed->eviction_warning.empty()) {
+    return absl::InvalidArgumentError(parsed->eviction_warning);
+  }
+  info_ = *std::move(parsed);
   return absl::OkStatus();
 }
 
@@ -197,7 +210,7 @@ absl::Status RedisConnection::Receive(MonotonicTime now, Progress* progress) {
     if (!reply.ok()) return reply.status();
     if (*reply == nullptr) break;
     if (state_ == State::kUp) {
-      if ((*reply)->type != REDIS_REPLY_ERROR) attempts_ = 0;
+      if ((*reply)->type != REDIS_REPLY_ERROR) dialer_.Confirm();
       progress->replies.push_back(*std::move(reply));
     } else {
       status = Hear(**reply);
@@ -206,19 +219,19 @@ absl::Status RedisConnection::Receive(MonotonicTime now, Progress* progress) {
   return status;
 }
 
-void RedisConnection::Lose(const absl::Status& why, MonotonicTime now) {
-  const std::string name = options_.unix_socket.empty()
-                               ? absl::StrCat(options_.host, ":", options_.port)
-                               : options_.unix_socket;
-  status_ = absl::Status(why.code(),
-                         absl::StrCat("Redis at ", name, ": ", why.message()));
+absl::Status RedisConnection::Lose(const absl::Status& why, MonotonicTime now) {
+  if (is_up()) {
+    dialer_.Lost(why, now);
+  } else {
+    dialer_.Rejected(why, now);
+  }
   socket_.Close();
   reader_ = RedisReader();
   greeting_ = Output();
   output_ = Output();
   write_failed_ = absl::OkStatus();
   state_ = State::kDown;
-  dial_at_ = now + RedialPause(attempts_++, jitter_seed_);
+  return dialer_.Named(why);
 }
 
 }  // namespace internal

@@ -5,7 +5,6 @@
 #include <hiredis/hiredis.h>
 
 #include <atomic>
-#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -26,9 +25,11 @@
 #include "src/adapters/redis/redis_client.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
+#include "src/lock/backend_checks.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -45,9 +46,6 @@ using internal::RedisReply;
 using internal::RedisScript;
 using Grant = std::optional<LeaseGrant>;
 
-constexpr size_t kBytesMax = 512;
-constexpr absl::Duration kTtlMin = absl::Milliseconds(1);
-constexpr absl::Duration kTtlMax = absl::Hours(24 * 365);
 constexpr char kOwnKeys[] = "trivet:";
 
 absl::Status Check(const RedisOptions& options) {
@@ -72,21 +70,9 @@ absl::Status Check(const RedisOptions& options) {
     return absl::InvalidArgumentError(
         "RedisOptions.username is given without a password");
   }
-  if (options.answer_timeout < absl::Milliseconds(1) ||
-      options.answer_timeout > absl::Minutes(1)) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("RedisOptions.answer_timeout is ",
-                     absl::FormatDuration(options.answer_timeout),
-                     "; it must be in 1ms..1m"));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckSize(const char* name, const std::string& bytes, size_t min) {
-  if (bytes.size() >= min && bytes.size() <= kBytesMax) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(name, " has ", bytes.size(),
-                                                 " bytes, must have ", min,
-                                                 " to ", kBytesMax));
+  return internal::CheckDuration("RedisOptions.answer_timeout",
+                                 options.answer_timeout, absl::Milliseconds(1),
+                                 absl::Minutes(1));
 }
 
 int64_t InMilliseconds(absl::Duration ttl) {
@@ -103,7 +89,7 @@ absl::Duration LeftIn(const redisReply& reply, absl::Duration ttl) {
   const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
   if (parts.size() != 2) return ttl;
   const int64_t left = internal::IntOf(*parts[1]).value_or(-1);
-  return left < 0 ? kTtlMax : absl::Milliseconds(left);
+  return left < 0 ? internal::kStoreTtlMax : absl::Milliseconds(left);
 }
 
 // Of the scripts that grant.
@@ -139,7 +125,7 @@ absl::StatusOr<std::optional<LeaseHolder>> HolderIn(const redisReply& reply) {
 
 }  // namespace
 
-class RedisLockBackend::Impl {
+class RedisLockBackend::Impl : public internal::ForkGuard {
  public:
   explicit Impl(const RedisOptions& options)
       : options_(options),
@@ -150,13 +136,19 @@ class RedisLockBackend::Impl {
     client_.Close();
   }
 
+  LockBackendTraits Traits() const {
+    LockBackendTraits traits;
+    traits.fence = FenceStrength::kMonotonicUnlessDataLost;
+    traits.notifies = true;
+    traits.ttl_min = absl::Milliseconds(1);
+    traits.ttl_max = internal::kStoreTtlMax;
+    return traits;
+  }
+
   absl::Status Start() { return loop_.Start({&client_, &channels_}); }
 
+  RedisClient& client() { return client_; }
   RedisChannels& channels() { return channels_; }
-
-  bool IsForked() const {
-    return fork_generation_ != internal::ForkGeneration();
-  }
 
   bool IsPlain() const { return options_.layout == RedisLayout::kPlain; }
 
@@ -179,10 +171,10 @@ class RedisLockBackend::Impl {
            std::vector<std::string> more, Read read, Done<T> done) {
     absl::Status sound = Check(key, ttl);
     if (!sound.ok()) return std::move(done)(std::move(sound));
-    std::vector<std::string> keys = {
-        IsPlain() ? key.lock : absl::StrCat(Own("lease:"), key.lock),
-        absl::StrCat(Own("fence:"), key.lock),
-        absl::StrCat(kOwnKeys, "generation")};
+    std::vector<std::string> keys(3);
+    keys[0] = IsPlain() ? key.lock : absl::StrCat(Own("lease:"), key.lock);
+    keys[1] = absl::StrCat(Own("fence:"), key.lock);
+    if (keys.size() > 2) keys[2] = absl::StrCat(kOwnKeys, "generation");
     more.insert(more.begin(), key.lease_id);
     client_.Run(script, std::move(keys), std::move(more),
                 [read, done = std::move(done)](
@@ -194,18 +186,8 @@ class RedisLockBackend::Impl {
 
  private:
   absl::Status Check(const LeaseKey& key, absl::Duration ttl) const {
-    if (IsForked()) {
-      return absl::FailedPreconditionError(
-          "the backend was opened by this process's parent; open it anew");
-    }
-    absl::Status sound = CheckSize("LeaseKey.lock", key.lock, 1);
-    sound.Update(CheckSize("LeaseKey.lease_id", key.lease_id, 1));
-    sound.Update(CheckSize("LeaseKey.owner", key.owner, 0));
-    if (ttl < kTtlMin || ttl > kTtlMax) {
-      sound.Update(absl::InvalidArgumentError(absl::StrCat(
-          "ttl is ", absl::FormatDuration(ttl), ", must be in ",
-          absl::FormatDuration(kTtlMin), "..", absl::FormatDuration(kTtlMax))));
-    }
+    if (IsForked()) return CheckNotForked();
+    absl::Status sound = internal::CheckLease(Traits(), key, ttl);
     if (IsPlain() && absl::StartsWith(key.lock, kOwnKeys)) {
       sound.Update(absl::InvalidArgumentError(
           absl::StrCat("LeaseKey.lock is ", internal::Quoted(key.lock),
@@ -216,7 +198,6 @@ class RedisLockBackend::Impl {
   }
 
   const RedisOptions options_;
-  const uint64_t fork_generation_ = internal::ForkGeneration();
   std::atomic<uint64_t> generations_{internal::RandomSeed()};
   PollLoop loop_;
   RedisClient client_;
@@ -240,14 +221,11 @@ RedisLockBackend::~RedisLockBackend() {
   if (!impl_->IsForked()) delete impl_;
 }
 
-LockBackendTraits RedisLockBackend::Traits() const {
-  LockBackendTraits traits;
-  traits.fence = FenceStrength::kMonotonicUnlessDataLost;
-  traits.notifies = true;
-  traits.ttl_min = kTtlMin;
-  traits.ttl_max = kTtlMax;
-  traits.lock_name_max = kBytesMax;
-  return traits;
+LockBackendTraits RedisLockBackend::Traits() const { return impl_->Traits(); }
+
+std::vector<std::string> RedisLockBackend::SafetyWarnings() const {
+  if (impl_->IsForked()) return {};
+  return impl_->client().warnings();
 }
 
 void RedisLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
@@ -277,7 +255,7 @@ void RedisLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                Done<bool> done) {
   if (!impl_->IsForked()) impl_->channels().GiveUp(key.lock, key.lease_id);
   impl_->Run<bool>(
-      internal::ReleaseScript(), key, kTtlMax,
+      internal::ReleaseScript(), key, internal::kStoreTtlMax,
       {absl::StrCat(impl_->Own("released:"), key.lock)},
       [](const redisReply& reply) -> absl::StatusOr<bool> {
         const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
@@ -295,9 +273,9 @@ void RedisLockBackend::AwaitRelease(const LeaseKey& key,
 
 void RedisLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                Done<std::optional<LeaseHolder>> done) {
-  impl_->Run<std::optional<LeaseHolder>>(internal::InspectScript(),
-                                         {key.lock, "nobody", ""}, kTtlMax, {},
-                                         HolderIn, std::move(done));
+  impl_->Run<std::optional<LeaseHolder>>(
+      internal::InspectScript(), {key.lock, "nobody", ""},
+      internal::kStoreTtlMax, {}, HolderIn, std::move(done));
 }
 
 }  // namespace v0_1

@@ -18,6 +18,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/types/span.h"
 #include "src/internal/strings.h"
 
@@ -40,13 +41,17 @@ constexpr ErrorWord kErrorWords[] = {
     {"NOAUTH", absl::StatusCode::kUnauthenticated},
     {"WRONGPASS", absl::StatusCode::kUnauthenticated},
     {"NOPERM", absl::StatusCode::kPermissionDenied},
-    {"ERR The user executing the script can't run",
-     absl::StatusCode::kPermissionDenied},
+    {"ERR The user executing the script", absl::StatusCode::kPermissionDenied},
+    {"ERR ACL failure in script:", absl::StatusCode::kPermissionDenied},
+    {"ERR unknown command", absl::StatusCode::kUnimplemented},
+    {"ERR Unknown Redis command", absl::StatusCode::kUnimplemented},
+    {"ERR Unknown command", absl::StatusCode::kUnimplemented},
+    {"ERR Error compiling script", absl::StatusCode::kUnimplemented},
     {"WRONGTYPE", absl::StatusCode::kDataLoss},
     {"DAMAGED", absl::StatusCode::kDataLoss},
     {"ERR DB index is out of range", absl::StatusCode::kInvalidArgument},
     {"ERR max number of clients reached", absl::StatusCode::kUnavailable},
-    {"DENIED", absl::StatusCode::kUnavailable},
+    {"DENIED", absl::StatusCode::kPermissionDenied},
     {"CLUSTERDOWN", absl::StatusCode::kUnavailable},
     {"TRYAGAIN", absl::StatusCode::kUnavailable},
     {"OOM", absl::StatusCode::kResourceExhausted},
@@ -127,17 +132,19 @@ absl::Span<redisReply* const> ElementsOf(const redisReply& reply) {
   return {reply.element, static_cast<size_t>(reply.elements)};
 }
 
-absl::Status StatusOf(const redisReply& reply) {
+absl::Status StatusOf(const redisReply& reply, std::string_view secret) {
   if (reply.type != REDIS_REPLY_ERROR) return absl::OkStatus();
   const std::string_view text(reply.str, static_cast<size_t>(reply.len));
   absl::StatusCode code = absl::StatusCode::kInternal;
   for (const ErrorWord& known : kErrorWords) {
     if (BeginsWith(text, known.word)) code = known.code;
   }
+  const std::string shown = absl::StrReplaceAll(
+      Sv(text.substr(0, text.find(", with args beginning"))),
+      {{Sv(secret), "..."}});
   constexpr size_t kShown = 200;
   return absl::Status(
-      code,
-      absl::StrCat("Redis: ", absl::CHexEscape(Sv(text.substr(0, kShown)))));
+      code, absl::StrCat("Redis: ", absl::CHexEscape(shown.substr(0, kShown))));
 }
 
 bool IsError(const redisReply& reply, std::string_view word) {

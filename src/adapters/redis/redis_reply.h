@@ -35,8 +35,9 @@ std::optional<std::string_view> TextOf(const redisReply& reply);  // A string.
 std::optional<uint64_t> NumberIn(const redisReply& reply);  // In a string.
 absl::Span<redisReply* const> ElementsOf(const redisReply& reply);
 
-// Not OK: the reply is an error, or its own error is one.
-absl::Status StatusOf(const redisReply& reply);
+// Not OK: the reply is an error, or its own error is one. The message shows
+// neither `secret` nor the arguments of a command.
+absl::Status StatusOf(const redisReply& reply, std::string_view secret = {});
 
 // Whether the reply is an error that begins with this word.
 bool IsError(const redisReply& reply, std::string_view word);

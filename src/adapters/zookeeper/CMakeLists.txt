@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME zookeeper
-  SOURCES ../net/poll_loop.cc
-          ../net/socket.cc
+  SOURCES ${net_sources}
           session_life.cc
           zookeeper_client.cc
           zookeeper_connection.cc

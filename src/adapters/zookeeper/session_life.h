@@ -44,6 +44,12 @@ class TRIVET_EXPORT SessionLife {
   // REQUIRES: does not decrease.
   void Answered(MonotonicTime asked_at);
 
+  // Our server alone has answered what was asked at that time. It counts once a
+  // later request has gone through a majority. REQUIRES: does not decrease.
+  void AnsweredLocally(MonotonicTime asked_at) {
+    answered_.push_back(asked_at);
+  }
+
   // Until then the session lives, if it ever lived.
   MonotonicTime Until() const;
 

@@ -3,7 +3,6 @@
 #include "src/adapters/zookeeper/zookeeper_client.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -11,10 +10,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/adapters/net/socket.h"
 #include "src/adapters/zookeeper/zookeeper_connection.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
 #include "src/adapters/zookeeper/zookeeper_question.h"
@@ -65,6 +62,8 @@ MonotonicTime ZooKeeperClient::PassTime() {
 
 // Asks what the leases want to know, and returns what is to be called unlocked.
 ZooKeeperClient::Calls ZooKeeperClient::Settle() {
+  // First, so that a grant after an idle time can rely on it.
+  Pulse();
   Calls calls;
   while (true) {
     ZooKeeperLeases::Effects effects = leases_.Take();
@@ -75,7 +74,6 @@ ZooKeeperClient::Calls ZooKeeperClient::Settle() {
       Ask(std::move(question));
     }
   }
-  Pulse();
   connection_.Flush();
   if (closed_.ok() && !loop_->OnOwnThread()) {  // Else it asks Next anyway.
     const PollLoop::Wait wait = WhatToWaitFor();
@@ -105,18 +103,30 @@ void ZooKeeperClient::FailUnsent(const absl::Status& why) {
   for (ZooKeeperQuestion& question : unsent) std::move(question.done)(answer);
 }
 
-// Changes nothing, but goes the way of what does.
+MonotonicTime ZooKeeperClient::PulseDue() const {
+  if (!connection_.is_up()) return MonotonicTime::InfiniteFuture();
+  return leases_.IsIdle() ? read_due_ : write_due_;
+}
+
 void ZooKeeperClient::Pulse() {
+  using Kind = ZooKeeperQuestion::Kind;
   const MonotonicTime now = PollLoop::Now();
-  if (!connection_.is_up() || pulsing_ || now < pulse_at_) return;
-  pulsing_ = true;
-  pulse_at_ = now + life_.AskEvery();
-  connection_.Ask({ZooKeeperQuestion::Kind::kPulse, "/", "",
-                   [this, now](const ZooKeeperAnswer& answer) {
-                     mu_.AssertHeld();
-                     pulsing_ = false;
-                     if (answer.status.ok()) life_.Answered(now);
-                   }},
+  if (now < PulseDue()) return;
+  const bool writes = !leases_.IsIdle();
+  read_due_ = now + life_.AskEvery();
+  if (writes) write_due_ = read_due_;
+  ++pulses_;
+  const auto answered = [this, now, writes](const ZooKeeperAnswer& answer) {
+    mu_.AssertHeld();
+    --pulses_;
+    if (!answer.status.ok()) return;
+    if (writes) {
+      life_.Answered(now);
+    } else {
+      life_.AnsweredLocally(now);
+    }
+  };
+  connection_.Ask({writes ? Kind::kPulse : Kind::kRead, "/", "", answered},
                   now);
 }
 
@@ -125,7 +135,7 @@ void ZooKeeperClient::Pulse() {
 void ZooKeeperClient::Hear(Progress progress) {
   if (progress.came_up && !progress.lost) {
     life_.Connected(connection_.session().timeout);
-    pulse_at_ = MonotonicTime::InfinitePast();
+    read_due_ = write_due_ = MonotonicTime::InfinitePast();
     std::vector<ZooKeeperQuestion> unsent = std::exchange(unsent_, {});
     for (ZooKeeperQuestion& question : unsent) {
       connection_.Ask(std::move(question), PollLoop::Now());
@@ -138,8 +148,8 @@ void ZooKeeperClient::Hear(Progress progress) {
     std::move(one.question.done)(one.answer);
   }
   if (progress.ended) leases_.SessionEnded();
-  if (!progress.lost) return;
-  leases_.Unwatched();
+  if (progress.lost) leases_.Unwatched();
+  if (!connection_.is_down()) return;
   const absl::Status why = connection_.Despair();
   if (!why.ok()) FailUnsent(why);
 }
@@ -147,8 +157,7 @@ void ZooKeeperClient::Hear(Progress progress) {
 // --- Sessions ----------------------------------------------------------------
 
 bool ZooKeeperClient::IsUnused() const {
-  return leases_.IsIdle() && unsent_.empty() &&
-         connection_.asked() == (pulsing_ ? 1 : 0);
+  return leases_.IsIdle() && unsent_.empty() && connection_.asked() == pulses_;
 }
 
 // When there is nothing more to expect of the session, or of dialling.
@@ -157,7 +166,10 @@ MonotonicTime ZooKeeperClient::OverAt() const {
   const MonotonicTime at = connection_.session().id == 0
                                ? MonotonicTime::InfiniteFuture()
                                : life_.Until();
-  return IsUnused() ? std::min(at, used_at_ + options_.session_timeout) : at;
+  if (!IsUnused()) return at;
+  // End it while a new lease would still have time for its first write.
+  return std::min(at - 2 * life_.AskEvery(),
+                  used_at_ + options_.session_timeout);
 }
 
 ZooKeeperClient::Farewell ZooKeeperClient::Leave() {
@@ -191,10 +203,8 @@ void ZooKeeperClient::Close() {
 PollLoop::Wait ZooKeeperClient::WhatToWaitFor() const {
   PollLoop::Wait wait = connection_.Next();
   if (!needed_) wait.until = MonotonicTime::InfiniteFuture();
-  if (connection_.is_up() && !pulsing_) {
-    wait.until = std::min(wait.until, pulse_at_);
-  }
-  wait.until = std::min({wait.until, OverAt(), leases_.NextWakeup()});
+  wait.until =
+      std::min({wait.until, PulseDue(), OverAt(), leases_.NextWakeup()});
   return wait;
 }
 
@@ -206,33 +216,19 @@ PollLoop::Wait ZooKeeperClient::Next() {
 void ZooKeeperClient::Ready(int events) {
   Calls calls;
   Farewell farewell;
-  bool dial;
-  uint32_t dials;
   {
     const MutexLock lock(&mu_);
     const MonotonicTime now = PassTime();
-    Hear(connection_.Advance(events, now));
+    if (connection_.is_down() && connection_.session().id == 0) {
+      life_.Begin(now,
+                  options_.session_timeout);  // It will be younger than this.
+    }
+    if (needed_) Hear(connection_.Advance(events, now));
     if (now >= OverAt()) farewell = Leave();
     calls = Settle();
-    dial = needed_ && connection_.WantsToDial(now);
-    dials = connection_.dials();
   }
   Run(std::move(calls));
   ZooKeeperConnection::Say(std::move(farewell), kFarewell);
-  if (!dial) return;
-  absl::StatusOr<Socket> socket = ZooKeeperConnection::Dial(options_, dials);
-  {
-    const MutexLock lock(&mu_);
-    const MonotonicTime now = PassTime();
-    if (connection_.session().id == 0) {  // It will be younger than this.
-      life_.Begin(now, options_.session_timeout);
-    }
-    connection_.Adopt(std::move(socket), now);
-    const absl::Status why = connection_.Despair();
-    if (!why.ok()) FailUnsent(why);
-    calls = Settle();
-  }
-  Run(std::move(calls));
 }
 
 }  // namespace internal

@@ -7,9 +7,9 @@
 //   calls without a lock <--+                       |
 //   loop's thread ----------+<------answers---------+
 //
-// Once in a while it asks a question that goes through a majority of the
-// servers: that tells how long the session surely lives, and tells the servers
-// that we do.
+// While a lease is held or awaited, it regularly sends a write that goes
+// through a majority of the servers. That proves how long the session lives.
+// While idle, it keeps session and connection alive with reads.
 //
 // What is asked while there is no connection waits, until there is no hope of
 // one right now.
@@ -19,6 +19,7 @@
 #ifndef TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_CLIENT_H_
 #define TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_CLIENT_H_
 
+#include <cstddef>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -63,6 +64,7 @@ class ZooKeeperClient final : public PollLoop::Client {
   Calls Settle() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Ask(ZooKeeperQuestion question) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Pulse() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  MonotonicTime PulseDue() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Hear(Progress progress) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FailUnsent(const absl::Status& why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Farewell Leave() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -83,8 +85,9 @@ class ZooKeeperClient final : public PollLoop::Client {
   PollLoop::Wait waits_ ABSL_GUARDED_BY(mu_);  // The loop.
 
   SessionLife life_ ABSL_GUARDED_BY(mu_);
-  bool pulsing_ ABSL_GUARDED_BY(mu_) = false;
-  MonotonicTime pulse_at_ ABSL_GUARDED_BY(mu_);
+  size_t pulses_ ABSL_GUARDED_BY(mu_) = 0;  // Unanswered, of both kinds.
+  MonotonicTime write_due_ ABSL_GUARDED_BY(mu_);
+  MonotonicTime read_due_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace internal

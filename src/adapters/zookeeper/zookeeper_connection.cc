@@ -14,16 +14,15 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "src/adapters/net/dialer.h"
+#include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/adapters/net/redial.h"
 #include "src/adapters/net/socket.h"
 #include "src/adapters/zookeeper/zookeeper_question.h"
 #include "src/adapters/zookeeper/zookeeper_wire.h"
-#include "src/internal/random.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -43,43 +42,15 @@ constexpr absl::Duration kSilence = absl::Seconds(1);
 
 ZooKeeperConnection::ZooKeeperConnection(const ZooKeeperOptions& options)
     : options_(options),
-      servers_(absl::StrJoin(options.servers, ",")),
       login_(options.username.empty()
                  ? ""
                  : absl::StrCat(options.username, ":", options.password)),
-      jitter_seed_(RandomSeed()),
-      // So that clients spread over the servers.
-      dials_(static_cast<uint32_t>(jitter_seed_ % options.servers.size())) {}
-
-absl::StatusOr<Socket> ZooKeeperConnection::Dial(
-    const ZooKeeperOptions& options, uint32_t dials) {
-  const auto servers = static_cast<uint32_t>(options.servers.size());
-  const std::string& server = options.servers[dials % servers];
-  const size_t colon = server.rfind(':');
-  std::string host = server.substr(0, colon);
-  if (host.front() == '[') host = host.substr(1, host.size() - 2);
-  int port = 0;
-  if (!absl::SimpleAtoi(server.substr(colon + 1), &port)) port = 0;
-  return Socket::Dial(host, port, dials / servers);
-}
-
-void ZooKeeperConnection::Adopt(absl::StatusOr<Socket> socket,
-                                MonotonicTime now) {
-  ++dials_;
-  if (!socket.ok()) return Lose(socket.status(), now);
-  socket_ = *std::move(socket);
-  state_ = State::kDialing;
-  heard_at_ = now;
-}
-
-absl::Status ZooKeeperConnection::Named(const absl::Status& status) const {
-  if (status.ok()) return status;
-  return {status.code(),
-          absl::StrCat("ZooKeeper at ", servers_, ": ", status.message())};
-}
+      dialer_("ZooKeeper at " +
+                  WithoutCredentials(absl::StrJoin(options.servers, ",")),
+              ClusterEndpoints(options.servers), Dialer::Goal::kSocket) {}
 
 absl::Status ZooKeeperConnection::Despair() const {
-  const bool in_vain = attempts_ >= 2 * options_.servers.size();
+  const bool in_vain = dialer_.failed_rounds() >= 2;
   return in_vain || !absl::IsUnavailable(status_) ? status_ : absl::OkStatus();
 }
 
@@ -125,17 +96,9 @@ PollLoop::Wait ZooKeeperConnection::Next() const {
     wait.until = MonotonicTime::InfinitePast();
     return wait;
   }
-  if (state_ == State::kDown) {
-    wait.until = dial_at_;
-    return wait;
-  }
+  if (state_ == State::kDown) return dialer_.Next();
   wait.fd = socket_.fd();
-  wait.events = POLLIN | POLLOUT;
-  if (state_ == State::kDialing) {
-    wait.events = POLLOUT;
-  } else if (output_.empty()) {
-    wait.events = POLLIN;
-  }
+  wait.events = output_.empty() ? POLLIN : POLLIN | POLLOUT;
   if (state_ != State::kUp || !asked_.empty()) {
     wait.until = heard_at_ + Patience();
   }
@@ -147,17 +110,20 @@ PollLoop::Wait ZooKeeperConnection::Next() const {
 ZooKeeperConnection::Progress ZooKeeperConnection::Advance(int events,
                                                            MonotonicTime now) {
   Progress progress;
-  if (state_ == State::kDown) return progress;
   absl::Status status = write_failed_;
-  if (status.ok() && state_ == State::kDialing && events != 0) {
-    status = socket_.Connected();
-    if (status.ok()) Greet();
+  if (state_ == State::kDown) {
+    auto winner = dialer_.Advance(now, Patience());
+    if (!winner.has_value()) {
+      if (!dialer_.status().ok()) status_ = dialer_.status();
+      return progress;
+    }
+    socket_ = std::move(winner->socket);
+    heard_at_ = now;
+    Greet();
   } else if (status.ok() && events != 0) {  // An error is told by reading.
     status = Receive(now, &progress);
   }
-  if (status.ok() && state_ != State::kDialing) {
-    status = output_.WriteTo(&socket_);
-  }
+  if (status.ok()) status = output_.WriteTo(&socket_);
   const bool waits = state_ != State::kUp || !asked_.empty();
   if (status.ok() && waits && now >= heard_at_ + Patience()) {
     status = absl::UnavailableError(
@@ -222,8 +188,8 @@ absl::Status ZooKeeperConnection::Hear(std::string_view message,
   absl::StatusOr<ZooKeeperAnswer> answer =
       HearAnswer(asked_.front().question.kind, *reply);
   if (!answer.ok()) return answer.status();
-  if (answer->status.ok()) attempts_ = 0;  // It does more than greet.
-  answer->status = Named(answer->status);
+  if (answer->status.ok()) dialer_.Confirm();  // It does more than greet.
+  answer->status = dialer_.Named(answer->status);
   progress->answered.push_back(
       {std::move(asked_.front().question), *std::move(answer)});
   asked_.pop_front();
@@ -246,13 +212,18 @@ void ZooKeeperConnection::FailAsked(Progress* progress) {
 }
 
 void ZooKeeperConnection::Lose(const absl::Status& why, MonotonicTime now) {
-  status_ = Named(why);
+  status_ = dialer_.Named(why);
+  if (is_up()) {
+    dialer_.AvoidWinner();
+    dialer_.Lost(why, now);
+  } else if (!is_down()) {
+    dialer_.Rejected(why, now);
+  }
   socket_.Close();
   messages_ = ZooKeeperMessages();
   output_ = Output();
   write_failed_ = absl::OkStatus();
   state_ = State::kDown;
-  dial_at_ = now + RedialPause(attempts_++, jitter_seed_);
 }
 
 ZooKeeperConnection::Farewell ZooKeeperConnection::Leave(Progress* progress) {
@@ -266,7 +237,7 @@ ZooKeeperConnection::Farewell ZooKeeperConnection::Leave(Progress* progress) {
        MonotonicTime::InfinitePast());
   FailAsked(progress);
   session_ = ZooKeeperSession();
-  attempts_ = 0;
+  dialer_.Restart();
   status_ = absl::OkStatus();
   return farewell;
 }

@@ -3,10 +3,10 @@
 // ZooKeeperConnection: a session with ZooKeeper, over one connection after
 // another.
 //
-//            Dial, Adopt            connected             answered
-//   kDown ----------------> kDialing --------> kGreeting --------> kUp
-//     ^                        |                   |                |
-//     +-- after a pause, to the next of the servers ----------------+
+//           the Dialer connects              answered
+//   kDown ----------------------> kGreeting ---------> kUp
+//     ^                               |                 |
+//     +------ to the next server -----+-----------------+
 //
 // The greeting begins a session, or goes on with the one there is. A server
 // that does not answer in time is left for another one: one that is just
@@ -26,8 +26,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/adapters/net/dialer.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/net/socket.h"
 #include "src/adapters/zookeeper/zookeeper_question.h"
@@ -45,16 +45,7 @@ class TRIVET_EXPORT ZooKeeperConnection {
   // `options` must outlive it.
   explicit ZooKeeperConnection(const ZooKeeperOptions& options);
 
-  // Whether it is time to dial, and whom. Looking up a name blocks, so that is
-  // done without whatever guards the connection.
-  bool WantsToDial(MonotonicTime now) const {
-    return state_ == State::kDown && now >= dial_at_;
-  }
-  uint32_t dials() const { return dials_; }
-  static absl::StatusOr<Socket> Dial(const ZooKeeperOptions& options,
-                                     uint32_t dials);
-  void Adopt(absl::StatusOr<Socket> socket, MonotonicTime now);
-
+  bool is_down() const { return state_ == State::kDown; }
   bool is_up() const { return state_ == State::kUp; }
 
   // Why there is no hope of a connection right now: all servers were tried
@@ -100,7 +91,7 @@ class TRIVET_EXPORT ZooKeeperConnection {
   static void Say(Farewell farewell, absl::Duration patience);
 
  private:
-  enum class State { kDown, kDialing, kGreeting, kUp };
+  enum class State { kDown, kGreeting, kUp };
   struct Asked {
     int32_t number;
     ZooKeeperQuestion question;
@@ -114,19 +105,14 @@ class TRIVET_EXPORT ZooKeeperConnection {
   absl::Status HearServer(std::string_view message, Progress* progress);
   void Lose(const absl::Status& why, MonotonicTime now);
   void FailAsked(Progress* progress);
-  absl::Status Named(const absl::Status& status) const;
 
   const ZooKeeperOptions& options_;
-  const std::string servers_;
   const std::string login_;  // "user:password", or empty.
-  const uint64_t jitter_seed_;
+  Dialer dialer_;
 
   ZooKeeperSession session_;
   State state_ = State::kDown;
-  absl::Status status_;  // Why it was lost last.
-  MonotonicTime dial_at_ = MonotonicTime::InfinitePast();
-  uint32_t dials_;
-  uint32_t attempts_ = 0;  // Since a server answered last.
+  absl::Status status_;    // Why it was lost last.
   uint32_t silences_ = 0;  // Greetings in a row that nobody answered.
 
   Socket socket_;

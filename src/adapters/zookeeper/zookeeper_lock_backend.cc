@@ -3,7 +3,6 @@
 #include "trivet/adapters/zookeeper/zookeeper_lock_backend.h"
 
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,12 +19,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/zookeeper/zookeeper_client.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
+#include "src/lock/backend_checks.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -39,11 +41,6 @@ using internal::PollLoop;
 using internal::ZooKeeperClient;
 using internal::ZooKeeperLeases;
 using Grant = std::optional<LeaseGrant>;
-
-constexpr size_t kBytesMax = 512;
-constexpr absl::Duration kTtlMin = absl::Milliseconds(1);
-constexpr absl::Duration kSessionMin = absl::Milliseconds(100);
-constexpr absl::Duration kSessionMax = absl::Hours(1);
 
 absl::Status Wrong(std::string_view option, std::string_view value,
                    std::string_view limit) {
@@ -92,7 +89,8 @@ absl::Status Check(const ZooKeeperOptions& options) {
   }
   for (const std::string& server : options.servers) {
     if (IsServer(server)) continue;
-    return Wrong("servers", internal::Quoted(server),
+    return Wrong("servers",
+                 internal::Quoted(internal::WithoutCredentials(server)),
                  "each must be \"host:port\" with a port in 1..65535");
   }
   if (!IsFolder(options.base)) {
@@ -109,25 +107,14 @@ absl::Status Check(const ZooKeeperOptions& options) {
     return absl::InvalidArgumentError(
         "ZooKeeperOptions.username has a ':', which ends it in ZooKeeper");
   }
-  if (options.session_timeout < kSessionMin ||
-      options.session_timeout > kSessionMax) {
-    return Wrong("session_timeout",
-                 absl::FormatDuration(options.session_timeout),
-                 "it must be in 100ms..1h");
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckSize(const char* name, const std::string& bytes, size_t min) {
-  if (bytes.size() >= min && bytes.size() <= kBytesMax) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(name, " has ", bytes.size(),
-                                                 " bytes, must have ", min,
-                                                 " to ", kBytesMax));
+  return internal::CheckDuration("ZooKeeperOptions.session_timeout",
+                                 options.session_timeout,
+                                 absl::Milliseconds(100), absl::Hours(1));
 }
 
 }  // namespace
 
-class ZooKeeperLockBackend::Impl {
+class ZooKeeperLockBackend::Impl : public internal::ForkGuard {
  public:
   explicit Impl(const ZooKeeperOptions& options)
       : options_(options), client_(&options_, &loop_) {}
@@ -136,13 +123,17 @@ class ZooKeeperLockBackend::Impl {
     client_.Close();
   }
 
-  absl::Status Start() { return loop_.Start({&client_}); }
-
-  bool IsForked() const {
-    return fork_generation_ != internal::ForkGeneration();
+  LockBackendTraits Traits() const {
+    LockBackendTraits traits;
+    traits.fence = FenceStrength::kMonotonic;
+    traits.fair = true;
+    traits.notifies = true;
+    traits.ttl_min = absl::Milliseconds(1);
+    traits.ttl_max = options_.session_timeout / 2;
+    return traits;
   }
 
-  absl::Duration ttl_max() const { return options_.session_timeout / 2; }
+  absl::Status Start() { return loop_.Start({&client_}); }
 
   // Passes `done` on to `ask`, with the leases, if the rest is sound.
   template <typename T, typename Ask>
@@ -156,24 +147,14 @@ class ZooKeeperLockBackend::Impl {
 
  private:
   absl::Status Check(const LeaseKey& key, absl::Duration ttl) const {
-    if (IsForked()) {
-      return absl::FailedPreconditionError(
-          "the backend was opened by this process's parent; open it anew");
-    }
-    absl::Status sound = CheckSize("LeaseKey.lock", key.lock, 1);
-    sound.Update(CheckSize("LeaseKey.lease_id", key.lease_id, 1));
-    sound.Update(CheckSize("LeaseKey.owner", key.owner, 0));
-    if (ttl < kTtlMin || ttl > ttl_max()) {
-      sound.Update(absl::InvalidArgumentError(absl::StrCat(
-          "ttl is ", absl::FormatDuration(ttl), ", must be in ",
-          absl::FormatDuration(kTtlMin), "..", absl::FormatDuration(ttl_max()),
-          ", half of ZooKeeperOptions.session_timeout")));
-    }
-    return sound;
+    if (IsForked()) return CheckNotForked();
+    absl::Status status = internal::CheckLease(Traits(), key, ttl);
+    if (ttl <= Traits().ttl_max) return status;
+    return absl::InvalidArgumentError(absl::StrCat(
+        status.message(), ", half of ZooKeeperOptions.session_timeout"));
   }
 
   const ZooKeeperOptions options_;
-  const uint64_t fork_generation_ = internal::ForkGeneration();
   PollLoop loop_;
   ZooKeeperClient client_;
 };
@@ -196,14 +177,7 @@ ZooKeeperLockBackend::~ZooKeeperLockBackend() {
 }
 
 LockBackendTraits ZooKeeperLockBackend::Traits() const {
-  LockBackendTraits traits;
-  traits.fence = FenceStrength::kMonotonic;
-  traits.fair = true;
-  traits.notifies = true;
-  traits.ttl_min = kTtlMin;
-  traits.ttl_max = impl_->ttl_max();
-  traits.lock_name_max = kBytesMax;
-  return traits;
+  return impl_->Traits();
 }
 
 void ZooKeeperLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
@@ -224,7 +198,7 @@ void ZooKeeperLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
 
 void ZooKeeperLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                    Done<bool> done) {
-  impl_->Do(key, kTtlMin, std::move(done),
+  impl_->Do(key, Traits().ttl_min, std::move(done),
             [&](ZooKeeperLeases* leases, Done<bool> tell) {
               leases->Release(key, std::move(tell));
             });
@@ -241,7 +215,7 @@ void ZooKeeperLockBackend::AwaitRelease(const LeaseKey& key,
 void ZooKeeperLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                    Done<std::optional<LeaseHolder>> done) {
   impl_->Do(
-      {key.lock, "nobody", ""}, kTtlMin, std::move(done),
+      {key.lock, "nobody", ""}, Traits().ttl_min, std::move(done),
       [&](ZooKeeperLeases* leases, Done<std::optional<LeaseHolder>> tell) {
         leases->Inspect(key.lock, std::move(tell));
       });

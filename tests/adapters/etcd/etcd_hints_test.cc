@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/etcd/etcd_test_support.h"
@@ -126,6 +128,38 @@ TEST_F(EtcdHintsTest, WhoseConnectionWasCutAsksAgain) {
 
 TEST_F(EtcdHintsTest, ALineOfWaitersIsServed) {
   ExpectALineIsServed(waiting_.get(), kTtl);
+}
+
+TEST(EtcdLimitsTest, WaitersShareOneStream) {
+  constexpr int kWaiters = 100;
+  const EtcdServer server(1, {"--max-concurrent-streams", "8"});
+  SharedState state;
+  int woken = 0;
+  const auto backend = Open(At(server));
+  const auto key = [](int i, const char* id) {
+    return LeaseKey{std::to_string(i), id, ""};
+  };
+  for (int i = 0; i < kWaiters; ++i) {
+    ASSERT_NE(TokenOf(Acquire(backend.get(), key(i, "a"), kTtl)), 0U);
+    ASSERT_EQ(TokenOf(Acquire(backend.get(), key(i, "b"), kTtl)), 0U);
+    backend->AwaitRelease(key(i, "b"), [&, i] {
+      EXPECT_EQ(i % 2, 0);
+      state.Update([&] { ++woken; });
+    });
+  }
+  // Half of the holders release, and the waiters of the others give up.
+  for (int i = 0; i < kWaiters; ++i) {
+    ASSERT_TRUE(Release(backend.get(), key(i, i % 2 == 0 ? "a" : "b")).ok());
+  }
+  EXPECT_TRUE(state.WaitFor([&] { return woken == kWaiters / 2; }));
+}
+
+TEST(EtcdLimitsTest, AFullDatabaseNamesTheQuota) {
+  const EtcdServer server(1, {"--quota-backend-bytes", "1"});
+  const absl::Status status =
+      Acquire(Open(At(server)).get(), {"job", "a", ""}, kTtl).status();
+  EXPECT_TRUE(absl::IsResourceExhausted(status)) << status;
+  EXPECT_TRUE(absl::StrContains(status.message(), "--quota-backend-bytes"));
 }
 
 }  // namespace

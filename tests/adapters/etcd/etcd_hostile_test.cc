@@ -194,5 +194,38 @@ TEST(EtcdHostileTest, WhoMayNotWatchIsNotTold) {
   backend = nullptr;
 }
 
+TEST(EtcdHostileTest, ALearnerIsPassedOverEvenForAWrite) {
+  const FakeEtcd voter([](const std::string& method, const std::string&) {
+    AuthenticateResponse login;
+    login.set_token("token");
+    TxnResponse txn;
+    txn.set_succeeded(true);
+    txn.mutable_header()->set_revision(7);
+    return FakeEtcd::Answer{
+        {absl::EndsWith(method, "/Txn") ? txn.SerializeAsString()
+                                        : login.SerializeAsString()},
+        {}};
+  });
+  // As etcd 3.5 and 3.6 answer.
+  for (const grpc::StatusCode code :
+       {grpc::StatusCode::UNAVAILABLE, grpc::StatusCode::FAILED_PRECONDITION}) {
+    std::atomic<int> asked{0};
+    const FakeEtcd learner([&](const std::string&, const std::string&) {
+      ++asked;
+      return FakeEtcd::Answer{
+          {}, grpc::Status(code, "etcdserver: rpc not supported for learner")};
+    });
+    for (int i = 0; i < 60; ++i) {  // Each starts at a random endpoint.
+      EtcdOptions options = At({learner.port(), voter.port()});
+      if (i % 2 == 0) options.username = options.password = "user";
+      const auto store = *EtcdVersionedStore::Open(options);
+      Awaiter<absl::StatusOr<uint64_t>> written;
+      store->CompareAndSet("x", 0, "y", written.Done());
+      EXPECT_EQ(written.Wait().status(), absl::OkStatus());
+    }
+    EXPECT_GT(asked, 0);
+  }
+}
+
 }  // namespace
 }  // namespace trivet

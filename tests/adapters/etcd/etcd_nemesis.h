@@ -16,6 +16,7 @@
 #include "src/internal/random.h"
 #include "tests/adapters/etcd/etcd_test_support.h"
 #include "tests/servers/etcd_server.h"
+#include "tests/servers/fake_dns.h"
 #include "tests/servers/nemesis.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/lock/fencing_token.h"
@@ -31,7 +32,7 @@ class EtcdSubject final : public NemesisSubject {
   std::vector<int> ports() const override { return server_.ports(); }
 
   std::unique_ptr<LockBackend> Open(const std::vector<int>& ports) override {
-    EtcdOptions options = At(ports);
+    EtcdOptions options = At(ports, kTestHost);
     options.answer_timeout = absl::Milliseconds(500);
     return ::trivet::Open(options);
   }

@@ -6,6 +6,7 @@
 #define TRIVET_TESTS_ADAPTERS_ETCD_ETCD_TEST_SUPPORT_H_
 
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -17,12 +18,13 @@
 
 namespace trivet {
 
-inline EtcdOptions At(const std::vector<int>& ports) {
+inline EtcdOptions At(const std::vector<int>& ports,
+                      const std::string& host = "127.0.0.1") {
   EtcdOptions options;
   options.answer_timeout = absl::Seconds(30);  // For a machine that is busy.
   options.endpoints.clear();
   for (const int port : ports) {
-    options.endpoints.push_back(absl::StrCat("127.0.0.1:", port));
+    options.endpoints.push_back(absl::StrCat(host, ":", port));
   }
   return options;
 }

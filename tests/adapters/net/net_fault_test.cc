@@ -53,7 +53,7 @@ class Outage {
   void End() { end_ = 0; }
 
   static bool Hits(std::string_view name) {
-    is_client = is_client || name == "ppoll";
+    is_client = is_client || name == "ppoll" || name == "getaddrinfo";
     if (!is_client || now == nullptr || name != now->name_) return false;
     const int call = ++now->calls_;
     if (call < now->nth_ || call >= now->end_) return false;
@@ -88,6 +88,7 @@ thread_local bool Outage::is_client = false;
 
 TRIVET_MAY_FAIL(connect, -1, int, (int fd, const sockaddr* to, socklen_t size),
                 (fd, to, size));
+TRIVET_MAY_FAIL(epoll_create1, -1, int, (int flags), (flags));
 TRIVET_MAY_FAIL(eventfd, -1, int, (unsigned value, int flags), (value, flags));
 TRIVET_MAY_FAIL(getaddrinfo, EAI_SYSTEM, int,
                 (const char* host, const char* port, const addrinfo* hints,
@@ -172,6 +173,7 @@ class NetFaults : public testing::TestWithParam<Call> {
   bool Live(int port, int nth, bool lasts) {
     Outage outage(GetParam().name, nth, lasts);
     RedisOptions options;
+    if (GetParam().name == "getaddrinfo") options.host = "localhost";
     options.port = port;
     options.answer_timeout = kPatience;
     const auto backend = RedisLockBackend::Open(options);
@@ -225,6 +227,7 @@ TEST_P(NetFaults, AreToldOnceAndOutlived) {
 INSTANTIATE_TEST_SUITE_P(
     Calls, NetFaults,
     testing::Values(Call{"connect", "cannot connect"},
+                    Call{"epoll_create1", "cannot connect"},
                     Call{"eventfd", "no descriptor for a client"},
                     Call{"getaddrinfo", "cannot look up its name"},
                     Call{"getsockopt", "cannot connect"}, Call{"ppoll", ""},

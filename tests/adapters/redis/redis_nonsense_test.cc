@@ -17,6 +17,7 @@
 #include "src/adapters/redis/redis_reply.h"
 #include "src/internal/backoff.h"
 #include "src/internal/random.h"
+#include "tests/support/lease_calls.h"
 #include "tests/support/nonsense_server.h"
 #include "trivet/adapters/redis/redis_lock_backend.h"
 #include "trivet/adapters/redis/redis_options.h"
@@ -120,6 +121,33 @@ TEST(RedisNonsenseTest, ManyAnswersMayBeLongTogether) {
     ASSERT_TRUE(reader.Feed(half).ok());
     ASSERT_NE(*reader.Next(), nullptr);
   }
+}
+
+// Acquires on a server with this INFO, which answers scripts with `reply`.
+absl::Status ErrorOn(const std::string& info, const std::string& reply) {
+  const NonsenseServer server(
+      0,
+      [&](internal::SplitMix64*, int heard, std::string_view) {
+        return heard == 0 ? Text("\nrun_id:7\n" + info) : reply;
+      },
+      /*hangs_up=*/false);
+  RedisOptions options;
+  options.port = server.port();
+  return Acquire(RedisLockBackend::Open(options)->get(), {"job", "s3cret", ""},
+                 absl::Seconds(1))
+      .status();
+}
+
+TEST(RedisErrorsTest, AVersionBefore7IsNamed) {
+  const absl::Status status = ErrorOn("redis_version:6.2.14", "");
+  EXPECT_TRUE(absl::IsUnimplemented(status));
+  EXPECT_THAT(status.ToString(), HasSubstr("\"6.2.14\" is too old"));
+}
+
+TEST(RedisErrorsTest, TheAclErrorOfRedis72IsPermanentAndHidesTheLeaseId) {
+  EXPECT_EQ(
+      ErrorOn("redis_version:10.0.0", "-ERR ACL failure in script: s3cret\r\n"),
+      absl::PermissionDeniedError("Redis: ERR ACL failure in script: ..."));
 }
 
 }  // namespace

@@ -2,15 +2,16 @@
 trivet_test(
   NAME sqlite_test QUICK
   SOURCES sqlite_fault_test.cc sqlite_fence_test.cc sqlite_lock_backend_test.cc
-          sqlite_power_loss_test.cc sqlite_versioned_store_test.cc
-  DEPS trivet::sqlite SQLite3::SQLite3)
+          sqlite_power_loss_test.cc
+          sqlite_versioned_store_test.cc
+  DEPS trivet::sqlite trivet::thread SQLite3::SQLite3)
 
 # The nemesis, without servers.
 if(TARGET trivet_testkit AND TARGET trivet_thread)
   set(nemesis ${PROJECT_SOURCE_DIR}/tests/servers)
   trivet_test(
     NAME sqlite_nemesis_test
-    SOURCES sqlite_nemesis_test.cc ${nemesis}/nemesis.cc
+    SOURCES sqlite_nemesis_test.cc ${nemesis}/fake_dns.cc ${nemesis}/nemesis.cc
             ${nemesis}/nemesis_client.cc ${nemesis}/tcp_proxy.cc
     DEPS trivet::testkit trivet::lock trivet::sqlite trivet::thread
          absl::flat_hash_map SQLite3::SQLite3)

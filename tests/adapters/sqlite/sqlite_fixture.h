@@ -8,6 +8,7 @@
 
 #include <sqlite3.h>
 
+#include <fstream>
 #include <memory>
 #include <string>
 
@@ -61,6 +62,13 @@ inline std::unique_ptr<SqliteLockBackend> OpenOn(
       path, options, std::make_unique<MachinesClock>(&machine, clock));
   EXPECT_TRUE(backend.ok()) << backend.status();
   return *std::move(backend);
+}
+
+// Does what a backup does, which drops this process's POSIX locks on the files.
+inline void ReadAndClose(const std::string& path) {
+  for (const char* const suffix : {"", "-wal", "-shm", "-wait"}) {
+    std::ifstream(path + suffix).get();
+  }
 }
 
 // Another program that has the file open.

@@ -3,6 +3,7 @@
 // Processes that contend for the locks in one file, while they are killed and
 // stopped, and others keep the file to themselves.
 
+#include <poll.h>
 #include <sqlite3.h>
 #include <sys/prctl.h>
 #include <sys/types.h>
@@ -14,6 +15,7 @@
 #include <cstdio>
 #include <memory>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -39,6 +41,12 @@ class SqliteSubject final : public NemesisSubject {
   std::unique_ptr<LockBackend> Open(const std::vector<int>&) override {
     SqliteOptions options;
     options.busy_timeout = absl::Milliseconds(300);
+    // Every client also reads and closes the files, all the time.
+    if (getpid() != parent_) {
+      std::thread([file = file_] {
+        while (poll(nullptr, 0, 20) <= 0) ReadAndClose(file);
+      }).detach();
+    }
     while (true) {
       auto backend = SqliteLockBackend::Open(file_, options);
       // Others may keep it busy.
@@ -52,6 +60,9 @@ class SqliteSubject final : public NemesisSubject {
                if (writer_ <= 0) return;  // To kill() these are others.
                kill(writer_, SIGKILL);
                waitpid(writer_, nullptr, 0);
+             }},
+            {"plain SQLite checkpoints and closes the file", [this] {
+               Connection(file_).Run("PRAGMA wal_checkpoint(TRUNCATE)");
              }}};
   }
 
@@ -72,6 +83,7 @@ class SqliteSubject final : public NemesisSubject {
 
   const TempDir folder_;
   const std::string file_ = folder_.Sub("locks.db");
+  const pid_t parent_ = getpid();
   pid_t writer_ = 0;
 };
 

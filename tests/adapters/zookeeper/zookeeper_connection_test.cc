@@ -4,12 +4,13 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <string>
 
-#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
@@ -29,13 +30,15 @@ class ForgetfulServer {
     socklen_t size = sizeof address;
     auto* const any = reinterpret_cast<sockaddr*>(&address);
     EXPECT_EQ(bind(fd_, any, size), 0);
-    EXPECT_EQ(listen(fd_, 10), 0);
     EXPECT_EQ(getsockname(fd_, any, &size), 0);
     name_ = "127.0.0.1:" + std::to_string(ntohs(address.sin_port));
   }
   ~ForgetfulServer() { close(fd_); }
   ForgetfulServer(const ForgetfulServer&) = delete;
   ForgetfulServer& operator=(const ForgetfulServer&) = delete;
+
+  // Until then it refuses connections.
+  void Listen() const { EXPECT_EQ(listen(fd_, 10), 0); }
 
   const std::string& name() const { return name_; }
 
@@ -52,14 +55,18 @@ TEST(ZooKeeperConnectionTest, PatienceGrowsWithSilenceAlone) {
   options.servers = {server.name()};
   ZooKeeperConnection connection(options);
   MonotonicTime now = MonotonicTime::FromOrigin(absl::Hours(1));
-  for (int i = 0; i < 10; ++i) {
-    connection.Adopt(absl::UnavailableError("refused"), now);
-    now = connection.Next().until;
-  }
+  const auto dial = [&] {
+    now = std::max(now, connection.Next().until);
+    connection.Advance(0, now);
+    pollfd dialer{connection.Next().fd, POLLIN, 0};
+    if (dialer.fd >= 0 && poll(&dialer, 1, 60'000) == 1) {
+      connection.Advance(POLLIN, now);
+    }
+  };
+  for (int i = 0; i < 10; ++i) dial();
+  server.Listen();
   for (const int seconds : {2, 4, 8, 16, 30, 30}) {
-    now = connection.Next().until;
-    connection.Adopt(ZooKeeperConnection::Dial(options, connection.dials()),
-                     now);
+    dial();
     EXPECT_EQ(connection.Next().until, now + absl::Seconds(seconds));
     now = connection.Next().until;
     EXPECT_TRUE(connection.Advance(0, now).lost);

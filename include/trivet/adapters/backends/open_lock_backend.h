@@ -16,6 +16,9 @@
 //   zk://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][/BASE][?session_timeout=30s]
 //   memory:                             for this process alone
 //
+// sqlite and both forms of redis also take strict=true; redis also takes
+// fence_retention=1h.
+//
 // Bytes that mean something in a URL stand in it as %XX (RFC 3986). What each
 // option means, and what a store promises, say the headers of its adapter and
 // the backend's Traits(). Whether a server is there is told by what is asked of

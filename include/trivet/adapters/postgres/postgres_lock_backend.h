@@ -26,8 +26,8 @@
 // only makes leases last longer, by their ttl at most.
 //
 // Who waits is told of a release by NOTIFY, over a second connection, and looks
-// from time to time; in no order. Behind a pooler of transactions no message
-// comes, and a release is seen within answer_timeout.
+// from time to time; in no order. Behind a pooler trivet does not LISTEN, and a
+// release is seen within answer_timeout.
 //
 // Errors: kInvalidArgument (a name or a ttl is out of bounds), kUnavailable (no
 // server, it did not answer, or is a standby), kUnauthenticated and

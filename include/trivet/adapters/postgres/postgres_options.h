@@ -16,8 +16,7 @@ struct PostgresOptions {
   // What psql takes: "host=db.internal dbname=shop user=locks", or a URI,
   // "postgresql://locks@db.internal/shop". What it does not say is as libpq has
   // it: from PGHOST, PGPASSWORD, ~/.pgpass and so on. Of several hosts the one
-  // is taken that is no standby. Looking up a host's name blocks a thread of
-  // the backend's own, for which its destructor waits; hostaddr spares that.
+  // is taken that is no standby. All addresses of a name are tried.
   //
   // The server has to prove by a certificate that it is the host it was asked
   // to be (sslmode=verify-full), unless it is at a loopback address or a unix

@@ -21,7 +21,8 @@
 //
 // A lease ends by the wall clock of the server's machine: do not set it forward
 // while leases are held. Redis must evict nothing (maxmemory-policy noeviction,
-// its default): a lease that is evicted is free.
+// its default): a lease that is evicted is free. SafetyWarnings() reports
+// another policy.
 //
 // Who waits is told of a release by a message, over a second connection, and
 // looks when the lease that was seen last runs out; in no order. A Redis
@@ -32,8 +33,8 @@
 // server, or it did not answer, is loading or is a replica), kUnauthenticated
 // and kPermissionDenied (it wants a password, or the user may not do this),
 // kResourceExhausted (it is out of memory), kDataLoss (something else stands in
-// a key of ours), kUnimplemented (a cluster), kFailedPrecondition (in a forked
-// child).
+// a key of ours), kUnimplemented (a cluster, a Sentinel, or a Redis
+// before 7.0), kFailedPrecondition (in a forked child).
 //
 // Thread safety: thread-safe. Callbacks run on a thread of the backend's own,
 // or inside the call, with no lock held; they must not block and must not
@@ -44,6 +45,8 @@
 
 #include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -69,6 +72,7 @@ class TRIVET_EXPORT RedisLockBackend : public LockBackend {
   ~RedisLockBackend() override;
 
   LockBackendTraits Traits() const override;
+  std::vector<std::string> SafetyWarnings() const override;
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override;
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,

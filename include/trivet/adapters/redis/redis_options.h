@@ -24,8 +24,7 @@ enum class RedisLayout {
 };
 
 struct RedisOptions {
-  // A name or an address. Looking up a name blocks a thread of the backend's
-  // own, for which its destructor waits; an address spares that.
+  // A name or an address. All addresses of a name are tried.
   std::string host = "127.0.0.1";
   int port = 6379;          // 1 to 65535.
   std::string unix_socket;  // Not empty: instead of host and port.
@@ -43,6 +42,10 @@ struct RedisOptions {
   // In 1 ms..1 min; leases should last at least three times as long, or one is
   // lost with the connection.
   absl::Duration answer_timeout = absl::Seconds(5);
+
+  // If Redis may evict keys, requests fail with kInvalidArgument instead of
+  // leaving it to SafetyWarnings().
+  bool strict = false;
 };
 
 }  // namespace v0_1

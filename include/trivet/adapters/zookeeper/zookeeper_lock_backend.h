@@ -63,7 +63,7 @@ class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
 
   // Answers with kUnavailable what was not answered yet, and ends the session
   // with all its leases. Waits for ZooKeeper to say so, but for no longer than
-  // 1 s, and for a name that is being looked up. REQUIRES: not called by one of
+  // 1 s. REQUIRES: not called by one of
   // its own callbacks.
   ~ZooKeeperLockBackend() override;
 

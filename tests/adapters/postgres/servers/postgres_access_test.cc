@@ -2,6 +2,7 @@
 //
 // Whom PostgresLockBackend connects to, as whom, and how surely.
 
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <memory>
@@ -14,16 +15,22 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
+#include "tests/servers/fake_dns.h"
 #include "tests/servers/postgres_server.h"
+#include "tests/servers/server_process.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
+#include "tests/support/temp_dir.h"
 #include "trivet/adapters/postgres/postgres_lock_backend.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/adapters/postgres/postgres_versioned_store.h"
+#include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_client.h"
 
 namespace trivet {
 namespace {
@@ -239,10 +246,8 @@ TEST(PostgresTargetTest, EachAttemptBeginsWithAnotherHost) {
   PostgresOptions options;
   options.connection = "host=a,b,c port=1,2,3";
   const auto target = *internal::PostgresTargetOf(options);
-  EXPECT_EQ(target.ForAttempt(0).at("host"), "a,b,c");
-  EXPECT_EQ(target.ForAttempt(1).at("host"), "b,c,a");
-  EXPECT_EQ(target.ForAttempt(5).at("host"), "c,a,b");
-  EXPECT_EQ(target.ForAttempt(5).at("port"), "3,1,2");
+  const std::vector<internal::Endpoint> hosts = {{"a", 1}, {"b", 2}, {"c", 3}};
+  EXPECT_EQ(target.ListHosts().endpoints, hosts);
 }
 
 // Whatever libpq makes of a password that was not written as it should be.
@@ -279,6 +284,40 @@ TEST(PostgresTargetTest, WhatIsOutOfBoundsIsRefusedByName) {
   options.answer_timeout = absl::ZeroDuration();
   EXPECT_EQ(error(options),
             "PostgresOptions.answer_timeout is 0; it must be in 10ms..1m");
+}
+
+TEST(PostgresHostsTest, AMissingDatabaseEndsTheWait) {
+  const PostgresServer server;
+  PostgresOptions options = At(server);
+  options.connection += " dbname=nowhere";
+  const auto executor = *ThreadExecutor::Create();
+  const auto backend = Open(options);
+  const auto client =
+      *LockClient::Create(executor.get(), backend.get(), "host", {});
+  EXPECT_TRUE(absl::IsNotFound(client->Lock("job", absl::Hours(1)).status()));
+}
+
+TEST(PostgresHostsTest, AServiceFileIsReadForEachConnection) {
+  const PostgresServer server;
+  const TempDir folder;
+  const std::string file = folder.Sub("services");
+  const auto point_at = [&](int port) {
+    std::ofstream(file + ".new")
+        << "[locks]\nuser=postgres\nhost=" << kTwoAddressHost
+        << "\nport=" << port << "\n";
+    std::filesystem::rename(file + ".new", file);
+  };
+  point_at(FreePort());
+  setenv("PGSERVICEFILE", file.c_str(), 1);
+  const SilentAddress silent(server.port());
+  PostgresOptions options;
+  options.connection = "service=locks sslmode=disable";
+  const auto backend = Open(options);
+  const LeaseKey key = {"job", "lease", ""};
+  EXPECT_TRUE(absl::IsUnavailable(Release(backend.get(), key).status()));
+  point_at(server.port());
+  EXPECT_NE(TokenOf(AcquireWhenUp(backend.get(), key, absl::Minutes(1))), 0U);
+  unsetenv("PGSERVICEFILE");
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "gtest/gtest.h"
 #include "src/internal/random.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
+#include "tests/servers/fake_dns.h"
 #include "tests/servers/nemesis.h"
 #include "tests/servers/postgres_server.h"
 #include "trivet/adapters/postgres/postgres_lock_backend.h"
@@ -27,7 +28,8 @@ class Postgres final : public NemesisSubject {
 
   std::unique_ptr<LockBackend> Open(const std::vector<int>& ports) override {
     PostgresOptions options;
-    options.connection = ConnectionTo(ports[0]);
+    options.connection =
+        ConnectionTo(ports[0]) + " sslmode=disable host=" + kTestHost;
     options.answer_timeout = absl::Milliseconds(500);
     return *PostgresLockBackend::Open(options);
   }

@@ -85,5 +85,16 @@ TEST_F(PostgresPoolerTest, AReleaseIsSeenAfterAWhile) {
   }
 }
 
+TEST_F(PostgresPoolerTest, NoPooledSessionIsLeftListening) {
+  const auto backend = Open(options_);
+  Event hint;
+  backend->AwaitRelease({"free", "lease", ""}, [&] { hint.Notify(); });
+  EXPECT_TRUE(hint.Wait());
+  Session pooled(options_.connection);
+  for (int i = 0; i < 6; ++i) {
+    EXPECT_EQ(pooled.Run("SELECT count(*) FROM pg_listening_channels()"), "0");
+  }
+}
+
 }  // namespace
 }  // namespace trivet

@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/internal/random.h"
+#include "tests/servers/fake_dns.h"
 #include "tests/servers/nemesis.h"
 #include "tests/servers/redis_server.h"
 #include "trivet/adapters/redis/redis_lock_backend.h"
@@ -29,6 +30,7 @@ class Redis : public NemesisSubject {
 
   std::unique_ptr<LockBackend> Open(const std::vector<int>& ports) override {
     RedisOptions options;
+    options.host = kTestHost;
     options.port = ports[0];
     options.layout = layout_;
     options.answer_timeout = absl::Milliseconds(500);

@@ -2,6 +2,7 @@
 
 #include "trivet/adapters/zookeeper/zookeeper_lock_backend.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -55,6 +56,33 @@ TEST_F(ZooKeeperLockBackendTest, SaysNothing) {
   }
   EXPECT_EQ(::testing::internal::GetCapturedStderr(), "");
   EXPECT_EQ(::testing::internal::GetCapturedStdout(), "");
+}
+
+TEST_F(ZooKeeperLockBackendTest, WritesSignsOfLifeOnlyWhileALeaseNeedsThem) {
+  const auto number = [&](const char* command, const std::string& name) {
+    const std::string text = servers_.Ask(command);
+    // The connection that asks has no session, and so no "sid".
+    const size_t at = text.rfind(name, text.find("sid="));
+    return std::stoll(text.substr(at + name.size()), nullptr, 0);
+  };
+  // Counts the transactions during the session's next `requests` requests.
+  const auto writes_during = [&](int requests) {
+    const auto before = number("srvr", "Zxid: ");
+    const auto goal = number("cons", "sent=") + requests;
+    for (int i = 0; i < 600 && number("cons", "sent=") < goal; ++i) {
+      poll(nullptr, 0, 100);
+    }
+    return number("srvr", "Zxid: ") - before;
+  };
+  const auto backend = Open(At(servers_.ports()));
+  EXPECT_NE(TokenOf(Acquire(backend.get(), a_, kTtl)), 0U);
+  EXPECT_GE(writes_during(2), 2);
+  EXPECT_TRUE(Release(backend.get(), a_).ok());
+  writes_during(1);  // The server removes the empty container.
+  EXPECT_EQ(writes_during(4), 0);
+  const Granted granted = Acquire(backend.get(), b_, kTtl);
+  ASSERT_NE(TokenOf(granted), 0U);
+  EXPECT_EQ((*granted)->granted_ttl, kTtl);
 }
 
 TEST_F(ZooKeeperLockBackendTest, WithoutAServerItFailsAndSaysWhich) {

@@ -16,6 +16,7 @@
 #include "gtest/gtest.h"
 #include "src/internal/random.h"
 #include "tests/adapters/zookeeper/servers/zookeeper_test_support.h"
+#include "tests/servers/fake_dns.h"
 #include "tests/servers/nemesis.h"
 #include "tests/servers/zookeeper_servers.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
@@ -31,7 +32,7 @@ class ZooKeeperSubject final : public NemesisSubject {
   std::vector<int> ports() const override { return servers_.ports(); }
 
   std::unique_ptr<LockBackend> Open(const std::vector<int>& ports) override {
-    ZooKeeperOptions options = At(ports);
+    ZooKeeperOptions options = At(ports, kTestHost);
     options.session_timeout = absl::Seconds(2);  // Leases last a second.
     return trivet::Open(options);
   }

@@ -32,11 +32,12 @@ inline std::unique_ptr<ZooKeeperLockBackend> Open(
   return *std::move(backend);
 }
 
-inline ZooKeeperOptions At(const std::vector<int>& ports) {
+inline ZooKeeperOptions At(const std::vector<int>& ports,
+                           const std::string& host = "127.0.0.1") {
   ZooKeeperOptions options;
   options.servers.clear();
   for (const int port : ports) {
-    options.servers.push_back("127.0.0.1:" + std::to_string(port));
+    options.servers.push_back(host + ":" + std::to_string(port));
   }
   return options;
 }

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/etcd/etcd_connector.h"
+
+#include <grpcpp/security/credentials.h>
+#include <grpcpp/support/status.h>
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_join.h"
+#include "src/adapters/etcd/etcd_calls.h"
+#include "src/adapters/net/dialer.h"
+#include "src/adapters/net/endpoint.h"
+#include "src/adapters/net/poll_loop.h"
+#include "src/internal/mutex_lock.h"
+#include "trivet/adapters/etcd/etcd_options.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+absl::Status Stopped() {
+  return absl::UnavailableError("the backend is being destroyed");
+}
+
+}  // namespace
+
+EtcdConnector::EtcdConnector(
+    const EtcdOptions& options,
+    std::shared_ptr<grpc::ChannelCredentials> credentials, EtcdCalls* calls)
+    : endpoints_(ClusterEndpoints(options.endpoints)),
+      timeout_(options.answer_timeout),
+      credentials_(std::move(credentials)),
+      calls_(calls),
+      dialer_("etcd at " + absl::StrJoin(options.endpoints, ","), endpoints_,
+              Dialer::Goal::kAddress) {}
+
+void EtcdConnector::Stop() {
+  std::vector<Connected> waiting;
+  {
+    const MutexLock lock(&mu_);
+    stopped_ = true;
+    waiting.swap(waiting_);
+  }
+  loop_.Stop();
+  for (Connected& done : waiting) std::move(done)(Stopped());
+}
+
+std::shared_ptr<EtcdConnection> EtcdConnector::Use() {
+  const MutexLock lock(&mu_);
+  keep_alive_at_ = PollLoop::Now() + KeepAliveInterval(timeout_);
+  return connection_;
+}
+
+void EtcdConnector::Connect(Connected done) {
+  absl::Status status;
+  {
+    const MutexLock lock(&mu_);
+    if (stopped_) {
+      status = Stopped();
+    } else if (connection_ == nullptr) {
+      // Only requests cause rounds, and their callers back off.
+      if (waiting_.empty()) dialer_.Restart();
+      waiting_.push_back(std::move(done));
+      loop_.Wake();
+      return;
+    }
+  }
+  std::move(done)(status);
+}
+
+void EtcdConnector::Leave(const EtcdConnection& connection) {
+  {
+    const MutexLock lock(&mu_);
+    if (connection_.get() != &connection) return;
+    connection_ = nullptr;
+    dialer_.AvoidWinner();
+  }
+  calls_->CancelStreams(connection);
+}
+
+size_t EtcdConnector::address_count() {
+  const MutexLock lock(&mu_);
+  return dialer_.address_count();
+}
+
+PollLoop::Wait EtcdConnector::Next() {
+  const MutexLock lock(&mu_);
+  if (connection_ != nullptr) return {-1, 0, keep_alive_at_};
+  return waiting_.empty() ? PollLoop::Wait() : dialer_.Next();
+}
+
+void EtcdConnector::Ready(int /*events*/) {
+  const MonotonicTime now = PollLoop::Now();
+  std::vector<Connected> waiting;
+  absl::Status status;
+  bool is_idle = false;
+  {
+    const MutexLock lock(&mu_);
+    if (waiting_.empty()) {
+      is_idle = now >= keep_alive_at_;
+    } else if (const auto winner = dialer_.Advance(now, timeout_)) {
+      connection_ = std::make_shared<EtcdConnection>(
+          endpoints_[winner->endpoint], winner->address, credentials_);
+      waiting.swap(waiting_);
+    } else if (status = dialer_.status(); !status.ok()) {
+      waiting.swap(waiting_);
+    }
+  }
+  for (Connected& done : waiting) std::move(done)(status);
+  if (is_idle) KeepAlive(Use());
+}
+
+// Not an HTTP/2 ping, for which etcd closes a connection without streams. Any
+// answer will do, also a refusal.
+void EtcdConnector::KeepAlive(
+    const std::shared_ptr<EtcdConnection>& connection) {
+  if (connection == nullptr) return;
+  calls_->Ask(
+      {connection, "/grpc.health.v1.Health/Check", "", "", timeout_},
+      [this, connection](const grpc::Status& status, const std::string&) {
+        if (status.error_code() == grpc::StatusCode::UNAVAILABLE ||
+            status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) {
+          Leave(*connection);
+        }
+      });
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

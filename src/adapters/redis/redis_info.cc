@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/redis/redis_info.h"
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "src/internal/quoted.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+// The value of a line "name:value" of what INFO says.
+std::string FieldOf(std::string_view info, std::string_view name) {
+  const std::string start = absl::StrCat("\n", std::string(name), ":");
+  const size_t at = info.find(start);
+  if (at == info.npos) return "";
+  const size_t from = at + start.size();
+  const size_t end = info.find_first_of("\r\n", from);
+  return std::string(info.substr(from, end == info.npos ? end : end - from));
+}
+
+}  // namespace
+
+absl::StatusOr<RedisInfo> RedisInfo::Parse(std::string_view text) {
+  RedisInfo info;
+  info.run_id = FieldOf(text, "run_id");
+  if (info.run_id.empty()) {
+    return absl::UnavailableError("it does not tell its run_id: is it Redis?");
+  }
+  std::string mode = FieldOf(text, "redis_mode");
+  if (mode.empty()) mode = FieldOf(text, "server_mode");  // Valkey.
+  if (mode == "sentinel") {
+    return absl::UnimplementedError(
+        "this is the port of a Sentinel; use the address of the master");
+  }
+  if (mode == "cluster") {
+    return absl::UnimplementedError(
+        "this is a node of a Redis Cluster; use a single server");
+  }
+  const std::string version = FieldOf(text, "redis_version");
+  int major = 0;
+  if (absl::SimpleAtoi(version.substr(0, version.find('.')), &major) &&
+      major < 7) {
+    return absl::UnimplementedError(
+        absl::StrCat("version ", Quoted(version),
+                     " is too old; use Redis 7.0 or newer, or Valkey"));
+  }
+  info.is_replica = FieldOf(text, "role") == "slave";
+  const std::string policy = FieldOf(text, "maxmemory_policy");
+  if (!policy.empty() && policy != "noeviction" &&
+      FieldOf(text, "maxmemory") != "0") {
+    info.eviction_warning = absl::StrCat(
+        "maxmemory-policy ", Quoted(policy),
+        " can evict a lease while it is held; set it to noeviction");
+  }
+  return info;
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

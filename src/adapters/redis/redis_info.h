@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RedisInfo: what the reply to INFO says about a server's fitness for locks.
+
+#ifndef TRIVET_SRC_ADAPTERS_REDIS_REDIS_INFO_H_
+#define TRIVET_SRC_ADAPTERS_REDIS_REDIS_INFO_H_
+
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+struct RedisInfo {
+  // kUnimplemented: a Sentinel, a cluster node, or a version before 7.0.
+  // kUnavailable: `text` is not from Redis.
+  static absl::StatusOr<RedisInfo> Parse(std::string_view text);
+
+  std::string run_id;  // Changes with every start of the server.
+  bool is_replica = false;
+  std::string eviction_warning;  // Empty if the server evicts no keys.
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_REDIS_REDIS_INFO_H_

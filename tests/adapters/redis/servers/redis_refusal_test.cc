@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Servers that cannot hold locks, or not safely.
+
+#include <fstream>
+#include <string>
+
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/redis/servers/redis_test_support.h"
+#include "tests/servers/redis_server.h"
+#include "tests/servers/server_process.h"
+#include "tests/support/lease_calls.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/redis/redis_options.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+namespace redis_refusal_test {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+
+// Returns only if the error ends the wait.
+std::string ErrorOfWait(const RedisOptions& options) {
+  const auto executor = ThreadExecutor::Create().value();
+  const auto backend = Open(options);
+  const auto client =
+      LockClient::Create(executor.get(), backend.get(), "host", {}).value();
+  return client->Lock("job", absl::Hours(1)).status().ToString();
+}
+
+TEST(RedisRefusalTest, ASentinelIsNamed) {
+  const TempDir folder;
+  RedisOptions options;
+  options.port = FreePort();
+  options.database = 1;
+  std::ofstream(folder.Sub("conf")) << "bind 127.0.0.1\nport " << options.port;
+  ServerProcess sentinel(
+      {RedisServer::Program(), folder.Sub("conf"), "--sentinel"});
+  ASSERT_TRUE(sentinel.Start("Sentinel ID")) << sentinel.said();
+  EXPECT_THAT(ErrorOfWait(options), HasSubstr("port of a Sentinel"));
+}
+
+TEST(RedisRefusalTest, AClusterIsNamed) {
+  const RedisServer server({"--cluster-enabled", "yes", "--cluster-port",
+                            std::to_string(FreePort())});
+  EXPECT_THAT(ErrorOfWait(At(server)), HasSubstr("Redis Cluster"));
+}
+
+TEST(RedisRefusalTest, EachMissingRightEndsTheWait) {
+  const RedisServer server;
+  for (const char* const rule :
+       {"-hset", "-time", "-evalsha", "-info", "resetkeys"}) {
+    ASSERT_EQ(Connection(server.port())
+                  .Run({"ACL", "SETUSER", "default", "+@all", rule}),
+              "OK");
+    EXPECT_THAT(ErrorOfWait(At(server)), HasSubstr("PERMISSION_DENIED"))
+        << rule;
+  }
+}
+
+TEST(RedisRefusalTest, AnErrorDoesNotRepeatTheLeaseId) {
+  const RedisServer server({"--rename-command", "EVALSHA", ""});
+  EXPECT_THAT(
+      Release(Open(At(server)).get(), {"j", "s3cret", ""}).status().ToString(),
+      AllOf(HasSubstr("UNIMPLEMENTED"), HasSubstr("EVALSHA"),
+            Not(HasSubstr("s3cret"))));
+}
+
+TEST(RedisRefusalTest, EvictionIsAWarningOrByOptionAnError) {
+  const RedisServer server({"--maxmemory-policy", "volatile-lru"});
+  const auto warnings = [&] {
+    const auto backend = Open(At(server));
+    EXPECT_TRUE(Release(backend.get(), {"job", "lease", ""}).ok());
+    return backend->SafetyWarnings();
+  };
+  EXPECT_THAT(warnings(), IsEmpty());  // Without a limit nothing is evicted.
+  Connection(server.port()).Run({"CONFIG", "SET", "maxmemory", "1gb"});
+  EXPECT_THAT(warnings(), ElementsAre(HasSubstr("volatile-lru")));
+  RedisOptions options = At(server);
+  options.strict = true;
+  EXPECT_THAT(ErrorOfWait(options), HasSubstr("set it to noeviction"));
+}
+
+}  // namespace
+}  // namespace redis_refusal_test
+}  // namespace trivet
