@@ -9,9 +9,13 @@ trivet_library(
           locking_vfs.cc
           machine_clock.cc
           sqlite_fence.cc
+          sqlite_leases.cc
           sqlite_lock_backend.cc
+          sqlite_notifications.cc
           sqlite_versioned_store.cc
           tables.cc
+          wait_file.cc
+          waiter_table.cc
           worker.cc
   HEADERS adapters/sqlite
   PUBLIC_DEPS trivet::lock

@@ -2,9 +2,18 @@
 trivet_test(
   NAME sqlite_test QUICK
   SOURCES sqlite_fault_test.cc sqlite_fence_test.cc sqlite_lock_backend_test.cc
-          sqlite_power_loss_test.cc
-          sqlite_versioned_store_test.cc
+          sqlite_power_loss_test.cc sqlite_sharing_test.cc
+          sqlite_versioned_store_test.cc sqlite_waiting_test.cc
   DEPS trivet::sqlite trivet::thread SQLite3::SQLite3)
+
+# With the adapter's own sources: --wrap does not reach into a shared library.
+get_target_property(sources trivet_sqlite SOURCES)
+list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/src/adapters/sqlite/)
+trivet_test(NAME sqlite_system_test SOURCES sqlite_system_test.cc ${sources}
+            DEPS trivet::lock absl::strings SQLite3::SQLite3)
+foreach(call faccessat fcntl ftruncate mmap pwrite statfs)
+  target_link_options(sqlite_system_test PRIVATE LINKER:--wrap=${call})
+endforeach()
 
 # The nemesis, without servers.
 if(TARGET trivet_testkit AND TARGET trivet_thread)

@@ -94,6 +94,8 @@ class TRIVET_EXPORT SqliteLockBackend : public LockBackend {
              Done<std::optional<LeaseGrant>> done) override;
   void Release(const LeaseKey& key, MonotonicTime deadline,
                Done<bool> done) override;
+  void AwaitRelease(const LeaseKey& key,
+                    absl::AnyInvocable<void() &&> done) override;
   void Inspect(const LeaseKey& key, MonotonicTime deadline,
                Done<std::optional<LeaseHolder>> done) override;
 

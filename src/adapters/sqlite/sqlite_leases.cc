@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/sqlite/sqlite_leases.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/tables.h"
+#include "src/lock/backend_checks.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+// Of locks whose rows another clock wrote, that somebody waits for.
+constexpr size_t kSightingsMax = 16384;
+
+int64_t ToInt(absl::Duration time) { return absl::ToInt64Nanoseconds(time); }
+
+absl::StatusOr<LeaseRow> Read(Database* database, const std::string& lock) {
+  auto found = database->Run(
+      "SELECT token, version, lease_id, ttl, until, clock, "
+      "EXISTS (SELECT 1 FROM trivet_waiter WHERE lock = ?1) "
+      "FROM trivet_lease WHERE lock = ?1",
+      {lock});
+  if (!found.ok()) return found.status();
+  LeaseRow row;
+  if (!found->found()) return row;
+  SqlRow& columns = *found;
+  row = {columns.Int(0), columns.Int(1),   columns.Bytes(2),   columns.Int(3),
+         columns.Int(4), columns.Bytes(5), columns.Int(6) != 0};
+  if (columns.damaged() || row.token < 0 || row.version < 1 || row.ttl < 0 ||
+      row.ttl > ToInt(kStoreTtlMax)) {
+    return absl::DataLossError("trivet_lease holds a row that is no lease");
+  }
+  if (row.token == INT64_MAX || row.version == INT64_MAX) {
+    return absl::DataLossError("a lock in trivet_lease has had its last token");
+  }
+  return row;
+}
+
+absl::Status Write(Database* database, const LeaseKey& key,
+                   const LeaseRow& row) {
+  return database
+      ->Run("REPLACE INTO trivet_lease VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
+            {key.lock, row.token, row.version, row.lease_id, key.owner, row.ttl,
+             row.until, row.clock})
+      .status();
+}
+
+}  // namespace
+
+absl::Status SqliteLeases::Open(Database* database) {
+  database_ = database;
+  return MakeTable(
+      database, "trivet_lease",
+      "lock BLOB PRIMARY KEY, token INTEGER NOT NULL, "
+      "version INTEGER NOT NULL, lease_id BLOB NOT NULL, "
+      "owner BLOB NOT NULL, ttl INTEGER NOT NULL, until INTEGER NOT NULL, "
+      "clock BLOB NOT NULL",
+      /*format=*/1);
+}
+
+// What our clock wrote ends within its ttl. Whatever says otherwise was written
+// by another clock that had the same name.
+bool SqliteLeases::IsOfOurClock(const LeaseRow& row) const {
+  return row.clock == clock_name_ &&
+         row.until <= ToInt(clock_->Now()) + row.ttl;
+}
+
+bool SqliteLeases::IsHeldBy(const LeaseRow& row,
+                            const std::string& lease_id) const {
+  return row.lease_id == lease_id && IsOfOurClock(row) &&
+         ToInt(clock_->Now()) < row.until;
+}
+
+// Whether nobody holds the lock. The ttl of a row of another clock counts from
+// after the reading that first showed it: its holder's last request was there
+// before that.
+bool SqliteLeases::HasEnded(const std::string& lock, const LeaseRow& row) {
+  const absl::Duration now = clock_->Now();
+  if (row.lease_id.empty()) return true;
+  if (IsOfOurClock(row)) return row.until <= ToInt(now);
+  const auto seen = sightings_.find(lock);
+  if (seen != sightings_.end() && seen->second.version == row.version) {
+    return now - seen->second.since >= absl::Nanoseconds(row.ttl);
+  }
+  if (seen == sightings_.end() && sightings_.size() >= kSightingsMax) {
+    // Has to be watched anew, if anybody still wants it.
+    sightings_.erase(std::min_element(sightings_.begin(), sightings_.end(),
+                                      [](const auto& a, const auto& b) {
+                                        return a.second.since < b.second.since;
+                                      }));
+  }
+  sightings_[lock] = {row.version, now};
+  return false;
+}
+
+// Never shortens: what was promised is not taken back.
+absl::StatusOr<SqliteLeases::Grant> SqliteLeases::Extend(const LeaseKey& key,
+                                                         LeaseRow row,
+                                                         absl::Duration ttl) {
+  const int64_t until = ToInt(clock_->Now() + ttl);
+  ++row.version;
+  row.ttl = std::max(row.ttl, ToInt(ttl));
+  row.until = std::max(row.until, until);
+  absl::Status written = Write(database_, key, row);
+  if (!written.ok()) return written;
+  return LeaseGrant{{0, static_cast<uint64_t>(row.token)}, ttl};
+}
+
+absl::StatusOr<SqliteLeases::Grant> SqliteLeases::Acquire(const LeaseKey& key,
+                                                          absl::Duration ttl) {
+  absl::StatusOr<LeaseRow> row = Read(database_, key.lock);
+  if (!row.ok()) return row.status();
+  if (!IsHeldBy(*row, key.lease_id)) {
+    if (!HasEnded(key.lock, *row)) return std::nullopt;
+    if (row->has_waiters) {
+      const auto next = waiters_->NextInLine(
+          key.lock, [&](const std::string& id) { return id == key.lease_id; });
+      if (!next.ok()) return next.status();
+      if (!next->empty() && *next != key.lease_id) return std::nullopt;
+      absl::Status left = waiters_->Leave(key);
+      if (!left.ok()) return left;
+    }
+    *row = {row->token + 1, row->version, key.lease_id, 0, 0, clock_name_};
+  }
+  return Extend(key, *std::move(row), ttl);
+}
+
+absl::StatusOr<SqliteLeases::Grant> SqliteLeases::Renew(const LeaseKey& key,
+                                                        absl::Duration ttl) {
+  absl::StatusOr<LeaseRow> row = Read(database_, key.lock);
+  if (!row.ok()) return row.status();
+  if (!IsHeldBy(*row, key.lease_id)) return std::nullopt;
+  return Extend(key, *std::move(row), ttl);
+}
+
+absl::StatusOr<bool> SqliteLeases::Release(const LeaseKey& key) {
+  absl::StatusOr<LeaseRow> row = Read(database_, key.lock);
+  if (!row.ok()) return row.status();
+  const bool held = row->lease_id == key.lease_id;
+  absl::Status status;
+  if (held) {
+    status =
+        Write(database_, key, {row->token, row->version + 1, "", 0, 0, ""});
+  }
+  if (status.ok() && row->has_waiters) {
+    status = waiters_->Leave(key);
+    if (status.ok() && (held || HasEnded(key.lock, *row))) {
+      const auto none = [](const std::string&) { return false; };
+      status = waiters_->NextInLine(key.lock, none).status();
+    }
+  }
+  if (!status.ok()) return status;
+  return true;
+}
+
+absl::StatusOr<std::optional<LeaseHolder>> SqliteLeases::Inspect(
+    const LeaseKey& key) {
+  const absl::StatusOr<LeaseRow> row = Read(database_, key.lock);
+  if (!row.ok()) return row.status();
+  // Of another clock's nobody knows; here it may have ended.
+  const bool ended = IsOfOurClock(*row) && row->until <= ToInt(clock_->Now());
+  if (row->lease_id.empty() || ended) return std::nullopt;
+  auto found = database_->Run("SELECT owner FROM trivet_lease WHERE lock = ?1",
+                              {key.lock});
+  if (!found.ok()) return found.status();
+  return LeaseHolder{found->found() ? found->Bytes(0) : "",
+                     {0, static_cast<uint64_t>(row->token)}};
+}
+
+bool SqliteLeases::IsFree(const std::string& lock) {
+  const absl::StatusOr<LeaseRow> row = Read(database_, lock);
+  return row.ok() && HasEnded(lock, *row);
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// SqliteLeases: the table trivet_lease, and the rules for granting a lease.
+//
+// Thread safety: for the worker's thread, inside a transaction.
+
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_LEASES_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_LEASES_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/machine_clock.h"
+#include "src/adapters/sqlite/waiter_table.h"
+#include "trivet/config.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+// A lock's row. Whoever writes it raises `version`: a row with an equal version
+// has not been written since.
+struct LeaseRow {
+  int64_t token = 0;  // Of the last grant.
+  int64_t version = 0;
+  std::string lease_id;  // Empty: free.
+  int64_t ttl = 0;       // In ns, as `until`, which is by the clock `clock`.
+  int64_t until = 0;
+  std::string clock;
+  bool has_waiters = false;  // In trivet_waiter.
+};
+
+class SqliteLeases {
+ public:
+  using Grant = std::optional<LeaseGrant>;
+
+  // Both must outlive it.
+  SqliteLeases(const MachineClock* clock, WaiterTable* waiters)
+      : clock_(clock), waiters_(waiters) {}
+
+  // Creates the table if it is missing.
+  absl::Status Open(Database* database);
+
+  // As in LockBackend. A refused Acquire does not join the queue.
+  absl::StatusOr<Grant> Acquire(const LeaseKey& key, absl::Duration ttl);
+  absl::StatusOr<Grant> Renew(const LeaseKey& key, absl::Duration ttl);
+  absl::StatusOr<bool> Release(const LeaseKey& key);
+  absl::StatusOr<std::optional<LeaseHolder>> Inspect(const LeaseKey& key);
+
+  // Returns false also if the row cannot be read.
+  bool IsFree(const std::string& lock);
+
+ private:
+  // A row of another clock, as it was first seen. Who writes one raises its
+  // version, so what was seen of an older one says nothing any more.
+  struct Sighting {
+    int64_t version;
+    absl::Duration since;
+  };
+
+  bool IsOfOurClock(const LeaseRow& row) const;
+  bool IsHeldBy(const LeaseRow& row, const std::string& lease_id) const;
+  bool HasEnded(const std::string& lock, const LeaseRow& row);
+  absl::StatusOr<Grant> Extend(const LeaseKey& key, LeaseRow row,
+                               absl::Duration ttl);
+
+  const MachineClock* const clock_;
+  const std::string clock_name_ = clock_->name();
+  WaiterTable* const waiters_;
+  Database* database_ = nullptr;
+  std::map<std::string, Sighting> sightings_;
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_LEASES_H_

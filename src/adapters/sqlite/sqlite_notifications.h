@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// SqliteNotifications: tells this process's waiters when their turn has come.
+//
+// While there are waiters, a thread sleeps on the WaitFile and has the worker
+// check their locks. It also checks four times a second, for the events that
+// wake no process: an expiry, a dead waiter, a release by an older trivet.
+
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_NOTIFICATIONS_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_NOTIFICATIONS_H_
+
+#include <map>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "src/adapters/common/background_thread.h"
+#include "src/adapters/common/waiter_queue.h"
+#include "src/adapters/sqlite/sqlite_leases.h"
+#include "src/adapters/sqlite/waiter_table.h"
+#include "src/adapters/sqlite/worker.h"
+#include "trivet/config.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+class SqliteNotifications {
+ public:
+  // All three must outlive Stop and the worker's thread.
+  SqliteNotifications(SqliteWorker* worker, SqliteLeases* leases,
+                      WaiterTable* waiters)
+      : worker_(worker), leases_(leases), waiters_(waiters) {}
+
+  // Thread-safe. Hints run on the worker's thread.
+  void Await(const LeaseKey& key, ReleaseHint hint);
+  void GiveUp(const LeaseKey& key);
+
+  // Ends the thread. Call before stopping the worker.
+  void Stop();
+
+ private:
+  void Watch();
+  void QueueCheck() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool CheckLocks();
+  bool HasWork() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return stopped_ || !queues_.empty();
+  }
+
+  SqliteWorker* const worker_;
+  SqliteLeases* const leases_;
+  WaiterTable* const waiters_;
+  ReleaseHints due_;  // Of the worker's thread; run after the commit.
+
+  absl::Mutex mu_;
+  std::map<std::string, WaiterQueue> queues_ ABSL_GUARDED_BY(mu_);  // By lock.
+  int checks_pending_ ABSL_GUARDED_BY(mu_) = 0;
+  bool stopped_ ABSL_GUARDED_BY(mu_) = false;
+  BackgroundThread thread_;
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_NOTIFICATIONS_H_

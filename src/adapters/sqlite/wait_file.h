@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// WaitFile: NAME-wait, through which processes wake each other and see which of
+// them are alive. It holds no data, and exclusion does not depend on it.
+//
+// Each backend has a random slot. It locks the byte at that offset, which the
+// kernel unlocks when the process dies, and sleeps on a futex for the slot.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_WAIT_FILE_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_WAIT_FILE_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/adapters/sqlite/lock_descriptor.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+class WaitFile {
+ public:
+  static absl::StatusOr<std::unique_ptr<WaitFile>> Open(
+      const std::string& database);
+  ~WaitFile();
+  WaitFile(const WaitFile&) = delete;
+  WaitFile& operator=(const WaitFile&) = delete;
+
+  int64_t slot() const { return slot_; }
+  bool IsAlive(int64_t slot) const;
+  void Wake(int64_t slot) const;
+
+  // Returns when this slot was woken since the previous call, or after
+  // `timeout`. May return early. For one thread only.
+  void Wait(absl::Duration timeout);
+
+ private:
+  WaitFile() = default;
+  uint32_t Counter(int64_t slot) const;
+
+  std::unique_ptr<LockDescriptor> file_;
+  char* counters_ = nullptr;
+  int64_t slot_ = 0;
+  uint32_t seen_ = 0;
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_WAIT_FILE_H_

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/sqlite/waiter_table.h"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/tables.h"
+#include "src/adapters/sqlite/wait_file.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+constexpr absl::Duration kTurn = absl::Milliseconds(500);
+
+}  // namespace
+
+absl::Status WaiterTable::Open(Database* database) {
+  database_ = database;
+  auto file = WaitFile::Open(database->real_path());
+  if (!file.ok()) return file.status();
+  file_ = *std::move(file);
+  return MakeTable(
+      database, "trivet_waiter",
+      "lock BLOB, place INTEGER, lease_id BLOB NOT NULL, slot INTEGER NOT "
+      "NULL, clock BLOB NOT NULL, until INTEGER NOT NULL, turn_until INTEGER "
+      "NOT NULL, PRIMARY KEY (lock, place), UNIQUE (lock, lease_id)",
+      /*format=*/1);
+}
+
+absl::Status WaiterTable::Join(const LeaseKey& key, absl::Duration ttl) {
+  constexpr std::string_view kJoin = R"sql(
+    INSERT INTO trivet_waiter
+    SELECT ?1, coalesce(max(place), 0) + 1, ?2, ?3, ?4, ?5, 0
+    FROM trivet_waiter WHERE lock = ?1
+    ON CONFLICT (lock, lease_id) DO UPDATE
+    SET slot = ?3, clock = ?4, until = max(until, ?5), turn_until = 0)sql";
+  const int64_t until = absl::ToInt64Nanoseconds(clock_.Now() + ttl);
+  return database_
+      ->Run(kJoin, {key.lock, key.lease_id, file_->slot(), clock_name_, until})
+      .status();
+}
+
+absl::Status WaiterTable::Leave(const LeaseKey& key) {
+  return database_
+      ->Run("DELETE FROM trivet_waiter WHERE lock = ?1 AND lease_id = ?2",
+            {key.lock, key.lease_id})
+      .status();
+}
+
+absl::StatusOr<std::string> WaiterTable::NextInLine(
+    const std::string& lock,
+    absl::FunctionRef<bool(const std::string&)> is_present) {
+  const int64_t now = absl::ToInt64Nanoseconds(clock_.Now());
+  for (int64_t place = 0;;) {
+    auto row = database_->Run(
+        "SELECT place, lease_id, slot, clock, until, turn_until FROM "
+        "trivet_waiter WHERE lock = ?1 AND place > ?2 ORDER BY place LIMIT 1",
+        {lock, place});
+    if (!row.ok()) return row.status();
+    if (!row->found()) return "";
+    place = row->Int(0);
+    std::string lease_id = row->Bytes(1);
+    const int64_t slot = row->Int(2);
+    // Times of another time namespace mean nothing here.
+    const bool same_clock = row->Bytes(3) == clock_name_;
+    const bool expired = same_clock && row->Int(4) <= now;
+    const int64_t turn_until = row->Int(5);
+    if (row->damaged()) return "";  // Only the order is lost.
+    if (expired || !file_->IsAlive(slot)) {
+      absl::Status left = Leave({lock, lease_id, ""});
+      if (!left.ok()) return left;
+      continue;
+    }
+    if (is_present(lease_id) || (same_clock && now < turn_until)) {
+      return lease_id;
+    }
+    if (!same_clock || turn_until != 0) continue;
+    slots_to_wake_.push_back(slot);
+    row = database_->Run(
+        "UPDATE trivet_waiter SET turn_until = ?3 WHERE lock = ?1 AND place = "
+        "?2",
+        {lock, place, now + absl::ToInt64Nanoseconds(kTurn)});
+    if (!row.ok()) return row.status();
+    return lease_id;
+  }
+}
+
+void WaiterTable::WakeProcesses() {
+  for (const int64_t slot : slots_to_wake_) file_->Wake(slot);
+  slots_to_wake_.clear();
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

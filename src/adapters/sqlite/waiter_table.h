@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// WaiterTable: the table trivet_waiter, a queue for each lock.
+//
+// A free lock goes to the first waiter. A waiter is dropped when its process
+// dies or its ttl runs out. It is passed over if it does not take its turn in
+// time, so that a stopped process does not block the queue.
+//
+// Thread safety: for the worker's thread, inside a transaction.
+
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_WAITER_TABLE_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_WAITER_TABLE_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/machine_clock.h"
+#include "src/adapters/sqlite/wait_file.h"
+#include "trivet/config.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+class WaiterTable {
+ public:
+  // `clock` must outlive the table.
+  explicit WaiterTable(const MachineClock* clock) : clock_(*clock) {}
+
+  // Creates the table and NAME-wait if they are missing.
+  absl::Status Open(Database* database);
+
+  // Adds a waiter at the end, or extends its place by `ttl` from now.
+  absl::Status Join(const LeaseKey& key, absl::Duration ttl);
+  absl::Status Leave(const LeaseKey& key);
+
+  // Returns the lease id that may take the free `lock`; "" if any may. A waiter
+  // for which `is_present` holds is neither passed over nor woken.
+  absl::StatusOr<std::string> NextInLine(
+      const std::string& lock,
+      absl::FunctionRef<bool(const std::string&)> is_present);
+
+  // Wakes the processes whose turn NextInLine has begun. Call after the commit.
+  void WakeProcesses();
+
+  WaitFile& file() { return *file_; }
+
+ private:
+  const MachineClock& clock_;
+  const std::string clock_name_ = clock_.name();
+  Database* database_ = nullptr;
+  std::unique_ptr<WaitFile> file_;
+  std::vector<int64_t> slots_to_wake_;
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_WAITER_TABLE_H_
