@@ -119,8 +119,15 @@ Contest::Side WithSet(Hiredis* raw) {
 auto Runs(Hiredis* raw, const internal::RedisScript& script, const char* holder,
           const Words& more) {
   return [=, sha = raw->Load(script.text)](const std::string& lock) {
-    Words words = {"EVALSHA",       sha,          "3",   "lease:" + lock,
-                   "fence:" + lock, "generation", holder};
+    Words words = {"EVALSHA",
+                   sha,
+                   std::to_string(script.keys),
+                   "lease:" + lock,
+                   "fence:" + lock,
+                   "generation",
+                   "high-water"};
+    words.resize(3 + script.keys);
+    words.emplace_back(holder);
     words.insert(words.end(), more.begin(), more.end());
     return words;
   };
@@ -129,8 +136,8 @@ auto Runs(Hiredis* raw, const internal::RedisScript& script, const char* holder,
 Contest::Side WithOurScripts(Hiredis* raw) {
   return raw->AcquireAndRelease(
       Runs(raw, internal::AcquireScript(), "me",
-           {"60000", "bench", "1", "a-run"}),
-      Runs(raw, internal::ReleaseScript(), "me", {"released", "a-run"}));
+           {"60000", "bench", "1", "", "a-run"}),
+      Runs(raw, internal::ReleaseScript(), "me", {"released", "", "a-run"}));
 }
 
 Contest::Side RawHandOver(Redis* redis) {
@@ -140,11 +147,11 @@ Contest::Side RawHandOver(Redis* redis) {
     const std::string lock = LockName(0);
     const auto acquire = [&](const char* holder) {
       return Runs(&redis->raw, internal::AcquireScript(), holder,
-                  {"60000", "bench", "1", "a-run"})(lock);
+                  {"60000", "bench", "1", "", "a-run"})(lock);
     };
     const auto release = [&](const char* holder, const char* channel) {
       return Runs(&redis->raw, internal::ReleaseScript(), holder,
-                  {channel, "a-run"})(lock);
+                  {channel, "", "a-run"})(lock);
     };
     absl::Duration taken;
     for (int i = 0; i < times; ++i) {

@@ -132,9 +132,9 @@ Backend OpenRedis(const BackendUrl& url, Executor*) {
   const bool by_file = url.scheme == "redis+unix";
   absl::Status sound =
       by_file ? HasOnly(url, Has::kNoServer,
-                        {"database", "layout", "strict"})
+                        {"database", "layout", "strict", "fence_retention"})
               : HasOnly(url, Has::kOneServer,
-                        {"layout", "strict"});
+                        {"layout", "strict", "fence_retention"});
   if (!sound.ok()) return sound;
 #ifdef TRIVET_HAS_REDIS
   RedisOptions options;
@@ -154,6 +154,7 @@ Backend OpenRedis(const BackendUrl& url, Executor*) {
     }
   }
   sound.Update(ReadStrict(url, &options.strict));
+  sound.Update(ReadDuration(url, "fence_retention", &options.fence_retention));
   const std::string layout = url.Option("layout");
   if (layout == "plain") {
     options.layout = RedisLayout::kPlain;
@@ -264,7 +265,7 @@ constexpr Scheme kSchemes[] = {
     {"sqlite", OpenSqlite, "///PATH[?strict=true]   for one machine"},
     {"redis", OpenRedis,
      "//[USER:PASSWORD@]HOST[:PORT][/DATABASE][?layout=plain]\n"
-     "    [&strict=true]"},
+     "    [&strict=true][&fence_retention=1h]"},
     {"redis+unix", OpenRedis,
      "///PATH[?database=N]   and the options of redis"},
     {"etcd", OpenEtcd,

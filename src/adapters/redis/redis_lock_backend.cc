@@ -70,6 +70,12 @@ absl::Status Check(const RedisOptions& options) {
     return absl::InvalidArgumentError(
         "RedisOptions.username is given without a password");
   }
+  if (options.fence_retention != absl::InfiniteDuration()) {
+    absl::Status status = internal::CheckDuration(
+        "RedisOptions.fence_retention", options.fence_retention,
+        absl::Seconds(1), internal::kStoreTtlMax);
+    if (!status.ok()) return status;
+  }
   return internal::CheckDuration("RedisOptions.answer_timeout",
                                  options.answer_timeout, absl::Milliseconds(1),
                                  absl::Minutes(1));
@@ -171,11 +177,13 @@ class RedisLockBackend::Impl : public internal::ForkGuard {
            std::vector<std::string> more, Read read, Done<T> done) {
     absl::Status sound = Check(key, ttl);
     if (!sound.ok()) return std::move(done)(std::move(sound));
-    std::vector<std::string> keys(3);
+    std::vector<std::string> keys(script.keys);
     keys[0] = IsPlain() ? key.lock : absl::StrCat(Own("lease:"), key.lock);
     keys[1] = absl::StrCat(Own("fence:"), key.lock);
     if (keys.size() > 2) keys[2] = absl::StrCat(kOwnKeys, "generation");
+    if (keys.size() > 3) keys[3] = absl::StrCat(kOwnKeys, "high-water");
     more.insert(more.begin(), key.lease_id);
+    more.push_back(retention_);
     client_.Run(script, std::move(keys), std::move(more),
                 [read, done = std::move(done)](
                     absl::StatusOr<RedisReply> reply) mutable {
@@ -198,6 +206,10 @@ class RedisLockBackend::Impl : public internal::ForkGuard {
   }
 
   const RedisOptions options_;
+  const std::string retention_ =
+      options_.fence_retention == absl::InfiniteDuration()
+          ? ""
+          : absl::StrCat(InMilliseconds(options_.fence_retention));
   std::atomic<uint64_t> generations_{internal::RandomSeed()};
   PollLoop loop_;
   RedisClient client_;

@@ -3,8 +3,9 @@
 // RedisScript: what Redis does for us in one step, in its own Lua.
 //
 //   KEYS[1]  the lease: a string, the lease id; it expires when the lease does
-//   KEYS[2]  the fence: a hash of the last grant; it never expires
+//   KEYS[2]  the fence: a hash of the last grant
 //   KEYS[3]  the generation of all tokens: a string
+//   KEYS[4]  the high-water mark: a hash of the last grant whose fence expires
 //   ARGV[1]  the lease id, then what each script says; last the run of the
 //            server
 //
@@ -15,6 +16,7 @@
 #ifndef TRIVET_SRC_ADAPTERS_REDIS_REDIS_SCRIPTS_H_
 #define TRIVET_SRC_ADAPTERS_REDIS_REDIS_SCRIPTS_H_
 
+#include <cstddef>
 #include <string_view>
 
 #include "trivet/config.h"
@@ -27,15 +29,16 @@ namespace internal {
 struct RedisScript {
   std::string_view sha1;
   std::string_view text;
+  size_t keys;  // How many of the keys above it takes.
 };
 
-// ttl in ms, owner, a new generation
+// ttl in ms, owner, a new generation, fence retention in ms ("": for ever)
 TRIVET_EXPORT const RedisScript& AcquireScript();
 
-// ttl in ms
+// ttl in ms, fence retention
 TRIVET_EXPORT const RedisScript& RenewScript();
 
-// channel to tell it on
+// channel to tell it on, fence retention
 TRIVET_EXPORT const RedisScript& ReleaseScript();
 
 // Answers of the holder also its token, the generation and its owner; of a

@@ -46,6 +46,12 @@ struct RedisOptions {
   // If Redis may evict keys, requests fail with kInvalidArgument instead of
   // leaving it to SafetyWarnings().
   bool strict = false;
+
+  // How long Redis keeps a lock's last token after its lease has ended: 1 s to
+  // 365 days, or for ever. Set it if lock names are unbounded, such as one per
+  // order. Tokens still only rise. Upgrade all clients of trivet 0.1.0 first;
+  // the adapter's README says why.
+  absl::Duration fence_retention = absl::InfiniteDuration();
 };
 
 }  // namespace v0_1

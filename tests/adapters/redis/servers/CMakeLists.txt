@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(subject lock_backend hints fence foreign conformance nemesis refusal)
+foreach(subject lock_backend hints fence foreign conformance nemesis refusal
+                retention)
   trivet_test(NAME redis_${subject}_test SOURCES redis_${subject}_test.cc
               DEPS trivet::testkit trivet::redis trivet::thread
                    hiredis::hiredis trivet_test_servers
