@@ -3,12 +3,17 @@
 // The `trivet` tool. Exit status: 0 done, 1 refused with the reason on standard
 // error, more than 100 unusable arguments; `trivet lock run` has more.
 
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
 #include <csignal>
 #include <iostream>
 #include <string>
 #include <vector>
 
 #include "CLI/CLI.hpp"
+#include "absl/strings/match.h"
 #include "src/cli/subcommand.h"
 #include "trivet/config.h"
 
@@ -16,6 +21,30 @@ namespace trivet {
 inline namespace v0_1 {
 namespace cli {
 namespace {
+
+// CLI11 interprets arguments such as "[a,b]", "{}", "%%" and "++". A trailing
+// NUL, which no real argument has, hides them until Unprotect removes it.
+void Protect(std::string* argument) {
+  if (argument->empty()) return;
+  if (absl::StrContains("]}%+", argument->back())) argument->push_back('\0');
+}
+
+void Unprotect(CLI::App* app) {
+  for (CLI::Option* const option : app->get_options()) {
+    option->transform([](const std::string& value) {
+      return value.substr(0, value.find('\0'));
+    });
+  }
+  for (CLI::App* const command : app->get_subcommands({})) Unprotect(command);
+}
+
+// Keeps sockets and databases from becoming a standard stream that was closed.
+// Using the stream still fails, and a child process still finds it closed.
+void ReserveStandardStreams() {
+  for (int fd = 0; fd <= STDERR_FILENO; ++fd) {
+    if (fcntl(fd, F_GETFD) < 0) open("/", O_PATH | O_CLOEXEC);
+  }
+}
 
 int Run(int argc, char** argv) {
   CLI::App app("trivet: who owns this key, and may I act on this now");
@@ -28,7 +57,22 @@ int Run(int argc, char** argv) {
 #ifdef TRIVET_CLI_LOCK
   AddLock(&app, &commands);
 #endif
-  CLI11_PARSE(app, argc, argv);
+  std::vector<std::string> arguments(argv, argv + argc);
+  for (const Subcommand& command : commands) {
+    if (command.take_raw != nullptr) command.take_raw(&arguments);
+  }
+  if (!arguments.empty()) {
+    app.name(arguments.front());
+    arguments.erase(arguments.begin());
+  }
+  for (std::string& argument : arguments) Protect(&argument);
+  Unprotect(&app);
+  std::reverse(arguments.begin(), arguments.end());  // As CLI11 wants them.
+  try {
+    app.parse(arguments);
+  } catch (const CLI::ParseError& error) {
+    return app.exit(error);
+  }
   for (const Subcommand& command : commands) {
     if (!command.parsed->parsed()) continue;
     if (const std::string why = command.why(); !why.empty())
@@ -49,5 +93,6 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_DFL);
   // Reading keys from standard input flushes the answers when it would wait.
   std::ios::sync_with_stdio(false);
+  trivet::cli::ReserveStandardStreams();
   return trivet::cli::Run(argc, argv);
 }

@@ -20,7 +20,23 @@ struct Subcommand {
   const CLI::App* parsed;            // Whether it was asked for.
   std::function<std::string()> why;  // What makes no sense; empty: it does.
   std::function<int(std::ostream& out)> run;  // Returns the exit status.
+
+  // Optional. Runs before parsing, and removes the arguments that the parser
+  // must not see.
+  std::function<void(std::vector<std::string>* arguments)> take_raw = nullptr;
 };
+
+// Adds an option that appends each of its values to `into`. CLI11's own vector
+// options would drop or split some values.
+inline CLI::Option* AddRepeatable(CLI::App* app, const char* name,
+                                  std::vector<std::string>& into,
+                                  const char* help) {
+  return app->add_option(name)
+      ->description(help)
+      ->type_name("TEXT")
+      ->take_all()
+      ->each([&into](const std::string& value) { into.push_back(value); });
+}
 
 // With its name and its options.
 void AddRing(CLI::App* app, std::vector<Subcommand>* commands);

@@ -40,8 +40,27 @@ inline namespace v0_1 {
 namespace cli {
 namespace {
 
-constexpr std::array<int, 7> kCaught = {SIGCHLD, SIGHUP,  SIGINT, SIGQUIT,
-                                        SIGTERM, SIGUSR1, SIGUSR2};
+// Returns SIGCHLD and every signal that ends a process and can be caught. If
+// one of them ended trivet, the command's children would go on without the
+// lock.
+sigset_t SignalsToCatch() {
+  sigset_t signals;
+  sigfillset(&signals);
+  for (const int number : {SIGKILL, SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT,
+                           SIGURG, SIGWINCH}) {
+    sigdelset(&signals, number);
+  }
+  // A signal that nohup or a shell has us ignore would arrive if it were
+  // blocked.
+  for (int number = 1; number < NSIG; ++number) {
+    struct sigaction action {};
+    sigaction(number, nullptr, &action);
+    if (number != SIGCHLD && action.sa_handler == SIG_IGN) {
+      sigdelset(&signals, number);
+    }
+  }
+  return signals;
+}
 
 absl::Status Failed(absl::StatusCode code, const std::string& what, int error) {
   return {code,
@@ -106,17 +125,7 @@ std::map<pid_t, pid_t> Parents() {
 
 absl::StatusOr<Signals> Signals::Catch() {
   Signals signals;
-  sigset_t caught;
-  sigemptyset(&caught);
-  for (const int number : kCaught) {
-    // What whoever started us has us ignore (nohup, and shells for what runs in
-    // the background) would come all the same if it were blocked.
-    struct sigaction now {};
-    sigaction(number, nullptr, &now);
-    if (number == SIGCHLD || now.sa_handler != SIG_IGN) {
-      sigaddset(&caught, number);
-    }
-  }
+  const sigset_t caught = SignalsToCatch();
   struct sigaction by_default {};
   by_default.sa_handler = SIG_DFL;
   sigaction(SIGCHLD, &by_default, nullptr);  // Or nobody could wait for it.
@@ -152,7 +161,10 @@ Signals::Signal Signals::Next(absl::Duration patience) const {
   // That its terminal is gone is told to the first process of a session alone,
   // and by the end of that to the job.
   const bool alone = number == SIGHUP && getsid(0) == getpid();
-  return {number, info.ssi_code == SI_KERNEL && !alone};
+  // The kernel also sends SIGALRM and SIGXCPU, but to this process only.
+  const bool of_terminal =
+      number == SIGHUP || number == SIGINT || number == SIGQUIT;
+  return {number, of_terminal && info.ssi_code == SI_KERNEL && !alone};
 }
 
 void Signals::Wake() const {

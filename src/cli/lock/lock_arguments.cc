@@ -2,20 +2,23 @@
 //
 // The options of `trivet lock`.
 
-#include <cstdlib>
-#include <filesystem>
+#include <cstddef>
+#include <iostream>
 #include <memory>
 #include <ostream>
 #include <string>
-#include <system_error>
+#include <utility>
 #include <vector>
 
 #include "CLI/CLI.hpp"
-#include "absl/strings/str_cat.h"
+#include "absl/strings/ascii.h"
 #include "absl/time/time.h"
+#include "src/adapters/backends/backend_url.h"
 #include "src/cli/lock/lock_run.h"
 #include "src/cli/lock/lock_status.h"
+#include "src/cli/lock/store.h"
 #include "src/cli/subcommand.h"
+#include "src/cli/text.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -26,6 +29,9 @@ constexpr char kRunFooter[] = R"(
   trivet lock run nightly -- ./nightly.sh
   trivet lock run --backend redis://redis.internal -n nightly -- ./nightly.sh
 
+trivet's options end at the first word of COMMAND. A DURATION is a number of
+seconds, or a number with ms, s, m or h.
+
 COMMAND has TRIVET_FENCING_TOKEN, "GENERATION.TOKEN", in its environment: hand it
 to whatever it writes to. It is stopped before its lease is lost: SIGTERM, when a
 third of the ttl is left or the grace, if that is shorter, then SIGKILL. That and
@@ -33,22 +39,17 @@ signals go to all that it has started, too. If this process is killed (kill -9),
 so is COMMAND, but not what it has started.
 )";
 
-constexpr char kBackends[] = R"(
-Backends:
-  sqlite:///PATH          for the processes of one machine
-  redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE][?layout=plain]
-  redis+unix:///PATH[?database=N][&layout=plain]
-  etcd://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][?prefix=TEXT]
-  etcds://...             the same by TLS; [?ca=FILE][&cert=FILE&key=FILE]
-  postgres://[USER[:PASSWORD]@]HOST[:PORT]/DATABASE[?schema=NAME]
-    [&sslmode=MODE][&sslrootcert=FILE]; or ///DATABASE?host=FOLDER, of its socket
-  zk://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][/BASE][?session_timeout=30s]
-                          the ttl is at most half of the session's timeout
-  memory:                 for trying it out: of this process alone
-Bytes that mean something there are %XX. Without --backend it is that of the
-environment variable TRIVET_LOCK_BACKEND, which other users do not see as they
-see arguments; or trivet/locks.db in $XDG_STATE_HOME or ~/.local/state.
+constexpr char kDefaultStore[] = R"(
+Percent-encode reserved characters. Without --backend, the URL comes from
+TRIVET_LOCK_BACKEND, which keeps a password out of the process list. Without
+that, the store is trivet/locks.db in $XDG_STATE_HOME or ~/.local/state, and a
+lock excludes only this user's processes. --all-users selects locks.db in
+$TRIVET_SHARED_DIR or /var/lib/trivet, which root's first use creates.
 )";
+
+std::string StoreHelp() {
+  return "\nBackends:\n" + internal::BackendUrlHelp() + kDefaultStore;
+}
 
 constexpr char kStatusFooter[] = R"(
 A line each: 'NAME: free', or 'NAME: held, token GENERATION.TOKEN, by OWNER'. What
@@ -67,12 +68,16 @@ arguments.)";
 
 void AddDuration(CLI::App* app, const std::string& name,
                  const std::string& help, absl::Duration* into) {
-  const auto take = [into](const std::vector<std::string>& texts) {
-    absl::Duration duration;
-    const bool sound = absl::ParseDuration(texts.back(), &duration) &&
-                       duration >= absl::ZeroDuration();
-    if (sound) *into = duration;
-    return sound;
+  const auto take = [name, into](const std::vector<std::string>& texts) {
+    const std::string& text = texts.back();
+    const bool has_unit = text.find_first_not_of("0123456789.") != text.npos;
+    if (absl::ParseDuration(has_unit ? text : text + "s", into) &&
+        *into >= absl::ZeroDuration()) {
+      return true;
+    }
+    std::cerr << name << " " << Shown(text)
+              << ": use seconds (30) or a number with ms, s, m or h (1.5h)\n";
+    return false;
   };
   app->add_option(name, take, help)
       ->type_name("DURATION")
@@ -81,40 +86,45 @@ void AddDuration(CLI::App* app, const std::string& name,
                         : absl::FormatDuration(*into));
 }
 
-// A file of this user's; its folder is made. Empty: there is no home.
-std::string DefaultBackend() {
-  namespace fs = std::filesystem;
-  // NOLINTBEGIN(concurrency-mt-unsafe): no thread has begun yet.
-  const char* const url = std::getenv("TRIVET_LOCK_BACKEND");
-  if (url != nullptr && *url != '\0') return url;
-  fs::path state;
-  if (const char* const given = std::getenv("XDG_STATE_HOME")) {
-    state = given;
-  } else if (const char* const home = std::getenv("HOME")) {
-    state = fs::path(home) / ".local" / "state";
-  }
-  // NOLINTEND(concurrency-mt-unsafe)
-  if (!state.is_absolute()) return "";
-  const fs::path folder = state / "trivet";
-  std::error_code ignored;  // Whether it is there is seen when it is opened.
-  fs::create_directories(folder, ignored);
-  std::string file = "sqlite://";
-  for (const char byte : (folder / "locks.db").string()) {
-    const bool plain = byte != '%' && byte != '?';
-    absl::StrAppend(
-        &file, plain ? std::string(1, byte) : (byte == '%' ? "%25" : "%3F"));
-  }
-  return file;
+void AddBackend(CLI::App* app, StoreChoice* store) {
+  CLI::Option* const url =
+      app->add_option("--backend", store->url, "URL of the store");
+  app->add_flag("--all-users", store->all_users,
+                "Use the store that all users of this machine share")
+      ->excludes(url);
 }
 
-void AddBackend(CLI::App* app, std::string* into) {
-  app->add_option("--backend", *into, "URL of where the lock lives");
+std::string CheckBackend(const StoreChoice& store) {
+  return StoreUrl(store).empty() ? "--backend is needed: there is no HOME" : "";
 }
 
-// What makes no sense of it.
-std::string ChooseBackend(std::string* backend) {
-  if (backend->empty()) *backend = DefaultBackend();
-  return backend->empty() ? "--backend is needed: there is no HOME" : "";
+bool IsOption(const std::string& argument) {
+  return argument.size() > 1 && argument[0] == '-' &&
+         !absl::ascii_isdigit(static_cast<unsigned char>(argument[1]));
+}
+
+// Moves COMMAND of "trivet lock run ..." from `arguments` to `command`. It
+// starts at the first word after NAME that is neither an option of `parser` nor
+// the value of one.
+void TakeCommand(const CLI::App& parser, std::vector<std::string>* arguments,
+                 std::vector<std::string>* command) {
+  std::vector<std::string>& words = *arguments;
+  if (words.size() < 3 || words[1] != "lock" || words[2] != "run") return;
+  bool has_name = false;
+  bool options_ended = false;
+  for (size_t i = 3; i < words.size(); ++i) {
+    if (!options_ended && words[i] == "--") {
+      options_ended = true;
+    } else if (!options_ended && IsOption(words[i])) {
+      const CLI::Option* const option = parser.get_option_no_throw(words[i]);
+      if (option != nullptr && option->get_items_expected_min() > 0) ++i;
+    } else if (std::exchange(has_name, true)) {
+      command->assign(words.begin() + static_cast<ptrdiff_t>(i), words.end());
+      words.resize(i);
+      words.emplace_back("COMMAND");  // The parser requires one.
+      return;
+    }
+  }
 }
 
 void AddRun(CLI::App* lock, std::vector<Subcommand>* commands) {
@@ -123,9 +133,10 @@ void AddRun(CLI::App* lock, std::vector<Subcommand>* commands) {
       "run",
       "Run a command while holding a lock: NAME -- COMMAND [ARGUMENT...]");
   command->add_option("name", run->lock, "The lock")->required();
-  command->add_option("command", run->command, "What to run, and its arguments")
+  command->add_option("command")
+      ->description("The program and its arguments")
       ->required();
-  AddBackend(command, &run->backend);
+  AddBackend(command, &run->store);
   AddDuration(command, "--ttl", "How long others wait if this machine dies",
               &run->ttl);
   AddDuration(command, "--wait", "How long to wait for the lock", &run->wait);
@@ -133,20 +144,30 @@ void AddRun(CLI::App* lock, std::vector<Subcommand>* commands) {
       "-n,--no-wait", [run] { run->wait = absl::ZeroDuration(); },
       "Do not wait");
   AddDuration(command, "--grace", "From SIGTERM to SIGKILL", &run->grace);
-  command->footer(std::string(kRunFooter) + kBackends + kRunStatus);
-  commands->push_back({command, [run] { return ChooseBackend(&run->backend); },
-                       [run](std::ostream&) { return RunUnderLock(*run); }});
+  command->footer(std::string(kRunFooter) + StoreHelp() + kRunStatus);
+  commands->push_back({command,
+                       [run] {
+                         return run->command.empty() ? "write: NAME -- COMMAND"
+                                                     : CheckBackend(run->store);
+                       },
+                       [run](std::ostream&) { return RunUnderLock(*run); },
+                       [run, command](std::vector<std::string>* arguments) {
+                         TakeCommand(*command, arguments, &run->command);
+                       }});
 }
 
 void AddStatus(CLI::App* lock, std::vector<Subcommand>* commands) {
   const auto status = std::make_shared<LockStatus>();
   CLI::App* command =
       lock->add_subcommand("status", "Who holds these locks at this moment");
-  command->add_option("name", status->locks, "The locks")->required();
-  AddBackend(command, &status->backend);
-  command->footer(std::string(kStatusFooter) + kBackends);
+  AddRepeatable(command, "name", status->locks, "The locks")
+      ->expected(1, -1)
+      ->allow_extra_args()
+      ->required();
+  AddBackend(command, &status->store);
+  command->footer(std::string(kStatusFooter) + StoreHelp());
   commands->push_back(
-      {command, [status] { return ChooseBackend(&status->backend); },
+      {command, [status] { return CheckBackend(status->store); },
        [status](std::ostream& out) { return ShowLocks(*status, out); }});
 }
 

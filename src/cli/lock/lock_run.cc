@@ -7,11 +7,9 @@
 #include <algorithm>
 #include <array>
 #include <csignal>
-#include <cstdio>
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -22,9 +20,10 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/cli/lock/child.h"
+#include "src/cli/lock/reporter.h"
+#include "src/cli/lock/store.h"
 #include "src/cli/text.h"
 #include "src/internal/mutex_lock.h"
-#include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -40,11 +39,6 @@ namespace {
 
 constexpr absl::Duration kPatienceMax = absl::Seconds(10);
 
-void Say(std::string_view what) {
-  std::fprintf(stderr, "trivet: %.*s\n", static_cast<int>(what.size()),
-               what.data());
-}
-
 // "host:pid", for people.
 std::string Owner() {
   std::array<char, 257> host = {};
@@ -59,20 +53,25 @@ LockClientOptions OptionsOf(const LockRun& run) {
   lease.renew_after = run.ttl / 3;
   lease.request_timeout = std::min(lease.request_timeout, run.ttl / 6);
   lease.retry_min = std::min(lease.retry_min, run.ttl / 20);
-  lease.retry_max = std::max(lease.retry_min, run.ttl / 10);
+  lease.retry_max = std::clamp(run.ttl / 10, lease.retry_min, lease.retry_max);
   return options;
 }
 
 class Supervisor {
  public:
-  Supervisor(const LockRun& run, const Signals& signals, Executor* executor)
-      : run_(run), signals_(signals), executor_(*executor) {}
+  Supervisor(const LockRun& run, const Signals& signals, Executor* executor,
+             Reporter* reporter)
+      : run_(run),
+        signals_(signals),
+        executor_(*executor),
+        reporter_(*reporter) {}
 
-  int Run(LockClient* locks) {
+  int Run(const LockBackend& backend, LockClient* locks) {
     absl::StatusOr<Lease> lease = Lock(locks);
+    reporter_.PrintWarnings(backend);
     if (ended_by_ != 0) return 128 + ended_by_;  // ~LockClient gives it up.
     if (lease.ok()) return RunWith(*std::move(lease));
-    const int status = Refuse(lease.status());
+    const int status = Refuse(reporter_, lease.status());
     return absl::IsDeadlineExceeded(lease.status()) ? kLockNotInTime : status;
   }
 
@@ -147,7 +146,7 @@ class Supervisor {
       status = Watch(lease, *std::move(child));
       if (status == kLockLost) return status;
     } else {
-      Refuse(child.status());
+      Refuse(reporter_, child.status());
       status = absl::IsNotFound(child.status()) ? kNoCommand : kCannotRun;
     }
     const absl::Status released =
@@ -155,7 +154,7 @@ class Supervisor {
           lease.ReleaseAsync(std::move(done));
         }).value_or(absl::UnavailableError("the backend does not answer"));
     if (!released.ok()) {
-      Say(
+      reporter_.Print(
           absl::StrCat("the lock could not be given back, it runs out by "
                        "itself: ",
                        released.message()));
@@ -174,11 +173,12 @@ class Supervisor {
       if (ended.has_value()) return AfterEnd(lease, *ended);
       absl::Duration patience = lease.ValidFor() - early;
       if (!kill_at.has_value() && patience <= absl::ZeroDuration()) {
+        child.Send({SIGTERM, false});
         const absl::Status held = lease.CheckHeld();
-        Say(absl::StrCat("the lock ", Brief(run_.lock), " is lost, ",
+        reporter_.Print(
+            absl::StrCat("the lock ", Brief(run_.lock), " is lost, ",
                          held.ok() ? "it could not be renewed" : held.message(),
                          "; the command is stopped"));
-        child.Send({SIGTERM, false});
         // Where the lease is still good it ends before that does.
         kill_at =
             executor_.Now() +
@@ -190,7 +190,8 @@ class Supervisor {
           // Again whenever one has ended: it may just have started another.
           const std::optional<pid_t> left = child.Send({SIGKILL, false});
           if (left.has_value()) {
-            Say(absl::StrCat("process ", *left,
+            reporter_.Print(
+                absl::StrCat("process ", *left,
                              " goes on WITHOUT the lock: it "
                              "runs as another user, who has to stop it"));
           }
@@ -206,37 +207,42 @@ class Supervisor {
   int AfterEnd(const Lease& lease, int status) const {
     const absl::Status held = lease.CheckHeld();
     if (held.ok()) return status;
-    Say(absl::StrCat("the lock ", Brief(run_.lock), " was lost before the ",
-                     "command ended: ", held.message()));
+    reporter_.Print(absl::StrCat("the lock ", Brief(run_.lock),
+                                 " was lost before the ",
+                                 "command ended: ", held.message()));
     return kLockLost;
   }
 
   const LockRun& run_;
   const Signals& signals_;
   Executor& executor_;
+  Reporter& reporter_;
   int ended_by_ = 0;  // A signal.
 };
 
 }  // namespace
 
-int Refuse(const absl::Status& why) {
-  Say(std::string(why.message()));
+int Refuse(Reporter& reporter, const absl::Status& why) {
+  reporter.Print(std::string(why.message()));
   return absl::IsUnavailable(why) ? kLockUnavailable : kLockRefused;
 }
 
 int RunUnderLock(const LockRun& run) {
   const absl::StatusOr<Signals> signals = Signals::Catch();
-  if (!signals.ok()) return Refuse(signals.status());
+  Reporter reporter;
+  if (!reporter.status().ok()) return Refuse(reporter, reporter.status());
+  if (!signals.ok()) return Refuse(reporter, signals.status());
   const absl::StatusOr<std::unique_ptr<ThreadExecutor>> executor =
       ThreadExecutor::Create({1});
-  if (!executor.ok()) return Refuse(executor.status());
+  if (!executor.ok()) return Refuse(reporter, executor.status());
   const absl::StatusOr<std::unique_ptr<LockBackend>> backend =
-      OpenLockBackend(run.backend, executor->get());
-  if (!backend.ok()) return Refuse(backend.status());
+      OpenStore(run.store, executor->get());
+  if (!backend.ok()) return Refuse(reporter, backend.status());
   const absl::StatusOr<std::unique_ptr<LockClient>> locks = LockClient::Create(
       executor->get(), backend->get(), Owner(), OptionsOf(run));
-  if (!locks.ok()) return Refuse(locks.status());
-  return Supervisor(run, *signals, executor->get()).Run(locks->get());
+  if (!locks.ok()) return Refuse(reporter, locks.status());
+  return Supervisor(run, *signals, executor->get(), &reporter)
+      .Run(**backend, locks->get());
 }
 
 }  // namespace cli

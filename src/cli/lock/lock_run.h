@@ -15,13 +15,15 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/cli/lock/reporter.h"
+#include "src/cli/lock/store.h"
 
 namespace trivet {
 inline namespace v0_1 {
 namespace cli {
 
 struct LockRun {
-  std::string backend;  // Its URL.
+  StoreChoice store;
   std::string lock;
   std::vector<std::string> command;
   absl::Duration ttl = absl::Seconds(15);
@@ -43,7 +45,7 @@ enum LockRunStatus {
 int RunUnderLock(const LockRun& run);
 
 // Says why, and returns the exit status for that.
-int Refuse(const absl::Status& why);
+int Refuse(Reporter& reporter, const absl::Status& why);
 
 }  // namespace cli
 }  // namespace v0_1

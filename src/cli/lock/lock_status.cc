@@ -12,9 +12,10 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/cli/lock/lock_run.h"
+#include "src/cli/lock/reporter.h"
+#include "src/cli/lock/store.h"
 #include "src/cli/text.h"
 #include "src/internal/wait.h"
-#include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/fencing_token.h"
@@ -41,15 +42,16 @@ Holder HolderOf(const std::string& lock, LockBackend* backend,
 }  // namespace
 
 int ShowLocks(const LockStatus& status, std::ostream& out) {
+  Reporter reporter;
   const absl::StatusOr<std::unique_ptr<ThreadExecutor>> executor =
       ThreadExecutor::Create({1});
-  if (!executor.ok()) return Refuse(executor.status());
+  if (!executor.ok()) return Refuse(reporter, executor.status());
   const absl::StatusOr<std::unique_ptr<LockBackend>> backend =
-      OpenLockBackend(status.backend, executor->get());
-  if (!backend.ok()) return Refuse(backend.status());
+      OpenStore(status.store, executor->get());
+  if (!backend.ok()) return Refuse(reporter, backend.status());
   for (const std::string& lock : status.locks) {
     const Holder answer = HolderOf(lock, backend->get(), executor->get());
-    if (!answer.ok()) return Refuse(answer.status());
+    if (!answer.ok()) return Refuse(reporter, answer.status());
     const std::optional<LeaseHolder>& holder = *answer;
     out << Shown(lock) << ": ";
     if (!holder.has_value()) {
@@ -61,8 +63,10 @@ int ShowLocks(const LockStatus& status, std::ostream& out) {
           << Shown(holder->owner) << "\n";
     }
   }
+  reporter.PrintWarnings(**backend);
   if (out.flush()) return 0;
-  return Refuse(absl::DataLossError("the output could not be written"));
+  return Refuse(reporter,
+                absl::DataLossError("the output could not be written"));
 }
 
 }  // namespace cli

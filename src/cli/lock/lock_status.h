@@ -9,12 +9,14 @@
 #include <string>
 #include <vector>
 
+#include "src/cli/lock/store.h"
+
 namespace trivet {
 inline namespace v0_1 {
 namespace cli {
 
 struct LockStatus {
-  std::string backend;  // Its URL.
+  StoreChoice store;
   std::vector<std::string> locks;
 };
 

@@ -26,8 +26,9 @@ constexpr char kFooter[] = R"(
 Members, a line each ('#' before a word begins a comment):
   cache-1
   cache-2 2 east
-or JSON, if the file begins with '[' or '{': a list of nodes, or an object with
-such a list and the options of the ring:
+or CSV with the columns id, weight and zone; or HOST:PORT:WEIGHT lines; or JSON,
+which takes any id literally: a list of nodes, or an object with such a list and
+the options of the ring:
   [{"id": "cache-1"}, {"id": "cache-2", "weight": 2, "zone": "east"}]
   {"vnodes_per_weight": 160, "placement": "trivet", "nodes": [...]}
 
@@ -70,16 +71,6 @@ CLI::Option* AddNumber(CLI::App* app, const std::string& name,
   return app->add_option(name, take, help)
       ->type_name("N")
       ->default_str(std::to_string(shown));
-}
-
-CLI::Option* AddRepeatable(CLI::App* app, const char* name, Strings& into,
-                           const char* help) {
-  // Not a vector option: CLI11 2.7 would split a value such as "[1,2]".
-  return app->add_option(name)
-      ->description(help)
-      ->type_name("TEXT")
-      ->take_all()
-      ->each([&into](const std::string& value) { into.push_back(value); });
 }
 
 void AddInputs(CLI::App* app, RingCommand* ring) {

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-trivet_test(NAME cli_lock_run_test SOURCES lock_run_test.cc DEPS absl::strings)
+trivet_test(NAME cli_lock_run_test
+            SOURCES lock_arguments_test.cc lock_run_test.cc
+            DEPS trivet::lock absl::strings)
 target_compile_definitions(cli_lock_run_test
                            PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>"
                                    $<$<TARGET_EXISTS:trivet_redis>:TRIVET_CLI_REDIS>)

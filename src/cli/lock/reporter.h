@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reporter writes messages to standard error on a thread of its own. A blocked
+// or broken standard error must not delay stopping a command.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_CLI_LOCK_REPORTER_H_
+#define TRIVET_SRC_CLI_LOCK_REPORTER_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "src/adapters/common/background_thread.h"
+#include "trivet/config.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace cli {
+
+class Reporter {
+ public:
+  // Starts the thread. Without one, Print writes directly.
+  Reporter();
+
+  // Waits up to a second for pending messages, then abandons them.
+  ~Reporter();
+  Reporter(const Reporter&) = delete;
+  Reporter& operator=(const Reporter&) = delete;
+
+  // kResourceExhausted: there is no thread.
+  const absl::Status& status() const { return status_; }
+
+  // Queues the line "trivet: MESSAGE".
+  void Print(const std::string& message);
+
+  // Queues the backend's safety warnings.
+  void PrintWarnings(const LockBackend& backend);
+
+ private:
+  struct Queue;
+  const std::shared_ptr<Queue> queue_;
+  internal::BackgroundThread thread_;
+  absl::Status status_;
+};
+
+}  // namespace cli
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLI_LOCK_REPORTER_H_

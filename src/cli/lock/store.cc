@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/cli/lock/store.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <system_error>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "src/cli/text.h"
+#include "trivet/adapters/backends/open_lock_backend.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace cli {
+namespace {
+
+std::string Variable(const char* name) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): the tool never sets a variable.
+  const char* const value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+std::string GivenUrl(const StoreChoice& choice) {
+  if (choice.all_users) return "";
+  return choice.url.empty() ? Variable("TRIVET_LOCK_BACKEND") : choice.url;
+}
+
+std::filesystem::path DefaultFile(const StoreChoice& choice) {
+  if (choice.all_users) {
+    const std::filesystem::path folder = Variable("TRIVET_SHARED_DIR");
+    return (folder.empty() ? "/var/lib/trivet" : folder) / "locks.db";
+  }
+  std::filesystem::path state = Variable("XDG_STATE_HOME");
+  if (state.empty())
+    state = std::filesystem::path(Variable("HOME")) / ".local/state";
+  return state / "trivet/locks.db";
+}
+
+// Everybody may write the file, but not the folder. In a world-writable folder,
+// a user could plant a symbolic link and have root write through it.
+void CreateForAllUsers(const std::filesystem::path& file) {
+  const mode_t mask = umask(0);
+  mkdir(file.parent_path().c_str(), 0755);
+  const int fd =
+      open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+  if (fd >= 0) close(fd);
+  umask(mask);
+}
+
+}  // namespace
+
+std::string StoreUrl(const StoreChoice& choice) {
+  if (std::string url = GivenUrl(choice); !url.empty()) return url;
+  const std::filesystem::path file = DefaultFile(choice);
+  if (!file.is_absolute() && !choice.all_users) return "";
+  return "sqlite://" +
+         absl::StrReplaceAll(file.string(), {{"%", "%25"}, {"?", "%3F"}});
+}
+
+absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
+    const StoreChoice& choice, Executor* executor) {
+  // Opening reports what could not be created.
+  const std::filesystem::path file = DefaultFile(choice);
+  if (choice.all_users) {
+    if (!file.is_absolute()) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "TRIVET_SHARED_DIR is ", Brief(file.parent_path().string()),
+          "; it must be an absolute path"));
+    }
+    CreateForAllUsers(file);
+  } else if (GivenUrl(choice).empty()) {
+    std::error_code ignored;
+    std::filesystem::create_directories(file.parent_path(), ignored);
+  }
+  auto backend = OpenLockBackend(StoreUrl(choice), executor);
+  const absl::Status error = backend.status();
+  if (choice.all_users &&
+      (absl::IsNotFound(error) || absl::IsPermissionDenied(error))) {
+    return absl::Status(
+        error.code(), absl::StrCat(error.message(),
+                                   ". To set up the shared store, run once: "
+                                   "sudo trivet lock status --all-users NAME"));
+  }
+  return backend;
+}
+
+}  // namespace cli
+}  // namespace v0_1
+}  // namespace trivet

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Chooses and opens the store of `trivet lock`.
+
+#ifndef TRIVET_SRC_CLI_LOCK_STORE_H_
+#define TRIVET_SRC_CLI_LOCK_STORE_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace cli {
+
+struct StoreChoice {
+  std::string url;  // --backend
+  bool all_users = false;
+};
+
+// Returns the store's URL, or "" if none is chosen and there is no home folder.
+std::string StoreUrl(const StoreChoice& choice);
+
+// Opens the store. Creates the folder of a default store if it is missing.
+absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
+    const StoreChoice& choice, Executor* executor);
+
+}  // namespace cli
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLI_LOCK_STORE_H_

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How `trivet lock` divides its command line, and which store it chooses.
+
+#include <filesystem>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/cli/lock/lock_run_fixture.h"
+#include "tests/support/nonsense_server.h"
+
+namespace trivet {
+namespace lock_arguments_test {
+namespace {
+
+using ::testing::HasSubstr;
+
+class LockArgumentsTest : public LockRunTest {
+ protected:
+  // Runs `trivet lock WORDS...` and returns its output.
+  std::string Lock(Words words, int status = 0) {
+    words.insert(words.begin(),
+                 {"/usr/bin/env", "TRIVET_LOCK_BACKEND=" + backend_,
+                  "TRIVET_SHARED_DIR=" + shared_, TRIVET_TOOL, "lock"});
+    Process process(words);
+    EXPECT_EQ(process.Status(), status) << process.said();
+    return process.said();
+  }
+
+  std::string shared_ = folder_.Sub("shared");
+};
+
+TEST_F(LockArgumentsTest, EveryByteAfterTheFirstWordIsTheCommands) {
+  const Words arguments = {R"([{"a":1,"b":2}])",
+                           "[]",
+                           "[0-9]",
+                           "[[aabb]]",
+                           "{}",
+                           "",
+                           "%%",
+                           "++",
+                           "-n",
+                           "--",
+                           "--ttl",
+                           "--help",
+                           "status",
+                           "'x'"};
+  for (Words words :
+       {Words{"run", "job"}, Words{"run", "job", "--"},
+        Words{"run", "--", "job"}, Words{"run", "job", "--ttl", "5s", "--"},
+        Words{"run", "--ttl=5s", "job", "-n", "--grace", "1s"}}) {
+    words.insert(words.end(), {"printf", "<%s>"});
+    words.insert(words.end(), arguments.begin(), arguments.end());
+    EXPECT_EQ(Lock(words), "<" + absl::StrJoin(arguments, "><") + ">");
+  }
+}
+
+TEST_F(LockArgumentsTest, LockNamesAreLiteral) {
+  for (const std::string name :
+       {"[job]", "[a,b]", "[[aabb]]", "{}", "%%", "++", "status", "ring"}) {
+    EXPECT_THAT(Lock({"run", name, TRIVET_TOOL, "lock", "status", "x", name}),
+                HasSubstr("x: free\n" + name + ": held"));
+  }
+}
+
+TEST_F(LockArgumentsTest, ABareNumberMeansSeconds) {
+  EXPECT_EQ(Lock({"run", "--ttl", "30", "--wait", "9.5", "job", "true"}), "");
+  EXPECT_THAT(Lock({"run", "--ttl", "36000000", "job", "true"}, 1),
+              HasSubstr("10000h"));
+  EXPECT_THAT(Lock({"run", "--ttl", "30x", "job", "true"}, 104),
+              HasSubstr("--ttl 30x: use seconds"));
+}
+
+TEST_F(LockArgumentsTest, AllUsersShareOneStore) {
+  Lock({"run", "--all-users", "job", "env", "HOME=" + folder_.Sub("other"),
+        TRIVET_TOOL, "lock", "run", "--all-users", "-n", "job", "true"},
+       75);
+  const auto mode = [&](const std::string& name) {
+    return static_cast<int>(
+        std::filesystem::status(shared_ + name).permissions());
+  };
+  EXPECT_EQ(mode(""), 0755);
+  for (const std::string suffix : {"", "-wal", "-shm", "-wait"}) {
+    EXPECT_EQ(mode("/locks.db" + suffix), 0666) << suffix;
+  }
+  shared_ = folder_.Sub("no/such");
+  EXPECT_THAT(Lock({"status", "--all-users", "job"}, 1),
+              HasSubstr("run once: sudo"));
+}
+
+TEST_F(LockArgumentsTest, AMissingFolderEndsTheWaitAtOnce) {
+  EXPECT_THAT(Lock({"run", "--backend", "sqlite://" + folder_.Sub("no/x.db"),
+                    "job", "true"},
+                   1),
+              HasSubstr("/no\": No such file or directory"));
+}
+
+#ifdef TRIVET_CLI_REDIS
+TEST_F(LockArgumentsTest, SafetyWarningsArePrinted) {
+  const NonsenseServer evicting(
+      0,
+      [](auto*, int heard, auto) {
+        return heard == 0
+                   ? "$38\r\n\nrun_id:7\nmaxmemory_policy:allkeys-lru\r\n"
+                   : "*1\r\n:0\r\n";
+      },
+      /*hangs_up=*/false);
+  const std::string url = absl::StrCat("redis://127.0.0.1:", evicting.port());
+  EXPECT_THAT(Lock({"status", "--backend", url, "job"}),
+              HasSubstr("warning: Redis at"));
+  EXPECT_THAT(Lock({"run", "--backend", url + "?fence_retention=1h", "-n",
+                    "job", "true"},
+                   75),
+              HasSubstr("warning: Redis at"));
+  EXPECT_THAT(
+      Lock({"run", "--backend", url + "?strict=true", "job", "true"}, 1),
+      HasSubstr("allkeys-lru"));
+}
+#endif
+
+}  // namespace
+}  // namespace lock_arguments_test
+}  // namespace trivet
