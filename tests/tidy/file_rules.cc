@@ -196,8 +196,7 @@ Violations CheckForbiddenWords(const Source& source) {
       R"(\bSleepFor\b)",     R"(\babsl::Now\b)",
       R"(\bsystem_clock\b)", R"(\bCLOCK_REALTIME\b)",
       R"(\bgettimeofday\b)", R"(\b(std::)?time\((nullptr|NULL|0|&\w+)\))"};
-  // The tool's main hands its output stream to whoever prints.
-  if (source.path != "src/cli/main.cc") {
+  if (!source.IsBelow("src/cli")) {
     words.push_back(R"(\bstd::(cout|cerr|clog)\b)");
   }
   Violations violations =

@@ -84,13 +84,13 @@ done <<'TABLE'
 \377\376a|line 1, column 1: the file is damaged UTF-16
 a\nb x\n|line 2, column 1: weight "x" of node "b"
 a\nb\na\n|line 3, column 1: node "a" is there already, at line 1, column 1
-\377\376a\000\n|line 1, column 4: control character "\\x00"
+a\000b\000|line 1, column 1: the file is UTF-16
 \037\213\010\n|line 1, column 1: control character "\\x1f"
 []|there are no members in it
-[{"id":"a","weight":2.0}]|line 1, column 24: node 1: weight is 2.0
+[{"id":"a","weight":2.5}]|line 1, column 24: node 1: weight is 2.5
 [\n{"id":"a"},\n{"id":"a"}]|line 3, column 1: node "a" is there already
 {"nodes":[{"id":"a"}],"colour":1}|line 1, column 30: the object has the unknown
-[{"id":"a"}|line 1, column 11: not JSON
+[{"id":"a"}|line 1, column 11: invalid JSON
 TABLE
 expect 1 '^trivet: -: line 2, column 2: weight "x"' \
   sh -c 'printf "a\n b x\n" | "$1" ring -' sh "$tool"
