@@ -149,40 +149,41 @@ class Writer {
           while (!stopped_.load(std::memory_order_relaxed)) {
             ring->Add();
             ring->Remove();
+            started_.store(true, std::memory_order_relaxed);
           }
-        }) {}
+        }) {
+    while (!started_.load()) std::this_thread::yield();
+  }
   ~Writer() {
     stopped_.store(true, std::memory_order_relaxed);
     thread_.join();
   }
 
  private:
+  std::atomic<bool> started_{false};
   std::atomic<bool> stopped_{false};
   std::thread thread_;
 };
 
-template <typename Ring>
+template <typename Ring, bool kBusy>
 void Read(benchmark::State& state) {
-  typename Ring::Reader reader(Prepare<Ring>(SizeOf(state)).ring);
+  Ring& ring = Prepare<Ring>(SizeOf(state)).ring;
+  typename Ring::Reader reader(ring);
   HotTokens tokens;
   for (size_t i = 0; i < kHot; ++i) {
     Use(reader.OwnerOf(tokens.Next()));
   }
+  // Starts after the warm-up, which a writer with a mutex starves for minutes.
+  const auto writer = kBusy ? std::make_unique<Writer<Ring>>(&ring) : nullptr;
   for (auto _ : state) {
     Use(reader.OwnerOf(tokens.Next()));
   }
 }
 
 template <typename Ring>
-void ReadBusy(benchmark::State& state) {
-  const Writer<Ring> writer(&Prepare<Ring>(SizeOf(state)).ring);
-  Read<Ring>(state);
-}
-
-template <typename Ring>
 void RegisterRows(const std::string& name) {
   const std::pair<const char*, benchmark::internal::Function*> rows[] = {
-      {"/quiet", Read<Ring>}, {"/busy", ReadBusy<Ring>}};
+      {"/quiet", Read<Ring, false>}, {"/busy", Read<Ring, true>}};
   for (const auto& [kind, function] : rows) {
     benchmark::RegisterBenchmark((name + kind).c_str(), function)
         ->ArgNames({"nodes", "vnodes"})
