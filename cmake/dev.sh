@@ -126,7 +126,7 @@ demo() {
   cmake --build build/demo/shop -j "$jobs"
   say "the shop: 20,000 orders while machines die"
   rm -rf build/demo/data
-  build/demo/shop/shop --orders examples/06_shop/orders.csv \
+  build/demo/shop/shop --orders build/demo/shop/orders.csv \
     --data build/demo/data
 }
 

@@ -58,7 +58,7 @@ foreach(project IN LISTS projects)
   read_transcript(${folder}/main.cc arguments output)
   set(labels examples)
   if(name STREQUAL "06_shop")  # Prints figures, and judges itself. Its sources
-    set(arguments --orders ${folder}/orders.csv --data data)
+    set(arguments --orders orders.csv --data data)
     list(APPEND labels slow)   # are tested in tests/shop.
   endif()
   set(transcript "")

@@ -27,3 +27,6 @@ add_executable(
 target_link_libraries(
   shop PRIVATE trivet::ring trivet::lock trivet::txn trivet::thread
                trivet::inprocess trivet::file trivet::sqlite trivet::backends)
+
+include(orders.cmake)
+add_dependencies(shop shop_orders)

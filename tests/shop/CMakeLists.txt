@@ -11,6 +11,9 @@ target_link_libraries(
   shop_sources PUBLIC trivet::ring trivet::lock trivet::txn trivet::thread
                       trivet::inprocess trivet::file trivet::sqlite
                       trivet::backends)
+include(${shop}/orders.cmake)
+set(orders ${CMAKE_CURRENT_BINARY_DIR}/orders.csv)
+add_dependencies(shop_sources shop_orders)
 add_executable(shop_program ${shop}/main.cc)
 trivet_compile_options(shop_program)
 target_link_libraries(shop_program PRIVATE shop_sources)
@@ -26,7 +29,7 @@ if(TARGET trivet_testkit)
               LABELS conformance)
 endif()
 target_compile_definitions(shop_parts_test
-                           PRIVATE SHOP_ORDERS="${shop}/orders.csv")
+                           PRIVATE SHOP_ORDERS="${orders}")
 
 # Whole runs, with all that goes wrong in them. Those of a few seconds each are
 # run under the sanitizers too; the kills, which take minutes, are not.
@@ -57,15 +60,13 @@ endif()
 foreach(test IN LISTS tests)
   target_compile_definitions(
     ${test} PRIVATE SHOP_PROGRAM="$<TARGET_FILE:shop_program>"
-                    SHOP_ORDERS="${shop}/orders.csv")
+                    SHOP_ORDERS="${orders}")
   add_dependencies(${test} shop_program)
 endforeach()
 
-find_program(TRIVET_AWK NAMES awk mawk gawk)
-if(TRIVET_AWK)
-  add_test(NAME shop.OrdersFileIsWhatItsScriptWrites
-           COMMAND sh -c "\"$1\" -f \"$2/orders.awk\" | cmp - \"$2/orders.csv\""
-                   sh ${TRIVET_AWK} ${shop})
-  set_tests_properties(shop.OrdersFileIsWhatItsScriptWrites
-                       PROPERTIES LABELS examples)
-endif()
+add_test(NAME shop.OrdersFileIsWhatItsScriptWrites
+         COMMAND ${CMAKE_COMMAND} -E sha1sum ${orders})
+set_tests_properties(
+  shop.OrdersFileIsWhatItsScriptWrites
+  PROPERTIES LABELS examples
+             PASS_REGULAR_EXPRESSION 561453ed56ffc7ce3c71b35152b8743344b5994d)
