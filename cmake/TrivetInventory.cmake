@@ -3,10 +3,6 @@
 #
 #   source PATH              a source file of some target
 #   skipped FOLDER           a folder that this configuration leaves out
-#   headers COMPONENT FOLDER a folder of public headers
-#   links COMPONENT TARGET   what the component links publicly
-#   uses COMPONENT TARGET    what the component links privately
-#   folder COMPONENT FOLDER  where the component's sources stand
 
 function(trivet_inventory_sources folder out)
   set(lines "")
@@ -37,21 +33,6 @@ function(trivet_write_inventory file)
   foreach(source IN LISTS left_out)
     cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
     string(APPEND lines "source ${source}\n")
-  endforeach()
-  get_property(components GLOBAL PROPERTY TRIVET_COMPONENTS)
-  foreach(component IN LISTS components)
-    get_property(folder GLOBAL PROPERTY TRIVET_${component}_FOLDER)
-    cmake_path(RELATIVE_PATH folder BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
-    string(APPEND lines "folder ${component} ${folder}\n")
-    foreach(fact "HEADERS headers" "PUBLIC_DEPS links" "PRIVATE_DEPS uses")
-      separate_arguments(fact)
-      list(GET fact 0 property)
-      list(GET fact 1 word)
-      get_property(values GLOBAL PROPERTY TRIVET_${component}_${property})
-      foreach(value IN LISTS values)
-        string(APPEND lines "${word} ${component} ${value}\n")
-      endforeach()
-    endforeach()
   endforeach()
 
   get_property(skipped GLOBAL PROPERTY TRIVET_ROOMS_LEFT_OUT)

@@ -25,9 +25,14 @@ option(TRIVET_BUILD_CLI "Build the tool trivet" ${PROJECT_IS_TOP_LEVEL})
 option(TRIVET_BUILD_TESTKIT "Build trivet::testkit, the simulator"
        ${PROJECT_IS_TOP_LEVEL})
 option(TRIVET_INSTALL "Define trivet's install rules" ${PROJECT_IS_TOP_LEVEL})
+set(needs_SQLITE "libsqlite3")
+set(needs_REDIS "hiredis")
+set(needs_ZOOKEEPER "no client library")
+set(needs_ETCD "gRPC and protobuf")
+set(needs_POSTGRES "libpq")
 foreach(client SQLITE REDIS ZOOKEEPER ETCD POSTGRES)
   set(TRIVET_WITH_${client} AUTO CACHE STRING
-      "Build this adapter: ON, OFF, or AUTO: where its library is found")
+      "Build this adapter, which needs ${needs_${client}}: ON, OFF, or AUTO (if it can be built)")
   set_property(CACHE TRIVET_WITH_${client} PROPERTY STRINGS AUTO ON OFF)
   if(NOT TRIVET_WITH_${client} MATCHES "^(AUTO|ON|OFF)$")
     message(FATAL_ERROR "TRIVET_WITH_${client} is '${TRIVET_WITH_${client}}'; "

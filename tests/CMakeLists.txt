@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Rooms as in src/. A room's tests are built where what they test is built.
-if(TRIVET_BUILD_MUTANTS AND TARGET trivet_testkit)
-  add_subdirectory(mutants)
-endif()
+add_subdirectory(mutants)
 add_subdirectory(host)
 add_subdirectory(internal)
 foreach(module ring lock txn)

@@ -21,12 +21,12 @@ import sys
 
 CORE = ("include/trivet", "src/host", "src/internal", "src/lock", "src/ring",
         "src/txn")
-NOT_CORE = ("include/trivet/testing", "src/internal/child_process")
+NOT_CORE = ("include/trivet/testing",)
 REASONS = "cmake/ci/coverage_gaps.txt"
 
 # Statements, with their blocks, that only a planted bug, a broken invariant or
 # the compiler reaches.
-EXEMPT = ("TRIVET_MUTANT(", "TRIVET_INVARIANT(", "constexpr std::array<")
+EXEMPT = ("TRIVET_INVARIANT(", "constexpr std::array<")
 
 
 def is_core(name):

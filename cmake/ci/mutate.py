@@ -53,7 +53,7 @@ def places(root):
                 code = line.split("//")[0]
                 if (not code.strip() or code.lstrip().startswith("#")
                         or "TRIVET_INVARIANT" in code
-                        or "TRIVET_MUTANT" in code or "static_assert" in code
+                        or "static_assert" in code
                         or "template" in code or "// equivalent:" in line):
                     continue
                 for pattern, to in FLIPS:

@@ -6,12 +6,12 @@
 
 core_packages="cmake ninja-build g++ libabsl-dev libxxhash-dev libsqlite3-dev"
 tool_packages="$core_packages libcli11-dev nlohmann-json3-dev"
-test_packages="$tool_packages libgmock-dev"
+test_packages="$tool_packages libgmock-dev git"
 release_packages="$tool_packages libhiredis-dev libpq-dev"
 bench_packages="$core_packages libbenchmark-dev nlohmann-json3-dev pkg-config
                 libmemcached-dev"
-ci_packages="$test_packages $release_packages $bench_packages git file dpkg-dev
-             clang clang-tidy-22 libclang-rt-dev llvm libgrpc++-dev
+ci_packages="$test_packages $release_packages $bench_packages file dpkg-dev
+             clang clang-format clang-tidy-22 libclang-rt-dev llvm libgrpc++-dev
              libprotobuf-dev protobuf-compiler protobuf-compiler-grpc"
 check_packages="$ci_packages ccache clang-tidy-19 spin python3-minimal
                 g++-aarch64-linux-gnu g++-s390x-linux-gnu qemu-user-static"

@@ -4,3 +4,5 @@ set(CMAKE_BUILD_TYPE Release CACHE STRING "")
 set(BUILD_SHARED_LIBS ON CACHE BOOL "")
 set(TRIVET_WERROR ON CACHE BOOL "")
 set(TRIVET_BUILD_MUTANTS OFF CACHE BOOL "")
+# Every component must link all that it uses.
+set(CMAKE_SHARED_LINKER_FLAGS -Wl,--no-undefined CACHE STRING "")

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=sh disable=SC2046,SC2086,SC2154,SC2034
 #
-# Runs clang-tidy. Sourced by cmake/dev.sh.
+# Runs clang-tidy and clang-format. Sourced by cmake/dev.sh.
 
 # Files that tests, bench and examples had in this commit are not checked.
 tidy_baseline=99f5c45
@@ -36,7 +36,19 @@ run_tidy() {
 
 # For CI: all checks but the static analyzer, which takes most of the time.
 # Version 22 skips system headers and is several times faster than 19.
-lint() { run_tidy clang-tidy-22 '-clang-analyzer-*' "$@"; }
+lint() {
+  run_tidy clang-tidy-22 '-clang-analyzer-*' "$@"
+  style
+}
+
+style() {
+  say "clang-format, licence lines and absolute paths"
+  clang-format --dry-run -Werror $(tidy_files) $(find include src -name '*.h')
+  git grep -L SPDX-License-Identifier -- '*.h' '*.cc' '*.cmake' '*.sh' \
+    '*CMakeLists.txt' | grep . && fail "these files lack the licence line"
+  ! git grep -InE '(^|[ "=])/(home|root|tmp)/' ||
+    fail "these lines name a path of one machine"
+}
 
 # Adds the analyzer, of version 19. That of 22 takes parameters passed by value
 # to be destroyed twice.

@@ -5,7 +5,6 @@ trivet_library(
   NAME host
   SOURCES monotonic_time.cc ../internal/crc32c.cc ../internal/random.cc
           ../internal/call_gate.cc ../internal/fork_generation.cc
-          ../internal/transcript.cc
   PUBLIC_DEPS absl::any_invocable absl::core_headers absl::function_ref
               absl::status absl::statusor absl::synchronization absl::time
               Threads::Threads)

@@ -106,6 +106,12 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   Pump(Executor* executor, Machine machine)
       : executor_(executor), machine_(std::move(machine)) {}
 
+  // Called with the mutex held.
+  virtual void Step(Machine* machine, MonotonicTime now, Event&& event,
+                    Effects* effects) {
+    machine->Step(now, std::move(event), effects);
+  }
+
   // Acts on what the machine wants. Called by one thread at a time, in the
   // order of the steps, without the mutex. Looks at IsOpen() before every call
   // to a host interface, because the call before may have destroyed the driver.
@@ -179,7 +185,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   size_t StepBatch(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     const size_t count = std::min(queue_.size(), kStepsPerBatch);
     for (size_t i = 0; i < count; ++i) {
-      machine_.Step(now, std::move(queue_.front()), &effects_);
+      Step(&machine_, now, std::move(queue_.front()), &effects_);
       queue_.pop_front();
     }
     return count;

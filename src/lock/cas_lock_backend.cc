@@ -22,7 +22,6 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/crc32c.h"
-#include "src/internal/mutant.h"
 #include "src/internal/mutex_lock.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/cas_register.h"
@@ -128,7 +127,6 @@ class CasLockBackend::Impl
     std::string store_key;
     int conflicts = 0;
     uint64_t number = 0;
-    MonotonicTime read_sent_at;
 
     // Of an Inspect, which only reads: where to put what it found.
     std::optional<LeaseHolder>* holder = nullptr;
@@ -198,7 +196,6 @@ void CasLockBackend::Impl::Begin(const CallPtr& call) {
 }
 
 void CasLockBackend::Impl::Read(const CallPtr& call) {
-  call->read_sent_at = executor_->Now();
   store_->Get(call->store_key, [weak = weak_from_this(),
                                 call](absl::StatusOr<VersionedValue> content) {
     const auto self = weak.lock();
@@ -244,20 +241,16 @@ std::optional<CasRegister> CasLockBackend::Impl::Next(const Call& call,
   if (call.method == Method::kRenew) return std::nullopt;
   if (!seen.IsFree() && !HasRunOut(call, version, seen)) return std::nullopt;
   // Unique would not do: a resource tells by its size which token is later.
-  const uint64_t token = TRIVET_MUTANT(cas_token_only_unique)
-                             ? internal::Crc32c(call.key.lease_id)
-                             : version + 1;
+  const uint64_t token = version + 1;
   return CasRegister{call.key.lease_id, call.key.owner, call.ttl, token, 0};
 }
 
 bool CasLockBackend::Impl::HasRunOut(const Call& call, uint64_t version,
                                      const CasRegister& seen) {
   const MonotonicTime now = executor_->Now();
-  // Counted from the send, the holder's write may be younger than the count.
-  const MonotonicTime since =
-      TRIVET_MUTANT(cas_watch_from_send) ? call.read_sent_at : now;
+  // Count from the reply: the holder may have written after the read was sent.
   const internal::MutexLock lock(&mu_);
-  return watch_.Saw(call.store_key, version, since, now) >= seen.ttl;
+  return watch_.Saw(call.store_key, version, /*since=*/now, now) >= seen.ttl;
 }
 
 void CasLockBackend::Impl::Write(const CallPtr& call, uint64_t version,
@@ -284,10 +277,6 @@ void CasLockBackend::Impl::OnWritten(const CallPtr& call,
     return Finish(call, LeaseGrant{FencingToken{0, lease.token}, lease.ttl});
   }
   if (!absl::IsAborted(written)) return Finish(call, written);
-  if (TRIVET_MUTANT(cas_conflict_is_loss)) return Finish(call, std::nullopt);
-  if (TRIVET_MUTANT(cas_own_conflict_is_grant) && lease.beat > 0) {
-    return Finish(call, LeaseGrant{FencingToken{0, lease.token}, lease.ttl});
-  }
   // Who was faster? It may have been an earlier request for this same lease.
   if (++call->conflicts < kConflictsMax && executor_->Now() < call->deadline) {
     return Read(call);

@@ -12,7 +12,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/internal/mutant.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -78,7 +77,7 @@ absl::Status CheckFence(std::optional<FencingToken> highest,
         ToString(*highest) +
         "; the lock's store was rebuilt, and a person must Adopt one of them");
   }
-  if (token.value < highest->value && !TRIVET_MUTANT(stale_token_admitted)) {
+  if (token.value < highest->value) {
     return absl::FailedPreconditionError(
         "fencing token " + ToString(token) + " is stale: a holder with " +
         ToString(*highest) + " has already written");

@@ -16,7 +16,6 @@
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutant.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -164,9 +163,6 @@ void LeaseMachine::On(Acquired&& event, Effects* effects) {
   // L5: the first token is kept; while held there is nothing to learn.
   if (state_ == LeaseState::kHeld) return;
   if (reply.Refused()) return;
-  if (TRIVET_MUTANT(late_grant_kept) && IsUsable(reply)) {
-    return Hold(reply, effects);
-  }
   // L4, L5: it was granted, or may have been, when nobody wants it any more. A
   // release that is under way may have overtaken it.
   if (state_ == LeaseState::kReleasing) return AskToRelease(effects);
@@ -180,10 +176,6 @@ void LeaseMachine::On(Renewed&& event, Effects* effects) {
   if (IsWanted()) return OnConfirmReply(reply, effects);
   if (state_ == LeaseState::kHeld) return OnRenewReply(reply, effects);
   // L5: a late reply never extends past loss.
-  if (TRIVET_MUTANT(late_reply_extends) && state_ == LeaseState::kLost &&
-      IsUsable(reply)) {
-    Hold(reply, effects);
-  }
 }
 
 void LeaseMachine::On(Released&& event, Effects* effects) {
@@ -213,8 +205,7 @@ void LeaseMachine::OnAcquireReply(const Reply& reply, Effects* effects) {
     // L1: if an earlier request may have made this grant, or the answer took
     // too long, the lease is ours but nobody knows for how long. Asking for
     // more tells.
-    const bool doubtful = doubtful_ && !TRIVET_MUTANT(doubtful_grant_believed);
-    const bool sure = reply.current && !doubtful && IsUsable(reply);
+    const bool sure = reply.current && !doubtful_ && IsUsable(reply);
     if (sure) return Hold(reply, effects);
     confirming_ = true;
     return AskAndWait(effects);
@@ -253,13 +244,11 @@ void LeaseMachine::OnRenewReply(const Reply& reply, Effects* effects) {
     return;
   }
   if (reply.grant == nullptr) {
-    if (TRIVET_MUTANT(refusal_ignored)) return;
     return Lose(absl::FailedPreconditionError(
                     "the backend has ended the lease before its time"),
                 effects);
   }
-  if (reply.grant->token != token_ &&  // L7
-      !TRIVET_MUTANT(token_change_ignored)) {
+  if (reply.grant->token != token_) {  // L7
     return Lose(absl::FailedPreconditionError(
                     "the lease was granted anew: token " + ToString(token_) +
                     " became " + ToString(reply.grant->token)),
@@ -308,7 +297,7 @@ MonotonicTime LeaseMachine::Answered(uint64_t request) {
   if (found == sent_.end()) return MonotonicTime::InfinitePast();
   const MonotonicTime at = found->at;
   sent_.erase(found);
-  return TRIVET_MUTANT(deadline_from_reply) ? now_ : at;
+  return at;
 }
 
 void LeaseMachine::Failed(const absl::Status& error, Effects* effects) {
@@ -331,14 +320,12 @@ void LeaseMachine::TryAgainLater(Effects* effects) {
                                     attempts_++, random);
   if (state_ == LeaseState::kAcquiring) {
     Enter(LeaseState::kWaiting, absl::OkStatus(), effects);
-    if (TRIVET_MUTANT(hints_relied_on)) act_at_ = limit_at_;  // L6
   }
 }
 
 // L1: counts from the moment of sending, on the faster of the two clocks.
 MonotonicTime LeaseMachine::ValidUntil(const Reply& reply) const {
-  const double rate =
-      TRIVET_MUTANT(clock_rate_ignored) ? 1 : options_.clock_rate_bound;
+  const double rate = options_.clock_rate_bound;
   return reply.sent_at + (reply.grant->granted_ttl / rate - options_.margin);
 }
 
@@ -366,9 +353,6 @@ void LeaseMachine::Extend(const Reply& reply) {
 }
 
 void LeaseMachine::StartRelease(absl::Status why, Effects* effects) {
-  if (IsWanted() && TRIVET_MUTANT(given_up_is_free)) {  // L4
-    return Enter(LeaseState::kReleased, std::move(why), effects);
-  }
   Enter(LeaseState::kReleasing, std::move(why), effects);
   attempts_ = 0;
   limit_at_ = now_ + options_.ttl;

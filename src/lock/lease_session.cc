@@ -11,7 +11,6 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/mutant.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
 #include "src/internal/wait.h"
@@ -93,9 +92,7 @@ absl::Status Lease::Session::CheckHeld() const {
     if (!ended_.ok()) return About(ended_);
     valid_until = valid_until_;
   }
-  if (executor_->Now() < valid_until || TRIVET_MUTANT(pause_unnoticed)) {
-    return absl::OkStatus();
-  }
+  if (executor_->Now() < valid_until) return absl::OkStatus();
   return About(absl::FailedPreconditionError("the lease ran out"));
 }
 
@@ -182,9 +179,6 @@ std::vector<Lease::Session::Callback> Lease::Session::Apply(
       token_ = change.token;
       if (!given_back_) {
         valid_until_ = change.valid_until;
-        if (acquired_ != nullptr && TRIVET_MUTANT(validity_from_delivery)) {
-          valid_until_ = MonotonicTime() + (valid_until_ - executor_->Now());
-        }
         ended_ = absl::OkStatus();
       }
       if (acquired_ != nullptr) {
@@ -206,7 +200,7 @@ std::vector<Lease::Session::Callback> Lease::Session::Apply(
       lost_ = change.state == LeaseState::kLost;
       valid_until_ = MonotonicTime::InfinitePast();
       if (lost_) ended_ = change.why;
-      if (lost_ && on_lost_ != nullptr && !TRIVET_MUTANT(loss_not_told)) {
+      if (lost_ && on_lost_ != nullptr) {
         callbacks.push_back(Telling(std::move(on_lost_), About(change.why)));
       }
       for (ReleaseDone& release : releases_) {
@@ -224,10 +218,6 @@ std::vector<Lease::Session::Callback> Lease::Session::Apply(
 
 void Lease::Session::Deliver(LockClient::LockDone done) {
   if (OpenClient() == nullptr) return std::move(done)(ClientIsGone());
-  if (TRIVET_MUTANT(validity_from_delivery)) {
-    const internal::MutexLock lock(&mu_);
-    valid_until_ = executor_->Now() + (valid_until_ - MonotonicTime());
-  }
   std::move(done)(Lease(shared_from_this()));
 }
 

@@ -2,7 +2,10 @@
 # The simulator and its checkers. The core needs host alone; what is about
 # leases or transactions is there where that module is built.
 set(sources
-    ../internal/child_process.cc
+    checkers/exclusion_checker.cc
+    checkers/log_checker.cc
+    checkers/progress_checker.cc
+    checkers/violations.cc
     conformance/executor_suite.cc
     conformance/log_store_suite.cc
     conformance/log_survival.cc
@@ -11,43 +14,52 @@ set(sources
     conformance/promise.cc
     conformance/transport_suite.cc
     conformance/versioned_store_suite.cc
-    dice.cc
-    exclusion_checker.cc
-    fault_options.cc
-    faulty_log_store.cc
-    faulty_transport.cc
-    history_wire.cc
-    local_log.cc
-    log_checker.cc
-    log_file.cc
-    node.cc
-    process.cc
-    progress_checker.cc
-    replay_file.cc
-    script_folder.cc
-    shared_log.cc
-    shrink.cc
-    sim_flags.cc
-    sim_main.cc
-    simulation.cc
-    sweep.cc
-    trace.cc
-    transcripts.cc
-    violations.cc
-    world.cc)
+    faults/fault_options.cc
+    faults/faulty_log_store.cc
+    faults/faulty_transport.cc
+    recorder/transcript.cc
+    recorder/transcripts.cc
+    runner/child_process.cc
+    runner/history_wire.cc
+    runner/replay_file.cc
+    runner/script_folder.cc
+    runner/shrink.cc
+    runner/sim_flags.cc
+    runner/sim_main.cc
+    runner/sweep.cc
+    simulator/dice.cc
+    simulator/local_log.cc
+    simulator/log_file.cc
+    simulator/node.cc
+    simulator/process.cc
+    simulator/shared_log.cc
+    simulator/simulation.cc
+    simulator/trace.cc
+    simulator/world.cc)
 set(modules "")
 if(TARGET trivet_lock)
-  list(APPEND sources conformance/lock_backend_suite.cc faulty_lock_backend.cc
-       fencing_checker.cc grant_checker.cc sim_lock_backend.cc)
+  list(APPEND sources
+       checkers/fencing_checker.cc
+       checkers/grant_checker.cc
+       conformance/lock_backend_suite.cc
+       faults/faulty_lock_backend.cc
+       simulator/sim_lock_backend.cc)
   list(APPEND modules trivet::lock)
 endif()
 if(TARGET trivet_ring)
-  list(APPEND sources ring_agreement_checker.cc)
+  list(APPEND sources
+       checkers/ring_agreement_checker.cc)
   list(APPEND modules trivet::ring)
 endif()
 if(TARGET trivet_txn)
-  list(APPEND sources atomicity_checker.cc conformance/resource_suite.cc
-       faulty_resource.cc isolation_checker.cc told_checker.cc)
+  list(APPEND sources
+       checkers/atomicity_checker.cc
+       checkers/isolation_checker.cc
+       checkers/told_checker.cc
+       conformance/resource_suite.cc
+       faults/faulty_resource.cc
+       recorder/script.cc
+       recorder/txn_recorder.cc)
   list(APPEND modules trivet::txn)
 endif()
 trivet_library(
@@ -57,3 +69,6 @@ trivet_library(
   PUBLIC_DEPS trivet::host ${modules} absl::any_invocable absl::function_ref
               absl::status absl::statusor absl::time
   PRIVATE_DEPS absl::core_headers absl::memory absl::strings absl::synchronization)
+if(TARGET trivet_txn)
+  target_compile_definitions(trivet_testkit PRIVATE TRIVET_HAS_TXN)
+endif()

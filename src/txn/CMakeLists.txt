@@ -15,7 +15,7 @@ trivet_library(
           participant_horizon.cc
           participant_machine.cc
           participant_replay.cc
-          script.cc
+          step_hook.cc
           transaction.cc
   PUBLIC_DEPS trivet::host absl::any_invocable absl::btree absl::flat_hash_map
               absl::flat_hash_set absl::function_ref absl::hash absl::span absl::status

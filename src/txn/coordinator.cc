@@ -23,7 +23,6 @@
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutant.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/pump.h"
 #include "src/internal/quoted.h"
@@ -32,7 +31,7 @@
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
 #include "src/txn/peer_table.h"
-#include "src/txn/script.h"
+#include "src/txn/step_hook.h"
 #include "src/txn/txn_driver.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
@@ -123,9 +122,9 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
 
   Impl(const internal::TxnPorts& ports, RoleIdentity self, PeerTable table,
        const CoordinatorOptions& options, CoordinatorMachine machine,
-       std::unique_ptr<internal::ScriptWriter> script)
+       internal::StepHook<CoordinatorMachine> hook)
       : TxnDriver(ports, self.epoch, internal::Mailer::Peers::kParticipants,
-                  std::move(table), std::move(machine), std::move(script)),
+                  std::move(table), std::move(machine), std::move(hook)),
         self_(std::move(self)),
         options_(options) {}
 
@@ -289,9 +288,7 @@ void Coordinator::Impl::Perform(Effects& effects) {
   // beside the stop was wanted before it: its records are refused by the log,
   // not by us, so that their callers hear of it.
   if (effects.stopped.has_value()) {
-    const bool deposed =
-        TRIVET_MUTANT(failure_told_as_fencing) && options_.epoch.has_value();
-    Stop(deposed ? absl::AbortedError("deposed") : *effects.stopped);
+    Stop(*effects.stopped);
   }
   Report(effects);
   WriteAndSend(effects);
@@ -310,7 +307,6 @@ void Coordinator::Impl::Report(Effects& effects) {
   }
   for (CoordinatorMachine::Finished& finished : effects.finished) {
     RunDone done = take(finished.call);
-    if (!finished.decision && TRIVET_MUTANT(unknown_outcome_untold)) continue;
     Answer(std::move(done), Outcome{{self_.name, finished.number},
                                     finished.decision,
                                     std::move(finished.reason)});
@@ -325,8 +321,7 @@ void Coordinator::Impl::CheckDrained() {
   // Nothing is begun any more, so what is in flight only gets less.
   const size_t in_flight = Inspect(
       [](const CoordinatorMachine& machine) { return machine.in_flight(); });
-  const bool waits = in_flight > 0 && !TRIVET_MUTANT(drained_before_acks);
-  if (waits && Health().ok()) return;
+  if (in_flight > 0 && Health().ok()) return;
   std::vector<Callback> drains;
   {
     const internal::MutexLock lock(&calls_mu_);
@@ -401,12 +396,14 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
   }
   const uint64_t seed = internal::JitterSeed(name, self.epoch);
   CoordinatorMachine machine(self, options, seed, claimed->records);
-  auto script = internal::ScriptWriter::Start(self, options, seed,
-                                              claimed->records, table);
+  internal::StepHook<CoordinatorMachine> hook;
+  if (const auto make = internal::StepHooksOfThisThread().coordinator) {
+    hook = make(self, options, seed, claimed->records, table);
+  }
   // Not make_shared: timers hold weak pointers.
-  std::shared_ptr<Impl> impl(new Impl(
-      {executor, transport, log, std::move(name)}, std::move(self),
-      std::move(table), options, std::move(machine), std::move(script)));
+  std::shared_ptr<Impl> impl(
+      new Impl({executor, transport, log, std::move(name)}, std::move(self),
+               std::move(table), options, std::move(machine), std::move(hook)));
   impl->Enqueue(Ticked{});
   return std::unique_ptr<Coordinator>(new Coordinator(std::move(impl)));
 }

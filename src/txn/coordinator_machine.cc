@@ -22,7 +22,6 @@
 #include "absl/types/span.h"
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutant.h"
 #include "src/txn/coordinator_state.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
@@ -76,8 +75,6 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   absl::StatusOr<std::optional<Decision>> OutcomeOf(TxnNumber number) const {
     const CoordinatorTxn* const txn = table_.Find(number);
     if (txn == nullptr) {
-      if (TRIVET_MUTANT(outcome_presumed)) return Decision::kAbort;
-      if (TRIVET_MUTANT(let_go_is_undecided)) return std::optional<Decision>();
       return absl::NotFoundError(absl::StrCat("transaction ", number.epoch, ".",
                                               number.sequence,
                                               " is not retained"));
@@ -199,8 +196,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     CoordinatorTxn* const txn = table_.Find(number);
     Member* const member = txn == nullptr ? nullptr : txn->Find(from);
     if (txn != nullptr && txn->state == State::kPreparing) {
-      const bool first = member != nullptr &&
-                         (!member->vote || TRIVET_MUTANT(second_vote_counted));
+      const bool first = member != nullptr && !member->vote;
       if (first) Count(number, txn, member, reply.vote);
     } else if (reply.vote.kind == Vote::kYes) {
       Answer(from, number, txn, member);
@@ -209,9 +205,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
 
   void Count(TxnNumber number, CoordinatorTxn* txn, Member* member,
              const Vote& vote) {
-    const bool first = !member->vote || TRIVET_MUTANT(second_vote_counted);
     // C5: only the first vote of a participant counts.
-    TRIVET_INVARIANT(first, "C5");
+    TRIVET_INVARIANT(!member->vote, "C5");
     member->vote = vote.kind;
     if (vote.kind == Vote::kNo) {  // CO-4
       return Abort(
@@ -236,14 +231,9 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       return Drop(number, txn);
     }
     txn->state = State::kDeciding;  // CO-9
-    if (!TRIVET_MUTANT(late_abort_taken)) Disarm(txn);
-    if (TRIVET_MUTANT(caller_told_before_durable)) {
-      Tell(number, txn, Decision::kCommit, "");
-    }
-    Write(TRIVET_MUTANT(lazy_commit_record) ? Durability::kLazy
-                                            : Durability::kForced,
-          std::move(record), {CoordinatorNote::kCommitDecided, number},
-          &txn->decided_ticket);
+    Disarm(txn);
+    Write(Durability::kForced, std::move(record),
+          {CoordinatorNote::kCommitDecided, number}, &txn->decided_ticket);
   }
 
   // --- Aborts --------------------------------------------------------------
@@ -251,9 +241,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   void On(AbortRequested abort) {
     std::optional<TxnNumber> found;
     table_.ForEach([&](TxnNumber number, const CoordinatorTxn& txn) {
-      const bool in_time =
-          txn.state == State::kPreparing ||
-          (txn.state == State::kDeciding && TRIVET_MUTANT(late_abort_taken));
+      const bool in_time = txn.state == State::kPreparing;
       if (txn.call == abort.call && in_time) {
         found = number;
       }
@@ -305,9 +293,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   void OnDecisionDurable(TxnNumber number, CoordinatorTxn* txn) {
     txn->state = State::kCommitting;
     txn->decided_durable = true;
-    if (!TRIVET_MUTANT(outcome_waits_for_acks)) {
-      Tell(number, txn, Decision::kCommit, "");
-    }
+    Tell(number, txn, Decision::kCommit, "");
     for (Member& member : txn->members) {
       member.work = std::string();
       if (member.vote == Vote::kReadOnly) Unpin(member.participant, number);
@@ -318,9 +304,6 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   // `txn`, if there is one, is Deciding on this append.
   void OnLostAppend(const absl::Status& status, TxnNumber number,
                     CoordinatorTxn* txn) {
-    if (TRIVET_MUTANT(failed_decision_write_is_abort) && txn != nullptr) {
-      return Abort(number, txn, "the log failed");
-    }
     if (!stopped_) Stop(status);
     if (txn == nullptr) return;
     if (absl::IsAborted(status)) {  // CO-12: its only attempt was refused.
@@ -370,12 +353,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     }
     member->acked = true;  // CO-14
     Unpin(from, number);
-    if (--txn->unacked == 0 || TRIVET_MUTANT(forget_before_all_acks)) {
-      txn->unacked = 0;
+    if (--txn->unacked == 0) {
       --in_flight_;
-      if (TRIVET_MUTANT(outcome_waits_for_acks) && txn->call != 0) {
-        Tell(number, txn, Decision::kCommit, "");
-      }
       Disarm(txn);
       EndIfDone(number, txn);
     }
@@ -413,15 +392,11 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
               const Member* member) {
     if (txn == nullptr) {
       // CO-18: I am deposed, or was never asked to begin it.
-      if (number >= table_.Next() && !TRIVET_MUTANT(deposed_answers)) return;
+      if (number >= table_.Next()) return;
       SendAbort(to, number, nullptr, nullptr);      // CO-17
     } else if (txn->state != State::kCommitting) {  // CO-8
-      if (TRIVET_MUTANT(inquiry_answered_while_preparing)) {
-        SendAbort(to, number, txn, member);
-      }
-    } else if (member != nullptr &&
-               (member->vote == Vote::kYes ||
-                TRIVET_MUTANT(commit_to_read_only_voter))) {
+      // Undecided, so there is no answer yet.
+    } else if (member != nullptr && member->vote == Vote::kYes) {
       SendCommit(to, number, *txn);  // CO-15
     } else {  // CO-16: its branch left when it voted read-only.
       SendAbort(to, number, txn, member);
@@ -490,9 +465,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     TRIVET_INVARIANT(txn == nullptr || !txn->decided_durable || !yes_voter,
                      "C1");
     // C3: an unknown id means abort only if it was begun, in epochs up to this.
-    TRIVET_INVARIANT(txn != nullptr || number < table_.Next() ||
-                         TRIVET_MUTANT(deposed_answers),
-                     "C3");
+    TRIVET_INVARIANT(txn != nullptr || number < table_.Next(), "C3");
     Send(to, DecisionNotice{Key(number), Decision::kAbort});
   }
 
@@ -529,7 +502,6 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   // Tells the caller. Every way to an outcome comes here once.
   void Tell(TxnNumber number, CoordinatorTxn* txn,
             std::optional<Decision> decision, std::string reason) {
-    if (TRIVET_MUTANT(caller_told_before_durable) && txn->told) return;
     txn->told = true;
     out_->finished.push_back({txn->call, number, decision, std::move(reason)});
   }

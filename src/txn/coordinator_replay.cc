@@ -17,7 +17,6 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutant.h"
 #include "src/txn/coordinator_state.h"
 #include "src/txn/live_records.h"
 #include "src/txn/option_check.h"
@@ -56,9 +55,7 @@ void Restore(const CommitDecided& record, CoordinatorTxn* txn) {
 
 CoordinatorState::CoordinatorState(RoleIdentity self, size_t max_in_flight,
                                    absl::Span<const LoggedRecord> recovered)
-    : self_(std::move(self)),
-      table_(TRIVET_MUTANT(id_reused_after_restart) ? 1 : self_.epoch,
-             4 * max_in_flight) {
+    : self_(std::move(self)), table_(self_.epoch, 4 * max_in_flight) {
   TRIVET_INVARIANT(absl::StrContains(self_.name, "#"),
                    "REQUIRES of the constructor");
   Replay(recovered);
@@ -83,7 +80,7 @@ void CoordinatorState::Replay(absl::Span<const LoggedRecord> recovered) {
   for (const auto& [number, fact] : facts) {
     const bool nobody_waits =
         fact.ended || fact.record == nullptr || fact.record->yes_voters.empty();
-    if (nobody_waits || TRIVET_MUTANT(answers_before_replay)) continue;
+    if (nobody_waits) continue;
     CoordinatorTxn* const txn = table_.Recover(number);
     Restore(*fact.record, txn);
     ++in_flight_;

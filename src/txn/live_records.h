@@ -29,7 +29,6 @@
 #include <utility>
 #include <vector>
 
-#include "src/internal/mutant.h"
 #include "src/txn/log_lag.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
@@ -91,9 +90,7 @@ class LiveRecords {
   // Nothing before this index is needed.
   LogIndex TrimBefore() const {
     const bool oldest_is_in_flight = entries_.empty() || first_ == unappended_;
-    if (oldest_is_in_flight || TRIVET_MUTANT(trim_leaves_hole)) {
-      return last_index_ + 1;
-    }
+    if (oldest_is_in_flight) return last_index_ + 1;
     return entries_.front().index;
   }
 
@@ -102,7 +99,6 @@ class LiveRecords {
   // with what is forced anyway. They cost no sync then, so they may come
   // sooner.
   bool CompactionIsDue(bool rides) const {
-    if (TRIVET_MUTANT(logs_never_compacted)) return false;
     return copies_last_ == 0 && first_ < unappended_ &&
            last_index_ - entries_.front().index >
                std::max(rides ? lag_.min_riding : lag_.min,
@@ -113,10 +109,7 @@ class LiveRecords {
   // those in flight, and keeps the copies' tickets instead. At least one: whose
   // the log is.
   void BeginCopies() { copies_first_ = next_; }
-  void EndCopies() {
-    copies_last_ = next_ - 1;
-    if (TRIVET_MUTANT(copies_trusted_in_flight)) EndCompaction();
-  }
+  void EndCopies() { copies_last_ = next_ - 1; }
 
   size_t live() const { return live_; }
 

@@ -19,7 +19,7 @@
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
 #include "src/txn/peer_table.h"
-#include "src/txn/script.h"
+#include "src/txn/step_hook.h"
 #include "src/txn/txn_driver.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
@@ -73,10 +73,9 @@ absl::Status CheckOwn(const std::vector<LoggedRecord>& records,
 class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
  public:
   Impl(const internal::TxnPorts& ports, Resource* resource, Epoch epoch,
-       PeerTable table, Machine machine,
-       std::unique_ptr<internal::ScriptWriter> script)
+       PeerTable table, Machine machine, internal::StepHook<Machine> hook)
       : TxnDriver(ports, epoch, internal::Mailer::Peers::kCoordinators,
-                  std::move(table), std::move(machine), std::move(script)),
+                  std::move(table), std::move(machine), std::move(hook)),
         resource_(resource) {}
 
   void Receive(Envelope&& envelope);
@@ -261,12 +260,14 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
   const RoleIdentity self{name, table.Intern(name), epoch};
   const uint64_t seed = internal::JitterSeed(name, epoch);
   Machine machine(self, options, seed, claimed->records);
-  auto script = internal::ScriptWriter::Start(self, options, seed,
-                                              claimed->records, table);
+  internal::StepHook<Machine> hook;
+  if (const auto make = internal::StepHooksOfThisThread().participant) {
+    hook = make(self, options, seed, claimed->records, table);
+  }
   // Not make_shared: timers hold weak pointers.
   std::shared_ptr<Impl> impl(
       new Impl({executor, transport, log, std::move(name)}, resource, epoch,
-               std::move(table), std::move(machine), std::move(script)));
+               std::move(table), std::move(machine), std::move(hook)));
   impl->Enqueue(Ticked{});
   return std::unique_ptr<Participant>(new Participant(std::move(impl)));
 }

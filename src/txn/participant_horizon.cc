@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "src/internal/invariant.h"
-#include "src/internal/mutant.h"
 #include "src/txn/participant_state.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
@@ -120,8 +119,7 @@ void ParticipantState::CheckFinished(const TxnKey& txn, LocalBranch* branch) {
 
 void ParticipantState::LetGoPassed(PeerId coordinator, Peer* peer) {  // PA-27
   // P5: a horizon is durable before what it lets go is trimmed.
-  const TxnNumber passed =
-      TRIVET_MUTANT(trimmed_before_horizon) ? peer->heard : peer->durable;
+  const TxnNumber passed = peer->durable;
   while (!peer->finished.empty() && *peer->finished.begin() < passed) {
     const TxnKey txn{coordinator, *peer->finished.begin()};
     peer->finished.erase(peer->finished.begin());
@@ -182,16 +180,12 @@ void ParticipantState::Compact() {
   const auto copy = [this](TxnRecord record, uint64_t* ticket) {
     if (*ticket != 0) Write(Durability::kForced, std::move(record), {}, ticket);
   };
-  if (!TRIVET_MUTANT(copies_miss_the_owner)) {
-    copy(LogOwner{name_}, &owner_ticket_);  // PA-33
-  }
+  copy(LogOwner{name_}, &owner_ticket_);  // PA-33
   for (auto& [coordinator, peer] : peers_) {
     copy(HorizonPassed{coordinator, peer.issued}, &peer.horizon_ticket);
   }
   for (const TxnKey& txn : SortedKeys()) {
     LocalBranch* const branch = Find(txn);
-    const bool in_flight = branch->state == LocalBranch::State::kLogging;
-    if (in_flight && TRIVET_MUTANT(copies_miss_what_is_in_flight)) continue;
     if (branch->applied) branch->prepared_ticket = 0;
     copy(Prepared{txn, branch->work}, &branch->prepared_ticket);
     if (branch->verdict) {

@@ -20,7 +20,6 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutant.h"
 #include "src/txn/participant_state.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
@@ -85,11 +84,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       if (!branch.verdict || !branch.verdict_durable || branch.forgotten) {
         continue;
       }
-      verdicts.push_back({key,
-                          TRIVET_MUTANT(verdict_turns_with_the_answer)
-                              ? branch.answer.value_or(*branch.verdict)
-                              : *branch.verdict,
-                          branch.answer});
+      verdicts.push_back({key, *branch.verdict, branch.answer});
     }
     return verdicts;
   }
@@ -128,14 +123,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (const LocalBranch* const branch = Find(txn); branch != nullptr) {
       return OnPrepareAgain(txn, *branch);
     }
-    const bool late = !TRIVET_MUTANT(late_prepare_accepted);
-    if (late && txn.number < peer->durable) {  // PA-18
-      if (TRIVET_MUTANT(no_memory_votes_read_only)) {
-        return SendVote(txn, Vote::kReadOnly);
-      }
+    if (txn.number < peer->durable) {  // PA-18
       return SendVote(txn, {Vote::kNo, "finished long ago"});
     }
-    if (late && txn.number < peer->heard) {  // PA-19: not to be used yet.
+    if (txn.number < peer->heard) {  // PA-19: not to be used yet.
       peer->refused = true;
       return ArmHorizon(*peer);
     }
@@ -176,7 +167,6 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     branch->state = State::kLogging;                // PA-3
     Write(Durability::kForced, Prepared{txn, branch->work},
           {ParticipantNote::kPrepared, txn}, &branch->prepared_ticket);
-    if (TRIVET_MUTANT(vote_before_force)) SendYes(txn, *branch);
   }
 
   // --- Decisions -----------------------------------------------------------
@@ -228,14 +218,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     Write(commit ? Durability::kForced : Durability::kLazy,
           Resolved{txn, *branch->answer}, {ParticipantNote::kResolved, txn},
           &branch->resolved_ticket);
-    if (commit && TRIVET_MUTANT(ack_before_durable)) Acknowledge(txn, true);
-    if (commit && TRIVET_MUTANT(let_go_before_applied)) {
-      branch->applied = true;
-    }
   }
 
   void OnDecisionAgain(const TxnKey& txn, const LocalBranch& branch) {
-    if (TRIVET_MUTANT(repeated_commit_not_acked)) return;
     if (branch.answer_durable)
       Acknowledge(txn, branch.answer_durable);  // PA-15
   }
@@ -243,8 +228,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   // Of an id without a branch that could have voted yes.
   void OnUnknownDecision(const TxnKey& txn, Decision decision) {
     if (decision == Decision::kAbort) return;  // PA-22
-    if (txn.number < peers_[txn.coordinator].durable ||
-        TRIVET_MUTANT(unknown_commit_acked)) {
+    if (txn.number < peers_[txn.coordinator].durable) {
       return Acknowledge(txn, true);  // PA-20
     }
     Stop(absl::DataLossError(absl::StrCat(  // PA-21
@@ -271,9 +255,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     const TxnKey& txn = returned.txn;
     LocalBranch* const branch = Find(txn);
     if (branch == nullptr || !std::exchange(branch->with_host, false)) return;
-    const bool failed =
-        !returned.status.ok() && !TRIVET_MUTANT(failed_apply_is_done);
-    if (failed) {  // PA-14
+    if (!returned.status.ok()) {  // PA-14
       branch->retry_at = Later(options_.apply_retry_min,
                                options_.apply_retry_max, branch->retries++);
       return timers_.Arm(branch->retry_at, txn, IsCurrent());
@@ -334,7 +316,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         log_.TakeAppended(appended.ticket, appended.index.value_or(0));
     if (!note) return;
     if (!appended.index.ok()) {
-      return OnLostAppend(appended.index.status(), *note);
+      // PA-24: the record may or may not be in the log.
+      return Stop(appended.index.status());
     }
     switch (note->kind) {
       case ParticipantNote::kPrepared:
@@ -348,20 +331,6 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       case ParticipantNote::kNothingWaits:
         return;
     }
-  }
-
-  // PA-24: it may be in the log, or not.
-  void OnLostAppend(const absl::Status& status, const ParticipantNote& note) {
-    if (note.kind == ParticipantNote::kPrepared &&
-        (TRIVET_MUTANT(failed_prepare_write_is_no) ||
-         (TRIVET_MUTANT(full_disk_votes_no) &&
-          absl::IsResourceExhausted(status)))) {
-      LocalBranch* const branch = Find(note.txn);
-      SendVote(note.txn, {Vote::kNo, "the log failed"});
-      branch->answer = Decision::kAbort;
-      return Apply(note.txn, branch);
-    }
-    Stop(status);
   }
 
   void OnPreparedDurable(const TxnKey& txn, LocalBranch* branch) {
@@ -408,9 +377,6 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     scan_at_ = now_ + options_.orphan_scan;
     if (listed.prepared.ok()) {
       for (const TxnKey& txn : *listed.prepared) {
-        if (TRIVET_MUTANT(orphan_scan_aborts_live)) {
-          out_->applies.push_back({txn, Decision::kAbort, ""});
-        }
         // One that was let go while the list was made was not an orphan.
         if (Find(txn) != nullptr || dropped_meanwhile_.contains(txn)) continue;
         LocalBranch* const branch = Add(txn);
@@ -442,12 +408,6 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       LocalBranch* const branch = Find(txn);
       if (branch->retry_at <= now_) Apply(txn, branch);
       if (branch->inquire_at <= now_) {
-        if (TRIVET_MUTANT(operator_abort_as_default) &&
-            branch->state == State::kInDoubt && branch->inquiries > 2) {
-          SetAnswer(branch, Decision::kAbort);
-          Apply(txn, branch);
-          continue;
-        }
         Inquire(txn, branch);
       }
     }
@@ -464,8 +424,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   }
 
   void SendYes(const TxnKey& txn, const LocalBranch& branch) {
-    const bool durable =
-        branch.state == State::kInDoubt || TRIVET_MUTANT(vote_before_force);
+    const bool durable = branch.state == State::kInDoubt;
     // P1: a yes vote leaves only after Prepared is durable.
     TRIVET_INVARIANT(durable, "P1");
     SendVote(txn, Vote::kYes);

@@ -18,7 +18,6 @@
 #include "absl/container/btree_map.h"
 #include "absl/status/status.h"
 #include "absl/types/span.h"
-#include "src/internal/mutant.h"
 #include "src/txn/live_records.h"
 #include "src/txn/option_check.h"
 #include "src/txn/participant_state.h"
@@ -144,10 +143,7 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
     // commit, applied and let go, and a copy of Prepared stayed behind because
     // an append of copies was cut short. What the host still holds is aborted
     // with what it lists (PA-23).
-    if (is_passed && branch->state == LocalBranch::State::kInDoubt &&
-        !TRIVET_MUTANT(doubt_outlives_horizon)) {
-      continue;
-    }
+    if (is_passed && branch->state == LocalBranch::State::kInDoubt) continue;
     if (branch->Finished()) {
       if (is_passed) continue;  // It was let go.
       peer.finished.insert(key.number);

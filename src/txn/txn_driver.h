@@ -25,16 +25,14 @@
 #include "absl/synchronization/mutex.h"
 #include "src/internal/backoff.h"
 #include "src/internal/crc32c.h"
-#include "src/internal/mutant.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/pump.h"
 #include "src/internal/strings.h"
 #include "src/txn/codec.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
-#include "src/txn/recorded.h"
-#include "src/txn/script.h"
 #include "src/txn/shared_peers.h"
+#include "src/txn/step_hook.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
@@ -90,7 +88,7 @@ inline PeerId CoordinatorOf(const TxnMessage& message) {
 }
 
 template <typename Machine>
-class TxnDriver : public Pump<Recorded<Machine>> {
+class TxnDriver : public Pump<Machine> {
  public:
   using Event = typename Machine::Event;
 
@@ -110,10 +108,9 @@ class TxnDriver : public Pump<Recorded<Machine>> {
 
  protected:
   TxnDriver(const TxnPorts& ports, Epoch epoch, Mailer::Peers peers,
-            PeerTable table, Machine machine,
-            std::unique_ptr<ScriptWriter> script)
-      : Pump<Recorded<Machine>>(
-            ports.executor, {std::move(machine), std::move(script), &peers_}),
+            PeerTable table, Machine machine, StepHook<Machine> hook)
+      : Pump<Machine>(ports.executor, std::move(machine)),
+        hook_(std::move(hook)),
         address_(ports.address),
         peers_(std::move(table)),
         log_writer_(ports.log, epoch),
@@ -165,9 +162,6 @@ class TxnDriver : public Pump<Recorded<Machine>> {
         });
     if (decoded.dropped > refused) {
       Count(&TxnCounters::malformed);
-      if (TRIVET_MUTANT(damaged_bytes_stop)) {
-        Stop(absl::UnavailableError("an envelope is damaged"));
-      }
     }
     Count(&TxnCounters::messages_received, decoded.messages.size());
     std::vector<Event> events;
@@ -179,6 +173,12 @@ class TxnDriver : public Pump<Recorded<Machine>> {
   }
 
  private:
+  void Step(Machine* machine, MonotonicTime now, Event&& event,
+            typename Machine::Effects* effects) final {
+    if (hook_ == nullptr) return machine->Step(now, std::move(event), effects);
+    hook_(machine, now, std::move(event), effects, peers_);
+  }
+
   void Write(const std::vector<LogWrite>& writes) {
     size_t forced = 0;
     for (const LogWrite& write : writes) {
@@ -204,6 +204,7 @@ class TxnDriver : public Pump<Recorded<Machine>> {
     Count(&TxnCounters::messages_sent, messages.size());
   }
 
+  StepHook<Machine> hook_;
   const std::string address_;
   SharedPeers peers_;
   LogWriter log_writer_;  // The runner's.

@@ -84,7 +84,7 @@ endif()
 if(TARGET trivet_testkit)
   set(hidden "")
   if(BUILD_SHARED_LIBS)  # The shared library does not export this parser.
-    set(hidden ${PROJECT_SOURCE_DIR}/src/testing/replay_file.cc)
+    set(hidden ${PROJECT_SOURCE_DIR}/src/testing/runner/replay_file.cc)
   endif()
   trivet_fuzz(replay_file SOURCES ${hidden} DEPS trivet::testkit absl::strings)
 endif()

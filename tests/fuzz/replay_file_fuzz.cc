@@ -13,7 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
-#include "src/testing/replay_file.h"
+#include "src/testing/runner/replay_file.h"
 #include "tests/fuzz/allocations.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/fuzz/input.h"

@@ -3,7 +3,7 @@
 // The tests of this room must find the mistakes that one would make: each is
 // planted in the sources, which are compiled into this program with it.
 
-#include "src/internal/mutant.h"
+#include "tests/mutants/mutant.h"
 
 #include <memory>
 #include <optional>

@@ -1,4 +1,34 @@
 # SPDX-License-Identifier: Apache-2.0
+find_package(Git QUIET)
+if(NOT Git_FOUND)
+  message(STATUS "trivet: no tests with planted bugs: their patches need git")
+  return()
+endif()
+set(plant -P ${CMAKE_CURRENT_SOURCE_DIR}/plant.cmake)
+add_test(NAME mutants.EveryPatchApplies
+         COMMAND ${CMAKE_COMMAND} -DCOPY=${CMAKE_CURRENT_BINARY_DIR}/trial ${plant})
+set_tests_properties(mutants.EveryPatchApplies PROPERTIES LABELS "tidy;quick")
+if(NOT TRIVET_BUILD_MUTANTS OR NOT TARGET trivet_testkit)
+  return()
+endif()
+
+include(patches.cmake)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS patches ${patches})
+set(copy ${CMAKE_CURRENT_BINARY_DIR}/planted)
+list(TRANSFORM patched_files PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE originals)
+list(TRANSFORM patched_files PREPEND ${copy}/ OUTPUT_VARIABLE copies)
+# The copy of a header that is no longer patched would hide the real one.
+file(GLOB_RECURSE stale ${copy}/*)
+list(REMOVE_ITEM stale ${copies})
+if(stale)
+  file(REMOVE ${stale})
+endif()
+add_custom_command(OUTPUT ${copies}
+                   COMMAND ${CMAKE_COMMAND} -DCOPY=${copy} ${plant}
+                   DEPENDS ${originals} ${patches} plant.cmake
+                   COMMENT "Planting bugs in a copy of the sources")
+add_custom_target(planted_sources DEPENDS ${copies})
+
 # The libraries' own sources, compiled once more with the planted bugs in them.
 # Tests that must find some link this instead of the libraries.
 add_library(trivet_mutants STATIC EXCLUDE_FROM_ALL)
@@ -6,7 +36,11 @@ set_target_properties(trivet_mutants PROPERTIES UNITY_BUILD_MODE GROUP)
 trivet_compile_options(trivet_mutants)
 target_include_directories(trivet_mutants PRIVATE ${PROJECT_SOURCE_DIR})
 target_include_directories(trivet_mutants PUBLIC ${PROJECT_SOURCE_DIR}/include)
-target_compile_definitions(trivet_mutants PUBLIC TRIVET_MUTANTS)
+target_compile_definitions(trivet_mutants PUBLIC TRIVET_MUTANTS
+                           PRIVATE $<$<TARGET_EXISTS:trivet_txn>:TRIVET_HAS_TXN>)
+target_compile_options(trivet_mutants PUBLIC -iquote${copy}
+                       -include${CMAKE_CURRENT_SOURCE_DIR}/mutant.h)
+add_dependencies(trivet_mutants planted_sources)
 if(TARGET trivet_ring)
   target_include_directories(trivet_mutants SYSTEM
                              PRIVATE ${TRIVET_XXHASH_INCLUDE_DIR})
@@ -19,6 +53,10 @@ foreach(component host ring lock txn file memory testkit)
   get_target_property(folder trivet_${component} SOURCE_DIR)
   foreach(source IN LISTS sources)
     cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${folder} NORMALIZE)
+    if(source IN_LIST originals)
+      cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
+      set(source ${copy}/${source})
+    endif()
     target_sources(trivet_mutants PRIVATE ${source})
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${component})
   endforeach()

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "src/internal/mutant.h"
+#include "tests/mutants/mutant.h"
 #include "trivet/testing/sim_main.h"
 
 namespace trivet {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The bugs that are planted in the sources (src/internal/mutant.h) and that a
+// The bugs that are planted in the sources (tests/mutants/mutant.h) and that a
 // sweep of histories must find: a checker that has caught nothing is not
 // trusted.
 

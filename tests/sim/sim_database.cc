@@ -16,7 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "src/internal/mutant.h"
+#include "tests/mutants/mutant.h"
 #include "trivet/testing/sim_host.h"
 #include "trivet/txn/transaction.h"
 

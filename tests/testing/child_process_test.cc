@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/internal/child_process.h"
+#include "src/testing/runner/child_process.h"
 
 #include <sys/types.h>
 #include <unistd.h>

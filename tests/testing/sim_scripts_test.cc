@@ -18,7 +18,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/internal/transcript.h"
+#include "src/testing/recorder/transcript.h"
 #include "trivet/testing/history.h"
 #include "trivet/testing/sim_host.h"
 #include "trivet/testing/sim_main.h"

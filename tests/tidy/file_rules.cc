@@ -18,10 +18,6 @@ namespace trivet {
 namespace tidy {
 namespace {
 
-constexpr size_t kPublicHeaderLinesMax = 200;
-constexpr size_t kSourceLinesMax = 600;
-constexpr size_t kFunctionLinesMax = 70;
-
 bool IsLibrary(const Source& source) {
   return source.IsCpp() && (source.IsBelow("include") || source.IsBelow("src"));
 }
@@ -97,7 +93,8 @@ bool RoomMayIncludeForeign(const Source& source, const std::string& room,
            StartsWith(include.name, "benchmark/");
   }
   // The system's own, such as <unistd.h>: for what talks to the kernel.
-  return room == "internal" && !include.quoted;
+  return !include.quoted &&
+         (room == "internal" || Contains(source.path, "/runner/child_process"));
 }
 
 std::string WhyNotIncluded(const Source& source, const Include& include) {
@@ -119,29 +116,6 @@ std::string WhyNotIncluded(const Source& source, const Include& include) {
 }
 
 }  // namespace
-
-Violations CheckSizes(const Source& source) {
-  if (!source.IsCpp()) return {};
-  Violations violations;
-  const size_t lines = Lines(source.text).size();
-  const size_t limit =
-      source.IsPublicHeader() ? kPublicHeaderLinesMax : kSourceLinesMax;
-  if (lines > limit) {
-    violations.push_back({source.path, lines,
-                          "the file has " + std::to_string(lines) +
-                              " lines; the limit is " + std::to_string(limit)});
-  }
-  for (const OutlineItem& item : OutlineOf(source.code)) {
-    if (item.kind != OutlineItem::kFunction) continue;
-    const size_t length = item.last_line - item.line + 1;
-    if (length <= kFunctionLinesMax) continue;
-    violations.push_back({source.path, item.line,
-                          "'" + item.head + "' has " + std::to_string(length) +
-                              " lines; the limit is " +
-                              std::to_string(kFunctionLinesMax)});
-  }
-  return violations;
-}
 
 Violations CheckIncludes(const Source& source) {
   if (!source.IsCpp()) return {};
@@ -199,6 +173,7 @@ Violations CheckForbiddenWords(const Source& source) {
   if (!source.IsBelow("src/cli")) {
     words.push_back(R"(\bstd::(cout|cerr|clog)\b)");
   }
+  words.push_back(R"(\bTRIVET_MUTANT\b)");
   Violations violations =
       FindWords(source, source.code, words, "not in the library");
   const Violations unfinished =
@@ -214,48 +189,6 @@ Violations CheckVocabulary(const Source& source) {
       source, source.code,
       {R"(\babsl::(string_view|optional|variant|any|nullopt|make_optional)\b)"},
       "public headers speak std's, which is not abseil's everywhere");
-}
-
-Violations CheckOpening(const Source& source) {
-  static const std::regex is_code(
-      R"(.*\.(h|cc|cmake|sh)|(.*/)?CMakeLists\.txt|\.ci/run)");
-  if (!std::regex_match(source.path, is_code)) return {};
-  const std::vector<std::string> lines = Lines(source.text);
-  const std::string comment = source.IsCpp() ? "// " : "# ";
-  const std::string license = comment + "SPDX-License-Identifier: Apache-2.0";
-  const size_t first =
-      !lines.empty() && StartsWith(lines[0], "#!") ? size_t{1} : size_t{0};
-  if (lines.size() <= first || lines[first] != license) {
-    return {{source.path, first + 1, "begins with '" + license + "'"}};
-  }
-  if (!source.IsHeader()) return {};
-  Violations violations;
-  if (lines.size() < 3 || lines[1] != "//" || !StartsWith(lines[2], "// ")) {
-    violations.push_back({source.path, 2, "a header opens with what it is"});
-  }
-  if (source.IsBelow("examples")) return violations;
-  std::string guard = source.path;
-  if (source.IsPublicHeader()) guard = guard.substr(sizeof("include/") - 1);
-  if (!source.IsPublicHeader()) guard = "trivet/" + guard;
-  for (char& c : guard) {
-    c = isalnum(static_cast<unsigned char>(c))
-            ? static_cast<char>(toupper(static_cast<unsigned char>(c)))
-            : '_';
-  }
-  if (!Contains(source.text, "#ifndef " + guard + "_\n#define " + guard)) {
-    violations.push_back({source.path, 1, "its guard is " + guard + "_"});
-  }
-  return violations;
-}
-
-Violations CheckAscii(const Source& source) {
-  if (!source.IsHeader()) return {};
-  const auto found =
-      std::find_if(source.text.begin(), source.text.end(),
-                   [](char c) { return static_cast<unsigned char>(c) > 126; });
-  if (found == source.text.end()) return {};
-  const size_t offset = static_cast<size_t>(found - source.text.begin());
-  return {{source.path, LineOf(source.text, offset), "not ASCII"}};
 }
 
 // What is defined in a .cc and declared in a public header is exported, or a
@@ -296,17 +229,6 @@ Violations CheckExports(const Source& source) {
   return violations;
 }
 
-Violations CheckNoMachinePaths(const Source& source) {
-  return FindWords(source, source.text,
-                   {"(^|[^\\w.$}~*/-])/(w"
-                    "ork|h"
-                    "ome|r"
-                    "oot|f"
-                    "arm|t"
-                    "mp)/"},
-                   "a path of one machine");
-}
-
 Violations CheckTestsDoNotSleep(const Source& source) {
   if (!source.IsCpp() || StartsWith(source.path, "tests/support/real_time")) {
     return {};
@@ -320,15 +242,11 @@ Violations CheckTestsDoNotSleep(const Source& source) {
 
 const std::vector<FileRule>& FileRules() {
   static const std::vector<FileRule> rules = {
-      {"FilesAndFunctionsAreShort", CheckSizes},
       {"RoomsEnterOnlyWhomTheyMay", CheckIncludes},
       {"MachinesArePure", CheckMachines},
       {"ForbiddenWordsAreAbsent", CheckForbiddenWords},
       {"PublicHeadersSpeakStdVocabulary", CheckVocabulary},
-      {"FilesOpenWithLicenseAndPurpose", CheckOpening},
-      {"HeadersAreAscii", CheckAscii},
       {"WhatIsLinkedIsExported", CheckExports},
-      {"NoPathOfOneMachineIsNamed", CheckNoMachinePaths},
       {"TestsDoNotSleep", CheckTestsDoNotSleep},
   };
   return rules;

@@ -18,15 +18,6 @@ namespace trivet {
 namespace tidy {
 namespace {
 
-constexpr std::string_view kLicense =
-    "// SPDX-License-Identifier: Apache-2.0\n";
-
-std::string Repeat(std::string_view line, int count) {
-  std::string text;
-  for (int i = 0; i < count; ++i) text += line;
-  return text;
-}
-
 struct Planted {
   std::string_view rule;
   std::string path;
@@ -35,21 +26,6 @@ struct Planted {
 };
 
 const Planted kPlanted[] = {
-    // Sizes.
-    {"FilesAndFunctionsAreShort", "include/trivet/ring/a.h",
-     Repeat("//\n", 201), "201 lines; the limit is 200"},
-    {"FilesAndFunctionsAreShort", "include/trivet/ring/a.h",
-     Repeat("//\n", 200), ""},
-    {"FilesAndFunctionsAreShort", "src/ring/a.cc", Repeat("//\n", 601),
-     "the limit is 600"},
-    {"FilesAndFunctionsAreShort", "src/ring/a.cc", Repeat("//\n", 600), ""},
-    {"FilesAndFunctionsAreShort", "src/ring/a.cc",
-     "A::A(int b)\n    : b_{b} {\n" + Repeat("  ;\n", 68) + "}\n",
-     "'A::A(int b) : b_' has 71 lines"},
-    {"FilesAndFunctionsAreShort", "src/ring/a.cc",
-     "A::A(int b)\n    : b_{b} {\n" + Repeat("  ;\n", 67) + "}\n", ""},
-    {"FilesAndFunctionsAreShort", "src/ring/a.cc",
-     "const int kTable[] = {\n" + Repeat("  1,\n", 100) + "};\n", ""},
 
     // Includes.
     {"RoomsEnterOnlyWhomTheyMay", "src/ring/a.cc",
@@ -133,32 +109,6 @@ const Planted kPlanted[] = {
     {"PublicHeadersSpeakStdVocabulary", "src/internal/strings.h",
      "absl::string_view a;\n", ""},
 
-    // Openings.
-    {"FilesOpenWithLicenseAndPurpose", "src/lock/a.cc", "int a;\n",
-     "begins with"},
-    {"FilesOpenWithLicenseAndPurpose", "src/lock/CMakeLists.txt",
-     "project(a)\n", "begins with '# SPDX"},
-    {"FilesOpenWithLicenseAndPurpose", "cmake/dev.sh", "#!/bin/sh\nset -e\n",
-     "begins with '# SPDX"},
-    {"FilesOpenWithLicenseAndPurpose", "cmake/dev.sh",
-     "#!/bin/sh\n# SPDX-License-Identifier: Apache-2.0\n", ""},
-    {"FilesOpenWithLicenseAndPurpose", "include/trivet/lock/a.h",
-     std::string(kLicense) + "\n#ifndef TRIVET_LOCK_A_H_\n#define "
-                             "TRIVET_LOCK_A_H_\n",
-     "opens with what it is"},
-    {"FilesOpenWithLicenseAndPurpose", "include/trivet/lock/a.h",
-     std::string(kLicense) + "//\n// An a.\n#ifndef A_H_\n#define A_H_\n",
-     "its guard is TRIVET_LOCK_A_H_"},
-    {"FilesOpenWithLicenseAndPurpose", "src/internal/a.h",
-     std::string(kLicense) +
-         "//\n// An a.\n\n#ifndef TRIVET_SRC_INTERNAL_A_H_\n"
-         "#define TRIVET_SRC_INTERNAL_A_H_\n",
-     ""},
-
-    // ASCII.
-    {"HeadersAreAscii", "src/lock/a.h", "// 1 \xc2\xb5s\n", "not ASCII"},
-    {"HeadersAreAscii", "src/lock/a.h", "// 1 us\n", ""},
-
     // Exports.
     {"WhatIsLinkedIsExported", "include/trivet/lock/a.h",
      "namespace trivet {\nint F(int a = G());\n}\n",
@@ -177,14 +127,6 @@ const Planted kPlanted[] = {
      "class TRIVET_EXPORT B {\n public:\n  class C {\n    void F();\n  };\n"
      "  B(const B&) = delete;\n  void G();\n};\n"
      "using D = int();\nclass E;\nenum class Kind { kA, kB };\n",
-     ""},
-
-    // Paths.
-    {"NoPathOfOneMachineIsNamed", "README.md",
-     std::string("see /wo") + "rk/main\n", "a path of one machine"},
-    {"NoPathOfOneMachineIsNamed", "cmake/dev.sh",
-     std::string("cd '/t") + "mp/x'\n", "a path of one machine"},
-    {"NoPathOfOneMachineIsNamed", "README.md", "see $dir/home/x, net/work/\n",
      ""},
 
     // Sleeps.

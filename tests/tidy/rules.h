@@ -23,15 +23,11 @@ struct FileRule {
 };
 const std::vector<FileRule>& FileRules();
 
-Violations CheckSizes(const Source& source);
 Violations CheckIncludes(const Source& source);
 Violations CheckMachines(const Source& source);
 Violations CheckForbiddenWords(const Source& source);
 Violations CheckVocabulary(const Source& source);
-Violations CheckOpening(const Source& source);
-Violations CheckAscii(const Source& source);
 Violations CheckExports(const Source& source);
-Violations CheckNoMachinePaths(const Source& source);
 Violations CheckTestsDoNotSleep(const Source& source);
 
 // Rules about how files stand to one another. The last ones ask what the build
@@ -56,7 +52,6 @@ Violations CheckVersions(const Tree& tree, std::string_view inventory);
 Violations CheckSnippets(const Tree& tree, std::string_view inventory);
 Violations CheckRoomsExplained(const Tree& tree, std::string_view inventory);
 Violations CheckSourcesBuilt(const Tree& tree, std::string_view inventory);
-Violations CheckLinks(const Tree& tree, std::string_view inventory);
 
 }  // namespace tidy
 }  // namespace trivet

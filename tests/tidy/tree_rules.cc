@@ -133,85 +133,6 @@ Violations CheckSnippetsOf(const Tree& tree, const Source& page) {
   return violations;
 }
 
-// --- Links -------------------------------------------------------------------
-
-// The abseil target that a header of abseil's belongs to; most are called like
-// their header.
-std::string AbslTargetOf(const std::string& header) {
-  static const std::map<std::string, std::string> others = {
-      {"absl/base/attributes.h", "core_headers"},
-      {"absl/base/call_once.h", "base"},
-      {"absl/base/macros.h", "core_headers"},
-      {"absl/base/optimization.h", "core_headers"},
-      {"absl/base/thread_annotations.h", "core_headers"},
-      {"absl/container/btree_map.h", "btree"},
-      {"absl/container/btree_set.h", "btree"},
-      {"absl/numeric/bits.h", "bits"},
-      {"absl/strings/ascii.h", "strings"},
-      {"absl/strings/escaping.h", "strings"},
-      {"absl/strings/match.h", "strings"},
-      {"absl/strings/numbers.h", "strings"},
-      {"absl/strings/str_cat.h", "strings"},
-      {"absl/strings/str_join.h", "strings"},
-      {"absl/strings/str_replace.h", "strings"},
-      {"absl/strings/str_split.h", "strings"},
-      {"absl/strings/string_view.h", "strings"},
-      {"absl/strings/strip.h", "strings"},
-      {"absl/synchronization/blocking_counter.h", "synchronization"},
-      {"absl/synchronization/mutex.h", "synchronization"},
-      {"absl/synchronization/notification.h", "synchronization"},
-      {"absl/time/clock.h", "time"},
-  };
-  const auto found = others.find(header);
-  if (found != others.end()) return "absl::" + found->second;
-  const size_t slash = header.rfind('/') + 1;
-  return "absl::" + header.substr(slash, header.size() - slash - 2);
-}
-
-// The targets that `component` links, itself and the components below it
-// included: publicly, or with what it uses for itself too.
-std::set<std::string> LinkedBy(std::string_view inventory,
-                               const std::string& component,
-                               bool also_private) {
-  std::set<std::string> linked = {"trivet::" + component};
-  std::vector<std::vector<std::string>> facts = Facts(inventory, "links");
-  if (also_private) {
-    for (const auto& fact : Facts(inventory, "uses")) {
-      if (fact[0] == component) facts.push_back(fact);
-    }
-  }
-  for (const auto& fact : facts) {
-    if (fact[0] != component || !linked.insert(fact[1]).second) continue;
-    if (!StartsWith(fact[1], "trivet::")) continue;
-    const std::set<std::string> below =
-        LinkedBy(inventory, fact[1].substr(sizeof("trivet::") - 1), false);
-    linked.insert(below.begin(), below.end());
-  }
-  return linked;
-}
-
-// What the files of `folder` include of abseil, `component` links.
-Violations CheckFolderLinks(const Tree& tree, std::string_view inventory,
-                            const std::string& component,
-                            const std::string& folder, bool is_private) {
-  Violations violations;
-  const std::set<std::string> linked =
-      LinkedBy(inventory, component, is_private);
-  for (const auto& [path, source] : tree) {
-    if (!source.IsBelow(folder) || !source.IsCpp()) continue;
-    for (const Include& include : IncludesOf(source)) {
-      if (!StartsWith(include.name, "absl/")) continue;
-      const std::string target = AbslTargetOf(include.name);
-      if (linked.count(target) > 0) continue;
-      violations.push_back({path, include.line,
-                            "includes " + include.name + ", but " + component +
-                                " does not link " + target +
-                                (is_private ? "" : " publicly")});
-    }
-  }
-  return violations;
-}
-
 void Append(Violations more, Violations* violations) {
   violations->insert(violations->end(), more.begin(), more.end());
 }
@@ -329,7 +250,7 @@ Violations CheckVersions(const Tree& tree, std::string_view) {
 Violations CheckSnippets(const Tree& tree, std::string_view) {
   Violations violations;
   for (const auto& [path, source] : tree) {
-    if (path == "README.md" || Matches(path, "src/.*/README\\.md")) {
+    if (path == "README.md" || Matches(path, "src/.*\\.md")) {
       Append(CheckSnippetsOf(tree, source), &violations);
     }
   }
@@ -386,20 +307,6 @@ Violations CheckSourcesBuilt(const Tree& tree, std::string_view inventory) {
   return violations;
 }
 
-Violations CheckLinks(const Tree& tree, std::string_view inventory) {
-  Violations violations;
-  for (const auto& fact : Facts(inventory, "headers")) {
-    Append(CheckFolderLinks(tree, inventory, fact[0],
-                            "include/trivet/" + fact[1], false),
-           &violations);
-  }
-  for (const auto& fact : Facts(inventory, "folder")) {
-    Append(CheckFolderLinks(tree, inventory, fact[0], fact[1], true),
-           &violations);
-  }
-  return violations;
-}
-
 const std::vector<TreeRule>& TreeRules() {
   static const std::vector<TreeRule> rules = {
       {"NothingIsReachedThatMayNotBeIncluded", CheckReach},
@@ -408,7 +315,6 @@ const std::vector<TreeRule>& TreeRules() {
       {"SnippetsEqualTheExamples", CheckSnippets},
       {"RoomsAreExplained", CheckRoomsExplained},
       {"EverySourceBelongsToATarget", CheckSourcesBuilt},
-      {"ComponentsLinkWhatTheyInclude", CheckLinks},
   };
   return rules;
 }

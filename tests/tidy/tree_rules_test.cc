@@ -155,26 +155,10 @@ TEST(TreeRulesTest, EverySourceBelongsToATarget) {
                    "src/ring/a.h:1: is included by nobody"));
 }
 
-TEST(TreeRulesTest, ComponentsLinkWhatTheyInclude) {
-  const std::string inventory =
-      "folder lock src/lock\nheaders lock lock\nlinks lock trivet::host\n"
-      "links host absl::time\nuses lock absl::strings\n";
-  const auto check = [&](const std::string& path, const std::string& header) {
-    return Check(CheckLinks, {{path, "#include \"" + header + "\"\n"}},
-                 inventory);
-  };
-  EXPECT_EQ(check("src/lock/a.cc", "absl/time/clock.h"), "");
-  EXPECT_EQ(check("src/lock/a.cc", "absl/strings/str_cat.h"), "");
-  EXPECT_TRUE(Says(check("include/trivet/lock/a.h", "absl/strings/str_cat.h"),
-                   "lock does not link absl::strings publicly"));
-  EXPECT_TRUE(Says(check("src/lock/a.cc", "absl/container/btree_map.h"),
-                   "lock does not link absl::btree"));
-}
-
 TEST(TreeRulesTest, EveryRuleHasItsTestAbove) {
   std::set<std::string_view> names;
   for (const TreeRule& rule : TreeRules()) names.insert(rule.name);
-  EXPECT_EQ(names.size(), 7u) << "a new rule needs a planted violation here";
+  EXPECT_EQ(names.size(), 6u) << "a new rule needs a planted violation here";
 }
 
 }  // namespace

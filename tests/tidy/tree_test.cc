@@ -61,7 +61,6 @@ TEST(TidyTest, TheTreeAndTheInventoryAreReallyRead) {
   EXPECT_EQ(TheTree().count("tests/tidy/tree_test.cc"), 1u);
   EXPECT_NE(Inventory().find("source src/host/monotonic_time.cc\n"),
             std::string::npos);
-  EXPECT_NE(Inventory().find("links host absl::status\n"), std::string::npos);
 }
 
 }  // namespace

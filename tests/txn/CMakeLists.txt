@@ -1,6 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_test_objects(txn_test_scripts SOURCES script_parser.cc script_runner.cc
                     DEPS trivet::txn)
+if(TARGET trivet_testkit)
+  target_link_libraries(txn_test_scripts PUBLIC trivet::testkit)
+else()
+  set(recorder script.cc transcript.cc txn_recorder.cc)
+  list(TRANSFORM recorder PREPEND ${PROJECT_SOURCE_DIR}/src/testing/recorder/)
+  target_sources(txn_test_scripts PRIVATE ${recorder})
+  target_compile_definitions(txn_test_scripts PRIVATE TRIVET_HAS_TXN)
+endif()
 trivet_test(
   NAME txn_script_test QUICK
   SOURCES codec_test.cc decision_test.cc direct_world.cc matrix_test.cc

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "gtest/gtest.h"
-#include "src/internal/mutant.h"
+#include "tests/mutants/mutant.h"
 #include "tests/txn/enumeration.h"
 #include "trivet/txn/transaction.h"
 

@@ -3,7 +3,7 @@
 // A checker that has caught nothing is not trusted. This program is built from
 // the machines' sources with their planted bugs, and the model must find each.
 
-#include "src/internal/mutant.h"
+#include "tests/mutants/mutant.h"
 
 #include <array>
 #include <cstddef>

@@ -2,8 +2,6 @@
 //
 // What a recorded machine did can be done again: its script leads to the same.
 
-#include "src/txn/recorded.h"
-
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -17,11 +15,12 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/internal/transcript.h"
+#include "src/testing/recorder/script.h"
+#include "src/testing/recorder/transcript.h"
 #include "src/txn/log_lag.h"
 #include "src/txn/peer_table.h"
-#include "src/txn/script.h"
 #include "src/txn/shared_peers.h"
+#include "src/txn/step_hook.h"
 #include "tests/txn/script_runner.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/coordinator_machine.h"
@@ -35,7 +34,6 @@ namespace trivet {
 namespace {
 
 using internal::PeerTable;
-using internal::Recorded;
 using internal::ScriptWriter;
 using internal::SharedPeers;
 using ::testing::AllOf;
@@ -78,16 +76,21 @@ class Twins {
       : self_{name, table.Intern(name), 3},
         plain_(self_, options, kSeed, recovered),
         peers_(Copy(table)),
-        recorded_(Machine(self_, options, kSeed, recovered),
-                  ScriptWriter::Start(self_, options, kSeed, recovered, table),
-                  &peers_) {}
+        recorded_(self_, options, kSeed, recovered) {
+    const auto& hooks = internal::StepHooksOfThisThread();
+    if constexpr (std::is_same_v<Machine, CoordinatorMachine>) {
+      hook_ = hooks.coordinator(self_, options, kSeed, recovered, table);
+    } else {
+      hook_ = hooks.participant(self_, options, kSeed, recovered, table);
+    }
+  }
 
   // Both step at once, and want the same.
   void Step(absl::Duration passed, typename Machine::Event event) {
     now_ = now_ + passed;
     auto again = event;
     plain_.Step(now_, std::move(again), &plain_effects_);
-    recorded_.Step(now_, std::move(event), &recorded_effects_);
+    hook_(&recorded_, now_, std::move(event), &recorded_effects_, peers_);
     EXPECT_EQ(Text(recorded_effects_), Text(plain_effects_));
     EXPECT_EQ(recorded_.NextWakeup(), plain_.NextWakeup());
   }
@@ -113,7 +116,8 @@ class Twins {
   const RoleIdentity self_;
   Machine plain_;
   SharedPeers peers_;
-  Recorded<Machine> recorded_;
+  Machine recorded_;
+  internal::StepHook<Machine> hook_;
   MonotonicTime now_;
   typename Machine::Effects plain_effects_;
   typename Machine::Effects recorded_effects_;

@@ -34,7 +34,7 @@
 // LAG is lag=N lag_riding=N, of src/txn/log_lag.h.
 // FAILURE is failed [code=UNAVAILABLE] [reason="the disk is full"].
 //
-// src/txn/script.h writes the same from a machine in a driver.
+// src/testing/recorder/script.h writes the same from a machine in a driver.
 
 #ifndef TRIVET_TESTS_TXN_SCRIPT_RUNNER_H_
 #define TRIVET_TESTS_TXN_SCRIPT_RUNNER_H_

@@ -22,7 +22,6 @@
 #include "src/adapters/file/segment.h"
 #include "src/internal/bytes.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutant.h"
 #include "src/internal/random.h"
 #include "trivet/host/log_store.h"
 
@@ -101,10 +100,8 @@ absl::StatusOr<std::unique_ptr<LogFiles>> LogFiles::Create(
                                     "' holds a log already");
   }
   // First the lock's name, or a crash may leave what is neither a log nor none.
-  if (!TRIVET_MUTANT(file_log_lock_name_is_late)) {
-    absl::Status synced = log->directory_->Sync();
-    if (!synced.ok()) return synced;
-  }
+  absl::Status synced = log->directory_->Sync();
+  if (!synced.ok()) return synced;
   log->log_id_ = UniqueId();
   SegmentHeader header;
   header.log_id = log->log_id_;
@@ -224,7 +221,6 @@ absl::Status LogFiles::ReadSegment(const Segment& segment, bool is_last,
     const uint64_t offset = reader.offset();
     Frame frame;
     const absl::StatusOr<bool> found = reader.Next(&frame);
-    if (!found.ok() && TRIVET_MUTANT(file_log_read_error_is_the_end)) break;
     if (!found.ok()) return found.status();
     if (!*found) break;
     const FrameHeader& header = frame.header;
@@ -253,10 +249,7 @@ absl::Status LogFiles::CheckTail(SegmentReader* reader,
       std::max({*told, scan.synced_index, reader->segment().synced_index,
                 synced_index_});
   const bool was_synced = scan.next_index <= synced;
-  if (TRIVET_MUTANT(file_log_bit_rot_is_torn_tail)) return absl::OkStatus();
-  if (!was_synced && !TRIVET_MUTANT(file_log_torn_tail_is_damage)) {
-    return absl::OkStatus();
-  }
+  if (!was_synced) return absl::OkStatus();
   return DataLossAt(
       reader->path(), reader->offset(),
       "no whole frame; record " + std::to_string(scan.next_index) +
@@ -354,9 +347,7 @@ absl::Status LogFiles::Make(SegmentHeader header,
   live_.push_back(std::move(header));
   absl::Status made = MakeUnnamed(fill);
   if (made.ok()) made = directory_->Rename(current_.get(), kUnnamed, name);
-  if (made.ok() && !TRIVET_MUTANT(file_log_no_directory_sync)) {
-    made = directory_->Sync();
-  }
+  if (made.ok()) made = directory_->Sync();
   if (!made.ok()) return Stop(std::move(made));
   told_index_ = synced_index_;
   has_unsynced_ = false;
@@ -381,9 +372,7 @@ absl::Status LogFiles::MakeUnnamed(absl::FunctionRef<absl::Status()> fill) {
   live_.back().size = std::max(segment_size_, needed);
   made = current_->WriteZeros(offset_, live_.back().size);
   if (made.ok()) made = current_->Write(0, EncodeSegmentHeader(live_.back()));
-  if (made.ok() && !TRIVET_MUTANT(file_log_no_sync_of_new_segment)) {
-    made = current_->Sync();
-  }
+  if (made.ok()) made = current_->Sync();
   return made;
 }
 
@@ -425,9 +414,7 @@ absl::Status LogFiles::WriteFrame() {
   header.first_needed = first_needed_;
   const std::string bytes = EncodeFrame(live_.back(), offset_, header, body_);
   absl::Status written = current_->Write(offset_, bytes);
-  if (!written.ok() && !TRIVET_MUTANT(file_log_ignores_failed_write)) {
-    return Stop(std::move(written));
-  }
+  if (!written.ok()) return Stop(std::move(written));
   offset_ += bytes.size();
   if (records_ > 0) has_unsynced_ = true;
   told_index_ = synced_index_;
@@ -439,15 +426,8 @@ absl::Status LogFiles::WriteFrame() {
 absl::Status LogFiles::Sync() {
   absl::Status flushed = Flush();
   if (!flushed.ok() || !has_unsynced_) return flushed;
-  if (!TRIVET_MUTANT(file_log_acknowledges_early)) {
-    absl::Status synced = current_->SyncData();
-    if (!synced.ok() && TRIVET_MUTANT(file_log_syncs_again)) {
-      synced = current_->SyncData();
-    }
-    if (!synced.ok() && !TRIVET_MUTANT(file_log_ignores_failed_sync)) {
-      return Stop(std::move(synced));
-    }
-  }
+  absl::Status synced = current_->SyncData();
+  if (!synced.ok()) return Stop(std::move(synced));
   ++syncs_;
   has_unsynced_ = false;
   synced_index_ = next_index_ - 1;
@@ -462,8 +442,7 @@ absl::Status LogFiles::Mark() {
 
 absl::Status LogFiles::Roll() {
   // Only the last segment may have a torn tail.
-  absl::Status synced =
-      TRIVET_MUTANT(file_log_rolls_without_sync) ? Flush() : Sync();
+  absl::Status synced = Sync();
   if (!synced.ok()) return synced;
   SegmentHeader header;
   header.log_id = log_id_;

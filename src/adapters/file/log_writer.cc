@@ -9,7 +9,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/adapters/file/log_files.h"
-#include "src/internal/mutant.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/host/log_store.h"
 
@@ -57,9 +56,7 @@ void FileLogWriter::Take(Epoch epoch, const std::vector<std::string>& records,
 absl::StatusOr<LogIndex> FileLogWriter::Add(
     Epoch epoch, const std::vector<std::string>& records) {
   const bool fenced = epoch != epoch_ || epoch_ == 0;
-  if (fenced && !TRIVET_MUTANT(file_log_append_not_fenced)) {
-    return Fenced(epoch, epoch_);
-  }
+  if (fenced) return Fenced(epoch, epoch_);
   if (!stopped_.ok()) {
     return absl::UnavailableError(
         "the log stopped at an earlier error and has to be claimed again: " +

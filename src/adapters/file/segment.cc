@@ -16,7 +16,6 @@
 #include "src/adapters/file/directory.h"
 #include "src/internal/bytes.h"
 #include "src/internal/crc32c.h"
-#include "src/internal/mutant.h"
 #include "trivet/host/log_store.h"
 
 namespace trivet {
@@ -217,10 +216,7 @@ absl::StatusOr<bool> SegmentReader::Next(Frame* frame) {
   if (!bytes.ok()) return bytes.status();
   const std::string_view body =
       bytes->substr(kFrameHeaderSize, found->header.body_size);
-  if (Crc32c(body) != found->body_checksum &&
-      !TRIVET_MUTANT(file_log_no_checksum)) {
-    return false;
-  }
+  if (Crc32c(body) != found->body_checksum) return false;
   offset_ += size;
   *frame = {found->header, body};
   return true;

@@ -22,7 +22,6 @@
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/call_gate.h"
-#include "src/internal/mutant.h"
 #include "src/internal/mutex_lock.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/host/executor.h"
@@ -208,9 +207,6 @@ std::optional<LeaseGrant> MemoryLockBackend::Impl::Acquire(const LeaseKey& key,
   Turn(key.lock, [&](MonotonicTime now, Lock& lock, Rest& rest) {
     const auto place = lock.PlaceOf(key.lease_id);
     if (lock.IsHeldBy(key.lease_id)) {
-      if (TRIVET_MUTANT(second_grant_on_lost_reply)) {
-        lock.token = ++lock.last_token;
-      }
       lock.holder->until = std::max(lock.holder->until, now + ttl);
       grant = LeaseGrant{{0, lock.token}, ttl};
     } else if (lock.holder.has_value() ||
@@ -236,16 +232,9 @@ std::optional<LeaseGrant> MemoryLockBackend::Impl::Renew(const LeaseKey& key,
                                                          absl::Duration ttl) {
   std::optional<LeaseGrant> grant;
   Turn(key.lock, [&](MonotonicTime now, Lock& lock, Rest&) {
-    const bool owned =
-        lock.IsHeldBy(key.lease_id) ||
-        (TRIVET_MUTANT(renew_without_owner) && lock.holder.has_value());
-    if (TRIVET_MUTANT(free_lock_renewed) && !lock.holder.has_value()) {
-      lock.holder = Claim{key.lease_id, now + ttl, key.owner};
-    } else if (!owned) {
+    if (!lock.IsHeldBy(key.lease_id)) {
       return;
     }
-    if (TRIVET_MUTANT(awaited_lock_not_renewed) && !lock.queue.empty()) return;
-    if (TRIVET_MUTANT(renewal_has_new_token)) lock.token = ++lock.last_token;
     lock.holder->until = std::max(lock.holder->until, now + ttl);
     grant = LeaseGrant{{0, lock.token}, ttl};
   });
@@ -254,11 +243,9 @@ std::optional<LeaseGrant> MemoryLockBackend::Impl::Renew(const LeaseKey& key,
 
 void MemoryLockBackend::Impl::Release(const LeaseKey& key) {
   Turn(key.lock, [&](MonotonicTime, Lock& lock, Rest& rest) {
-    if (lock.IsHeldBy(key.lease_id) || TRIVET_MUTANT(release_without_owner)) {
-      lock.holder.reset();
-    }
+    if (lock.IsHeldBy(key.lease_id)) lock.holder.reset();
     const auto place = lock.PlaceOf(key.lease_id);
-    if (place != lock.queue.end() && !TRIVET_MUTANT(giving_up_keeps_place)) {
+    if (place != lock.queue.end()) {
       rest.ended.splice(rest.ended.end(), lock.queue, place);
     }
   });

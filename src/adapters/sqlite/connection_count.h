@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ConnectionCount: counts this process's connections, so that a child forked while one was open is kept from using SQLite.
+// ConnectionCount: counts this process's connections, so that a child forked
+// while one was open is kept from using SQLite.
 //
 // SQLite remembers for a whole process which locks it has on a file. A forked
 // child inherits what is remembered and not the locks: what it opens then it

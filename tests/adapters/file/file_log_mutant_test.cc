@@ -9,10 +9,10 @@
 #include <thread>
 
 #include "gtest/gtest.h"
-#include "src/internal/mutant.h"
 #include "tests/adapters/file/crash_explorer.h"
 #include "tests/adapters/file/file_log_test_util.h"
 #include "tests/adapters/file/memory_disk.h"
+#include "tests/mutants/mutant.h"
 
 namespace trivet {
 namespace {
