@@ -141,7 +141,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
                                                options_.max_work_bytes)});
     }
     // P4: no Prepare reaches the host below the horizon or for a resolved id.
-    TRIVET_INVARIANT(!late || txn.number >= peer->heard, "P4");
+    TRIVET_INVARIANT(txn.number >= peer->heard, "P4");
     LocalBranch* const branch = Add(txn);  // PA-1
     branch->work = request.work;
     out_->prepares.push_back({txn, std::move(request.work)});
