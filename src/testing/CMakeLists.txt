@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The simulator and its checkers. The core needs host alone; what is about
-# leases or transactions is there where that module is built.
+# The testkit depends only on trivet::host. Its parts for locks, rings and
+# transactions are added when those modules are built.
 set(sources
     checkers/exclusion_checker.cc
     checkers/log_checker.cc

@@ -39,16 +39,16 @@ void LoopForever() {
 // All news of a child that ends.
 struct Life {
   std::vector<std::string> told;
-  ChildProcesses::News end;
+  ChildProcesses::Event end;
 };
 
 std::map<uint64_t, Life> AwaitAll(ChildProcesses* children) {
   std::map<uint64_t, Life> lives;
   while (children->running() > 0) {
-    ChildProcesses::News news = children->Await();
+    ChildProcesses::Event news = children->Await();
     Life& life = lives[news.key];
-    if (news.told.has_value()) {
-      life.told.push_back(*news.told);
+    if (news.message.has_value()) {
+      life.told.push_back(*news.message);
     } else {
       life.end = news;
     }
@@ -63,10 +63,10 @@ TEST(ChildProcesses, WhatIsToldArrivesWholeAndInOrderHoweverLarge) {
     ASSERT_TRUE(children
                     .Start(key,
                            [&](const ChildProcesses::Parent& parent) {
-                             parent.Tell("");
+                             parent.Send("");
                              std::fputs("no line", stderr);
-                             parent.Tell(large);
-                             parent.Tell(std::to_string(key));
+                             parent.Send(large);
+                             parent.Send(std::to_string(key));
                            })
                     .ok());
   }
@@ -74,7 +74,7 @@ TEST(ChildProcesses, WhatIsToldArrivesWholeAndInOrderHoweverLarge) {
   ASSERT_EQ(lives.size(), 2U);
   for (const auto& [key, life] : lives) {
     EXPECT_THAT(life.told, ElementsAre("", large, std::to_string(key)));
-    EXPECT_EQ(life.end.said, "no line");
+    EXPECT_EQ(life.end.stderr_text, "no line");
     EXPECT_EQ(life.end.died, "");
   }
 }
@@ -85,8 +85,8 @@ TEST(ChildProcesses, OfADeathWhatWasToldAndNotedIsKnown) {
                   .Start(0,
                          [](const ChildProcesses::Parent& parent) {
                            parent.Note("forgotten");
-                           parent.ForgetNotes();
-                           parent.Tell("told");
+                           parent.ClearNotes();
+                           parent.Send("told");
                            parent.Note("a");
                            parent.Note("b");
                            std::abort();
@@ -96,7 +96,7 @@ TEST(ChildProcesses, OfADeathWhatWasToldAndNotedIsKnown) {
   EXPECT_THAT(life.told, ElementsAre("told"));
   EXPECT_THAT(life.end.notes, ElementsAre("a", "b"));
   EXPECT_EQ(life.end.died, "signal 6");
-  EXPECT_FALSE(life.end.late);
+  EXPECT_FALSE(life.end.timed_out);
 }
 
 TEST(ChildProcesses, NotesAreTakenAsLongAsThereIsRoom) {
@@ -115,7 +115,7 @@ TEST(ChildProcesses, NotesAreTakenAsLongAsThereIsRoom) {
                          [&](const ChildProcesses::Parent& parent) {
                            parent.Note(half);
                            parent.Note(half);
-                           parent.ForgetNotes();
+                           parent.ClearNotes();
                            parent.Note("small");
                          })
                   .ok());
@@ -135,7 +135,7 @@ TEST(ChildProcesses, OneWhoseTimeIsOverIsKilled) {
                          })
                   .ok());
   const Life life = AwaitAll(&children)[1];
-  EXPECT_TRUE(life.end.late);
+  EXPECT_TRUE(life.end.timed_out);
   EXPECT_EQ(life.end.died, "signal 9");
   EXPECT_THAT(life.end.notes, ElementsAre("stuck"));
 }
@@ -146,15 +146,15 @@ TEST(ChildProcesses, TheLimitBeginsAnewWhenTimeIsGivenHoweverMuchIsTold) {
   ASSERT_TRUE(children
                   .Start(0,
                          [](const ChildProcesses::Parent& parent) {
-                           while (true) parent.Tell("on and on");
+                           while (true) parent.Send("on and on");
                          })
                   .ok());
   const absl::Time start = absl::Now();
   while (absl::Now() < start + 1.5 * limit) {
-    ASSERT_TRUE(children.Await().told.has_value());
-    children.GiveTime(0);
+    ASSERT_TRUE(children.Await().message.has_value());
+    children.ResetDeadline(0);
   }
-  EXPECT_TRUE(AwaitAll(&children)[0].end.late);
+  EXPECT_TRUE(AwaitAll(&children)[0].end.timed_out);
 }
 
 // As after system("helper &"): the helper has the child's stderr.
@@ -166,15 +166,15 @@ TEST(ChildProcesses, AChildEndsThoughAHelperOfItsKeepsItsPipes) {
                            const pid_t helper = fork();
                            if (helper == 0) LoopForever();
                            std::fputs("said", stderr);
-                           parent.Tell(std::to_string(helper));
+                           parent.Send(std::to_string(helper));
                          })
                   .ok());
   const Life life = AwaitAll(&children)[0];
   ASSERT_EQ(life.told.size(), 1U);
   EXPECT_EQ(kill(std::stoi(life.told.front()), SIGKILL), 0) << "it had ended";
   EXPECT_EQ(life.end.died, "");
-  EXPECT_EQ(life.end.said, "said");
-  EXPECT_FALSE(life.end.late);
+  EXPECT_EQ(life.end.stderr_text, "said");
+  EXPECT_FALSE(life.end.timed_out);
 }
 
 TEST(ChildProcesses, OneThatHasClosedItsPipesIsNotWaitedForForever) {
@@ -186,7 +186,7 @@ TEST(ChildProcesses, OneThatHasClosedItsPipesIsNotWaitedForForever) {
                            LoopForever();
                          })
                   .ok());
-  EXPECT_TRUE(AwaitAll(&children)[0].end.late);
+  EXPECT_TRUE(AwaitAll(&children)[0].end.timed_out);
 }
 
 TEST(ChildProcesses, HowOneEndsIsKnownThoughTheProgramIgnoredThat) {
@@ -209,10 +209,10 @@ TEST(ChildProcesses, OfVeryMuchThatIsSaidTheEndIsKept) {
                            std::fputs("the end", stderr);
                          })
                   .ok());
-  const std::string said = AwaitAll(&children)[0].end.said;
-  EXPECT_LT(said.size(), size_t{3} << 20);
-  EXPECT_THAT(said, StartsWith("[...]"));
-  EXPECT_THAT(said, EndsWith("x\nthe end"));
+  const std::string stderr_text = AwaitAll(&children)[0].end.stderr_text;
+  EXPECT_LT(stderr_text.size(), size_t{3} << 20);
+  EXPECT_THAT(stderr_text, StartsWith("[...]"));
+  EXPECT_THAT(stderr_text, EndsWith("x\nthe end"));
 }
 
 TEST(ChildProcesses, ThoseAboveAKeyEndUnheard) {
@@ -222,7 +222,7 @@ TEST(ChildProcesses, ThoseAboveAKeyEndUnheard) {
                     .Start(key,
                            [&](const ChildProcesses::Parent& parent) {
                              if (key > 1) LoopForever();
-                             parent.Tell("one");
+                             parent.Send("one");
                            })
                     .ok());
   }

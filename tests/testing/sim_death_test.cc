@@ -40,7 +40,7 @@ TEST(SimDeath, AFailureThatDoesNotComeAgainIsReportedAsOne) {
   EXPECT_EQ(ran.result, 1);
   EXPECT_THAT(ran.out, AllOf(HasSubstr("scenario remembers, seed 7\n"),
                              HasSubstr("Alone: it is not"),
-                             HasSubstr("not its seed alone decides")));
+                             HasSubstr("the scenario is not deterministic")));
 }
 
 // "1 fault struck:" and the like, up to the end of the list.

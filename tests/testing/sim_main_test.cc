@@ -63,11 +63,12 @@ TEST(SimMain, AFailureNamesSeedConfigurationViolationsAndFaults) {
 
 TEST(SimMain, AWrongCommandLineNamesWhatIsWrongAndWhatIsPossible) {
   const std::vector<std::pair<std::vector<std::string>, std::string>> wrong = {
-      {{}, "no scenario is named; there are: good, bad, frail, dies, "},
-      {{"goods", "--seeds", "1"}, "no scenario 'goods'; there are: good, "},
+      {{}, "missing scenario; choose from: good, bad, frail, dies, "},
+      {{"goods", "--seeds", "1"},
+       "unknown scenario 'goods'; choose from: good, "},
       {{"good", "bad", "--seeds", "1"}, "'bad' is one scenario too many"},
       {{"good"}, "--seeds is missing"},
-      {{"good", "--seeds"}, "nothing stands behind --seeds"},
+      {{"good", "--seeds"}, "missing value for --seeds"},
       {{"good", "--seeds", "5-x"}, "--seeds is '5-x'; it must be FIRST-LAST"},
       {{"good", "--seeds", "-5"}, "--seeds is '-5'; it must be"},
       {{"good", "--seeds", "1-2-3"}, "--seeds is '1-2-3'; it must be"},
@@ -77,21 +78,22 @@ TEST(SimMain, AWrongCommandLineNamesWhatIsWrongAndWhatIsPossible) {
        "--jobs is '0'; it must be in 1..256"},
       {{"good", "--seeds", "1", "--jobs", "257"},
        "--jobs is '257'; it must be in 1..256"},
-      {{"good", "--seeds=1"}, "there is no option '--seeds=1'"},
-      {{"good", "--seeds", "1", "--replay", "f"}, "do not go together"},
-      {{"--replay", "f", "--jobs", "2"}, "do not go together"},
-      {{"--bug", "unknown"}, "there is no bug 'unknown'; --list-bugs lists"},
+      {{"good", "--seeds=1"}, "unknown option '--seeds=1'"},
+      {{"good", "--seeds", "1", "--replay", "f"}, "cannot be combined"},
+      {{"--replay", "f", "--jobs", "2"}, "cannot be combined"},
+      {{"--bug", "unknown"}, "unknown bug 'unknown'; --list-bugs lists"},
       {{"good", "--bug", "dies"}, "--seeds is missing"},
-      {{"good", "--seeds", "1", "--seeds", "2"}, "--seeds stands there twice"},
-      {{"--replay", "f", "--replay", "g"}, "--replay stands there twice"},
+      {{"good", "--seeds", "1", "--seeds", "2"}, "--seeds is given twice"},
+      {{"--replay", "f", "--replay", "g"}, "--replay is given twice"},
       {{"good", "--seeds", "1", "--limit", "soon"},
-       "--limit is 'soon'; it must be a time above 0 as 90s or 2m, or inf"},
+       "--limit is 'soon'; it must be a positive duration such as 90s or 2m, "
+       "or inf"},
       {{"good", "--seeds", "1", "--limit", "0s"}, "--limit is '0s'; it must"},
       {{"good", "--seeds", "1-2", "--here"}, "--here runs one history"},
       {{"--bug", "dies", "--here"}, "--here runs one history"},
       {{"good", "--seeds", "1", "--here", "--limit", "1s"},
-       "--here and --limit do not go together"},
-      {{"good", "--seeds", "--trace"}, "nothing stands behind --seeds"},
+       "--here and --limit cannot be combined"},
+      {{"good", "--seeds", "--trace"}, "missing value for --seeds"},
   };
   for (const auto& [arguments, why] : wrong) {
     const Ran ran = Sim(arguments);
@@ -114,7 +116,7 @@ TEST(SimMain, ScenariosAreNamedByOneWordEach) {
   for (const char* name :
        {"", "two words", "-x", "a/b", "a#b", "a\tb", "a\n"}) {
     EXPECT_THAT(complaint({{"good", Good}, {name, Good}}),
-                HasSubstr(std::string("a scenario is called '") + name +
+                HasSubstr(std::string("invalid scenario name '") + name +
                           "'; a name must be one word"));
   }
   EXPECT_THAT(complaint({{"good", Good}, {"good", Bad}}),
@@ -128,7 +130,7 @@ TEST(SimMain, WhatCannotBePrintedIsNoSuccess) {
     std::_Exit(RunSim({"good", "--seeds", "1-3"}));
   };
   EXPECT_EXIT(print_all(), ::testing::ExitedWithCode(2),
-              "sim: cannot write all to stdout");
+              "sim: cannot write to stdout");
 }
 
 TEST(SimMain, WhatAViolationSaysIsPrintedWhateverItIs) {
@@ -154,7 +156,7 @@ TEST(SimMain, AProgramWithoutPlantedBugsHasNoOptionsForThem) {
   ::testing::internal::CaptureStderr();
   EXPECT_EQ(SimMain(2, argv, {{"good", Good}}), 2);
   EXPECT_THAT(::testing::internal::GetCapturedStderr(),
-              AllOf(HasSubstr("there is no option '--list-bugs'"),
+              AllOf(HasSubstr("unknown option '--list-bugs'"),
                     Not(HasSubstr("--bug "))));
 }
 
@@ -191,8 +193,9 @@ TEST(SimMain, HelpNamesEveryOptionAndExitStatus) {
   EXPECT_EQ(help.result, 0);
   for (const char* option :
        {"--seeds", "--jobs", "--replay", "--shrink", "--trace", "--out",
-        "--limit", "--here", "--list", "--bug", "--list-bugs", "0 nothing was",
-        "1 a history failed", "2 the command line", "3 nothing was found"}) {
+        "--limit", "--here", "--list", "--bug", "--list-bugs",
+        "0  no history failed", "1  a history failed",
+        "2  usage, file or process error", "3  no history failed, but"}) {
     EXPECT_THAT(help.out, HasSubstr(option));
   }
 }

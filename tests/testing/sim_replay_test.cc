@@ -84,7 +84,7 @@ TEST(SimReplay, TheFileThatIsReplayedIsNotTheOneThatIsWritten) {
   const std::string path = Write("history good 1\nhistory dies 7\nend\n");
   const Ran ran = Sim({"--replay", path, "--out", path});
   EXPECT_EQ(ran.result, 2);
-  EXPECT_THAT(ran.err, HasSubstr("--replay and --out are one file: "));
+  EXPECT_THAT(ran.err, HasSubstr("--replay and --out name the same file: "));
   EXPECT_EQ(Read(path), "history good 1\nhistory dies 7\nend\n");
 }
 
@@ -118,7 +118,7 @@ TEST(SimReplay, AFileThatWasCutShortIsRefusedWherever) {
               HasSubstr("line 2: 'keep envelope loss from': a fault is"));
   const Ran later = Sim({"--replay", Write("history good 1\nkeep none\n\n#")});
   EXPECT_THAT(later.err, HasSubstr("line 2: 'keep none': the last line must be "
-                                   "'end'; the file was cut short"));
+                                   "'end'; the file may be truncated"));
 }
 
 TEST(SimReplay, ADamagedFileIsRefusedWithLineAndReason) {
@@ -139,9 +139,9 @@ TEST(SimReplay, ADamagedFileIsRefusedWithLineAndReason) {
        "line 3: 'mute crash a 1': a history either keeps"},
       {"history good 1\nbug\n", "line 2: 'bug': it must be 'bug NAME'"},
       {"history good 1\nbug a\nbug b\n", "line 3: 'bug b': a history has one"},
-      {"history good 1\nend of it\n", "line 2: 'end of it': 'end' stands"},
+      {"history good 1\nend of it\n", "line 2: 'end of it': 'end' takes"},
       {"history good 1\nend\nkeep none\nend\n", "line 3: 'keep none': a line"},
-      {"history gone 1\nend\n", "there is no scenario 'gone'; there are: go"},
+      {"history gone 1\nend\n", "unknown scenario 'gone'; choose from: go"},
   };
   for (const auto& [text, why] : damaged) {
     const Ran ran = Sim({"--replay", Write(text)});

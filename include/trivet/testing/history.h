@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// History: what one run of a simulation came to, and HistoryOptions, which run
-// that is. The same options, the same history.
+// History: the result of one simulation run. HistoryOptions selects the run;
+// equal options give equal histories.
 //
 //   HistoryOptions --> your scenario --> Simulation --> History
 //     seed                                                violations
 //     faults left out, for shrinking                      faults that struck
 //     trace, scripts wanted or not                        hash, trace, counters
 //
-// Thread safety: values.
+// Thread safety: value types.
 
 #ifndef TRIVET_TESTING_HISTORY_H_
 #define TRIVET_TESTING_HISTORY_H_
@@ -28,30 +28,31 @@ namespace trivet {
 inline namespace v0_1 {
 namespace testing {
 
-// A fault that struck by chance. Its id is its class, where it struck, and how
-// often that was asked there before. It says nothing about the rest of the
-// history, so it stays when something else changes.
+// A randomly injected fault. Its id consists of its class, its location and the
+// number of earlier draws there. The id does not refer to other faults, so it
+// survives changes elsewhere in the history.
 struct SimFault {
   std::string kind;  // "envelope loss"
   std::string id;    // "envelope loss bank -> shard-a 17"
   std::string text;  // "1.250000s envelope loss bank -> shard-a 17"
 };
 
-// Which of the faults that chance picks do not strike.
+// Suppresses some of the faults that the seed would inject.
 struct FaultFilter {
-  std::vector<std::string> off;    // Fields of FaultOptions: as by default.
-  std::vector<std::string> muted;  // Ids.
-  std::optional<std::vector<std::string>>
-      kept;  // Ids. Given: no others strike.
+  std::vector<std::string> off;    // Fields of FaultOptions to reset.
+  std::vector<std::string> muted;  // Ids of faults to suppress.
+  // If set, only the faults with these ids are injected.
+  std::optional<std::vector<std::string>> kept;
 
   bool empty() const { return off.empty() && muted.empty() && !kept; }
 };
 
-// Takes the scripts of a history: what happened to each coordinator and each
-// participant, from one start to its end, and what it wanted done. `script` is
-// "007_till_on_desk", a name for a file, and new for each start. `text` is to
-// be added to it: the input before the step, so that a step which ends the
-// process is there too, and the effects after it.
+// Receives the scripts of a history. A script lists the inputs and effects of
+// one coordinator or participant from its start to its end. `script` is unique
+// to that start and usable as a file name, such as "007_till_on_desk". The sink
+// should append `text` to that script. Each input arrives before its step runs,
+// so a step that kills the process is recorded too. Its effects arrive
+// afterwards.
 using ScriptSink =
     std::function<void(const std::string& script, std::string_view text)>;
 
@@ -60,24 +61,26 @@ struct TRIVET_EXPORT HistoryOptions {
   FaultFilter faults;
   bool trace = false;  // Fill in History::trace.
 
-  // Told of each fault as it strikes: a history that dies reports nothing.
+  // Called as each fault is injected, so that the faults are known even if the
+  // run crashes and returns no History.
   std::function<void(const SimFault& fault)> on_fault = nullptr;
 
-  ScriptSink scripts = nullptr;  // nullptr: not wanted.
+  ScriptSink scripts = nullptr;  // nullptr: record no scripts.
 };
 
 // Simulation::Report() fills in everything but the counters.
 struct History {
   Violations violations;
-  std::string configuration;         // In words: what the seed chose.
+  std::string configuration;         // What the seed chose, as text.
   std::vector<std::string> classes;  // Fields of FaultOptions that were on.
   std::vector<SimFault> faults;
-  std::vector<std::string> left_out;  // Ids of what the filter kept back.
+  std::vector<std::string>
+      left_out;  // Ids of faults that the filter suppressed.
   std::string trace;
   uint64_t hash = 0;
   uint64_t events = 0;
-  // What there was to check, by name: a sweep adds them up. A scenario that
-  // checks nothing shows here.
+  // Named counts of the work that the scenario checked, such as commits. A
+  // sweep prints their sums, which exposes a scenario that checks nothing.
   std::map<std::string, uint64_t> counters;
 };
 

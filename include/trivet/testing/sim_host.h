@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SimHost: one machine of a Simulation. Its clock, its network, its disks, and
-// the process that runs on it.
+// SimHost: one machine of a Simulation, with its clock, network, disks and
+// process.
 //
 //   struct Bank {                                  // the process
 //     explicit Bank(SimHost& host) {
@@ -13,10 +13,11 @@
 //     return std::make_shared<Bank>(h);            // at every start
 //   });
 //
-// Ports belong to one run of the process. When it ends, they go dead first:
-// what the dying process still calls does nothing, and every task, completion
-// and message that waits for it is destroyed. Then the process is destroyed.
-// Port objects stay valid, and dead, as long as the Simulation.
+// Ports (the executor, transport, logs and store) belong to one run of the
+// process. When the process ends, its ports are disabled first: further calls
+// have no effect, and its pending tasks, completions and messages are
+// destroyed. Then the process object is destroyed. Port pointers stay valid,
+// but disabled, for the lifetime of the Simulation.
 //
 // Thread safety: none; everything in a Simulation runs on one thread.
 
@@ -49,11 +50,12 @@ namespace testing {
 
 class TRIVET_EXPORT SimHost {
  public:
-  // Starts the process: the first time, and after every crash. nullptr: it did
-  // not start; it is tried again as after a crash.
+  // Creates the process object, at the first start and at every restart.
+  // Returning nullptr means that the start failed; it is retried within
+  // FaultOptions::restart_max.
   using Boot = absl::AnyInvocable<std::shared_ptr<void>(SimHost&)>;
 
-  // Of Call(): a service that can be asked from every host and never fails.
+  // A `service` for Call() that every host can address and that never crashes.
   static constexpr std::string_view kWorld = "world";
 
   SimHost(const SimHost&) = delete;
@@ -62,77 +64,86 @@ class TRIVET_EXPORT SimHost {
 
   std::string_view name() const;
 
-  // --- The ports of the process that runs now -------------------------------
-  // Time counts from an origin of the host's own, at the host's own rate.
+  // --- Ports of the current process -----------------------------------------
+  // Each host's clock has its own origin and rate.
   Executor* executor();
 
-  // Carries an envelope to one of the hosts that receive for its address.
+  // Delivers an envelope to one of the hosts that called OnReceive() for its
+  // address.
   Transport* transport();
 
-  // A log on a disk of this host. What a crash left unsynced stays in the page
-  // cache, as a prefix; a loss of power leaves any prefix of that.
+  // A log on this host's disk. After a crash, a prefix of the unsynced records
+  // remains in the page cache. A power loss keeps an arbitrary prefix of those.
   LogStore* log(std::string_view file);
 
-  // A log that every host of the simulation can reach, over the network. What
-  // it has accepted is durable; an append may arrive after its sender died.
+  // A log that all hosts reach over the network. Accepted records are durable.
+  // An append may arrive after its sender has crashed.
   LogStore* shared_log(std::string_view name);
 
-  // The world's registers, over the network.
+  // A store that all hosts share and reach over the network.
   VersionedStore* versioned_store();
 
-  // Envelopes to `role` come here; with nullptr no more do. A host may play
-  // several roles, and several hosts the same one.
+  // Delivers envelopes addressed to `role` to `receive`; nullptr unregisters
+  // the role. A host may serve several roles, and several hosts the same role.
   void OnReceive(std::string role, absl::AnyInvocable<void(Envelope)> receive);
 
-  // One request to `service`, a host's name or kWorld: for ports of your own,
-  // see sim_lock_backend.h. `act` runs there, unless the request is lost, and
-  // also if the caller has died meanwhile; calling `reply` then sends the
-  // answer back. `done` runs here once: OK, or kUnavailable if no answer came
-  // within `timeout`, which is FaultOptions::call_timeout if not given. No
-  // answer says nothing about `act`.
+  // Sends one request to `service`. Use it to build your own ports, as
+  // sim_lock_backend.h does.
+  //
+  // `act` runs on the service unless the request is lost, even if the caller
+  // has crashed meanwhile. It calls `reply` to respond. `done` runs once on
+  // this host, unless the process ends first: with OK, or with kUnavailable if
+  // no reply arrived within `timeout` (default: FaultOptions::call_timeout).
+  // After kUnavailable, `act` may have run or may still run.
+  // REQUIRES: `service` is a host's name or kWorld.
   using Reply = absl::AnyInvocable<void() &&>;
   void Call(std::string_view service,
             absl::AnyInvocable<void(Reply reply) &&> act,
             absl::AnyInvocable<void(absl::Status) &&> done,
             std::optional<absl::Duration> timeout = std::nullopt);
 
-  // --- Faults of your own ---------------------------------------------------
-  // For ports of your own, and for mocks: whether a fault strikes now. As all
-  // faults it is named by its class, this host, the place, and how often that
-  // was asked, stands in the trace and in FaultsFired(), can be left out, and
-  // never strikes once Simulation::Calm() was called. `kind` is a name that the
-  // simulation's own classes do not have.
+  // --- Custom faults --------------------------------------------------------
+  // Returns whether your port or mock should inject a fault now. Like a
+  // built-in fault, it has an id (`kind`, this host, `place` and the number of
+  // earlier such calls), appears in the trace and in FaultsFired(), can be
+  // muted, and never occurs after Simulation::Calm(). `kind` must differ from
+  // the names of the built-in classes.
   bool Strikes(std::string_view kind, double probability,
                std::string_view place = {});
 
-  // A number for what such a fault does: the seed's, the next one each time.
-  // Draw it whether or not the fault strikes, so that one that is left out
-  // moves no other.
+  // Returns the next seeded random number for `kind` and `place`, for the
+  // parameters of a custom fault. Call it whether or not the fault occurs, so
+  // that muting one fault does not change later ones.
   uint64_t Draw(std::string_view kind, std::string_view place = {});
 
-  // A moment at which the process may crash by chance, as in the middle of a
-  // call of a port of your own. False: it has, and what still runs is undone.
+  // Marks a point where the process may crash at random, for example inside
+  // your own port. `in_append` also applies FaultOptions::crash_in_append.
+  // Returns false if the process has crashed: the caller keeps running, but its
+  // ports are disabled.
   bool PassCrashPoint(bool in_append = false);
 
   const FaultOptions& faults() const;
 
-  // Has `on_stop` called whenever the process ends, before the program is
-  // destroyed, and at a loss of power while it is down: for disks of your own.
+  // Sets the callback that runs whenever the process ends, before its object is
+  // destroyed, and on a power loss while the host is down. Use it to model your
+  // own disks.
   void OnStop(absl::AnyInvocable<void(bool power_loss)> on_stop);
 
-  // --- What happens to it ---------------------------------------------------
-  // Ends the process. Where it is on the stack it is destroyed once it has
-  // returned; its ports are dead at once. The host stays down until Restart().
+  // --- Control --------------------------------------------------------------
+  // Ends the process and disables its ports at once. If its code is on the
+  // stack, the process object is destroyed after that code returns. The host
+  // stays down until Restart().
   void Crash();
-  void PowerLoss();  // Crash(), and the page cache is gone. Also while down.
+  void PowerLoss();  // Crash() and drop the page cache, even if down.
 
-  // Nothing runs until `span` has passed. The clock does, and so do disks.
+  // Runs none of the process's events for `span`. The clock and disks keep
+  // going.
   void Pause(absl::Duration span);
 
-  // Starts the process. Does nothing while it runs.
+  // Starts the process. Does nothing if it is running or the host is lost.
   void Restart();
 
-  // Ends the process for good: the host never starts again.
+  // Ends the process permanently: the host never starts again.
   void Lose();
   bool IsLost() const;
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SimLockBackend: a lock service as a simulated host sees it, over its network.
+// SimLockBackend: calls a LockBackend on another simulated host over the
+// network.
 //
 //   SimHost& server = sim.AddHost("locks");
 //   MemoryLockBackend leases(server.executor());   // on the server's clock
@@ -8,8 +9,10 @@
 //   SimLockBackend backend(&host, "locks", &leases);
 //   auto client = LockClient::Create(host.executor(), &backend, "host-7", {});
 //
-// Requests and replies are late or lost; a lost reply leaves done what was
-// asked for. Any LockBackend can stand behind it.
+// Requests and replies may be delayed or lost. If only the reply is lost, the
+// request has still taken effect. Works with any LockBackend. Deadlines are
+// ignored: calls fail with kUnavailable after FaultOptions::call_timeout,
+// except AwaitRelease(), which has no timeout.
 //
 // Thread safety: none, as in every Simulation.
 
@@ -37,11 +40,13 @@ namespace testing {
 
 class TRIVET_EXPORT SimLockBackend : public LockBackend {
  public:
-  // Asks `backend` on the host `service`. Does not own `host` and `backend`,
-  // which must outlive every event of the simulation that concerns them.
+  // Forwards calls from `host` to `backend`, which runs on the host named
+  // `service`. Does not own `host` or `backend`; both must outlive every
+  // simulation event that uses them.
   SimLockBackend(SimHost* host, std::string service, LockBackend* backend);
 
-  // What is not answered yet is answered here: kUnavailable.
+  // Completes pending calls with kUnavailable and drops pending AwaitRelease()
+  // callbacks.
   ~SimLockBackend() override;
 
   LockBackendTraits Traits() const override;
@@ -57,8 +62,8 @@ class TRIVET_EXPORT SimLockBackend : public LockBackend {
                Done<std::optional<LeaseHolder>> done) override;
 
  private:
-  template <typename T, typename Ask>
-  void Call(const LeaseKey& key, Done<T> done, Ask ask);
+  template <typename T, typename Invoke>
+  void Call(const LeaseKey& key, Done<T> done, Invoke invoke);
 
   SimHost* const host_;
   const std::string service_;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SimMain: the whole program that looks for failing histories of your service,
-// makes them small, and runs them again.
+// SimMain: a main() that finds, shrinks and replays failing histories of your
+// service.
 //
 //   History RunMailbox(const HistoryOptions& options) {
 //     Violations violations;
@@ -13,28 +13,28 @@
 //     return SimMain(argc, argv, {{"mailbox", RunMailbox}});
 //   }
 //
-//   sim mailbox --seeds 1-5000              runs them; the lowest that fails
-//       --jobs N                            in N processes; the same result
-//       --shrink                            with as few faults as still fail it
-//       --trace                             and everything that happened
-//       --out FILE                          kept, to be replayed
-//       --limit TIME                        whoever takes longer hangs
-//       --here                              one, here: for a debugger
-//       --scripts FOLDER                    and what each coordinator and each
-//                                           participant was told and did
-//   sim --replay FILE                       those of the file again
-//   sim --list                              the scenarios, one a line
-//   sim mailbox --seeds 1-50 --bug NAME     with a planted bug: it fails
-//   sim --bug NAME                          a planted bug is found
-//   sim --bug NAME --replay FILE            and seen again
+//   sim mailbox --seeds 1-5000              report the lowest failing seed
+//       --jobs N                            use N processes (same output)
+//       --shrink                            remove unnecessary faults
+//       --trace                             print the trace
+//       --out FILE                          save failures as a replay file
+//       --limit TIME                        real time allowed per history
+//       --here                              do not fork, for a debugger
+//       --scripts FOLDER                    record the steps of coordinators
+//                                           and participants
+//   sim --replay FILE                       rerun the histories in FILE
+//   sim --list                              list the scenarios
+//   sim mailbox --seeds 1-50 --bug NAME     run with a planted bug
+//   sim --bug NAME                          test that a planted bug is found
+//   sim --bug NAME --replay FILE            replay with a planted bug
 //   sim --list-bugs
 //   sim --help
 //
-// Histories run in child processes: one that dies, or that never ends, is a
-// failure like others, reported and shrunk with its seed and its faults.
+// Histories run in child processes, so a crash or hang is reported and shrunk
+// like any other failure, with its seed and faults.
 //
-// A program whose every choice follows from the seed is all that is asked for:
-// see simulation.h. An example is in examples/07_simulate_your_service.
+// Scenarios must be deterministic for a given seed; see simulation.h.
+// examples/07_simulate_your_service is a complete program.
 
 #ifndef TRIVET_TESTING_SIM_MAIN_H_
 #define TRIVET_TESTING_SIM_MAIN_H_
@@ -52,37 +52,40 @@ namespace trivet {
 inline namespace v0_1 {
 namespace testing {
 
-// One world to be tried. `run` is called for one history after the other, in
-// child processes, and keeps nothing from one to the next. Such a child is a
-// copy of the program and ends like one: also what stands in static objects and
-// behind std::atexit() has its end there. What histories print on stderr is
-// shown when their child has ended, of very much the end.
+// A named simulation test. Child processes call `run` for one history after
+// another, so it must keep no state between calls. A child is a fork of the
+// program and exits normally: it runs static destructors and std::atexit()
+// handlers. Its stderr is shown after it exits; very long output is cut to its
+// tail.
 struct TRIVET_EXPORT Scenario {
-  std::string name;  // One word, without '#' and '/'.
+  std::string name;  // One word without '#', '/' or a leading '-'.
   std::function<History(const HistoryOptions& options)> run;
 };
 
-// Mistakes planted on purpose: a checker that has caught nothing is not
-// trusted. --bug switches one on, and succeeds if histories fail by it, and the
-// same history passes without it.
+// Deliberate bugs that prove that the checkers work. `--bug NAME` activates
+// one, and succeeds if some history fails with the bug and passes without it.
 struct TRIVET_EXPORT PlantedBugs {
   struct Bug {
     std::string name;
-    std::string scenario;        // That finds it,
-    uint64_t histories_max = 0;  // within so many, from seed 0 on.
+    std::string scenario;        // The scenario to search in.
+    uint64_t histories_max = 0;  // How many seeds to try, starting at 0.
   };
   std::vector<Bug> bugs;
-  std::function<void(std::string_view name)> activate;  // "": none.
+  std::function<void(std::string_view name)> activate;  // "" deactivates.
 };
 
-// Returns what main() is to return: 0 if all is well; 1 if something was found,
-// which then stands on stdout with its seed, configuration, violations and
-// faults; 2 if the command line, a file or a process cannot be used, with the
-// reason on stderr; 3 if all is well, but faults that a replay file names do
-// not strike any more, so that it shows nothing. Only a search for a planted
-// bug, --bug without a scenario and without --replay, has 0 and 1 the other way
-// round: it is the test that the bug is found. REQUIRES: the process has only
-// one thread.
+// Returns the exit status for main():
+//
+//   0  No history failed.
+//   1  A history failed. Its seed, configuration, violations and faults are on
+//      stdout.
+//   2  Usage, file or process error. The reason is on stderr.
+//   3  No history failed, but the replay file is stale: it names faults that
+//      no longer occur.
+//
+// A search for a planted bug (--bug without a scenario or --replay) instead
+// returns 0 if the bug was found and 1 if not.
+// REQUIRES: the process has only one thread.
 TRIVET_EXPORT int SimMain(int argc, char** argv,
                           const std::vector<Scenario>& scenarios,
                           const PlantedBugs& bugs = {});

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Simulation: a world with virtual time, an unreliable network, disks that
-// forget what was not synced, and processes that crash. One seed, one history.
+// Simulation: a deterministic simulator with virtual time, an unreliable
+// network, disks that lose unsynced data, and processes that crash.
 //
 //   Simulation sim(seed, FaultOptions::Swarm(seed));
 //   sim.AddHost("bank", [](SimHost& host) {
@@ -19,13 +19,14 @@
 //        v
 //   tasks, envelopes, completions --> your process
 //
-// Ships to users in trivet::testkit, which does not need a test framework: test
-// your own adapters and code with it. It never sleeps; the async forms of
-// everything run in it, and so do processes that draw random ids.
+// Link trivet::testkit to test your own code and adapters with it; no test
+// framework is needed. A Simulation never sleeps. All of trivet's asynchronous
+// APIs run in it, and the random ids that trivet generates derive from the
+// seed.
 //
-// Thread safety: none. A Simulation belongs to the thread that made it. Equal
-// seeds give equal histories for programs that neither order by addresses nor
-// iterate hash tables that are seeded per process.
+// Thread safety: none. Use a Simulation only on the thread that created it.
+// Equal seeds give equal histories, provided that the program neither orders by
+// address nor iterates over hash tables that are seeded per process.
 
 #ifndef TRIVET_TESTING_SIMULATION_H_
 #define TRIVET_TESTING_SIMULATION_H_
@@ -58,79 +59,82 @@ class TRIVET_EXPORT Simulation {
   using Boot = SimHost::Boot;
   using Fault = SimFault;
 
-  // REQUIRES: faults.Validate().ok(). Else the process ends, and says why not.
+  // REQUIRES: faults.Validate().ok(). Otherwise prints the error and aborts.
   explicit Simulation(uint64_t seed, FaultOptions faults = {});
 
-  // For a scenario of SimMain: the faults that `options` leaves out do not
-  // strike, whatever `faults` says.
+  // For a scenario of SimMain. The filter `options.faults` overrides `faults`.
   Simulation(const HistoryOptions& options, FaultOptions faults);
   Simulation(const Simulation&) = delete;
   Simulation& operator=(const Simulation&) = delete;
 
-  // Ends every process, hosts in the order they were added.
+  // Ends all processes, in the order in which their hosts were added.
   ~Simulation();
 
-  // Adds a machine and starts its process. Without `boot` nothing runs on it
-  // but what is posted to its executor, and it never crashes by chance: a
-  // place for a service. REQUIRES: `name` is new, and not SimHost::kWorld.
+  // Adds a host, owned by the Simulation, and starts its process before
+  // returning. A host without `boot` runs only the work handed to it and never
+  // crashes at random, which suits a service that other hosts call.
+  // REQUIRES: `name` is unused and is not SimHost::kWorld.
   SimHost& AddHost(std::string name, Boot boot = nullptr);
 
-  // nullptr: there is none.
+  // Returns nullptr if there is no such host.
   SimHost* FindHost(std::string_view name);
 
-  // Cuts the link between two hosts, both ways, or from one to the other, until
+  // Cuts the link between two hosts, in both directions or in one, until
   // Heal(). An envelope is lost if the link is cut when it leaves or arrives.
-  // REQUIRES: hosts that were added, or SimHost::kWorld.
+  // REQUIRES: each name is an added host or SimHost::kWorld.
   void Partition(std::string_view a, std::string_view b);
   void PartitionOneWay(std::string_view from, std::string_view to);
   void Heal();
 
-  // No fault strikes by chance from now on; cut links are healed. A host that
-  // is paused or down by chance comes back within FaultOptions::pause_max or
-  // restart_max, and what was sent takes as long as it takes.
+  // Stops injecting random faults and heals all links. A host that a random
+  // fault paused or crashed resumes within FaultOptions::pause_max or
+  // restart_max. Messages in flight keep their delays.
   void Calm();
 
-  // Spans may be infinite: time ends after 73 years.
+  // Runs events for `span` of virtual time. Any span may be infinite: virtual
+  // time ends after 73 years.
   void RunFor(absl::Duration span);
 
-  // kDeadlineExceeded, with the tail of the trace, if `goal` stays false.
+  // Runs events until `goal` returns true. Returns kDeadlineExceeded, with the
+  // tail of the trace, if it is still false after `limit` of virtual time.
   absl::Status RunUntil(absl::FunctionRef<bool()> goal, absl::Duration limit);
 
-  // Calls `look` after every event, from now on: for checkers of what must hold
-  // at every moment.
-  void OnEvent(absl::AnyInvocable<void()> look);
+  // Calls `callback` after every event from now on, for checking invariants.
+  // Replaces the previous callback.
+  void OnEvent(absl::AnyInvocable<void()> callback);
 
-  // The time since the simulation began, and how many events have run.
+  // The virtual time since the start, and the number of events run.
   absl::Duration Elapsed() const;
   uint64_t events() const;
 
-  // A number that depends on the seed, `what` and `ordinal` alone: for choices
-  // of the test itself.
+  // Returns a random number that depends only on the seed, `what` and
+  // `ordinal`. Use it for the test's own choices.
   uint64_t Draw(std::string_view what, uint64_t ordinal) const;
 
-  // --- What happened --------------------------------------------------------
-  // One line per event that is worth one; equal seeds give equal traces. Long
-  // runs keep only the latest.
+  // --- Results --------------------------------------------------------------
+  // One line per notable event; equal seeds give equal traces. Long runs keep
+  // only the latest lines.
   std::string Trace() const;
 
-  // Of every event since the beginning; the same on every platform.
+  // A hash of all events since the start, equal on every platform.
   uint64_t TraceHash() const;
 
-  // Adds a line of the test's own to the trace.
+  // Adds `text` to the trace as one line.
   void Note(std::string_view text);
 
-  // Has every envelope's payload described in the trace. Not in its hash.
+  // Sets the function that renders envelope payloads in the trace. It does not
+  // affect TraceHash().
   void DescribePayloads(
       absl::AnyInvocable<std::string(std::string_view payload)> describe);
 
-  // The faults that struck by chance, and a way to leave some of them out: the
-  // simulation that is given their ids before its first host runs without them.
-  // Removing faults while the failure stays explains it.
+  // FaultsFired() lists the random faults injected so far. Mute() suppresses
+  // faults by id; call it before the first AddHost(). To find the cause of a
+  // failure, rerun the seed and mute faults for as long as it still fails.
   std::vector<Fault> FaultsFired() const;
   void Mute(const std::vector<std::string>& fault_ids);
 
-  // All of the above, with what the checkers found. `configuration`: what the
-  // seed chose besides the faults.
+  // Collects the results above and `violations` in a History. `configuration`
+  // describes the test's seeded choices other than faults.
   History Report(const Violations& violations,
                  std::string_view configuration = {}) const;
 

@@ -36,13 +36,13 @@ std::string Failure(const absl::Status& status) {
                       " reason=", Literal(std::string(status.message())));
 }
 
-// Says which event it is, as a command.
-class Commander {
+// Formats an event as a script command.
+class CommandFormatter {
  public:
-  Commander(MonotonicTime now, PeerId self, const PeerTable& peers)
+  CommandFormatter(MonotonicTime now, PeerId self, const PeerTable& peers)
       : now_(now), self_(self), peers_(peers) {}
 
-  // --- Of both roles
+  // --- Both roles -----------------------------------------------------------
   std::string operator()(const Ticked&) const { return "tick"; }
   std::string operator()(const Received& e) const {
     return absl::StrCat("receive ", peers_.Name(e.from), " ",
@@ -54,7 +54,7 @@ class Commander {
                                      : Failure(e.index.status()));
   }
 
-  // --- Of a coordinator
+  // --- Coordinator ----------------------------------------------------------
   std::string operator()(const CoordinatorMachine::Begun& e) const {
     std::string command = absl::StrCat(
         "begin ", e.call, " timeout=", absl::FormatDuration(e.deadline - now_));
@@ -71,7 +71,7 @@ class Commander {
     return absl::StrCat("forget ", Id({self_, e.number}));
   }
 
-  // --- Of a participant
+  // --- Participant ----------------------------------------------------------
   std::string operator()(const ParticipantMachine::Voted& e) const {
     return absl::StrCat("voted ", Id(e.txn), " ", Describe(e.vote));
   }
@@ -104,7 +104,8 @@ class Commander {
   const PeerTable& peers_;
 };
 
-std::string OfBothRoles(const TxnEffects& effects, const PeerTable& peers) {
+std::string FormatCommonEffects(const TxnEffects& effects,
+                                const PeerTable& peers) {
   std::string text;
   for (const LogWrite& write : effects.writes) {
     absl::StrAppend(
@@ -125,7 +126,7 @@ std::string OfBothRoles(const TxnEffects& effects, const PeerTable& peers) {
   return text;
 }
 
-// What a machine that is built now has, if that is less than a host's.
+// Formats the current LogLag if it differs from the default.
 std::string ShortLag() {
   const LogLag lag = LogLag::Current();
   if (lag.min == LogLag().min && lag.min_riding == LogLag().min_riding) {
@@ -137,7 +138,7 @@ std::string ShortLag() {
 std::string TextOf(absl::Duration value) { return absl::FormatDuration(value); }
 std::string TextOf(size_t value) { return absl::StrCat(value); }
 
-// " resend_min=50ms": those that are not as by default.
+// Formats the options that differ from their defaults: " resend_min=50ms".
 template <typename Options>
 std::string ChangedOptions(const Options& options) {
   const Options unchanged;
@@ -158,7 +159,7 @@ std::string ChangedOptions(const Options& options) {
 
 std::string ScriptOf(const CoordinatorMachine::Effects& effects,
                      const PeerTable& peers) {
-  std::string text = OfBothRoles(effects, peers);
+  std::string text = FormatCommonEffects(effects, peers);
   for (const CoordinatorMachine::Finished& finished : effects.finished) {
     absl::StrAppend(
         &text, "finished ", finished.call, " ", Describe(finished.number), " ",
@@ -184,7 +185,7 @@ std::string ScriptOf(const ParticipantMachine::Effects& effects,
                     Describe(apply.decision), " work=", Literal(apply.work),
                     "\n");
   }
-  return text + OfBothRoles(effects, peers);
+  return text + FormatCommonEffects(effects, peers);
 }
 
 std::string ScriptOfWakeup(MonotonicTime wakeup, MonotonicTime now) {
@@ -195,12 +196,12 @@ std::string ScriptOfWakeup(MonotonicTime wakeup, MonotonicTime now) {
 
 std::string ScriptOf(const CoordinatorMachine::Event& event, MonotonicTime now,
                      PeerId self, const PeerTable& peers) {
-  return std::visit(Commander(now, self, peers), event);
+  return std::visit(CommandFormatter(now, self, peers), event);
 }
 
 std::string ScriptOf(const ParticipantMachine::Event& event, MonotonicTime now,
                      PeerId self, const PeerTable& peers) {
-  return std::visit(Commander(now, self, peers), event);
+  return std::visit(CommandFormatter(now, self, peers), event);
 }
 
 // --- ScriptWriter -----------------------------------------------------------
@@ -239,8 +240,8 @@ std::unique_ptr<ScriptWriter> ScriptWriter::Start(
   return StartAs("participant", self, options, jitter_seed, recovered, peers);
 }
 
-// Those since the last time. A machine goes through peers in the order in which
-// its driver has met them, which need not be that of its events.
+// Lists the peers added since the last call. A machine iterates over peers in
+// the order in which its driver added them, which its events do not reveal.
 std::string ScriptWriter::NewNames(const PeerTable& peers) {
   if (named_ == peers.size()) return "";
   std::string text = "peers";

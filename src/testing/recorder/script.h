@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Scripts: what happens to a machine, and what it wants done, as text.
+// Scripts: a state machine's input events and effects, as text.
 //
 //   receive bank#1 PrepareRequest id=bank#1/1.7 horizon=1.7 work="credit 40"
 //   ----
 //   prepare id=bank#1/1.7 work="credit 40"
 //
-// tests/txn/script_runner.h has the whole language, reads the upper half and
-// writes the lower one. A ScriptWriter writes both, from a machine that runs in
-// a driver: what a machine did in a simulation can be done to it again.
+// tests/txn/script_runner.h defines the language; it reads the part above the
+// dashes and produces the part below. ScriptWriter records both parts from a
+// running driver, so that a simulated run can be replayed on the machine alone.
 //
-// Names stand there as they are. One with a blank, a quote, '=' or ',' in it
-// cannot be read back.
+// Names are not escaped. A name with a space, a quote, '=' or ',' cannot be
+// read back.
 //
-// Thread safety: functions of their arguments; ScriptWriter is
+// Thread safety: the functions are thread-safe; ScriptWriter is
 // thread-compatible.
 
 #ifndef TRIVET_SRC_TESTING_RECORDER_SCRIPT_H_
@@ -39,7 +39,7 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// What a machine wants done, a line each.
+// Formats effects, one per line.
 TRIVET_EXPORT std::string ScriptOf(const CoordinatorMachine::Effects& effects,
                                    const PeerTable& peers);
 TRIVET_EXPORT std::string ScriptOf(const ParticipantMachine::Effects& effects,
@@ -47,7 +47,7 @@ TRIVET_EXPORT std::string ScriptOf(const ParticipantMachine::Effects& effects,
 TRIVET_EXPORT std::string ScriptOfWakeup(MonotonicTime wakeup,
                                          MonotonicTime now);
 
-// What happens to the machine `self`, on one line.
+// Formats an input event of the machine `self` as one line.
 TRIVET_EXPORT std::string ScriptOf(const CoordinatorMachine::Event& event,
                                    MonotonicTime now, PeerId self,
                                    const PeerTable& peers);
@@ -55,7 +55,7 @@ TRIVET_EXPORT std::string ScriptOf(const ParticipantMachine::Event& event,
                                    MonotonicTime now, PeerId self,
                                    const PeerTable& peers);
 
-// Shows `visit` each option that a machine heeds: its name and the field.
+// Calls visit(name, field) for each option that the machine uses.
 template <typename Options, typename Visit>
 void VisitOptions(Options& options, Visit visit) {
   if constexpr (std::is_same_v<std::remove_const_t<Options>,
@@ -78,7 +78,8 @@ void VisitOptions(Options& options, Visit visit) {
 // Writes the script of one machine to a transcript.
 class TRIVET_EXPORT ScriptWriter {
  public:
-  // With what a machine is built from. nullptr: nobody wants a script.
+  // Takes the arguments of the machine's constructor. Returns nullptr if
+  // recording is off.
   static std::unique_ptr<ScriptWriter> Start(
       const RoleIdentity& self, const CoordinatorOptions& options,
       uint64_t jitter_seed, const std::vector<LoggedRecord>& recovered,
@@ -88,13 +89,13 @@ class TRIVET_EXPORT ScriptWriter {
       uint64_t jitter_seed, const std::vector<LoggedRecord>& recovered,
       const PeerTable& peers);
 
-  // Before the step, so that one which ends the process is there.
+  // Call before the step, so that a step that crashes is recorded too.
   template <typename Event>
   void Happens(MonotonicTime now, const Event& event, const PeerTable& peers) {
     AddCommand(now, ScriptOf(event, now, self_, peers), peers);
   }
 
-  // After it.
+  // Call after the step.
   template <typename Effects>
   void LedTo(const Effects& effects, MonotonicTime wakeup,
              const PeerTable& peers) {
@@ -118,8 +119,8 @@ class TRIVET_EXPORT ScriptWriter {
 
   const std::unique_ptr<Transcript> transcript_;
   const PeerId self_;
-  size_t named_ = 0;                                   // How many of the peers.
-  MonotonicTime now_ = MonotonicTime::InfinitePast();  // Nothing has happened.
+  size_t named_ = 0;                                   // Peers listed so far.
+  MonotonicTime now_ = MonotonicTime::InfinitePast();  // Of the last event.
   MonotonicTime wakeup_ = MonotonicTime::InfiniteFuture();
 };
 

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Transcript: where a driver writes down what happens to its machine and what
-// that leads to, if somebody wants to know. In what words, it decides itself.
+// Transcript: a text sink for the recorded steps of one state machine.
 //
-//   Simulation (a TranscriptSource) <-- NewTranscript -- driver, when opened
+//   driver opens --> ScriptWriter --> NewTranscript --> TranscriptSource
 //
-// Thread safety: a source serves the thread that made it. A transcript is
+// Thread safety: a source serves the thread that created it. A transcript is
 // thread-compatible.
 
 #ifndef TRIVET_SRC_TESTING_RECORDER_TRANSCRIPT_H_
@@ -25,17 +24,18 @@ class Transcript {
  public:
   virtual ~Transcript() = default;
 
-  // What time it is for whoever reads it.
+  // The current time, formatted for a comment in the script.
   virtual std::string Now() const = 0;
 
   virtual void Add(std::string_view text) = 0;
 };
 
-// Of one incarnation of the role `name`. nullptr: nobody wants it.
+// Starts a transcript for one incarnation of the role `name`. Returns nullptr
+// if recording is off.
 TRIVET_EXPORT std::unique_ptr<Transcript> NewTranscript(std::string_view name);
 
-// While one exists, what its thread opens is written down; of several, by the
-// newest. For the simulator alone.
+// While a source exists, drivers opened on its thread are recorded. If there
+// are several, the newest is used. Only for the simulator and tests.
 class TRIVET_EXPORT TranscriptSource {
  public:
   TranscriptSource();

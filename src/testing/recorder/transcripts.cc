@@ -22,7 +22,7 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// `name` as a part of a file's name.
+// Makes `name` safe for use in a file name.
 std::string FileWord(std::string_view name) {
   std::string word(name);
   for (char& c : word) {
@@ -33,16 +33,18 @@ std::string FileWord(std::string_view name) {
 
 }  // namespace
 
-class Transcripts::OneOf final : public Transcript {
+class Transcripts::SinkTranscript final : public Transcript {
  public:
-  OneOf(const Transcripts* all, std::string script)
-      : all_(all), script_(std::move(script)) {}
+  SinkTranscript(const Transcripts* owner, std::string script)
+      : owner_(owner), script_(std::move(script)) {}
 
-  std::string Now() const override { return SimTimeText(all_->world_->now()); }
-  void Add(std::string_view text) override { all_->write_(script_, text); }
+  std::string Now() const override {
+    return SimTimeText(owner_->world_->now());
+  }
+  void Add(std::string_view text) override { owner_->write_(script_, text); }
 
  private:
-  const Transcripts* const all_;
+  const Transcripts* const owner_;
   const std::string script_;
 };
 
@@ -51,7 +53,7 @@ std::unique_ptr<Transcript> Transcripts::New(std::string_view name) {
   const std::string_view host =
       process != nullptr ? process->node()->name() : testing::SimHost::kWorld;
   const uint64_t start = process != nullptr ? process->node()->starts() : 0;
-  auto transcript = std::make_unique<OneOf>(
+  auto transcript = std::make_unique<SinkTranscript>(
       this, absl::StrCat(absl::Dec(++count_, absl::kZeroPad3), "_",
                          FileWord(name), "_on_", FileWord(host)));
   transcript->Add(absl::StrCat("# Seed ", world_->dice().seed(), ", at ",

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Transcripts: has what the machines in a World do written down, block by
-// block, as it happens.
+// Transcripts: streams the scripts of a World's state machines to a ScriptSink.
 //
-// Thread safety: none, as the World.
+// Thread safety: none, like World.
 
 #ifndef TRIVET_SRC_TESTING_RECORDER_TRANSCRIPTS_H_
 #define TRIVET_SRC_TESTING_RECORDER_TRANSCRIPTS_H_
@@ -25,14 +24,15 @@ class World;
 
 class Transcripts final : public TranscriptSource {
  public:
-  // Both outlive it; `write` is called only while the world runs.
+  // `world` must outlive this object. `write` is called only while the world
+  // runs.
   Transcripts(const World* world, testing::ScriptSink write)
       : world_(world), write_(std::move(write)) {}
 
   std::unique_ptr<Transcript> New(std::string_view name) override;
 
  private:
-  class OneOf;
+  class SinkTranscript;
 
   const World* const world_;
   const testing::ScriptSink write_;

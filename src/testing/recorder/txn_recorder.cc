@@ -27,7 +27,7 @@ void AppendAll(std::vector<T>&& from, std::vector<T>* to) {
              std::make_move_iterator(from.end()));
 }
 
-// Has `to` hold what it would if both had stepped into it.
+// Merges `from` into `to`, as if the step had written to `to` directly.
 void AppendCommon(TxnEffects&& from, TxnEffects* to) {
   AppendAll(std::move(from.writes), &to->writes);
   AppendAll(std::move(from.messages), &to->messages);

@@ -38,17 +38,17 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Since the machine started; while it is suspended no child's time runs.
+// CLOCK_MONOTONIC stops while the machine is suspended, and so do time limits.
 absl::Duration Now() {
   timespec now{};
   clock_gettime(CLOCK_MONOTONIC, &now);
   return absl::DurationFromTimespec(now);
 }
 
-// Of a process that somebody else has waited for: nobody knows how it ended.
+// The status of a child that other code has already reaped.
 constexpr int kUnknown = -1;
 
-// How a process ended; with WNOHANG none if it has not.
+// Returns the wait status; with WNOHANG, nullopt if the process still runs.
 std::optional<int> StatusOf(pid_t pid, int options) {
   int status = 0;
   while (true) {
@@ -59,8 +59,8 @@ std::optional<int> StatusOf(pid_t pid, int options) {
   }
 }
 
-std::string HowItDied(int status) {
-  if (status == kUnknown) return "nobody knows how";
+std::string DescribeChildExit(int status) {
+  if (status == kUnknown) return "unknown exit status";
   if (WIFSIGNALED(status)) return absl::StrCat("signal ", WTERMSIG(status));
   if (WEXITSTATUS(status) == EXIT_SUCCESS) return "";
   return absl::StrCat("exit status ", WEXITSTATUS(status));
@@ -71,7 +71,7 @@ void Close(int* pipe) {
   *pipe = -1;
 }
 
-// A message behind its size, as it travels.
+// Prefixes `message` with its length.
 std::string Framed(std::string_view message) {
   std::string bytes;
   ByteWriter writer(&bytes);
@@ -80,7 +80,7 @@ std::string Framed(std::string_view message) {
   return bytes;
 }
 
-// The first message, which is taken off; none: it is not there as a whole.
+// Removes and returns the first message, or nullopt if it is incomplete.
 std::optional<std::string> TakeFramed(std::string_view* bytes) {
   ByteReader reader(*bytes);
   const uint64_t size = reader.U64();
@@ -90,8 +90,8 @@ std::optional<std::string> TakeFramed(std::string_view* bytes) {
   return message;
 }
 
-// What is there, into `bytes`. At its end the pipe is closed. Whether there may
-// be more. REQUIRES: reading does not block.
+// Appends available data to `bytes`, and closes the pipe at EOF. Returns
+// whether more may be available. REQUIRES: the pipe is non-blocking.
 bool ReadSome(int* pipe, std::string* bytes) {
   if (*pipe < 0) return false;
   std::array<char, size_t{1} << 16> buffer;
@@ -102,32 +102,32 @@ bool ReadSome(int* pipe, std::string* bytes) {
   return false;
 }
 
-// In the child.
-[[noreturn]] void Work(
+[[noreturn]] void ChildMain(
     pid_t parent, int messages, int errors, ChildProcesses::Notes* notes,
     absl::FunctionRef<void(const ChildProcesses::Parent&)> work) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != parent) _exit(EXIT_FAILURE);  // It was too late for that.
-  // Whatever was closed when the program began: it is none of the first three.
-  const int line = fcntl(messages, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+  if (getppid() != parent) _exit(EXIT_FAILURE);  // The parent died already.
+  // The pipe may be descriptor 0, 1 or 2 if the program started with those
+  // closed.
+  const int channel = fcntl(messages, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
   close(messages);
   if (errors != STDERR_FILENO) {
     dup2(errors, STDERR_FILENO);
     close(errors);
   }
-  // An exception ends the child here: what is above belongs to its parent.
-  [&]() noexcept { work(ChildProcesses::Parent(line, notes)); }();
-  // With all that a program does at its end: coverage and leaks count.
+  // An exception must not unwind into stack frames inherited from the parent.
+  [&]() noexcept { work(ChildProcesses::Parent(channel, notes)); }();
+  // Run exit handlers, for coverage data and leak checks.
   std::exit(EXIT_SUCCESS);  // NOLINT(concurrency-mt-unsafe): one thread
 }
 
 }  // namespace
 
-// Memory that a child shares with its parent, and that outlives it. A child
-// that writes where it must not may write here too.
+// Memory that a child shares with its parent. A buggy child may corrupt it, so
+// `used` is always bounds-checked.
 struct ChildProcesses::Notes {
-  std::atomic<size_t> used;  // After the bytes: it may end in between.
-  std::atomic<bool> full;    // What is noted is the beginning of all.
+  std::atomic<size_t> used;  // Stored last, in case the child dies mid-write.
+  std::atomic<bool> full;    // Drops all later notes, to leave no gaps.
   std::array<char, size_t{1} << 20> bytes;
 };
 
@@ -135,12 +135,12 @@ void ChildProcesses::Unmap::operator()(Notes* notes) const {
   munmap(notes, sizeof(*notes));
 }
 
-void ChildProcesses::Parent::Tell(std::string_view message) const {
+void ChildProcesses::Parent::Send(std::string_view message) const {
   const std::string bytes = Framed(message);
   std::string_view left = bytes;
   while (!left.empty()) {
     const ssize_t wrote = write(pipe_, left.data(), left.size());
-    if (wrote < 0 && errno != EINTR) return;  // Its end will come too soon.
+    if (wrote < 0 && errno != EINTR) return;  // Shows as an early exit.
     if (wrote > 0) left.remove_prefix(static_cast<size_t>(wrote));
   }
 }
@@ -157,15 +157,15 @@ void ChildProcesses::Parent::Note(std::string_view message) const {
   notes_->used.store(used + bytes.size(), std::memory_order_release);
 }
 
-void ChildProcesses::Parent::ForgetNotes() const {
+void ChildProcesses::Parent::ClearNotes() const {
   notes_->full = false;
   notes_->used.store(0, std::memory_order_release);
 }
 
 ChildProcesses::ChildProcesses(absl::Duration limit)
-    : limit_(limit), last_look_(Now()) {
-  // A program may have been started with SIGCHLD ignored: then the kernel
-  // forgets how its children end.
+    : limit_(limit), last_poll_(Now()) {
+  // If the program inherited an ignored SIGCHLD, the kernel would discard the
+  // children's exit statuses.
   struct sigaction now {};
   if (sigaction(SIGCHLD, nullptr, &now) == 0 && now.sa_handler == SIG_IGN) {
     now.sa_handler = SIG_DFL;
@@ -195,13 +195,13 @@ absl::Status ChildProcesses::Start(
     for (int& end : messages) Close(&end);
     return absl::ErrnoToStatus(error, "cannot make a pipe to a child process");
   }
-  std::fflush(nullptr);  // Or the child says it once more.
+  std::fflush(nullptr);  // Or the child would repeat buffered output.
   const pid_t parent = getpid();
   const pid_t pid = fork();
   if (pid == 0) {
     close(messages[0]);
     if (errors[0] != STDERR_FILENO) close(errors[0]);
-    Work(parent, messages[1], errors[1], notes.get(), work);
+    ChildMain(parent, messages[1], errors[1], notes.get(), work);
   }
   const int error = errno;
   Close(&messages[1]);
@@ -214,109 +214,110 @@ absl::Status ChildProcesses::Start(
   for (const int pipe : {messages[0], errors[0]}) {
     fcntl(pipe, F_SETFL, O_NONBLOCK);
   }
-  children_.push_back({key, pid, messages[0], errors[0], listened_ + limit_,
+  children_.push_back({key, pid, messages[0], errors[0], polled_ + limit_,
                        std::move(notes), "", 0, "", false, std::nullopt});
   return absl::OkStatus();
 }
 
-void ChildProcesses::GiveTime(uint64_t key) {
+void ChildProcesses::ResetDeadline(uint64_t key) {
   for (Child& child : children_) {
-    if (child.key == key) child.deadline = listened_ + limit_;
+    if (child.key == key) child.deadline = polled_ + limit_;
   }
 }
 
-ChildProcesses::News ChildProcesses::Await() {
+ChildProcesses::Event ChildProcesses::Await() {
   while (true) {
-    if (std::optional<News> news = TakeNews()) return *std::move(news);
-    Listen();
+    if (std::optional<Event> event = TakeEvent()) return *std::move(event);
+    Poll();
   }
 }
 
-std::optional<ChildProcesses::News> ChildProcesses::TakeNews() {
+std::optional<ChildProcesses::Event> ChildProcesses::TakeEvent() {
   for (size_t i = 0; i < children_.size(); ++i) {
     Child& child = children_[i];
     if (std::optional<std::string> message = TakeMessage(&child)) {
-      News news;
-      news.key = child.key;
-      news.told = std::move(message);
-      return news;
+      Event event;
+      event.key = child.key;
+      event.message = std::move(message);
+      return event;
     }
-    if (child.status.has_value()) return End(i, /*late=*/false);
-    if (child.deadline <= listened_) return End(i, /*late=*/true);
+    if (child.status.has_value()) return Reap(i, /*timed_out=*/false);
+    if (child.deadline <= polled_) return Reap(i, /*timed_out=*/true);
   }
   return std::nullopt;
 }
 
 std::optional<std::string> ChildProcesses::TakeMessage(Child* child) {
-  std::string_view left = child->told;
-  left.remove_prefix(child->understood);
+  std::string_view left = child->received;
+  left.remove_prefix(child->consumed);
   std::optional<std::string> message = TakeFramed(&left);
-  child->understood = child->told.size() - left.size();
+  child->consumed = child->received.size() - left.size();
   if (!message.has_value()) {
-    child->told.erase(0, child->understood);
-    child->understood = 0;
+    child->received.erase(0, child->consumed);
+    child->consumed = 0;
   }
   return message;
 }
 
-ChildProcesses::News ChildProcesses::End(size_t i, bool late) {
+ChildProcesses::Event ChildProcesses::Reap(size_t i, bool timed_out) {
   Child child = std::move(children_[i]);
   children_.erase(children_.begin() + static_cast<ptrdiff_t>(i));
-  News news;
-  news.key = child.key;
-  if (child.said_more) news.said = "[...]";
-  news.said += child.said;
-  news.died = HowItDied(Kill(&child));
-  news.late = late;
+  Event event;
+  event.key = child.key;
+  if (child.stderr_truncated) event.stderr_text = "[...]";
+  event.stderr_text += child.stderr_text;
+  event.died = DescribeChildExit(Kill(&child));
+  event.timed_out = timed_out;
   const size_t used = child.notes->used.load(std::memory_order_acquire);
   std::string_view notes(child.notes->bytes.data(),
                          std::min(used, child.notes->bytes.size()));
   while (std::optional<std::string> note = TakeFramed(&notes)) {
-    news.notes.push_back(*std::move(note));
+    event.notes.push_back(*std::move(note));
   }
-  return news;
+  return event;
 }
 
-// All that is there; from one who never stops, much of it.
+// Drains both pipes. Bounded, because a child may write forever.
 void ChildProcesses::Read(Child* child) {
   constexpr int kRoundsMax = 64;
-  constexpr size_t kSaidMax = size_t{1} << 20;
+  constexpr size_t kStderrMax = size_t{1} << 20;
   for (int i = 0; i < kRoundsMax; ++i) {
-    const bool more_told = ReadSome(&child->messages, &child->told);
-    const bool more_said = ReadSome(&child->errors, &child->said);
-    if (!more_told && !more_said) return;
-    if (child->said.size() > 2 * kSaidMax) {
-      child->said.erase(0, child->said.size() - kSaidMax);
-      child->said_more = true;
+    const bool more_messages = ReadSome(&child->messages, &child->received);
+    const bool more_stderr = ReadSome(&child->errors, &child->stderr_text);
+    if (!more_messages && !more_stderr) return;
+    if (child->stderr_text.size() > 2 * kStderrMax) {
+      child->stderr_text.erase(0, child->stderr_text.size() - kStderrMax);
+      child->stderr_truncated = true;
     }
   }
 }
 
-// Until a child says something, has ended, or has run out of time.
-void ChildProcesses::Listen() {
-  // <poll.h> it is, wherever a C library keeps it:
+// Waits until a child writes, exits or times out.
+void ChildProcesses::Poll() {
+  // C libraries declare these in private headers behind <poll.h>.
   // NOLINTBEGIN(misc-include-cleaner)
   std::vector<pollfd> waiting;
   waiting.reserve(2 * children_.size());
-  // A child whose pipes others keep open is looked after now and then; one that
-  // has closed them is ending.
+  // Wake periodically, because an exit causes no EOF while descendants hold the
+  // pipes. Wake sooner after an EOF, since that child is about to exit.
   absl::Duration wait = absl::Milliseconds(100);
   for (const Child& child : children_) {
-    waiting.push_back({child.messages, POLLIN, 0});  // -1 is passed over.
+    waiting.push_back({child.messages, POLLIN, 0});  // ppoll ignores -1.
     waiting.push_back({child.errors, POLLIN, 0});
-    wait = std::min(wait, child.deadline - listened_);
+    wait = std::min(wait, child.deadline - polled_);
     if (child.messages < 0) wait = std::min(wait, absl::Microseconds(200));
   }
   const timespec time = absl::ToTimespec(wait);
   ppoll(waiting.data(), waiting.size(), &time, nullptr);
   // NOLINTEND(misc-include-cleaner)
-  // Who was away for longer was stopped, or could not write: so were they.
+  // A longer gap means that this process was stopped or blocked on output. The
+  // children were probably held up too, so do not charge them for it.
   const absl::Duration now = Now();
-  listened_ += std::min(now - last_look_, absl::Milliseconds(250));
-  last_look_ = now;
+  polled_ += std::min(now - last_poll_, absl::Milliseconds(250));
+  last_poll_ = now;
   for (Child& child : children_) {
     child.status = StatusOf(child.pid, WNOHANG);
-    Read(&child);  // After that: then it is all.
+    Read(&child);  // After waitpid, to get all output of an exited child.
   }
 }
 
@@ -328,7 +329,8 @@ void ChildProcesses::KillAbove(uint64_t key) {
   children_.erase(first, children_.end());
 }
 
-// Unless it has ended: then its number may be another's. How it ended.
+// Returns the wait status. Does not signal a reaped child, because its pid may
+// have been reused.
 int ChildProcesses::Kill(Child* child) {
   Close(&child->messages);
   Close(&child->errors);

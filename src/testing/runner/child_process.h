@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ChildProcesses: functions that run beside each other, each in a process of
-// its own, and tell their parent what they come to. Whatever one does, it can
-// end only itself; and none lasts longer than it is given. A child ends when
-// its process does, whoever else has its descriptors by then.
+// ChildProcesses: runs functions concurrently in forked processes, each with a
+// time limit, and collects their messages. A child counts as finished when its
+// process exits, even if its descendants keep its pipes open.
 //
-// Thread safety: none; to be used by a program with one thread.
+// Thread safety: none; the program must have only one thread.
 
 #ifndef TRIVET_SRC_TESTING_RUNNER_CHILD_PROCESS_H_
 #define TRIVET_SRC_TESTING_RUNNER_CHILD_PROCESS_H_
@@ -31,47 +30,49 @@ namespace internal {
 
 class TRIVET_EXPORT ChildProcesses {
  public:
-  // A child's line to its parent. Nothing else is on it, whatever the child
-  // prints.
   struct Notes;
+
+  // A child's channel to its parent, separate from stdout and stderr.
   class TRIVET_EXPORT Parent {
    public:
     Parent(int pipe, Notes* notes) : pipe_(pipe), notes_(notes) {}
 
-    // Any bytes. They arrive even if the child dies right after this.
-    void Tell(std::string_view message) const;
+    // Sends arbitrary bytes. They arrive even if the child dies right
+    // afterwards.
+    void Send(std::string_view message) const;
 
-    // What the parent is to know if the child ends now. Costs no system call.
-    // Behind a megabyte no more is noted, until ForgetNotes.
+    // Stores `message` in shared memory, without a system call, for the parent
+    // to read when the child exits. Notes beyond 1 MiB are dropped until
+    // ClearNotes.
     void Note(std::string_view message) const;
-    void ForgetNotes() const;
+    void ClearNotes() const;
 
    private:
     int pipe_;
     Notes* notes_;
   };
 
-  // A child has told something, or it has ended.
-  struct News {
+  // A message from a child or, if `message` is unset, its exit.
+  struct Event {
     uint64_t key = 0;
-    std::optional<std::string> told;
+    std::optional<std::string> message;
 
-    // If it has ended. What it had noted; what it printed on stderr, of very
-    // much the end; and "signal 6", "exit status 1", or empty: it came to its
-    // end.
+    // Set on exit. `stderr_text` keeps only the tail of very long output.
+    // `died` is like "signal 6" or "exit status 1", or empty after a clean
+    // exit.
     std::vector<std::string> notes;
-    std::string said;
+    std::string stderr_text;
     std::string died;
-    bool late = false;  // It was killed: its time was over.
+    bool timed_out = false;  // Killed at its time limit.
   };
 
-  // Each child has `limit` from its start, and from each GiveTime(): of the
-  // time that this process listens, so that none is late because both were
-  // stopped.
+  // Each child has `limit` from its start or its latest ResetDeadline(). Only
+  // time during which the parent polls counts, so stopping the whole process
+  // group causes no timeouts.
   explicit ChildProcesses(absl::Duration limit);
   ChildProcesses(const ChildProcesses&) = delete;
   ChildProcesses& operator=(const ChildProcesses&) = delete;
-  ~ChildProcesses();  // Kills those that still run.
+  ~ChildProcesses();  // Kills the remaining children.
 
   size_t running() const { return children_.size(); }
 
@@ -79,14 +80,14 @@ class TRIVET_EXPORT ChildProcesses {
   absl::Status Start(uint64_t key,
                      absl::FunctionRef<void(const Parent& parent)> work);
 
-  // The limit begins anew. REQUIRES: the child runs.
-  void GiveTime(uint64_t key);
+  // Restarts the child's time limit. REQUIRES: the child is running.
+  void ResetDeadline(uint64_t key);
 
-  // Waits for news. What a child tells comes in order, its end last.
-  // REQUIRES: running() > 0.
-  News Await();
+  // Blocks until the next event. A child's messages arrive in order, before its
+  // exit. REQUIRES: running() > 0.
+  Event Await();
 
-  // Kills those with a key above `key`; they end unheard.
+  // Kills the children with a key above `key`. They produce no more events.
   void KillAbove(uint64_t key);
 
  private:
@@ -96,26 +97,26 @@ class TRIVET_EXPORT ChildProcesses {
   struct Child {
     uint64_t key;
     pid_t pid;
-    int messages;  // Pipes from it; -1 once they have ended.
+    int messages;  // Read ends of the pipes; -1 once closed.
     int errors;
     absl::Duration deadline;
     std::unique_ptr<Notes, Unmap> notes;
-    std::string told;       // Messages, each behind its size;
-    size_t understood = 0;  // so much of it has been taken.
-    std::string said;
-    bool said_more = false;     // Before that.
-    std::optional<int> status;  // Of its process, once that has ended.
+    std::string received;  // Length-prefixed messages.
+    size_t consumed = 0;   // Bytes of `received` already parsed.
+    std::string stderr_text;
+    bool stderr_truncated = false;  // Its beginning was dropped.
+    std::optional<int> status;      // From waitpid, after the exit.
   };
   static std::optional<std::string> TakeMessage(Child* child);
   static void Read(Child* child);
   static int Kill(Child* child);
-  std::optional<News> TakeNews();
-  News End(size_t i, bool late);
-  void Listen();
+  std::optional<Event> TakeEvent();
+  Event Reap(size_t i, bool timed_out);
+  void Poll();
 
   const absl::Duration limit_;
-  absl::Duration listened_ = absl::ZeroDuration();  // The clock of deadlines.
-  absl::Duration last_look_;                        // Of the machine's clock.
+  absl::Duration polled_ = absl::ZeroDuration();  // The clock for deadlines.
+  absl::Duration last_poll_;                      // On CLOCK_MONOTONIC.
   std::vector<Child> children_;
 };
 

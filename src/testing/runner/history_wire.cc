@@ -53,8 +53,8 @@ SimFault Fault(ByteReader* reader) {
   return fault;
 }
 
-// "AC1: it commits" was added as "AC1", "it commits". Those that are counted
-// alone came behind the ones that are kept.
+// Splits each "AC1: text" back into Add's arguments. Violations stores only the
+// first few entries, so empty ones restore the count.
 Violations ViolationsOf(ByteReader* reader) {
   Violations violations;
   const uint64_t count = reader->Varint();
@@ -85,7 +85,7 @@ History HistoryOf(ByteReader* reader) {
   return history;
 }
 
-// What a message begins with.
+// The first byte of a message.
 enum class Kind : uint8_t { kBegun, kFault, kEnded };
 
 std::string Message(Kind kind) { return {static_cast<char>(kind)}; }
@@ -127,18 +127,18 @@ std::string EndedMessage(uint64_t seed, const History& history) {
   return message;
 }
 
-bool Hear(std::string_view message, HistoryHeard* heard) {
+bool ApplyHistoryMessage(std::string_view message, ReceivedHistory* latest) {
   ByteReader reader(message);
   const auto kind = static_cast<Kind>(reader.U8());
-  if (kind == Kind::kBegun) *heard = {};
+  if (kind == Kind::kBegun) *latest = {};
   if (kind == Kind::kFault) {
-    heard->history.faults.push_back(Fault(&reader));
+    latest->history.faults.push_back(Fault(&reader));
   } else {
-    heard->seed = reader.U64();
+    latest->seed = reader.U64();
   }
   if (kind == Kind::kEnded) {
-    heard->history = HistoryOf(&reader);
-    heard->ended = true;
+    latest->history = HistoryOf(&reader);
+    latest->ended = true;
   }
   return reader.Finished();
 }

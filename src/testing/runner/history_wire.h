@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a child process tells of the histories that it runs: of each the whole,
-// once it has ended. For the case that it does not, it notes which one it runs,
-// and every fault that strikes.
+// The messages from a sweep's child to its parent. The child sends each
+// finished history. In case it crashes, it also notes the current seed and each
+// fault in shared memory.
 //
-//   noted: begun SEED, fault, fault ...   told: ended SEED HISTORY
+//   noted: begun SEED, fault, fault ...   sent: ended SEED HISTORY
 
 #ifndef TRIVET_SRC_TESTING_RUNNER_HISTORY_WIRE_H_
 #define TRIVET_SRC_TESTING_RUNNER_HISTORY_WIRE_H_
@@ -25,14 +25,15 @@ std::string FaultMessage(const testing::SimFault& fault);
 std::string EndedMessage(uint64_t seed, const testing::History& history);
 
 // A child's latest history.
-struct HistoryHeard {
+struct ReceivedHistory {
   uint64_t seed = 0;
-  testing::History history;  // Until it has ended, only its faults.
+  testing::History history;  // Only the faults, until `ended`.
   bool ended = false;
 };
 
-// REQUIRES: `message` is one of those above.
-bool Hear(std::string_view message, HistoryHeard* heard);
+// Applies one of the messages above to `latest`. Returns false if it is
+// malformed.
+bool ApplyHistoryMessage(std::string_view message, ReceivedHistory* latest);
 
 }  // namespace internal
 }  // namespace v0_1

@@ -45,7 +45,7 @@ bool LooksLikeFault(const std::vector<std::string>& words) {
   return words.size() >= 3 && absl::SimpleAtoi(words.back(), &ordinal);
 }
 
-// Line by line. Errors say what is wrong, without the line's number.
+// Parses one line at a time. The caller adds line numbers to errors.
 class ReplayParser {
  public:
   absl::Status Add(absl::string_view line) {
@@ -58,32 +58,33 @@ class ReplayParser {
     if (verb == "history") return Begin(words);
     if (verb != "off" && verb != "keep" && verb != "mute" && verb != "bug" &&
         verb != "end") {
-      return Wrong("it must begin with history, bug, off, keep, mute or end");
+      return LineError(
+          "it must begin with history, bug, off, keep, mute or end");
     }
-    if (!open_) return Wrong("a line with 'history' must come first");
+    if (!open_) return LineError("a line with 'history' must come first");
     if (verb == "end") {
-      if (!words.empty()) return Wrong("'end' stands alone");
+      if (!words.empty()) return LineError("'end' takes no arguments");
       open_ = false;
       return absl::OkStatus();
     }
     if (verb == "bug") return AddBug(words);
-    return verb == "off" ? TurnOff(words) : Name(words, verb == "keep");
+    return verb == "off" ? TurnOff(words) : AddFault(words, verb == "keep");
   }
 
-  // Of the whole.
+  // Call after the last line.
   absl::Status Finish() const {
     if (replays_.empty()) {
       return absl::InvalidArgumentError("there is no line with 'history'");
     }
     if (!open_) return absl::OkStatus();
-    return Wrong("the last line must be 'end'; the file was cut short");
+    return LineError("the last line must be 'end'; the file may be truncated");
   }
 
   std::vector<Replay> Take() { return std::move(replays_); }
 
  private:
-  // Readable and short, whatever was taken for a replay file.
-  absl::Status Wrong(absl::string_view why) const {
+  // Escapes and truncates the line, because the file may be binary.
+  absl::Status LineError(absl::string_view why) const {
     constexpr size_t kShown = 200;
     return absl::InvalidArgumentError(absl::StrCat(
         "'", absl::CHexEscape(line_.substr(0, kShown)), "': ", why));
@@ -92,7 +93,7 @@ class ReplayParser {
   absl::Status Begin(const std::vector<std::string>& words) {
     Replay replay;
     if (words.size() != 2 || !absl::SimpleAtoi(words[1], &replay.seed)) {
-      return Wrong("it must be 'history SCENARIO SEED'");
+      return LineError("it must be 'history SCENARIO SEED'");
     }
     replay.scenario = words[0];
     replays_.push_back(std::move(replay));
@@ -102,31 +103,31 @@ class ReplayParser {
 
   absl::Status AddBug(const std::vector<std::string>& words) {
     Replay& replay = replays_.back();
-    if (words.size() != 1) return Wrong("it must be 'bug NAME'");
-    if (!replay.bug.empty()) return Wrong("a history has one bug at most");
+    if (words.size() != 1) return LineError("it must be 'bug NAME'");
+    if (!replay.bug.empty()) return LineError("a history has one bug at most");
     replay.bug = words[0];
     return absl::OkStatus();
   }
 
   absl::Status TurnOff(const std::vector<std::string>& words) {
     if (words.size() != 1 || !FaultOptions().TurnOff(words[0])) {
-      return Wrong("there is no such class in FaultOptions");
+      return LineError("there is no such class in FaultOptions");
     }
     replays_.back().faults.off.push_back(words[0]);
     return absl::OkStatus();
   }
 
-  absl::Status Name(const std::vector<std::string>& words, bool keeps) {
+  absl::Status AddFault(const std::vector<std::string>& words, bool keeps) {
     FaultFilter& faults = replays_.back().faults;
     if (keeps ? !faults.muted.empty() : faults.kept.has_value()) {
-      return Wrong("a history either keeps faults or mutes them");
+      return LineError("a history either keeps faults or mutes them");
     }
     if (keeps && !faults.kept) faults.kept.emplace();
     if (keeps && words == std::vector<std::string>{"none"}) {
       return absl::OkStatus();
     }
     if (!LooksLikeFault(words)) {
-      return Wrong("a fault is its class, its place and a number");
+      return LineError("a fault is its class, its place and a number");
     }
     std::string id = absl::StrJoin(words, " ");
     (keeps ? *faults.kept : faults.muted).push_back(std::move(id));
@@ -135,7 +136,7 @@ class ReplayParser {
 
   std::vector<Replay> replays_;
   bool open_ = false;  // No 'end' yet.
-  std::string line_;   // The latest that says something.
+  std::string line_;   // The latest non-blank line.
 };
 
 std::string ToString(const Replay& replay) {
@@ -156,7 +157,7 @@ std::string ToString(const Replay& replay) {
   return text;
 }
 
-absl::Status Cannot(absl::string_view what, const std::string& path) {
+absl::Status ReplayIoError(absl::string_view what, const std::string& path) {
   const absl::Status why =
       absl::ErrnoToStatus(errno, absl::StrCat("cannot ", what, " ", path));
   return absl::UnavailableError(why.message());
@@ -172,10 +173,10 @@ using File = std::unique_ptr<std::FILE, CloseFile>;
 absl::StatusOr<std::vector<Replay>> ParseReplays(std::string_view text) {
   ReplayParser parser;
   size_t number = 0;
-  size_t last = 1;  // That says something.
-  const auto at = [](size_t line, const absl::Status& wrong) {
+  size_t last = 1;  // The latest non-blank line.
+  const auto at = [](size_t line, const absl::Status& error) {
     return absl::InvalidArgumentError(
-        absl::StrCat("line ", line, ": ", wrong.message()));
+        absl::StrCat("line ", line, ": ", error.message()));
   };
   for (absl::string_view line : absl::StrSplit(Sv(text), '\n')) {
     ++number;
@@ -197,14 +198,14 @@ std::string ToString(const std::vector<Replay>& replays) {
 
 absl::StatusOr<std::vector<Replay>> ReadReplays(const std::string& path) {
   const File file(std::fopen(path.c_str(), "re"));
-  if (file == nullptr) return Cannot("read", path);
+  if (file == nullptr) return ReplayIoError("read", path);
   std::string text;
   std::array<char, 4096> buffer;
   while (std::feof(file.get()) == 0 && std::ferror(file.get()) == 0) {
     text.append(buffer.data(),
                 std::fread(buffer.data(), 1, buffer.size(), file.get()));
   }
-  if (std::ferror(file.get()) != 0) return Cannot("read", path);
+  if (std::ferror(file.get()) != 0) return ReplayIoError("read", path);
   absl::StatusOr<std::vector<Replay>> replays = ParseReplays(text);
   if (replays.ok()) return replays;
   return absl::InvalidArgumentError(
@@ -213,32 +214,33 @@ absl::StatusOr<std::vector<Replay>> ReadReplays(const std::string& path) {
 
 absl::Status WriteReplays(const std::string& path,
                           const std::vector<Replay>& replays) {
-  // A file changes at once or not at all; a terminal or a link, say, cannot.
+  // Replace a regular file atomically. Write to a device or symlink in place.
   std::error_code error;
   const auto found = std::filesystem::symlink_status(path, error);
   const bool is_file = std::filesystem::is_regular_file(found) ||
                        !std::filesystem::exists(found);
   const std::string to = is_file ? path + ".trivet-new" : path;
   File file(std::fopen(to.c_str(), "we"));
-  if (file == nullptr) return Cannot("write", to);
+  if (file == nullptr) return ReplayIoError("write", to);
   const std::string text = ToString(replays);
   const bool wrote =
       std::fwrite(text.data(), 1, text.size(), file.get()) == text.size();
-  if (std::fclose(file.release()) != 0 || !wrote) return Cannot("write", to);
+  if (std::fclose(file.release()) != 0 || !wrote)
+    return ReplayIoError("write", to);
   if (is_file && std::rename(to.c_str(), path.c_str()) != 0) {
-    return Cannot("write", path);
+    return ReplayIoError("write", path);
   }
   return absl::OkStatus();
 }
 
 absl::Status CheckWritable(const std::string& path) {
-  File file(std::fopen(path.c_str(), "wxe"));  // It is new, or this fails.
+  File file(std::fopen(path.c_str(), "wxe"));  // Fails if it exists.
   if (file != nullptr) {
     std::remove(path.c_str());
     return absl::OkStatus();
   }
   if (errno == EEXIST) file.reset(std::fopen(path.c_str(), "ae"));
-  return file != nullptr ? absl::OkStatus() : Cannot("write", path);
+  return file != nullptr ? absl::OkStatus() : ReplayIoError("write", path);
 }
 
 std::string StaleFaults(const Replay& replay, const History& history) {

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Replay files: histories to be run again. Lines, with comments from '#' on:
+// Replay files list histories to rerun. '#' starts a comment.
 //
-//   history txn 4711                        # A scenario, a seed. And of it:
-//   bug vote_before_force                   it was made with a planted bug
-//   off clock_rate_spread                   a class of FaultOptions is off
-//   keep envelope loss bank -> shard-a 17   only such faults strike
-//   keep none                               none strikes
-//   mute crash bank 3                       or: such faults do not strike
-//   history lock 8                          # And so on.
-//   end                                     Or the file was cut short.
+//   history txn 4711                       # scenario and seed
+//   bug vote_before_force                  # activate this planted bug
+//   off clock_rate_spread                  # reset this field of FaultOptions
+//   keep envelope loss bank -> shard-a 17  # inject only the kept faults
+//   history lock 8
+//   mute crash bank 3                      # or: suppress the muted faults
+//   history lock 9
+//   keep none                              # inject no faults
+//   end                                    # required, to detect truncation
 //
-// Faults are named by their ids, which say nothing of each other: a file goes
-// on meaning the same when a host or a class of faults is added. Files may be
-// put together, one behind the other.
+// Fault ids do not refer to each other, so they keep their meaning when a host
+// or a fault class is added. Files may be concatenated.
 
 #ifndef TRIVET_SRC_TESTING_RUNNER_REPLAY_FILE_H_
 #define TRIVET_SRC_TESTING_RUNNER_REPLAY_FILE_H_
@@ -39,20 +39,20 @@ struct Replay {
   std::string bug;  // Empty: none.
 };
 
-// kInvalidArgument: the line and what is wrong with it.
+// Fails with kInvalidArgument, naming the line and the mistake.
 absl::StatusOr<std::vector<Replay>> ParseReplays(std::string_view text);
 std::string ToString(const std::vector<Replay>& replays);
 
-// The same of a file; errors name it. kUnavailable: it cannot be read, written.
+// The same for a file; errors include `path`. I/O errors are kUnavailable.
 absl::StatusOr<std::vector<Replay>> ReadReplays(const std::string& path);
 absl::Status WriteReplays(const std::string& path,
                           const std::vector<Replay>& replays);
 
-// Whether the file can be written; it stays as it is. kUnavailable: no.
+// Returns kUnavailable if the file cannot be written. Does not change it.
 absl::Status CheckWritable(const std::string& path);
 
-// The faults that `replay` names and that this history, which it led to, does
-// not have any more. One line each. REQUIRES: the history came to its end.
+// Returns one line for each fault that `replay` names but that did not come up
+// in `history`, its result. REQUIRES: the history ran to completion.
 std::string StaleFaults(const Replay& replay, const testing::History& history);
 
 }  // namespace internal

@@ -26,8 +26,8 @@ using testing::History;
 using testing::HistoryOptions;
 using testing::Scenario;
 
-// Takes the files away whose names end with ".txt".
-std::error_code Empty(const std::string& folder) {
+// Deletes the *.txt files in `folder`.
+std::error_code RemoveScripts(const std::string& folder) {
   std::error_code error;
   std::filesystem::directory_iterator file(folder, error);
   while (!error && file != std::filesystem::directory_iterator()) {
@@ -68,7 +68,7 @@ absl::Status MakeScriptFolder(const std::string& folder,
   const std::string own = PathOf(folder, scenario, seed);
   absl::Status made = MakeFolder(own);
   if (!made.ok()) return made;
-  const std::error_code error = Empty(own);
+  const std::error_code error = RemoveScripts(own);
   if (!error) return absl::OkStatus();
   return absl::UnavailableError(
       absl::StrCat("cannot empty the folder ", own, ": ", error.message()));

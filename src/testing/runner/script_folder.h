@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The scripts of histories as files: FOLDER/txn-4711/007_till_on_desk.txt.
+// Writes scripts to files such as FOLDER/txn-4711/007_till_on_desk.txt.
 
 #ifndef TRIVET_SRC_TESTING_RUNNER_SCRIPT_FOLDER_H_
 #define TRIVET_SRC_TESTING_RUNNER_SCRIPT_FOLDER_H_
@@ -16,18 +16,18 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// Makes `folder`, and what it stands in. kUnavailable: that cannot be done.
+// Creates `folder` and its parents. Fails with kUnavailable.
 absl::Status MakeFolder(const std::string& folder);
 
-// Makes the folder of one history in `folder`; scripts of an earlier run are
-// gone then. kUnavailable: that cannot be done. Nothing for an empty `folder`.
+// Creates one history's subfolder and deletes old scripts in it. Fails with
+// kUnavailable. Does nothing if `folder` is "".
 absl::Status MakeScriptFolder(const std::string& folder,
                               const std::string& scenario, uint64_t seed);
 
-// The same scenario; but each history writes its scripts to its folder in
-// `folder`, as it goes: it may end its process. That something cannot be
-// written is said on stderr at once. An empty `folder`: nothing is written.
-// REQUIRES: MakeScriptFolder() of each history.
+// Wraps `scenario` so that each history writes its scripts below `folder`,
+// unless that is "". Writes are immediate, because the history may crash. The
+// first write error is printed on stderr.
+// REQUIRES: MakeScriptFolder() was called for each history.
 testing::Scenario WritingScripts(const testing::Scenario& scenario,
                                  const std::string& folder);
 

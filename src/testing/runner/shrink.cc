@@ -25,16 +25,16 @@ class Shrinker {
  public:
   Shrinker(const Sweep& sweep, SweepResult result)
       : sweep_(sweep), trace_(sweep.trace), property_(PropertyOf(result)) {
-    sweep_.trace = false;  // Only of the last.
+    sweep_.trace = false;  // Only the final run is traced.
     best_.faults = sweep.faults;
     best_.result = std::move(result);
   }
 
-  Shrunk Run() && {
+  ShrinkResult Run() && {
     TurnClassesOff(/*faults_max=*/SIZE_MAX);
-    LeaveFaultsOut();
-    NameThoseThatAreLeft();
-    TurnClassesOff(best().faults.size());  // Those that are left idle.
+    RemoveFaults();
+    ConvertToKeepList();
+    TurnClassesOff(best().faults.size());  // Drop the now unused classes.
     if (trace_) Trace();
     return std::move(best_);
   }
@@ -42,8 +42,8 @@ class Shrinker {
  private:
   const History& best() const { return best_.result.history; }
 
-  // Runs the history with `faults`, in a process of its own; keeps the result
-  // if it fails the same way and `is_better` says so.
+  // Runs the history with `faults` in a child. Keeps the result if it fails the
+  // same way and `is_better` accepts it.
   template <typename IsBetter>
   bool Try(FaultFilter faults, IsBetter is_better) {
     if (best_.runs == kShrinkRunsMax) best_.complete = false;
@@ -63,7 +63,7 @@ class Shrinker {
     return true;
   }
 
-  // Once more what is left, however many runs that took.
+  // Reruns the best history with a trace, even beyond kShrinkRunsMax.
   void Trace() {
     ++best_.runs;
     sweep_.faults = best_.faults;
@@ -74,11 +74,11 @@ class Shrinker {
     }
   }
 
-  // One class at a time. What can be without one is easier to think about, even
-  // if more faults of the others strike then.
+  // Tries one class at a time. A failure with fewer classes is easier to
+  // understand, even if it has more faults.
   void TurnClassesOff(size_t faults_max) {
     std::vector<std::string> classes = best().classes;
-    // One that ended its process has not said which it had.
+    // A crashed history did not report its classes.
     if (best_.result.died) classes = testing::FaultOptions::AllClasses();
     for (const std::string& name : classes) {
       FaultFilter fewer = best_.faults;
@@ -89,9 +89,9 @@ class Shrinker {
     }
   }
 
-  // Halves, quarters, and so on. Whoever leaves out a fault makes another
-  // history from there on, so only a smaller one counts.
-  void LeaveFaultsOut() {
+  // Tries to remove halves, quarters, and so on. Removing a fault changes the
+  // rest of the history and may add others, so the total must go down.
+  void RemoveFaults() {
     const auto& faults = best().faults;
     size_t part = std::max<size_t>(faults.size() / 2, 1);
     while (best_.complete && !faults.empty()) {
@@ -101,7 +101,7 @@ class Shrinker {
         const size_t end = std::min(first + part, before);
         FaultFilter fewer = best_.faults;
         for (size_t i = first; i < end; ++i) {
-          Leave(faults[i].id, &fewer);
+          Suppress(faults[i].id, &fewer);
         }
         if (Try(std::move(fewer), [before](const History& history) {
               return history.faults.size() < before;
@@ -116,7 +116,7 @@ class Shrinker {
     }
   }
 
-  static void Leave(const std::string& id, FaultFilter* faults) {
+  static void Suppress(const std::string& id, FaultFilter* faults) {
     if (!faults->kept.has_value()) {
       faults->muted.push_back(id);
       return;
@@ -125,9 +125,9 @@ class Shrinker {
     kept.erase(std::remove(kept.begin(), kept.end(), id), kept.end());
   }
 
-  // A list of the few that strike says more than one of the many that do not,
-  // and means the same: the history is the same up to each next fault.
-  void NameThoseThatAreLeft() {
+  // Replaces the long mute list with a short keep list. Both select the same
+  // history, because the runs are identical up to each next fault.
+  void ConvertToKeepList() {
     FaultFilter named;
     named.off = best_.faults.off;
     named.kept.emplace();
@@ -141,7 +141,7 @@ class Shrinker {
   Sweep sweep_;
   const bool trace_;
   const std::string property_;
-  Shrunk best_;
+  ShrinkResult best_;
 };
 
 }  // namespace
@@ -149,10 +149,11 @@ class Shrinker {
 std::string PropertyOf(const SweepResult& result) {
   if (!result.seed.has_value()) return "";
   const std::string& first = result.history.violations.list().front();
-  return result.died && !result.late ? first : first.substr(0, first.find(':'));
+  return result.died && !result.timed_out ? first
+                                          : first.substr(0, first.find(':'));
 }
 
-Shrunk Shrink(const Sweep& sweep, SweepResult result) {
+ShrinkResult Shrink(const Sweep& sweep, SweepResult result) {
   return Shrinker(sweep, std::move(result)).Run();
 }
 

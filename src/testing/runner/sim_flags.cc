@@ -31,7 +31,7 @@ using testing::Scenario;
 
 constexpr uint64_t kJobsMax = 256;
 
-absl::Status Wrong(std::string_view what) {
+absl::Status SimFlagError(std::string_view what) {
   return absl::InvalidArgumentError(Sv(what));
 }
 
@@ -47,7 +47,7 @@ absl::Status ParseJobs(const std::string& text, std::optional<uint64_t>* jobs) {
     *jobs = number;
     return absl::OkStatus();
   }
-  return Wrong(
+  return SimFlagError(
       absl::StrCat("--jobs is '", text, "'; it must be in 1..", kJobsMax));
 }
 
@@ -55,9 +55,10 @@ absl::Status ParseLimit(const std::string& text, absl::Duration* limit) {
   if (absl::ParseDuration(text, limit) && *limit > absl::ZeroDuration()) {
     return absl::OkStatus();
   }
-  return Wrong(absl::StrCat("--limit is '", text,
-                            "'; it must be a time above 0 as 90s or 2m, or "
-                            "inf"));
+  return SimFlagError(
+      absl::StrCat("--limit is '", text,
+                   "'; it must be a positive duration such as 90s or 2m, or "
+                   "inf"));
 }
 
 absl::Status CheckNames(const SimFlags& flags,
@@ -69,55 +70,57 @@ absl::Status CheckNames(const SimFlags& flags,
   if (!flags.scenario.empty() &&
       std::none_of(scenarios.begin(), scenarios.end(),
                    is_named(flags.scenario))) {
-    return Wrong(absl::StrCat("there is no scenario '", flags.scenario,
-                              "'; there are: ", NamesOf(scenarios)));
+    return SimFlagError(absl::StrCat("unknown scenario '", flags.scenario,
+                                     "'; choose from: ", NamesOf(scenarios)));
   }
   if (!flags.bug.empty() &&
       std::none_of(bugs.bugs.begin(), bugs.bugs.end(), is_named(flags.bug))) {
-    return Wrong(absl::StrCat("there is no bug '", flags.bug,
-                              "'; --list-bugs lists those that there are"));
+    return SimFlagError(absl::StrCat("unknown bug '", flags.bug,
+                                     "'; --list-bugs lists the planted bugs"));
   }
   return absl::OkStatus();
 }
 
-// What goes with what.
-absl::Status CheckTogether(const SimFlags& flags,
-                           const std::vector<Scenario>& scenarios) {
+absl::Status CheckFlagCombinations(const SimFlags& flags,
+                                   const std::vector<Scenario>& scenarios) {
   if (flags.help || flags.list || flags.list_bugs) return absl::OkStatus();
   const bool replays = !flags.replay.empty();
   const bool searches =
       !flags.bug.empty() && !replays && flags.scenario.empty();
   if (replays && flags.seeds.has_value()) {
-    return Wrong(
-        "--replay and --seeds do not go together: the file names the "
+    return SimFlagError(
+        "--replay and --seeds cannot be combined: the file names the "
         "seeds");
   }
   if (replays && flags.jobs.has_value()) {
-    return Wrong("--replay and --jobs do not go together: one runs at a time");
+    return SimFlagError(
+        "--replay and --jobs cannot be combined: replays run one at a time");
   }
   std::error_code error;
   if (replays && !flags.out.empty() &&
       std::filesystem::equivalent(flags.replay, flags.out, error)) {
-    return Wrong(
-        "--replay and --out are one file: histories that pass now would be "
-        "gone");
+    return SimFlagError(
+        "--replay and --out name the same file: histories that now pass would "
+        "be lost; choose another --out");
   }
   if (flags.here && !replays &&
       (searches || !flags.seeds || flags.seeds->first != flags.seeds->last)) {
-    return Wrong("--here runs one history: one seed, or --replay");
+    return SimFlagError(
+        "--here runs one history; give a scenario and one seed, or --replay");
   }
   if (replays || searches) return absl::OkStatus();
   if (flags.scenario.empty()) {
-    return Wrong(
-        absl::StrCat("no scenario is named; there are: ", NamesOf(scenarios)));
+    return SimFlagError(
+        absl::StrCat("missing scenario; choose from: ", NamesOf(scenarios)));
   }
   if (!flags.seeds.has_value()) {
-    return Wrong("--seeds is missing; it must be FIRST-LAST, or one number");
+    return SimFlagError(
+        "--seeds is missing; it must be FIRST-LAST, or one number");
   }
   return absl::OkStatus();
 }
 
-// An option that stands alone; nullptr: it is none.
+// Returns the field of a boolean option, or nullptr if `name` is not one.
 bool* SwitchOf(const std::string& name, bool with_bugs, SimFlags* flags) {
   if (name == "--help") return &flags->help;
   if (name == "--list") return &flags->list;
@@ -137,7 +140,7 @@ bool TakesValue(const std::string& name, bool with_bugs) {
 absl::Status SetValue(const std::string& name, const std::string& value,
                       SimFlags* flags) {
   if (value.empty() || value.substr(0, 2) == "--") {
-    return Wrong(absl::StrCat("nothing stands behind ", name));
+    return SimFlagError(absl::StrCat("missing value for ", name));
   }
   if (name == "--jobs") return ParseJobs(value, &flags->jobs);
   if (name == "--limit") return ParseLimit(value, &flags->limit);
@@ -171,13 +174,14 @@ absl::StatusOr<SeedRange> ParseSeeds(std::string_view text) {
       dash == text.npos ? text : text.substr(dash + 1);
   if (!ParseNumber(text.substr(0, dash), &seeds.first) ||
       !ParseNumber(last, &seeds.last)) {
-    return Wrong(absl::StrCat("--seeds is '", Sv(text),
-                              "'; it must be FIRST-LAST, or one number, of 0..",
-                              UINT64_MAX));
+    return SimFlagError(absl::StrCat(
+        "--seeds is '", Sv(text),
+        "'; it must be FIRST-LAST, or one number, in 0..", UINT64_MAX));
   }
   if (seeds.first > seeds.last) {
-    return Wrong(absl::StrCat("--seeds is '", Sv(text), "'; ", seeds.first,
-                              " must not be above ", seeds.last));
+    return SimFlagError(absl::StrCat("--seeds is '", Sv(text), "'; ",
+                                     seeds.first, " must not be above ",
+                                     seeds.last));
   }
   return seeds;
 }
@@ -192,15 +196,15 @@ absl::StatusOr<SimFlags> ParseSimFlags(
     const std::string& name = arguments[i];
     if (name.empty() || name[0] != '-') {
       if (!flags.scenario.empty()) {
-        return Wrong(absl::StrCat("'", name,
-                                  "' is one scenario too many, after '",
-                                  flags.scenario, "'"));
+        return SimFlagError(absl::StrCat("'", name,
+                                         "' is one scenario too many, after '",
+                                         flags.scenario, "'"));
       }
       flags.scenario = name;
       continue;
     }
     if (!given.insert(name).second) {
-      return Wrong(absl::StrCat(name, " stands there twice"));
+      return SimFlagError(absl::StrCat(name, " is given twice"));
     }
     if (bool* const is_on = SwitchOf(name, with_bugs, &flags)) {
       *is_on = true;
@@ -210,15 +214,17 @@ absl::StatusOr<SimFlags> ParseSimFlags(
           SetValue(name, i < arguments.size() ? arguments[i] : "", &flags);
       if (!set.ok()) return set;
     } else {
-      return Wrong(absl::StrCat("there is no option '", name, "'"));
+      return SimFlagError(absl::StrCat("unknown option '", name, "'"));
     }
   }
   if (flags.here && given.count("--limit") > 0) {
-    return Wrong("--here and --limit do not go together: nobody would end it");
+    return SimFlagError(
+        "--here and --limit cannot be combined: only a child process can be "
+        "timed out");
   }
-  absl::Status sound = CheckNames(flags, scenarios, bugs);
-  if (sound.ok()) sound = CheckTogether(flags, scenarios);
-  if (!sound.ok()) return sound;
+  absl::Status status = CheckNames(flags, scenarios, bugs);
+  if (status.ok()) status = CheckFlagCombinations(flags, scenarios);
+  if (!status.ok()) return status;
   return flags;
 }
 
@@ -242,38 +248,37 @@ std::string SimUsage(std::string_view program, bool with_bugs) {
 std::string SimHelp(std::string_view program, bool with_bugs) {
   return absl::StrCat(
       SimUsage(program, with_bugs),
-      "\nRuns simulated histories, each in a child process, and reports the "
-      "lowest seed\nthat fails, dies or hangs.\n\n"
-      "  --seeds FIRST-LAST  these histories; one number: this one\n"
-      "  --jobs N            in N processes; stdout is the same\n"
-      "  --replay FILE       those of the file again, with the faults it says\n"
-      "  --shrink            a failure with as few faults as still fail it; "
-      "each\n"
-      "                      try of one that hangs takes its --limit\n"
-      "  --trace             everything that happened, of one history\n"
-      "  --out FILE          failures are kept there, to be replayed; before\n"
-      "                      they are shrunk, and after that; if none "
-      "fails\n"
-      "                      it is left as it is\n"
-      "  --scripts FOLDER    what each coordinator and each participant was "
-      "told\n"
-      "                      and did, of one history, in FOLDER/SCENARIO-SEED\n"
-      "  --limit TIME        a history that takes longer than this real time\n"
-      "                      hangs; 60s unless told, inf: none\n"
-      "  --here              one history in this process, for a debugger\n"
-      "  --list              the scenarios, one a line\n",
+      "\n"
+      "Runs simulated histories in child processes and reports the lowest\n"
+      "seed that fails, crashes or hangs.\n"
+      "\n"
+      "  --seeds FIRST-LAST  run this range of seeds, or a single seed\n"
+      "  --jobs N            use N processes; the output is the same\n"
+      "  --replay FILE       rerun the histories in FILE with their faults\n"
+      "  --shrink            remove faults that a failure does not need;\n"
+      "                      each attempt that hangs takes the full --limit\n"
+      "  --trace             print the trace of a single or failing history\n"
+      "  --out FILE          save failures for --replay, before and after\n"
+      "                      shrinking; FILE is untouched if nothing fails\n"
+      "  --scripts FOLDER    record the coordinator and participant steps of\n"
+      "                      one history in FOLDER/SCENARIO-SEED\n"
+      "  --limit TIME        real time after which a history counts as hung\n"
+      "                      (default 60s; inf for no limit)\n"
+      "  --here              run one history in this process, for a debugger\n"
+      "  --list              list the scenarios\n",
       with_bugs
-          ? "  --bug NAME          a planted bug is there; without SCENARIO it "
-            "is to be\n"
-            "                      found, in the one that is best at it\n"
-            "  --list-bugs         the planted bugs, one a line\n"
+          ? "  --bug NAME          activate a planted bug; without SCENARIO,\n"
+            "                      search for a seed that exposes it\n"
+            "  --list-bugs         list the planted bugs\n"
           : "",
-      "\nExit status: 0 nothing was found; 1 a history failed; 2 the command "
-      "line, a\nfile or a process could not be used; 3 nothing was found, but "
-      "faults that a\nreplay file names no longer strike, so it shows "
-      "nothing.\n",
-      with_bugs ? "A search for a planted bug, --bug without SCENARIO and "
-                  "--replay: 0 it was\nfound; 1 it was not.\n"
+      "\n"
+      "Exit status:\n"
+      "  0  no history failed\n"
+      "  1  a history failed\n"
+      "  2  usage, file or process error\n"
+      "  3  no history failed, but faults in the replay file no longer occur\n",
+      with_bugs ? "A search (--bug without SCENARIO or --replay) exits with 0\n"
+                  "if it finds the bug and 1 if it does not.\n"
                 : "");
 }
 

@@ -45,13 +45,13 @@ struct SimFlags {
   absl::Duration limit = absl::Seconds(60);
 };
 
-// kInvalidArgument: a sentence that names what is wrong and what is possible.
+// Fails with kInvalidArgument and a message for the user.
 absl::StatusOr<SimFlags> ParseSimFlags(
     const std::vector<std::string>& arguments,
     const std::vector<testing::Scenario>& scenarios,
     const testing::PlantedBugs& bugs);
 
-// A few lines; and what --help prints, with every option and exit status.
+// The short synopsis, and the full text of --help.
 std::string SimUsage(std::string_view program, bool with_bugs);
 std::string SimHelp(std::string_view program, bool with_bugs);
 

@@ -33,24 +33,24 @@ using testing::History;
 using testing::PlantedBugs;
 using testing::Scenario;
 
-// From the best to the worst: of several replays the worst counts.
+// Exit statuses from best to worst. Several replays exit with the worst.
 constexpr int kClean = EXIT_SUCCESS;
 constexpr int kStale = 3;
 constexpr int kFound = 1;
-constexpr int kWrongUse = 2;
+constexpr int kExitError = 2;
 constexpr size_t kFaultsShown = 60;
 constexpr size_t kViolationsShown = 10;
-constexpr size_t kLastWordsMax = 4096;
+constexpr size_t kStderrTailMax = 4096;
 
 int Worse(int a, int b) {
-  constexpr std::array<int, 4> kOrder = {kClean, kStale, kFound, kWrongUse};
+  constexpr std::array<int, 4> kOrder = {kClean, kStale, kFound, kExitError};
   const auto rank = [&](int result) {
     return std::find(kOrder.begin(), kOrder.end(), result);
   };
   return rank(a) < rank(b) ? b : a;
 }
 
-// In this process, where a debugger finds it.
+// Runs without forking, for a debugger.
 SweepResult RunHere(const Sweep& sweep) {
   SweepResult result;
   result.history = sweep.scenario->run(
@@ -60,7 +60,7 @@ SweepResult RunHere(const Sweep& sweep) {
   return result;
 }
 
-// Names stand in files and command lines.
+// Scenario names appear in paths, replay files and command lines.
 absl::Status CheckNames(const std::vector<Scenario>& scenarios) {
   std::set<std::string> names;
   for (const Scenario& scenario : scenarios) {
@@ -68,7 +68,7 @@ absl::Status CheckNames(const std::vector<Scenario>& scenarios) {
     if (name.empty() || name[0] == '-' ||
         name.find_first_of(" \t\r\n#/") != name.npos) {
       return absl::InvalidArgumentError(
-          absl::StrCat("a scenario is called '", name,
+          absl::StrCat("invalid scenario name '", name,
                        "'; a name must be one word, without "
                        "'#' and '/', that does not begin with '-'"));
     }
@@ -93,19 +93,19 @@ class SimProgram {
   int Main(const std::vector<std::string>& arguments) {
     const int result = Do(arguments);
     if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return result;
-    return Refuse(absl::UnavailableError("cannot write all to stdout"));
+    return Fail(absl::UnavailableError("cannot write to stdout"));
   }
 
  private:
   int Do(const std::vector<std::string>& arguments) {
     const absl::Status named = CheckNames(scenarios_);
-    if (!named.ok()) return Refuse(named);
+    if (!named.ok()) return Fail(named);
     absl::StatusOr<SimFlags> flags =
         ParseSimFlags(arguments, scenarios_, bugs_);
     if (!flags.ok()) {
-      Complain(flags.status());
+      PrintError(flags.status());
       std::fputs(SimUsage(name_, !bugs_.bugs.empty()).c_str(), stderr);
-      return kWrongUse;
+      return kExitError;
     }
     flags_ = *std::move(flags);
     if (flags_.help) Print(SimHelp(name_, !bugs_.bugs.empty()));
@@ -118,24 +118,24 @@ class SimProgram {
     if (flags_.help || flags_.list || flags_.list_bugs) return kClean;
     const absl::Status writable =
         flags_.out.empty() ? absl::OkStatus() : CheckWritable(flags_.out);
-    if (!writable.ok()) return Refuse(writable);
+    if (!writable.ok()) return Fail(writable);
     const absl::Status made =
         flags_.scripts.empty() ? absl::OkStatus() : MakeFolder(flags_.scripts);
-    if (!made.ok()) return Refuse(made);
+    if (!made.ok()) return Fail(made);
     if (!flags_.replay.empty()) return ReplayAll();
     if (flags_.scenario.empty()) return FindBug();
-    Plant(flags_.bug);
+    ActivateBug(flags_.bug);
     return SweepSeeds(flags_.seeds.value_or(SeedRange()));
   }
 
-  void Complain(const absl::Status& status) const {
+  void PrintError(const absl::Status& status) const {
     std::fputs(absl::StrCat(name_, ": ", status.message(), "\n").c_str(),
                stderr);
   }
 
-  int Refuse(const absl::Status& status) const {
-    Complain(status);
-    return kWrongUse;
+  int Fail(const absl::Status& status) const {
+    PrintError(status);
+    return kExitError;
   }
 
   const Scenario* Find(const std::string& name) const {
@@ -152,8 +152,8 @@ class SimProgram {
     return nullptr;
   }
 
-  // REQUIRES: there is this bug, or `bug` is empty: none.
-  void Plant(const std::string& bug) const {
+  // REQUIRES: `bug` is a known bug, or empty to deactivate.
+  void ActivateBug(const std::string& bug) const {
     if (bugs_.activate != nullptr) bugs_.activate(bug);
   }
 
@@ -178,7 +178,7 @@ class SimProgram {
       return RunOne(scenario, {scenario.name, seeds.first, {}, flags_.bug});
     }
     const absl::StatusOr<SweepResult> result = Run(SweepOf(scenario, seeds));
-    if (!result.ok()) return Refuse(result.status());
+    if (!result.ok()) return Fail(result.status());
     const std::optional<uint64_t> failed = result->seed;
     if (!failed.has_value()) {
       Print(absl::StrCat(scenario.name, ": ", result->totals.ToString()));
@@ -188,16 +188,16 @@ class SimProgram {
     return ReportFailureOf(scenario, replay, *result);
   }
 
-  // Of one that has failed among others: as it is when it runs alone. Those
-  // that hang would take as long again.
+  // Reruns a sweep's failing seed alone and reports that run. A hang would cost
+  // the time limit again, so it is rerun only to get scripts.
   int ReportFailureOf(const Scenario& scenario, const Replay& replay,
                       const SweepResult& result) {
-    return result.late && flags_.scripts.empty()
+    return result.timed_out && flags_.scripts.empty()
                ? ReportFailure(scenario, replay, result)
                : RunOne(scenario, replay, &result);
   }
 
-  // With scripts and a trace, if they are asked for.
+  // Records scripts and a trace if the flags request them.
   absl::StatusOr<SweepResult> RunAlone(const Scenario& scenario,
                                        const Replay& replay) {
     absl::Status made =
@@ -209,18 +209,18 @@ class SimProgram {
     return flags_.here ? RunHere(sweep) : Run(sweep);
   }
 
-  // `before`: it has failed, among others.
+  // `before` is this seed's failure in a sweep, if any.
   int RunOne(const Scenario& scenario, const Replay& replay,
              const SweepResult* before = nullptr) {
     const absl::StatusOr<SweepResult> result = RunAlone(scenario, replay);
     if (!result.ok()) {
       if (before != nullptr) Print(Describe(replay, *before));
-      return Refuse(result.status());
+      return Fail(result.status());
     }
     if (result->seed.has_value()) {
-      if (!result->died) Say(result->said);
+      if (!result->died) PrintStderr(result->stderr_text);
       if (before != nullptr && PropertyOf(*before) != PropertyOf(*result)) {
-        Print(absl::StrCat("among others it failed otherwise: ",
+        Print(absl::StrCat("this seed failed differently during the sweep: ",
                            before->history.violations.list().front(), "\n"));
       }
       return ReportFailure(scenario, replay, *result);
@@ -228,7 +228,7 @@ class SimProgram {
     if (before != nullptr) {
       Print(absl::StrCat(
           Describe(replay, *before),
-          "and not when it was run again: not its seed alone decides\n"));
+          "the seed passed when rerun: the scenario is not deterministic\n"));
       return kFound;
     }
     const std::string stale = StaleFaults(replay, result->history);
@@ -237,41 +237,43 @@ class SimProgram {
     return stale.empty() ? kClean : kStale;
   }
 
-  // First as it is, and kept: shrinking may take long, or be ended.
+  // Prints and saves the failure before shrinking, which may be slow or
+  // interrupted.
   int ReportFailure(const Scenario& scenario, Replay replay,
                     const SweepResult& result) {
     const bool untraced = result.died && flags_.trace;
     Print(absl::StrCat(result.history.trace, Describe(replay, result),
-                       untraced ? "there is no trace of what died; --scripts "
-                                  "shows what was done until then\n"
+                       untraced ? "no trace after a crash or hang; use "
+                                  "--scripts to record the steps up to it\n"
                                 : "",
                        result.died ? "" : StaleFaults(replay, result.history),
-                       flags_.shrink ? "" : Again(replay, result)));
-    kept_.push_back(replay);
-    const absl::Status kept = Keep();
-    if (!kept.ok()) return Refuse(kept);
+                       flags_.shrink ? "" : RerunCommand(replay, result)));
+    failures_.push_back(replay);
+    const absl::Status kept = SaveFailures();
+    if (!kept.ok()) return Fail(kept);
     if (!flags_.shrink) return kFound;
     std::fflush(stdout);
     Sweep sweep = SweepOf(scenario, replay);
     sweep.trace = flags_.trace;
-    const Shrunk shrunk = Shrink(sweep, result);
+    const ShrinkResult shrunk = Shrink(sweep, result);
     replay.faults = shrunk.faults;
     Print(absl::StrCat("shrunk in ", shrunk.runs, " runs",
                        shrunk.complete ? "" : ", and given up there", ":\n",
                        shrunk.result.history.trace, Describe(shrunk.result),
                        "to see it again:\n",
                        ToString(std::vector<Replay>{replay})));
-    kept_.back() = std::move(replay);
-    const absl::Status kept_again = Keep();
-    if (!kept_again.ok()) return Refuse(kept_again);
+    failures_.back() = std::move(replay);
+    const absl::Status kept_again = SaveFailures();
+    if (!kept_again.ok()) return Fail(kept_again);
     if (flags_.scripts.empty()) return kFound;
-    const auto written = RunAlone(scenario, kept_.back());
-    if (!written.ok()) return Refuse(written.status());
-    Say(written->said);
+    const auto written = RunAlone(scenario, failures_.back());
+    if (!written.ok()) return Fail(written.status());
+    PrintStderr(written->stderr_text);
     return kFound;
   }
 
-  std::string Again(const Replay& replay, const SweepResult& result) const {
+  std::string RerunCommand(const Replay& replay,
+                           const SweepResult& result) const {
     if (!replay.faults.empty()) return "";
     return absl::StrCat("again: ", name_, " ", replay.scenario,
                         replay.bug.empty() ? "" : " --bug ", replay.bug,
@@ -303,8 +305,8 @@ class SimProgram {
     const History& history = result.history;
     std::string text = absl::StrCat(
         history.configuration, history.configuration.empty() ? "" : "\n",
-        FirstOf(history.violations), result.died ? LastOf(result.said) : "",
-        history.faults.size(),
+        FirstOf(history.violations),
+        result.died ? TailOf(result.stderr_text) : "", history.faults.size(),
         history.faults.size() == 1 ? " fault" : " faults", " struck",
         history.faults.empty() ? "\n" : ":\n");
     for (size_t i = 0; i < history.faults.size() && i < kFaultsShown; ++i) {
@@ -317,54 +319,55 @@ class SimProgram {
     return text;
   }
 
-  static void Say(const std::string& text) {
+  static void PrintStderr(const std::string& text) {
     std::fwrite(text.data(), 1, text.size(), stderr);
   }
 
-  // The last words of a process, as whole lines.
-  static std::string LastOf(std::string said) {
-    if (!said.empty() && said.back() != '\n') said += '\n';
-    if (said.size() <= kLastWordsMax) return said;
-    return said.substr(said.find('\n', said.size() - kLastWordsMax - 1) + 1);
+  // The last whole lines of a child's stderr.
+  static std::string TailOf(std::string stderr_text) {
+    if (!stderr_text.empty() && stderr_text.back() != '\n') stderr_text += '\n';
+    if (stderr_text.size() <= kStderrTailMax) return stderr_text;
+    return stderr_text.substr(
+        stderr_text.find('\n', stderr_text.size() - kStderrTailMax - 1) + 1);
   }
 
-  // All failures so far: for the next time.
-  absl::Status Keep() const {
+  // Writes all failures so far to the --out file.
+  absl::Status SaveFailures() const {
     if (flags_.out.empty()) return absl::OkStatus();
-    const absl::Status written = WriteReplays(flags_.out, kept_);
+    const absl::Status written = WriteReplays(flags_.out, failures_);
     if (written.ok()) {
       Print(absl::StrCat("kept: ", name_, " --replay ", flags_.out, "\n"));
     }
     return written;
   }
 
-  // All histories of the file, or those of one scenario.
+  // Replays the file's histories, or only those of the named scenario.
   int ReplayAll() {
     absl::StatusOr<std::vector<Replay>> replays = ReadReplays(flags_.replay);
-    if (!replays.ok()) return Refuse(replays.status());
+    if (!replays.ok()) return Fail(replays.status());
     const auto is_other = [this](const Replay& replay) {
       return !flags_.scenario.empty() && replay.scenario != flags_.scenario;
     };
     replays->erase(std::remove_if(replays->begin(), replays->end(), is_other),
                    replays->end());
     if (replays->empty()) {
-      return Refuse(absl::NotFoundError(absl::StrCat(
+      return Fail(absl::NotFoundError(absl::StrCat(
           flags_.replay, ": there is no history of ", flags_.scenario)));
     }
     for (Replay& replay : *replays) {
       const std::string why = WhyNotReplayed(replay);
       if (!why.empty()) {
-        return Refuse(
+        return Fail(
             absl::NotFoundError(absl::StrCat(flags_.replay, ": ", why)));
       }
       if (replay.bug.empty()) replay.bug = flags_.bug;
     }
     int worst = kClean;
     for (const Replay& replay : *replays) {
-      Plant(replay.bug);
+      ActivateBug(replay.bug);
       worst = Worse(worst, RunOne(*Find(replay.scenario), replay));
-      Plant("");
-      if (worst == kWrongUse) break;
+      ActivateBug("");
+      if (worst == kExitError) break;
     }
     return worst;
   }
@@ -373,8 +376,8 @@ class SimProgram {
     const std::string history =
         absl::StrCat("history ", replay.scenario, " ", replay.seed);
     if (Find(replay.scenario) == nullptr) {
-      return absl::StrCat("there is no scenario '", replay.scenario,
-                          "'; there are: ", NamesOf(scenarios_));
+      return absl::StrCat("unknown scenario '", replay.scenario,
+                          "'; choose from: ", NamesOf(scenarios_));
     }
     if (replay.bug.empty()) return "";
     if (FindPlanted(replay.bug) == nullptr) {
@@ -395,10 +398,10 @@ class SimProgram {
     const Scenario& scenario = *Find(bug.scenario);
     const SeedRange seeds =
         flags_.seeds.value_or(SeedRange{0, bug.histories_max - 1});
-    Plant(bug.name);
+    ActivateBug(bug.name);
     const absl::StatusOr<SweepResult> with = Run(SweepOf(scenario, seeds));
-    Plant("");
-    if (!with.ok()) return Refuse(with.status());
+    ActivateBug("");
+    if (!with.ok()) return Fail(with.status());
     const auto not_found = [&](const std::string& why) {
       Print(absl::StrCat("NOT FOUND: ", bug.name, why, "\n"));
       return kFound;
@@ -408,11 +411,11 @@ class SimProgram {
       return not_found(
           absl::StrCat(", in ", with->totals.histories, " histories"));
     }
-    // A history that fails without the bug as well has not found it.
+    // The failure counts only if the same seed passes without the bug.
     const uint64_t seed = *failed;
     const absl::StatusOr<SweepResult> without =
         Run(SweepOf(scenario, SeedRange{seed, seed}));
-    if (!without.ok()) return Refuse(without.status());
+    if (!without.ok()) return Fail(without.status());
     if (without->seed.has_value()) {
       return not_found(absl::StrCat("; without it seed ", seed, " fails too\n",
                                     FirstOf(without->history.violations)));
@@ -420,14 +423,14 @@ class SimProgram {
     Print(absl::StrCat("found ", bug.name, " after ", seed - seeds.first + 1,
                        " histories (seed ", seed, ")\n",
                        with->history.violations.list().front(), "\n",
-                       with->died ? LastOf(with->said) : ""));
+                       with->died ? TailOf(with->stderr_text) : ""));
     if (flags_.shrink || flags_.trace || !flags_.out.empty() ||
         !flags_.scripts.empty()) {
-      Plant(bug.name);
+      ActivateBug(bug.name);
       const int shown =
           ReportFailureOf(scenario, {scenario.name, seed, {}, bug.name}, *with);
-      Plant("");
-      return shown == kWrongUse ? shown : kClean;
+      ActivateBug("");
+      return shown == kExitError ? shown : kClean;
     }
     return kClean;
   }
@@ -436,7 +439,7 @@ class SimProgram {
   const std::vector<Scenario>& scenarios_;
   const PlantedBugs& bugs_;
   SimFlags flags_;
-  std::vector<Replay> kept_;  // What has failed.
+  std::vector<Replay> failures_;
 };
 
 }  // namespace

@@ -26,24 +26,24 @@ namespace {
 using testing::History;
 using testing::HistoryOptions;
 
-// How hashes of histories are put together, one after the other.
+// The base of the polynomial hash over histories.
 constexpr uint64_t kHashFactor = 31;
 
-// A sweep's consecutive seeds that one child runs, and what it has come to.
-struct Stretch {
+// The consecutive seeds that one child runs, and its results so far.
+struct SeedBatch {
   SeedRange seeds;
   SweepTotals totals;
-  HistoryHeard heard;
+  ReceivedHistory latest;
 
   bool HasFailed() const {
-    return heard.ended && !heard.history.violations.empty();
+    return latest.ended && !latest.history.violations.empty();
   }
-  bool IsWhole() const {
-    return heard.ended && heard.seed == seeds.last && !HasFailed();
+  bool AllPassed() const {
+    return latest.ended && latest.seed == seeds.last && !HasFailed();
   }
 };
 
-// In a child. Whoever fails is the last.
+// Stops at the first failing seed.
 void RunInChild(const Sweep& sweep, SeedRange seeds,
                 const ChildProcesses::Parent& parent) {
   HistoryOptions options;
@@ -55,29 +55,29 @@ void RunInChild(const Sweep& sweep, SeedRange seeds,
   for (options.seed = seeds.first;; ++options.seed) {
     parent.Note(BegunMessage(options.seed));
     const History history = sweep.scenario->run(options);
-    parent.Tell(EndedMessage(options.seed, history));
-    parent.ForgetNotes();
+    parent.Send(EndedMessage(options.seed, history));
+    parent.ClearNotes();
     if (!history.violations.empty() || options.seed == seeds.last) return;
   }
 }
 
-// What a child's end makes of its stretch.
-SweepResult ResultOf(Stretch stretch, ChildProcesses::News end,
+// Computes a batch's result once its child has exited.
+SweepResult ResultOf(SeedBatch batch, ChildProcesses::Event end,
                      absl::Duration limit) {
   for (const std::string& note : end.notes) {
-    if (!Hear(note, &stretch.heard)) break;  // It wrote where it must not.
+    if (!ApplyHistoryMessage(note, &batch.latest)) break;
   }
   SweepResult result;
-  result.totals = std::move(stretch.totals);
-  result.history = std::move(stretch.heard.history);
-  result.said = std::move(end.said);
-  // The program may also have been left from inside, as if all were well.
-  if (stretch.IsWhole() && end.died.empty()) return result;
-  result.seed = stretch.heard.seed;
-  if (stretch.HasFailed()) return result;
+  result.totals = std::move(batch.totals);
+  result.history = std::move(batch.latest.history);
+  result.stderr_text = std::move(end.stderr_text);
+  // A clean exit is not enough: the scenario may have called exit(0) early.
+  if (batch.AllPassed() && end.died.empty()) return result;
+  result.seed = batch.latest.seed;
+  if (batch.HasFailed()) return result;
   result.died = true;
-  result.late = end.late;
-  if (end.late) {
+  result.timed_out = end.timed_out;
+  if (end.timed_out) {
     result.history.violations.Add(
         "hang", absl::StrCat("it had not ended after ",
                              absl::FormatDuration(limit), " of real time"));
@@ -88,11 +88,10 @@ SweepResult ResultOf(Stretch stretch, ChildProcesses::News end,
   return result;
 }
 
-// How many seeds a child takes: enough to be worth it, and few enough that none
-// has long to go when all others are done. Nothing that comes out depends on
-// it.
+// Large enough to amortize a fork, small enough to balance the jobs. The output
+// does not depend on it.
 uint64_t SeedsPerChild(const Sweep& sweep) {
-  const uint64_t more = sweep.seeds.last - sweep.seeds.first;  // Than one.
+  const uint64_t more = sweep.seeds.last - sweep.seeds.first;  // Count minus 1.
   return std::clamp<uint64_t>(more / (8 * sweep.jobs), 1, 250);
 }
 
@@ -132,9 +131,10 @@ std::string SweepTotals::ToString() const {
 absl::StatusOr<SweepResult> Run(const Sweep& sweep) {
   const uint64_t step = SeedsPerChild(sweep);
   ChildProcesses children(sweep.limit);
-  std::map<uint64_t, Stretch> stretches;  // By the first seed.
-  std::map<uint64_t, std::pair<uint64_t, SweepTotals>> done;  // And the last.
-  SweepTotals totals;  // Of all before this seed:
+  std::map<uint64_t, SeedBatch> batches;  // By the first seed.
+  // Finished batches not yet in `totals`: first seed -> (last seed, totals).
+  std::map<uint64_t, std::pair<uint64_t, SweepTotals>> done;
+  SweepTotals totals;  // Covers the seeds below `in_order`.
   uint64_t in_order = sweep.seeds.first;
   SweepResult lowest;
   uint64_t next = sweep.seeds.first;
@@ -148,27 +148,28 @@ absl::StatusOr<SweepResult> Run(const Sweep& sweep) {
             RunInChild(sweep, seeds, parent);
           });
       if (!started.ok()) return started;
-      stretches[next] = {seeds, {}, {}};
-      stretches[next].heard.seed = next;
+      batches[next] = {seeds, {}, {}};
+      batches[next].latest.seed = next;
       all_started = seeds.last == sweep.seeds.last;
       next = seeds.last + 1;
       continue;
     }
-    ChildProcesses::News news = children.Await();
-    Stretch& stretch = stretches.at(news.key);
-    if (news.told.has_value()) {
-      if (!Hear(*news.told, &stretch.heard)) continue;
-      stretch.totals.Add(stretch.heard.history);
-      children.GiveTime(news.key);
+    ChildProcesses::Event event = children.Await();
+    SeedBatch& batch = batches.at(event.key);
+    if (event.message.has_value()) {
+      if (!ApplyHistoryMessage(*event.message, &batch.latest)) continue;
+      batch.totals.Add(batch.latest.history);
+      children.ResetDeadline(event.key);
       continue;
     }
-    const uint64_t first = news.key;
-    const uint64_t last = stretch.seeds.last;
+    const uint64_t first = event.key;
+    const uint64_t last = batch.seeds.last;
     SweepResult result =
-        ResultOf(std::move(stretch), std::move(news), sweep.limit);
-    stretches.erase(first);
+        ResultOf(std::move(batch), std::move(event), sweep.limit);
+    batches.erase(first);
     if (!result.seed.has_value()) {
-      std::fwrite(result.said.data(), 1, result.said.size(), stderr);
+      std::fwrite(result.stderr_text.data(), 1, result.stderr_text.size(),
+                  stderr);
       done[first] = {last, std::move(result.totals)};
       while (!done.empty() && done.begin()->first == in_order) {
         totals.Add(done.begin()->second.second);
@@ -177,7 +178,7 @@ absl::StatusOr<SweepResult> Run(const Sweep& sweep) {
       }
       if (!lowest.seed.has_value()) lowest.history = std::move(result.history);
     } else if (!lowest.seed.has_value() || *result.seed < *lowest.seed) {
-      children.KillAbove(*result.seed);  // Those below may fail yet.
+      children.KillAbove(*result.seed);  // Lower seeds may still fail.
       lowest = std::move(result);
       all_started = true;
     }

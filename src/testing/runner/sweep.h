@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sweep: many histories, up to the lowest seed that fails. In child processes:
-// a history that ends its process, or never ends, is a failure like others, and
-// several run beside each other without changing what comes out.
+// Sweep: runs a range of seeds and finds the lowest that fails. Histories run
+// in child processes, so crashes and hangs are ordinary failures. The result
+// does not depend on the number of jobs.
 //
-// Shrink: a history that fails, with as few faults as still fail it.
+// Shrink: removes the faults that a failure does not need.
 
 #ifndef TRIVET_SRC_TESTING_RUNNER_SWEEP_H_
 #define TRIVET_SRC_TESTING_RUNNER_SWEEP_H_
@@ -29,12 +29,12 @@ struct Sweep {
   const testing::Scenario* scenario = nullptr;
   SeedRange seeds;
   testing::FaultFilter faults;
-  absl::Duration limit = absl::InfiniteDuration();  // Of each history.
+  absl::Duration limit = absl::InfiniteDuration();  // Per history.
   uint64_t jobs = 1;
   bool trace = false;
 };
 
-// What histories went through, in the order of their seeds.
+// Sums over histories. Add them in seed order, on which `hash` depends.
 struct SweepTotals {
   uint64_t histories = 0;
   uint64_t events = 0;
@@ -48,39 +48,39 @@ struct SweepTotals {
 };
 
 struct SweepResult {
-  SweepTotals totals;            // Of all, if none failed.
+  SweepTotals totals;            // Complete only if no seed failed.
   std::optional<uint64_t> seed;  // The lowest that failed.
 
-  // Of that seed; if none failed, of the last to end. One that ended its
-  // process has the violation "died", one that did not end in time "hang": then
-  // only its faults are known.
+  // The history of `seed`, or the last to finish if none failed. After a crash
+  // (violation "died") or a timeout ("hang"), only its faults are known.
   testing::History history;
   bool died = false;
-  bool late = false;
-  std::string said;  // On stderr, by the process in which `history` ran.
+  bool timed_out = false;
+  std::string stderr_text;  // From the child that ran `history`.
 };
 
-// kUnavailable, kResourceExhausted: no child process could be started.
+// Fails, typically with kUnavailable or kResourceExhausted, if a child process
+// cannot be started.
 absl::StatusOr<SweepResult> Run(const Sweep& sweep);
 
-// What a failure is about: "AC1" of "AC1: shard-a commits ..."; of a death how
-// it died.
+// The first violated property: "AC1" for "AC1: shard-a commits ...". For a
+// crash it includes the cause: "died: signal 6".
 std::string PropertyOf(const SweepResult& result);
 
-struct Shrunk {
-  testing::FaultFilter faults;  // What it takes to see `result` again.
+struct ShrinkResult {
+  testing::FaultFilter faults;  // Reproduces `result`.
   SweepResult result;
   uint64_t runs = 0;
-  bool complete =
-      true;  // False: it was given up, after kShrinkRunsMax at last.
+  // False if shrinking stopped at kShrinkRunsMax or could not start a child.
+  bool complete = true;
 };
 inline constexpr uint64_t kShrinkRunsMax = 2000;
 
-// First whole classes are turned off, one at a time; then halves of the faults
-// that still strike are left out, quarters, and so on. Only what violates the
-// same property first counts as the same failure, and a death only as the same
-// death. REQUIRES: `result` is what `sweep`, of one seed, led to; it failed.
-Shrunk Shrink(const Sweep& sweep, SweepResult result);
+// Turns off whole fault classes one at a time, then removes halves of the
+// remaining faults, quarters, and so on. A run counts as the same failure only
+// if PropertyOf is equal.
+// REQUIRES: `sweep` has one seed, and `result` is its failure.
+ShrinkResult Shrink(const Sweep& sweep, SweepResult result);
 
 }  // namespace internal
 }  // namespace v0_1

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Dice: every random decision of a simulation, without a state.
+// Dice: the stateless source of a simulation's random decisions.
 //
-// A decision is a hash of the seed, its class, what it is about (a link, a
-// host, a log) and its ordinal there. Nothing is drawn from a stream that is
-// shared: a decision taken or left out moves no other one.
+// A decision is a hash of the seed, its class, its location (a link, host or
+// log) and its ordinal at that location. There is no shared random stream, so
+// adding or skipping a decision does not shift those at other locations.
 
 #ifndef TRIVET_SRC_TESTING_SIMULATOR_DICE_H_
 #define TRIVET_SRC_TESTING_SIMULATOR_DICE_H_
@@ -19,7 +19,8 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// What is decided. The order is part of every seed's history: append only.
+// The classes of decisions. Append only: every seed's history depends on the
+// values.
 enum class Chance : uint32_t {
   kEnvelopeLoss,
   kEnvelopeDuplication,
@@ -64,8 +65,8 @@ enum class Chance : uint32_t {
 
 std::string_view ToString(Chance chance);
 
-// The name of a host, link or log as a number: FNV-1a, so that it is the same
-// everywhere and does not depend on what else there is.
+// FNV-1a of a host, link or log name. Unlike std::hash or an index, it depends
+// neither on the platform nor on which other names exist.
 inline uint64_t NameHash(std::string_view name) {
   uint64_t hash = 0xCBF29CE484222325;
   for (const char c : name) {
@@ -89,7 +90,7 @@ class Dice {
     return Combine(Combine(key, about), ordinal);
   }
 
-  // Evenly in 0..limit.
+  // Uniform in [0, limit].
   int64_t UpTo(int64_t limit, Chance chance, uint64_t about,
                uint64_t ordinal) const {
     if (limit <= 0) return 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// EventQueue: what is still to happen in a simulation, by (time, sequence).
+// EventQueue: a simulation's pending events, ordered by (time, sequence).
 
 #ifndef TRIVET_SRC_TESTING_SIMULATOR_EVENT_QUEUE_H_
 #define TRIVET_SRC_TESTING_SIMULATOR_EVENT_QUEUE_H_
@@ -21,13 +21,13 @@ namespace internal {
 class Node;
 class Process;
 
-// Without a node: the world's own, a wire or a device at work. With a node and
-// no process: for whatever process runs there when it is due.
+// An event without a node belongs to the network or a disk. An event with a
+// node but no process runs in the node's current process when it is due.
 struct SimEvent {
   Node* node = nullptr;
   Process* process = nullptr;
   Executor::Task task;
-  bool is_timer = false;  // Set by the program: a suspended host counts on.
+  bool is_timer = false;  // Timers do not count down during a suspend.
 };
 
 class EventQueue {
@@ -48,7 +48,7 @@ class EventQueue {
   bool empty() const { return heap_.empty(); }
   int64_t next_time() const { return heap_.front().at; }
 
-  // REQUIRES: !empty(). An event whose process ended has no task any more.
+  // The task is null if the event's process has ended. REQUIRES: !empty().
   SimEvent Pop() {
     std::pop_heap(heap_.begin(), heap_.end(), Later);
     const size_t slot = heap_.back().slot;
@@ -57,12 +57,12 @@ class EventQueue {
     return std::exchange(events_[slot], SimEvent());
   }
 
-  // Destroys everything, also what that pushes.
+  // Also destroys events that the tasks' destructors push.
   void Clear() {
     while (!empty()) Pop();
   }
 
-  // Takes out the tasks that only `process` could run, in no promised order.
+  // Removes and returns the tasks of `process`, in unspecified order.
   std::vector<Executor::Task> TakeTasksOf(const Process* process) {
     std::vector<Executor::Task> tasks;
     for (SimEvent& event : events_) {

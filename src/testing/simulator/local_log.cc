@@ -63,12 +63,12 @@ absl::StatusOr<Epoch> LocalLog::Claim(Epoch wanted, Visitor visit) {
   if (!node->PassCrashPoint()) {
     return absl::UnavailableError("the process has crashed");
   }
-  // Visited is durable. What a crash left in the page cache is not: it is
-  // written anew, or a power loss takes back what somebody was told after it.
+  // Visited records must be durable. Sync those that a crash left in the page
+  // cache, or a power loss could erase records that the caller has acted on.
   file_->synced = file_->last();
-  file_->told = file_->last();
+  file_->acked = file_->last();
   poisoned_ = full_ = false;
-  world->trace().Add(world->now(), Happening::kClaim, node->name(), name_,
+  world->trace().Add(world->now(), TraceKind::kClaim, node->name(), name_,
                      wanted, file_->records.size());
   const bool unreadable =
       world->Strikes(Chance::kReadError, world->faults().read_error, hash_,
@@ -77,13 +77,13 @@ absl::StatusOr<Epoch> LocalLog::Claim(Epoch wanted, Visitor visit) {
       file_->first + static_cast<uint64_t>(world->dice().UpTo(
                          static_cast<int64_t>(file_->records.size()),
                          Chance::kReadError, ~hash_, ordinal));
-  absl::Status seen = file_->Visit(
+  absl::Status status = file_->Visit(
       [&](LogIndex index, std::string_view record) -> absl::Status {
         if (unreadable && index >= end) return CannotRead();
         return visit(index, record);
       });
-  if (unreadable && seen.ok()) seen = CannotRead();
-  if (!seen.ok()) return seen;
+  if (unreadable && status.ok()) status = CannotRead();
+  if (!status.ok()) return status;
   return wanted;
 }
 
@@ -93,24 +93,24 @@ void LocalLog::Append(Epoch epoch, std::vector<std::string> records,
   const World* const world = process_->world();
   const bool forced = durability == Durability::kForced;
   const uint64_t ordinal = file_->appends++;
-  absl::Status refused = Add(epoch, std::move(records), ordinal);
+  absl::Status status = Add(epoch, std::move(records), ordinal);
   int64_t ready = std::max(ready_, world->now());
-  if (forced && refused.ok()) {
+  if (forced && status.ok()) {
     ready = std::max(ready, world->now() + SyncTime(ordinal));
   }
-  ++untold_;
-  Issue({ordinal, file_->last(), forced, std::move(refused), std::move(done)},
+  ++in_flight_;
+  Issue({ordinal, file_->last(), forced, std::move(status), std::move(done)},
         ready);
   process_->node()->PassCrashPoint(/*in_append=*/true);
 }
 
-// To the page cache.
+// Writes `records` to the page cache.
 absl::Status LocalLog::Add(Epoch epoch, std::vector<std::string> records,
                            uint64_t ordinal) {
   World* const world = process_->world();
-  const std::string_view who = process_->node()->name();
+  const std::string_view source = process_->node()->name();
   if (epoch != file_->epoch) {
-    world->trace().Add(world->now(), Happening::kFenced, who, name_, epoch,
+    world->trace().Add(world->now(), TraceKind::kFenced, source, name_, epoch,
                        file_->epoch);
     return absl::AbortedError(absl::StrCat("epoch ", epoch, " of log ",
                                            Sv(name_), " was fenced by ",
@@ -120,13 +120,13 @@ absl::Status LocalLog::Add(Epoch epoch, std::vector<std::string> records,
     return absl::UnavailableError("an earlier append to the log failed");
   }
   full_ = world->Strikes(Chance::kDiskFull, world->faults().disk_full, hash_,
-                         ordinal, who, name_);
+                         ordinal, source, name_);
   if (full_) {
     records.resize(static_cast<size_t>(
         world->dice().UpTo(static_cast<int64_t>(records.size()),
                            Chance::kDiskFull, ~hash_, ordinal)));
   }
-  world->trace().Add(world->now(), Happening::kAppend, who, name_,
+  world->trace().Add(world->now(), TraceKind::kAppend, source, name_,
                      file_->last() + 1, records.size());
   file_->Add(std::move(records));
   if (full_) return absl::ResourceExhaustedError("the disk is full");
@@ -147,18 +147,18 @@ int64_t LocalLog::SyncTime(uint64_t ordinal) {
 void LocalLog::Issue(Pending pending, int64_t ready) {
   World* const world = process_->world();
   const bool inline_done =
-      !pending.forced && pending.refused.ok() && untold_ == 1 &&
+      !pending.forced && pending.status.ok() && in_flight_ == 1 &&
       world->dice().Draw(Chance::kInlineDone, hash_, pending.ordinal) % 2 == 0;
   if (inline_done) {
-    Tell(std::move(pending));
+    Complete(std::move(pending));
     return;
   }
   pending_.push_back(std::move(pending));
   ready_ = ready;
-  // When the process dies it is decided what there is of this, and nobody is
-  // told any more.
-  world->At(ready, [this, life = file_->lives] {
-    if (life == file_->lives) FinishOnDevice();
+  // If the process dies first, Node::Stop decides which records survive and the
+  // callback never runs.
+  world->At(ready, [this, generation = file_->generation] {
+    if (generation == file_->generation) FinishOnDevice();
   });
 }
 
@@ -166,37 +166,37 @@ void LocalLog::FinishOnDevice() {
   World* const world = process_->world();
   Pending pending = std::move(pending_.front());
   pending_.pop_front();
-  if (pending.refused.ok() && pending.forced && !poisoned_ &&
+  if (pending.status.ok() && pending.forced && !poisoned_ &&
       world->Strikes(Chance::kSyncError, world->faults().sync_error, hash_,
                      pending.ordinal, process_->node()->name(), name_)) {
     poisoned_ = true;
   }
-  if (pending.refused.ok() && poisoned_) {
-    pending.refused = absl::UnavailableError("the log could not be synced");
+  if (pending.status.ok() && poisoned_) {
+    pending.status = absl::UnavailableError("the log could not be synced");
   }
-  if (pending.refused.ok() && pending.forced) {
+  if (pending.status.ok() && pending.forced) {
     file_->synced = std::max(file_->synced, pending.last);
-    world->trace().Add(world->now(), Happening::kSynced,
+    world->trace().Add(world->now(), TraceKind::kSynced,
                        process_->node()->name(), name_, pending.last, 0);
   }
   world->AtProcess(world->now(), process_,
                    [this, pending = std::move(pending)]() mutable {
-                     Tell(std::move(pending));
+                     Complete(std::move(pending));
                    });
 }
 
-void LocalLog::Tell(Pending pending) {
-  --untold_;
-  if (!pending.refused.ok()) {
-    std::move(pending.done)(std::move(pending.refused));
+void LocalLog::Complete(Pending pending) {
+  --in_flight_;
+  if (!pending.status.ok()) {
+    std::move(pending.done)(std::move(pending.status));
     return;
   }
-  file_->told = std::max(file_->told, pending.last);
+  file_->acked = std::max(file_->acked, pending.last);
   std::move(pending.done)(pending.last);
 }
 
 void LocalLog::Trim(Epoch epoch, LogIndex first_needed) {
-  if (TakesTrim(process_, name_, hash_, epoch, first_needed, file_)) {
+  if (AcceptTrim(process_, name_, hash_, epoch, first_needed, file_)) {
     file_->CutBefore(std::min(first_needed, file_->synced + 1));
   }
 }

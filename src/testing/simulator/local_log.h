@@ -31,7 +31,7 @@ class LocalLog : public LogStore {
               Durability durability, AppendDone done) override;
   void Trim(Epoch epoch, LogIndex first_needed) override;
 
-  // Destroys what waits for completion: the process is dead.
+  // Destroys the pending callbacks of a dead process.
   void Drop() { pending_.clear(); }
 
  private:
@@ -39,25 +39,25 @@ class LocalLog : public LogStore {
     uint64_t ordinal;
     LogIndex last;
     bool forced;
-    absl::Status refused;  // Fenced, or poisoned, when it was issued.
+    absl::Status status;  // The error to report, if any.
     AppendDone done;
   };
   absl::Status Add(Epoch epoch, std::vector<std::string> records,
                    uint64_t ordinal);
   int64_t SyncTime(uint64_t ordinal);
   void Issue(Pending pending, int64_t ready);
-  void FinishOnDevice();  // The oldest one: the disk has done its part.
-  void Tell(Pending pending);
+  void FinishOnDevice();  // Finishes the oldest pending append.
+  void Complete(Pending pending);
 
   Process* const process_;
   const std::string_view name_;
   const uint64_t hash_;
   LocalFile* const file_;
-  std::deque<Pending> pending_;  // With the device.
-  uint64_t untold_ = 0;          // Issued, and not reported yet.
-  int64_t ready_ = 0;            // When the device is done with all of them.
-  bool poisoned_ = false;        // A sync failed, and no claim has come since.
-  bool full_ = false;            // The disk was, at some append since.
+  std::deque<Pending> pending_;  // Queued at the disk.
+  uint64_t in_flight_ = 0;       // Appends with a pending callback.
+  int64_t ready_ = 0;            // When the disk finishes pending_.
+  bool poisoned_ = false;        // A sync failed since the last claim.
+  bool full_ = false;            // The disk filled up since the last claim.
 };
 
 }  // namespace internal

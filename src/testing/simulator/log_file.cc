@@ -16,16 +16,17 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-bool TakesTrim(Process* process, std::string_view log, uint64_t hash,
-               Epoch epoch, LogIndex first_needed, SharedFile* file) {
+bool AcceptTrim(Process* process, std::string_view log, uint64_t hash,
+                Epoch epoch, LogIndex first_needed, SharedFile* file) {
   if (!process->alive() || epoch != file->epoch) return false;
   World* const world = process->world();
-  const std::string_view who = process->node()->name();
+  const std::string_view source = process->node()->name();
   if (world->Strikes(Chance::kTrimIgnored, world->faults().trim_ignored, hash,
-                     file->trims++, who, log)) {
+                     file->trims++, source, log)) {
     return false;
   }
-  world->trace().Add(world->now(), Happening::kTrim, who, log, first_needed, 0);
+  world->trace().Add(world->now(), TraceKind::kTrim, source, log, first_needed,
+                     0);
   return true;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a simulated log is on its disk, without the process that writes it.
+// The stored state of simulated logs, which outlives their writers.
 
 #ifndef TRIVET_SRC_TESTING_SIMULATOR_LOG_FILE_H_
 #define TRIVET_SRC_TESTING_SIMULATOR_LOG_FILE_H_
@@ -28,7 +28,7 @@ struct SharedFile {
   Epoch epoch = 0;
   LogIndex first = 1;
   std::deque<std::string> records;
-  uint64_t claims = 0;  // Ordinals, for chance.
+  uint64_t claims = 0;  // Ordinals for Dice.
   uint64_t appends = 0;
   uint64_t trims = 0;
 
@@ -48,8 +48,8 @@ struct SharedFile {
   }
   absl::Status Visit(LogStore::Visitor visit) const {
     for (size_t i = 0; i < records.size(); ++i) {
-      absl::Status seen = visit(first + i, records[i]);
-      if (!seen.ok()) return seen;
+      absl::Status status = visit(first + i, records[i]);
+      if (!status.ok()) return status;
     }
     return absl::OkStatus();
   }
@@ -57,22 +57,22 @@ struct SharedFile {
 
 // A file on a disk with a page cache.
 //
-//   first ........ synced ........ told ........ last
-//   survives a loss of power
-//   <-------------------------------> survives a crash, as told
-//                  any prefix of the rest survives either
+//   first ........ synced ........ acked ........ last
+//   <------------------->                survives a power loss
+//   <----------------------------------> survives a crash
+//
+// In either case an arbitrary prefix of the rest survives too.
 struct LocalFile : SharedFile {
   LogIndex synced = 0;
-  LogIndex told = 0;   // Reported to the process.
-  uint64_t lives = 0;  // Of processes; what was under way for an earlier one
-                       // was decided when it died.
+  LogIndex acked = 0;       // Reported to the process.
+  uint64_t generation = 0;  // Incremented by a crash, to cancel pending I/O.
 };
 
-// Whether a Trim through a port of `process` to `log`, whose chances are drawn
-// by `hash`, may cut `file`; notes it if so. Not if the process is dead or
-// deposed, nor if the log ignores the hint.
-bool TakesTrim(Process* process, std::string_view log, uint64_t hash,
-               Epoch epoch, LogIndex first_needed, SharedFile* file);
+// Returns whether a Trim by `process` may cut `file`, and traces it if so.
+// False if the process is dead or fenced, or on a trim_ignored fault. `hash` is
+// the log's location for Dice.
+bool AcceptTrim(Process* process, std::string_view log, uint64_t hash,
+                Epoch epoch, LogIndex first_needed, SharedFile* file);
 
 }  // namespace internal
 }  // namespace v0_1

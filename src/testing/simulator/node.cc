@@ -25,7 +25,7 @@ namespace internal {
 namespace {
 
 constexpr int64_t kBillion = 1'000'000'000;
-constexpr uint64_t kRecoveryPoints = 30;  // As fault_options.h says.
+constexpr uint64_t kRecoveryPoints = 30;  // Documented in fault_options.h.
 
 }  // namespace
 
@@ -42,11 +42,11 @@ MonotonicTime SimClock::At(int64_t world_time) const {
 int64_t SimClock::WorldTime(MonotonicTime own_time) const {
   const int64_t own = absl::ToInt64Nanoseconds(own_time - MonotonicTime());
   if (own > World::kEndOfTime) return INT64_MAX;
-  if (own <= own_origin_) return world_origin_;  // It may be the infinite past.
+  if (own <= own_origin_) return world_origin_;  // Avoids overflow.
   const int64_t wanted = own - own_origin_;
   const int64_t rate = kBillion + fast_ppb_;
   int64_t guess = wanted / rate * kBillion + wanted % rate * kBillion / rate;
-  // Rounding puts it a few nanoseconds off, to either side.
+  // Correct the rounding error of a few nanoseconds.
   while (guess > 0 && Elapsed(world_origin_ + guess - 1) >= wanted) --guess;
   while (Elapsed(world_origin_ + guess) < wanted) ++guess;
   return world_origin_ + guess;
@@ -64,8 +64,8 @@ Node::Node(World* world, std::string name, testing::SimHost::Boot boot)
 
 Node::~Node() = default;
 
-// Where time begins means nothing, so it begins elsewhere at every power-on:
-// whoever keeps or sends a time of this clock is caught.
+// Each power-on picks a new origin, to expose code that stores monotonic times
+// or sends them to other hosts.
 void Node::SetClock() {
   const Dice& dice = world_->dice();
   const uint64_t ordinal = power_cycles_++;
@@ -80,13 +80,13 @@ void Node::SetClock() {
 
 void Node::Start() {
   if (process()->alive() || lost_) return;
-  if (process()->OnStack()) {  // It is still dying.
+  if (process()->OnStack()) {  // The dead process is not reaped yet.
     world_->At(world_->now(), [this] { Start(); });
     return;
   }
   ++starts_;
   started_at_point_ = crash_points_;
-  world_->trace().Add(world_->now(), Happening::kStart, name_, {}, starts_, 0);
+  world_->trace().Add(world_->now(), TraceKind::kStart, name_, {}, starts_, 0);
   processes_.push_back(std::make_unique<Process>(this));
   Process* const process = processes_.back().get();
   process->Run([this, process] {
@@ -94,7 +94,7 @@ void Node::Start() {
     const bool started = program != nullptr;
     process->Hold(std::move(program));
     if (started || !process->alive()) return;
-    world_->trace().Add(world_->now(), Happening::kNotStarted, name_, {}, 0, 0);
+    world_->trace().Add(world_->now(), TraceKind::kNotStarted, name_, {}, 0, 0);
     Stop(/*power_loss=*/false, /*by_chance=*/true);
   });
 }
@@ -104,16 +104,16 @@ void Node::Stop(bool power_loss, bool by_chance) {
   const int64_t now = world_->now();
   if (on_stop_ && (process()->alive() || power_loss)) on_stop_(power_loss);
   if (process()->alive()) {
-    world_->trace().Add(now, Happening::kCrash, name_, {}, 0, 0);
+    world_->trace().Add(now, TraceKind::kCrash, name_, {}, 0, 0);
     process()->Die();
     for (auto& [file_name, file] : files_) {
-      const LogIndex kept = std::max(file.told, file.synced);
+      const LogIndex kept = std::max(file.acked, file.synced);
       file.CutAfter(
           kept + static_cast<uint64_t>(world_->dice().UpTo(
                      static_cast<int64_t>(file.last() - kept),
                      Chance::kTornTail, hash_ ^ NameHash(file_name), ordinal)));
-      file.told = file.last();
-      ++file.lives;
+      file.acked = file.last();
+      ++file.generation;
     }
   }
   paused_until_ = asleep_until_ = slow_until_ = 0;
@@ -129,7 +129,7 @@ void Node::Stop(bool power_loss, bool by_chance) {
 }
 
 void Node::LosePower() {
-  world_->trace().Add(world_->now(), Happening::kPowerLoss, name_, {}, 0, 0);
+  world_->trace().Add(world_->now(), TraceKind::kPowerLoss, name_, {}, 0, 0);
   for (auto& [file_name, file] : files_) {
     const uint64_t about = ~(hash_ ^ NameHash(file_name));
     file.CutAfter(file.synced +
@@ -137,7 +137,7 @@ void Node::LosePower() {
                       static_cast<int64_t>(file.last() - file.synced),
                       Chance::kTornTail, about, power_cycles_)));
     file.synced = file.last();
-    file.told = file.last();
+    file.acked = file.last();
   }
   SetClock();
 }
@@ -145,7 +145,7 @@ void Node::LosePower() {
 void Node::Pause(int64_t span) {
   if (!process()->alive()) return;
   paused_until_ = std::max(paused_until_, world_->now() + span);
-  world_->trace().Add(world_->now(), Happening::kPause, name_, {},
+  world_->trace().Add(world_->now(), TraceKind::kPause, name_, {},
                       static_cast<uint64_t>(span), 0);
 }
 
@@ -153,7 +153,7 @@ bool Node::MustWait() const {
   return paused_until_ > world_->now() || !waiting_.empty();
 }
 
-bool Node::Wait(SimEvent event) {
+bool Node::Enqueue(SimEvent event) {
   waiting_.push_back(std::move(event));
   return waiting_.size() == 1;
 }
@@ -176,7 +176,7 @@ bool Node::IsAsleep() const { return world_->now() < asleep_until_; }
 
 void Node::SlowDown(int64_t span) { slow_until_ = world_->now() + span; }
 
-void Node::TakeTime(uint64_t event) {
+void Node::DelayNextEvent(uint64_t event) {
   if (!process()->alive()) return;
   const int64_t most =
       absl::ToInt64Nanoseconds(world_->faults().slow_event_max);

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Node: one machine, the inside of a SimHost. Process: one run of the program
-// on it, with the ports it was given.
+// Node: one machine, the implementation of SimHost. Process: one run of the
+// program on a node, with its ports.
 //
 //   Node  (clock, disks, up or down) 1 ----- n Process  (ports, pending work)
 //
-// A process dies in two steps. Die(): its ports are dead, at once. Bury(): what
-// waits for it is destroyed, then the program; at once too, unless the program
-// is on the stack.
+// A process ends in two steps. Die() disables its ports at once. Reap()
+// destroys its pending work and then the program; it is deferred while the
+// program is on the stack.
 
 #ifndef TRIVET_SRC_TESTING_SIMULATOR_NODE_H_
 #define TRIVET_SRC_TESTING_SIMULATOR_NODE_H_
@@ -43,8 +43,8 @@ class Process;
 class SharedLog;
 class World;
 
-// A host's clock: world time through an origin and a rate of its own. Integers
-// only, so that it is the same on every platform.
+// A host's clock, with its own origin and rate. Uses only integers, so that all
+// platforms agree.
 class SimClock {
  public:
   SimClock() = default;
@@ -77,7 +77,7 @@ class Node {
   uint64_t hash() const { return hash_; }
   void set_host(testing::SimHost* host) { host_ = host; }
 
-  // The latest; dead if the node is down.
+  // The latest process, which is dead if the node is down.
   Process* process() const { return processes_.back().get(); }
   bool HasProgram() const { return boot_ != nullptr; }
   uint64_t starts() const { return starts_; }
@@ -88,46 +88,47 @@ class Node {
   void Pause(int64_t span);
   int64_t paused_until() const { return paused_until_; }
 
-  // Events stand in line while the host is paused, and behind those that do.
+  // Events are queued while the host is paused or earlier events are queued, so
+  // that they keep their order.
   bool MustWait() const;
   bool HasWaiting() const { return !waiting_.empty(); }
-  bool Wait(SimEvent event);  // Whether it is the first in line.
+  bool Enqueue(SimEvent event);  // True if the queue was empty.
   std::optional<SimEvent> TakeWaiting();
   void DropWaiting() { std::deque<SimEvent>().swap(waiting_); }
 
-  // A pause in which nothing arrives either.
+  // Like Pause, but incoming envelopes and replies are dropped.
   void Suspend(int64_t span);
   bool IsAsleep() const;
 
-  // How much of its sleep a timer that was due now has missed.
+  // The time spent so far in the current suspend. A timer that is due `now`
+  // fires that long after the host resumes.
   int64_t SleptAt(int64_t now) const {
     return now < asleep_until_ ? now - asleep_since_ : 0;
   }
 
-  // Every event takes time for a while.
+  // For `span`, each event is followed by a random delay.
   void SlowDown(int64_t span);
   int64_t slow_until() const { return slow_until_; }
-  void TakeTime(uint64_t event);
+  void DelayNextEvent(uint64_t event);
 
-  // For good: it never starts again.
+  // Stops the node permanently.
   void Lose();
   bool IsLost() const { return lost_; }
 
-  // Told when the process ends, before the program is destroyed.
+  // `on_stop` runs when the process ends, before the program is destroyed.
   void OnStop(absl::AnyInvocable<void(bool power_loss)> on_stop) {
     on_stop_ = std::move(on_stop);
   }
 
-  // Counts one moment at which the process may crash by chance, and says
-  // whether it is still alive.
+  // May inject a crash. Returns whether the process is still alive.
   bool PassCrashPoint(bool in_append = false);
 
   LocalFile* File(std::string_view name) { return &files_[std::string(name)]; }
 
-  // The ordinal of the next decision of this kind here.
+  // Ordinals for this node's next random decisions.
   uint64_t next_timer() { return timers_++; }
   uint64_t next_draw() { return draws_++; }
-  uint64_t NextAsked(uint64_t about) { return asked_[about]++; }
+  uint64_t NextOrdinal(uint64_t about) { return ordinals_[about]++; }
 
  private:
   void LosePower();
@@ -153,10 +154,10 @@ class Node {
   uint64_t stops_ = 0;
   uint64_t power_cycles_ = 0;
   uint64_t crash_points_ = 0;
-  uint64_t started_at_point_ = 0;  // Of which this process passed none yet.
+  uint64_t started_at_point_ = 0;  // crash_points_ at the latest start.
   uint64_t timers_ = 0;
   uint64_t draws_ = 0;
-  std::map<uint64_t, uint64_t> asked_;  // Faults of the program's own.
+  std::map<uint64_t, uint64_t> ordinals_;  // For custom faults.
 };
 
 class Process {
@@ -171,11 +172,11 @@ class Process {
   World* world() const { return node_->world(); }
   bool alive() const { return alive_; }
 
-  // Runs something of this process; it may die meanwhile.
+  // Runs `task` in this process, which may die during it.
   void Run(Executor::Task task);
   bool OnStack() const { return depth_ > 0; }
 
-  // Gives it the program that Run()s in it.
+  // Keeps `program` alive until Reap().
   void Hold(std::shared_ptr<void> program) { program_ = std::move(program); }
 
   void Die();
@@ -187,7 +188,7 @@ class Process {
   LogStore* SharedLogNamed(std::string_view name);
 
   void OnReceive(std::string role, Receiver receive);
-  bool Plays(std::string_view role) const;
+  bool Serves(std::string_view role) const;
   void Receive(Envelope envelope);
 
   void Call(std::string_view service,
@@ -199,13 +200,13 @@ class Process {
   class TransportPort;
   class StorePort;
 
-  void Bury();
-  void AnswerCall(Node* service, uint64_t call, uint64_t ordinal);
+  void Reap();
+  void SendReply(Node* service, uint64_t call, uint64_t ordinal);
   void FinishCall(uint64_t call, absl::Status status);
 
   Node* const node_;
   bool alive_ = true;
-  bool buried_ = false;
+  bool reaped_ = false;
   int depth_ = 0;
   std::shared_ptr<void> program_;
   const std::unique_ptr<ExecutorPort> executor_;
@@ -214,7 +215,7 @@ class Process {
   std::map<std::string, std::unique_ptr<LocalLog>, std::less<>> logs_;
   std::map<std::string, std::unique_ptr<SharedLog>, std::less<>> shared_logs_;
   std::map<std::string, std::shared_ptr<Receiver>, std::less<>> receivers_;
-  std::map<uint64_t, CallDone> calls_;  // Not answered yet.
+  std::map<uint64_t, CallDone> calls_;  // Awaiting a reply.
   uint64_t next_call_ = 0;
 };
 

@@ -81,14 +81,14 @@ class Process::StorePort : public VersionedStore {
   explicit StorePort(Process* process) : process_(process) {}
 
   void Get(std::string key, Done<VersionedValue> done) override {
-    Ask<VersionedValue>(
+    Request<VersionedValue>(
         [this, key = std::move(key)]() -> absl::StatusOr<VersionedValue> {
           World* const world = process_->world();
           World::Register& found = world->RegisterOf(key);
-          const std::string_view who = world->Keep(key);
+          const std::string_view source = world->Intern(key);
           const bool stale =
               world->Strikes(Chance::kStaleRead, world->faults().stale_read,
-                             NameHash(key), found.reads++, who);
+                             NameHash(key), found.reads++, source);
           return stale ? found.before : found.now;
         },
         std::move(done));
@@ -96,7 +96,7 @@ class Process::StorePort : public VersionedStore {
 
   void CompareAndSet(std::string key, uint64_t expected_version,
                      std::string value, Done<uint64_t> done) override {
-    Ask<uint64_t>(
+    Request<uint64_t>(
         [world = process_->world(), key = std::move(key), expected_version,
          value = std::move(value)]() -> absl::StatusOr<uint64_t> {
           World::Register& found = world->RegisterOf(key);
@@ -114,7 +114,7 @@ class Process::StorePort : public VersionedStore {
 
  private:
   template <typename T>
-  void Ask(absl::AnyInvocable<absl::StatusOr<T>()> act, Done<T> done) {
+  void Request(absl::AnyInvocable<absl::StatusOr<T>()> act, Done<T> done) {
     const auto result = std::make_shared<absl::StatusOr<T>>();
     process_->Call(
         testing::SimHost::kWorld,
@@ -144,20 +144,20 @@ void Process::Run(Executor::Task task) {
   Process* const before = std::exchange(world()->running_, this);
   ++depth_;
   std::move(task)();
-  task = nullptr;  // What it captured is the process's too.
+  task = nullptr;  // Destroy the captures inside this process.
   --depth_;
-  if (!alive_ && depth_ == 0) Bury();
+  if (!alive_ && depth_ == 0) Reap();
   world()->running_ = before;
 }
 
 void Process::Die() {
   alive_ = false;
-  if (depth_ == 0) Bury();
+  if (depth_ == 0) Reap();
 }
 
-// Pending work first: it may hold on to parts of the program.
-void Process::Bury() {
-  if (std::exchange(buried_, true)) return;
+// Destroys pending work first, because it may refer to parts of the program.
+void Process::Reap() {
+  if (std::exchange(reaped_, true)) return;
   Process* const before = std::exchange(world()->running_, this);
   ++depth_;
   world()->TakeTasksOf(this).clear();
@@ -178,7 +178,7 @@ VersionedStore* Process::versioned_store() { return store_.get(); }
 LogStore* Process::Log(std::string_view file) {
   std::unique_ptr<LocalLog>& log = logs_[std::string(file)];
   if (log == nullptr) {
-    log = std::make_unique<LocalLog>(this, world()->Keep(file),
+    log = std::make_unique<LocalLog>(this, world()->Intern(file),
                                      node_->File(file));
   }
   return log.get();
@@ -187,7 +187,7 @@ LogStore* Process::Log(std::string_view file) {
 LogStore* Process::SharedLogNamed(std::string_view name) {
   std::unique_ptr<SharedLog>& log = shared_logs_[std::string(name)];
   if (log == nullptr) {
-    log = std::make_unique<SharedLog>(this, world()->Keep(name),
+    log = std::make_unique<SharedLog>(this, world()->Intern(name),
                                       world()->SharedLogFile(name));
   }
   return log.get();
@@ -199,19 +199,20 @@ void Process::OnReceive(std::string role, Receiver receive) {
     receivers_.erase(role);
     return;
   }
-  world()->Play(role, node_);
+  world()->RegisterRole(role, node_);
   receivers_[std::move(role)] = std::make_shared<Receiver>(std::move(receive));
 }
 
-bool Process::Plays(std::string_view role) const {
+bool Process::Serves(std::string_view role) const {
   return alive_ && receivers_.find(role) != receivers_.end();
 }
 
 void Process::Receive(Envelope envelope) {
   const auto found = receivers_.find(envelope.to);
   if (found == receivers_.end()) return;
-  const std::shared_ptr<Receiver> receiver = found->second;  // It may be
-  (*receiver)(std::move(envelope));                          // replaced here.
+  // Hold a reference, because the receiver may replace itself.
+  const std::shared_ptr<Receiver> receiver = found->second;
+  (*receiver)(std::move(envelope));
 }
 
 void Process::Call(std::string_view service_name,
@@ -219,20 +220,20 @@ void Process::Call(std::string_view service_name,
                    CallDone done, std::optional<absl::Duration> timeout) {
   if (!alive_ || !node_->PassCrashPoint()) return;
   Node* const service = world()->Find(service_name);
-  TRIVET_INVARIANT(service != nullptr, "a call to a known host");
+  TRIVET_INVARIANT(service != nullptr,
+                   "SimHost::Call requires an added host or kWorld");
   const uint64_t call = next_call_++;
   calls_.emplace(call, std::move(done));
-  const absl::Duration patience =
-      timeout.value_or(world()->faults().call_timeout);
-  if (patience != absl::InfiniteDuration()) {
-    world()->AtProcess(world()->After(patience), this, [this, call] {
+  const absl::Duration limit = timeout.value_or(world()->faults().call_timeout);
+  if (limit != absl::InfiniteDuration()) {
+    world()->AtProcess(world()->After(limit), this, [this, call] {
       FinishCall(call, absl::UnavailableError("no answer"));
     });
   }
 
   Link& link = world()->LinkBetween(*node_, *service);
   const uint64_t ordinal = link.calls++;
-  world()->trace().Add(world()->now(), Happening::kAsk, link.from, link.to,
+  world()->trace().Add(world()->now(), TraceKind::kRequest, link.from, link.to,
                        ordinal, 0);
   if (world()->IsCut(link) ||
       world()->Strikes(Chance::kRequestLoss, world()->faults().request_loss,
@@ -247,13 +248,13 @@ void Process::Call(std::string_view service_name,
             world()->now(), service,
             [this, service, call, ordinal, act = std::move(act)]() mutable {
               std::move(act)([this, service, call, ordinal] {
-                AnswerCall(service, call, ordinal);
+                SendReply(service, call, ordinal);
               });
             });
       });
 }
 
-void Process::AnswerCall(Node* service, uint64_t call, uint64_t ordinal) {
+void Process::SendReply(Node* service, uint64_t call, uint64_t ordinal) {
   const Link& link = world()->LinkBetween(*service, *node_);
   if (world()->IsCut(link) ||
       world()->Strikes(Chance::kReplyLoss, world()->faults().reply_loss,
@@ -265,7 +266,7 @@ void Process::AnswerCall(Node* service, uint64_t call, uint64_t ordinal) {
       [this, call, ordinal, &link] {
         if (world()->IsCut(link) || !alive_ || node_->IsAsleep()) return;
         world()->AtProcess(world()->now(), this, [this, call, ordinal, &link] {
-          world()->trace().Add(world()->now(), Happening::kAnswer, link.from,
+          world()->trace().Add(world()->now(), TraceKind::kReply, link.from,
                                link.to, ordinal, 0);
           FinishCall(call, absl::OkStatus());
         });

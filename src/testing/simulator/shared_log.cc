@@ -53,12 +53,12 @@ absl::StatusOr<Epoch> SharedLog::Claim(Epoch wanted, Visitor visit) {
                      file_->claims++, node->name(), name_)) {
     return absl::UnavailableError("no answer to the claim");
   }
-  world->trace().Add(world->now(), Happening::kClaim, node->name(), name_,
+  world->trace().Add(world->now(), TraceKind::kClaim, node->name(), name_,
                      wanted, file_->records.size());
   connected_ = true;
   poisoned_ = false;
-  absl::Status seen = file_->Visit(visit);
-  if (!seen.ok()) return seen;
+  absl::Status status = file_->Visit(visit);
+  if (!status.ok()) return status;
   if (!process_->alive() || !node->PassCrashPoint()) {
     return absl::UnavailableError("the process has crashed");
   }
@@ -98,13 +98,13 @@ void SharedLog::Append(Epoch epoch, std::vector<std::string> records,
       world->now() + world->Delay(Chance::kRequestDelay, link, ordinal));
   world->At(arrival_, [this, number, ordinal, epoch, lost,
                        records = std::move(records)]() mutable {
-    Arrive(number, ordinal, epoch, std::move(records), lost);
+    HandleAppend(number, ordinal, epoch, std::move(records), lost);
   });
 }
 
-// At the far end, whether or not the sender still lives.
-void SharedLog::Arrive(uint64_t number, uint64_t ordinal, Epoch epoch,
-                       std::vector<std::string> records, bool lost) {
+// Runs on the server side, even if the sender has died.
+void SharedLog::HandleAppend(uint64_t number, uint64_t ordinal, Epoch epoch,
+                             std::vector<std::string> records, bool lost) {
   World* const world = process_->world();
   const Node* const node = process_->node();
   const Node* const outside = world->Find(testing::SimHost::kWorld);
@@ -113,22 +113,22 @@ void SharedLog::Arrive(uint64_t number, uint64_t ordinal, Epoch epoch,
   }
   if (!connected_) return;
   if (epoch != file_->epoch) {
-    world->trace().Add(world->now(), Happening::kFenced, node->name(), name_,
+    world->trace().Add(world->now(), TraceKind::kFenced, node->name(), name_,
                        epoch, file_->epoch);
-    Answer(
+    SendReply(
         number, ordinal,
         absl::AbortedError(absl::StrCat("epoch ", epoch, " of log ", Sv(name_),
                                         " was fenced by ", file_->epoch)));
     return;
   }
-  world->trace().Add(world->now(), Happening::kAppend, node->name(), name_,
+  world->trace().Add(world->now(), TraceKind::kAppend, node->name(), name_,
                      file_->last() + 1, records.size());
   file_->Add(std::move(records));
-  Answer(number, ordinal, file_->last());
+  SendReply(number, ordinal, file_->last());
 }
 
-void SharedLog::Answer(uint64_t number, uint64_t ordinal,
-                       absl::StatusOr<LogIndex> result) {
+void SharedLog::SendReply(uint64_t number, uint64_t ordinal,
+                          absl::StatusOr<LogIndex> result) {
   World* const world = process_->world();
   const Link& link = world->LinkBetween(*world->Find(testing::SimHost::kWorld),
                                         *process_->node());
@@ -152,9 +152,8 @@ void SharedLog::Answer(uint64_t number, uint64_t ordinal,
             });
 }
 
-// Reports in the order of issue. Behind a failed append nothing has succeeded:
-// what an answer said that came too late is unknown too, unless it is a
-// refusal.
+// Completes appends in the order of issue. After a failed append, later
+// successes are reported as kUnavailable too.
 void SharedLog::Finish(uint64_t number, absl::StatusOr<LogIndex> result) {
   if (number < finished_ || pending_[number - finished_].result.has_value()) {
     return;
@@ -163,21 +162,21 @@ void SharedLog::Finish(uint64_t number, absl::StatusOr<LogIndex> result) {
   while (!pending_.empty()) {
     Pending& first = pending_.front();
     if (!first.result.has_value()) return;
-    absl::StatusOr<LogIndex> told = *std::move(first.result);
+    absl::StatusOr<LogIndex> outcome = *std::move(first.result);
     AppendDone done = std::move(first.done);
     pending_.pop_front();
     ++finished_;
-    if (poisoned_ && told.ok()) {
-      told = absl::UnavailableError("an earlier append failed");
+    if (poisoned_ && outcome.ok()) {
+      outcome = absl::UnavailableError("an earlier append failed");
     }
-    // A refusal leaves nothing unknown.
-    if (!told.ok() && !absl::IsAborted(told.status())) poisoned_ = true;
-    std::move(done)(std::move(told));
+    // A fenced append certainly wrote nothing, so the port stays usable.
+    if (!outcome.ok() && !absl::IsAborted(outcome.status())) poisoned_ = true;
+    std::move(done)(std::move(outcome));
   }
 }
 
 void SharedLog::Trim(Epoch epoch, LogIndex first_needed) {
-  if (TakesTrim(process_, name_, hash_, epoch, first_needed, file_)) {
+  if (AcceptTrim(process_, name_, hash_, epoch, first_needed, file_)) {
     file_->CutBefore(first_needed);
   }
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SharedLog: a process's port to a log that stands outside of all hosts, as one
-// in etcd or SQL does. Appends travel in order, as on one connection: where one
-// is lost, the connection is, and none behind it arrives.
+// SharedLog: a process's port to a remote log, like one in etcd or SQL. Appends
+// travel in order on one connection. Losing one breaks the connection, so no
+// later append arrives.
 
 #ifndef TRIVET_SRC_TESTING_SIMULATOR_SHARED_LOG_H_
 #define TRIVET_SRC_TESTING_SIMULATOR_SHARED_LOG_H_
@@ -33,7 +33,7 @@ class SharedLog : public LogStore {
               Durability durability, AppendDone done) override;
   void Trim(Epoch epoch, LogIndex first_needed) override;
 
-  // Destroys what waits for completion: the process is dead.
+  // Destroys the pending callbacks of a dead process.
   void Drop() { pending_.clear(); }
 
  private:
@@ -41,11 +41,11 @@ class SharedLog : public LogStore {
     std::optional<absl::StatusOr<LogIndex>> result;
     AppendDone done;
   };
-  // `ordinal`: of the request on its link, and of the reply.
-  void Arrive(uint64_t number, uint64_t ordinal, Epoch epoch,
-              std::vector<std::string> records, bool lost);
-  void Answer(uint64_t number, uint64_t ordinal,
-              absl::StatusOr<LogIndex> result);
+  // `number` counts this port's appends; `ordinal` counts the link's requests.
+  void HandleAppend(uint64_t number, uint64_t ordinal, Epoch epoch,
+                    std::vector<std::string> records, bool lost);
+  void SendReply(uint64_t number, uint64_t ordinal,
+                 absl::StatusOr<LogIndex> result);
   void Finish(uint64_t number, absl::StatusOr<LogIndex> result);
 
   Process* const process_;
@@ -55,9 +55,9 @@ class SharedLog : public LogStore {
   std::deque<Pending> pending_;  // The first is number `finished_`.
   uint64_t issued_ = 0;
   uint64_t finished_ = 0;
-  int64_t arrival_ = 0;    // Of the latest append issued.
-  bool connected_ = true;  // No append was lost, as the far end sees it.
-  bool poisoned_ = false;  // An append failed, as this end sees it.
+  int64_t arrival_ = 0;    // When the latest append arrives.
+  bool connected_ = true;  // Server side: no append was lost.
+  bool poisoned_ = false;  // Client side: an append failed.
 };
 
 }  // namespace internal

@@ -34,18 +34,18 @@ SimLockBackend::~SimLockBackend() {
 
 LockBackendTraits SimLockBackend::Traits() const { return backend_->Traits(); }
 
-// `ask` takes the key, which must live as long as the real backend works on it,
-// and a callback for the result.
-template <typename T, typename Ask>
-void SimLockBackend::Call(const LeaseKey& key, Done<T> done, Ask ask) {
+// `invoke` calls the real backend with a key and a result callback. `request`
+// keeps the key alive while that backend uses it.
+template <typename T, typename Invoke>
+void SimLockBackend::Call(const LeaseKey& key, Done<T> done, Invoke invoke) {
   const auto request = std::make_shared<internal::LockRequest<T>>(
       internal::LockRequest<T>{key, std::nullopt});
   const uint64_t call = pending_->Add(request, std::move(done));
   host_->Call(
       service_,
-      [request, ask](SimHost::Reply reply) mutable {
-        ask(request->key, [request, reply = std::move(reply)](
-                              absl::StatusOr<T> result) mutable {
+      [request, invoke](SimHost::Reply reply) mutable {
+        invoke(request->key, [request, reply = std::move(reply)](
+                                 absl::StatusOr<T> result) mutable {
           request->result = std::move(result);
           std::move(reply)();
         });
@@ -58,7 +58,7 @@ void SimLockBackend::Call(const LeaseKey& key, Done<T> done, Ask ask) {
       });
 }
 
-// The server has its own clock: the caller's deadline means nothing to it.
+// Deadlines are not forwarded, because the server has a different clock.
 void SimLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                              MonotonicTime,
                              Done<std::optional<LeaseGrant>> done) {
@@ -102,7 +102,7 @@ void SimLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
       });
 }
 
-// A hint that is lost is lost; one that waits for long is no failure.
+// No timeout: a long wait is normal, and a release hint may be lost.
 void SimLockBackend::AwaitRelease(const LeaseKey& key,
                                   absl::AnyInvocable<void() &&> done) {
   const uint64_t call = pending_->Add(

@@ -36,7 +36,7 @@ inline namespace v0_1 {
 namespace testing {
 namespace {
 
-// In the error of RunUntil.
+// Trace lines in RunUntil's error message.
 constexpr size_t kTailLines = 30;
 
 FaultOptions Without(const std::vector<std::string>& classes,
@@ -99,11 +99,11 @@ absl::Status Simulation::RunUntil(absl::FunctionRef<bool()> goal,
   if (reached || goal()) return absl::OkStatus();
   return absl::DeadlineExceededError(absl::StrCat(
       "the goal was not reached within ", absl::FormatDuration(limit),
-      " of virtual time; lately:\n", world_->trace().Tail(kTailLines)));
+      " of virtual time; latest events:\n", world_->trace().Tail(kTailLines)));
 }
 
-void Simulation::OnEvent(absl::AnyInvocable<void()> look) {
-  world_->OnEvent(std::move(look));
+void Simulation::OnEvent(absl::AnyInvocable<void()> callback) {
+  world_->OnEvent(std::move(callback));
 }
 
 absl::Duration Simulation::Elapsed() const {
@@ -122,7 +122,7 @@ std::string Simulation::Trace() const { return world_->trace().All(); }
 uint64_t Simulation::TraceHash() const { return world_->trace().hash(); }
 
 void Simulation::Note(std::string_view text) {
-  world_->trace().Add(world_->now(), internal::Happening::kNote, {}, {}, 0, 0,
+  world_->trace().Add(world_->now(), internal::TraceKind::kNote, {}, {}, 0, 0,
                       std::string(text));
 }
 
@@ -204,16 +204,16 @@ void SimHost::Call(std::string_view service,
 bool SimHost::Strikes(std::string_view kind, double probability,
                       std::string_view place) {
   internal::World& world = *node_->world();
-  const std::string_view whom = world.Keep(place);
+  const std::string_view target = world.Intern(place);
   const uint64_t about = About(node_.get(), kind, place);
   return world.StrikesAs(kind, probability, internal::Chance::kTest, about,
-                         node_->NextAsked(about), node_->name(), whom);
+                         node_->NextOrdinal(about), node_->name(), target);
 }
 
 uint64_t SimHost::Draw(std::string_view kind, std::string_view place) {
   const uint64_t about = ~About(node_.get(), kind, place);
   return node_->world()->dice().Draw(internal::Chance::kTest, about,
-                                     node_->NextAsked(about));
+                                     node_->NextOrdinal(about));
 }
 
 bool SimHost::PassCrashPoint(bool in_append) {

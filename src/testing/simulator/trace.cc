@@ -27,18 +27,18 @@ std::string SimTimeText(int64_t now) {
   return text;
 }
 
-void Trace::Add(int64_t now, Happening what, std::string_view who,
-                std::string_view whom, uint64_t x, uint64_t y,
+void Trace::Add(int64_t now, TraceKind what, std::string_view source,
+                std::string_view target, uint64_t x, uint64_t y,
                 std::string text) {
   Count(now, static_cast<uint64_t>(what));
-  hash_ = Combine(hash_ ^ NameHash(who), NameHash(whom));
+  hash_ = Combine(hash_ ^ NameHash(source), NameHash(target));
   hash_ = Combine(hash_ ^ x, y);
-  // The payload is hashed already; describing it makes no other history.
+  // Payload descriptions are not hashed, so that enabling them keeps the hash.
   const bool describes =
-      what == Happening::kSend || what == Happening::kDeliver;
+      what == TraceKind::kSend || what == TraceKind::kDeliver;
   if (!text.empty() && !describes) hash_ = Combine(hash_, NameHash(text));
   if (lines_.size() == kLinesMax) lines_.pop_front();
-  lines_.push_back({now, what, who, whom, x, y, std::move(text)});
+  lines_.push_back({now, what, source, target, x, y, std::move(text)});
 }
 
 void Trace::Count(int64_t now, uint64_t number) {
@@ -56,58 +56,58 @@ std::string Trace::Tail(size_t lines) const {
 }
 
 std::string Trace::Render(const Line& line) {
-  const auto who = Sv(line.who);
-  const auto whom = Sv(line.whom);
+  const auto source = Sv(line.source);
+  const auto target = Sv(line.target);
   const auto envelope = [&](const char* verb) {
-    return absl::StrCat(verb, " ", who, " -> ", whom, " ", line.x, " bytes #",
-                        absl::Hex(line.y & 0xFFFF, absl::kZeroPad4),
+    return absl::StrCat(verb, " ", source, " -> ", target, " ", line.x,
+                        " bytes #", absl::Hex(line.y & 0xFFFF, absl::kZeroPad4),
                         line.text.empty() ? "" : " ", line.text);
   };
   switch (line.what) {
-    case Happening::kStart:
-      return absl::StrCat("start ", who, " #", line.x);
-    case Happening::kNotStarted:
-      return absl::StrCat("did not start ", who);
-    case Happening::kCrash:
-      return absl::StrCat("crash ", who);
-    case Happening::kPowerLoss:
-      return absl::StrCat("power loss ", who);
-    case Happening::kPause:
-      return absl::StrCat("pause ", who, " for ",
+    case TraceKind::kStart:
+      return absl::StrCat("start ", source, " #", line.x);
+    case TraceKind::kNotStarted:
+      return absl::StrCat("did not start ", source);
+    case TraceKind::kCrash:
+      return absl::StrCat("crash ", source);
+    case TraceKind::kPowerLoss:
+      return absl::StrCat("power loss ", source);
+    case TraceKind::kPause:
+      return absl::StrCat("pause ", source, " for ",
                           absl::FormatDuration(absl::Nanoseconds(line.x)));
-    case Happening::kSend:
+    case TraceKind::kSend:
       return envelope("send");
-    case Happening::kDeliver:
+    case TraceKind::kDeliver:
       return envelope("deliver");
-    case Happening::kNobody:
-      return absl::StrCat("nobody there: ", who, " -> ", whom);
-    case Happening::kAsk:
-      return absl::StrCat("ask ", who, " -> ", whom, " #", line.x);
-    case Happening::kAnswer:
-      return absl::StrCat("answer ", who, " -> ", whom, " #", line.x);
-    case Happening::kAppend:
-      return absl::StrCat("append ", who, " ", whom, " from ", line.x, ", ",
-                          line.y, " records");
-    case Happening::kSynced:
-      return absl::StrCat("durable ", who, " ", whom, " up to ", line.x);
-    case Happening::kFenced:
-      return absl::StrCat("fenced ", who, " ", whom, " epoch ", line.x, " by ",
-                          line.y);
-    case Happening::kClaim:
-      return absl::StrCat("claim ", who, " ", whom, " epoch ", line.x, ", ",
-                          line.y, " records");
-    case Happening::kTrim:
-      return absl::StrCat("trim ", who, " ", whom, " before ", line.x);
-    case Happening::kCut:
-      return absl::StrCat("cut ", who, " -> ", whom);
-    case Happening::kHeal:
+    case TraceKind::kNoReceiver:
+      return absl::StrCat("nobody there: ", source, " -> ", target);
+    case TraceKind::kRequest:
+      return absl::StrCat("ask ", source, " -> ", target, " #", line.x);
+    case TraceKind::kReply:
+      return absl::StrCat("answer ", source, " -> ", target, " #", line.x);
+    case TraceKind::kAppend:
+      return absl::StrCat("append ", source, " ", target, " from ", line.x,
+                          ", ", line.y, " records");
+    case TraceKind::kSynced:
+      return absl::StrCat("durable ", source, " ", target, " up to ", line.x);
+    case TraceKind::kFenced:
+      return absl::StrCat("fenced ", source, " ", target, " epoch ", line.x,
+                          " by ", line.y);
+    case TraceKind::kClaim:
+      return absl::StrCat("claim ", source, " ", target, " epoch ", line.x,
+                          ", ", line.y, " records");
+    case TraceKind::kTrim:
+      return absl::StrCat("trim ", source, " ", target, " before ", line.x);
+    case TraceKind::kCut:
+      return absl::StrCat("cut ", source, " -> ", target);
+    case TraceKind::kHeal:
       return "heal";
-    case Happening::kCalm:
+    case TraceKind::kCalm:
       return "calm: no more faults";
-    case Happening::kFault:
-      return absl::StrCat("fault: ", line.text, " ", who,
-                          whom.empty() ? "" : " -> ", whom);
-    case Happening::kNote:
+    case TraceKind::kFault:
+      return absl::StrCat("fault: ", line.text, " ", source,
+                          target.empty() ? "" : " -> ", target);
+    case TraceKind::kNote:
       return line.text;
   }
   return {};

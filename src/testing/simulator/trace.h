@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Trace: what happened in a simulation. Kept as numbers, rendered when asked
-// for; and a hash over all of it, the same on every platform.
+// Trace: a simulation's event log, rendered to text on demand, and a
+// platform-independent hash of it.
 
 #ifndef TRIVET_SRC_TESTING_SIMULATOR_TRACE_H_
 #define TRIVET_SRC_TESTING_SIMULATOR_TRACE_H_
@@ -18,37 +18,38 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-enum class Happening : uint32_t {
-  kStart,       // who, x = starts so far
-  kNotStarted,  // who
-  kCrash,       // who
-  kPowerLoss,   // who
-  kPause,       // who, x = nanoseconds
-  kSend,        // who -> whom, x = bytes, y = hash of the payload
-  kDeliver,     // who -> whom, x = bytes, y = hash of the payload
-  kNobody,      // who -> whom: nobody there
-  kAsk,         // who -> whom, x = the number of the call on the link
-  kAnswer,      // who -> whom, x = the same number
-  kAppend,      // who, log whom, x = first index, y = records
-  kSynced,      // who, log whom, x = last index
-  kFenced,      // who, log whom, x = epoch, y = the epoch that fenced it
-  kClaim,       // who, log whom, x = epoch, y = records visited
-  kTrim,        // who, log whom, x = first needed
-  kCut,         // who -> whom
+// Append only: the values are part of the hash.
+enum class TraceKind : uint32_t {
+  kStart,       // source, x = starts so far
+  kNotStarted,  // source
+  kCrash,       // source
+  kPowerLoss,   // source
+  kPause,       // source, x = nanoseconds
+  kSend,        // source -> target, x = bytes, y = payload hash
+  kDeliver,     // source -> target, x = bytes, y = payload hash
+  kNoReceiver,  // source -> target
+  kRequest,     // source -> target, x = the call's ordinal on the link
+  kReply,       // source -> target, x = the same ordinal
+  kAppend,      // source, target = log, x = first index, y = records
+  kSynced,      // source, target = log, x = last index
+  kFenced,      // source, target = log, x = epoch, y = the newer epoch
+  kClaim,       // source, target = log, x = epoch, y = records visited
+  kTrim,        // source, target = log, x = first needed
+  kCut,         // source -> target
   kHeal,
   kCalm,
-  kFault,  // who, x = the ordinal, text = the class
+  kFault,  // source, x = the ordinal, text = the class
   kNote,   // text
 };
 
 class Trace {
  public:
-  // `who` and `whom` must outlive the trace: they are kept as views.
-  void Add(int64_t now, Happening what, std::string_view who,
-           std::string_view whom, uint64_t x, uint64_t y,
+  // `source` and `target` are stored as views and must outlive the trace.
+  void Add(int64_t now, TraceKind what, std::string_view source,
+           std::string_view target, uint64_t x, uint64_t y,
            std::string text = {});
 
-  // Counts an event that is not worth a line.
+  // Hashes an event without adding a line.
   void Count(int64_t now, uint64_t number);
 
   uint64_t hash() const { return hash_; }
@@ -62,9 +63,9 @@ class Trace {
 
   struct Line {
     int64_t now;
-    Happening what;
-    std::string_view who;
-    std::string_view whom;
+    TraceKind what;
+    std::string_view source;
+    std::string_view target;
     uint64_t x;
     uint64_t y;
     std::string text;
@@ -75,7 +76,7 @@ class Trace {
   uint64_t hash_ = 0;
 };
 
-// "1.250s".
+// Formats nanoseconds as "1.250000s".
 std::string SimTimeText(int64_t now);
 
 }  // namespace internal

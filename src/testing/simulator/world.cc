@@ -40,10 +40,9 @@ using testing::SimHost;
 
 constexpr int64_t kSecond = 1'000'000'000;
 
-// A name as it stands in a fault's id, without quotes or '#', and with single
-// blanks where `has_blanks`. Different names are different there, and none is
-// empty.
-std::string Plain(std::string_view name, bool has_blanks = false) {
+// Percent-encodes `name` for a fault id. The result is unique to the name, is
+// not empty and has no quotes or '#'. `has_blanks` keeps single inner spaces.
+std::string EscapeForFaultId(std::string_view name, bool has_blanks = false) {
   constexpr std::string_view kPlain = "-_.,:;/+=@()[]";
   if (name.empty()) return "%";
   std::string word;
@@ -73,7 +72,7 @@ World::World(uint64_t seed, FaultOptions faults)
   if (faults.partition + faults.partition_one_way + faults.partition_flapping +
           faults.pause + faults.suspend + faults.slow_host + faults.host_loss >
       0) {
-    At(kSecond, [this] { Disturb(); });
+    At(kSecond, [this] { InjectPeriodicFaults(); });
   }
 }
 
@@ -85,27 +84,28 @@ World::~World() {
   queue_.Clear();
 }
 
-std::string_view World::Keep(std::string_view text) {
-  const auto kept = kept_.find(text);
-  return kept != kept_.end() ? *kept : *kept_.emplace(text).first;
+std::string_view World::Intern(std::string_view text) {
+  const auto kept = interned_.find(text);
+  return kept != interned_.end() ? *kept : *interned_.emplace(text).first;
 }
 
 bool World::StrikesAs(std::string_view name, double probability, Chance chance,
-                      uint64_t about, uint64_t ordinal, std::string_view who,
-                      std::string_view whom) {
+                      uint64_t about, uint64_t ordinal, std::string_view source,
+                      std::string_view target) {
   if (calm_ || probability <= 0) return false;
   if (!Dice::Hits(dice_.Draw(chance, about, ordinal), probability)) {
     return false;
   }
-  std::string id =
-      absl::StrCat(Plain(name, /*has_blanks=*/true), " ", Plain(who),
-                   whom.empty() ? "" : " -> " + Plain(whom), " ", ordinal);
+  std::string id = absl::StrCat(
+      EscapeForFaultId(name, /*has_blanks=*/true), " ",
+      EscapeForFaultId(source),
+      target.empty() ? "" : " -> " + EscapeForFaultId(target), " ", ordinal);
   if (muted_.count(id) > 0 || (only_chosen_ && chosen_.count(id) == 0)) {
     left_out_.push_back(std::move(id));
     return false;
   }
   std::string kind(name);
-  trace_.Add(now_, Happening::kFault, who, whom, ordinal, 0, kind);
+  trace_.Add(now_, TraceKind::kFault, source, target, ordinal, 0, kind);
   std::string text = absl::StrCat(SimTimeText(now_), " ", id);
   fired_.push_back({std::move(kind), std::move(id), std::move(text)});
   if (on_fault_ != nullptr) on_fault_(fired_.back());
@@ -129,7 +129,8 @@ int64_t World::Delay(Chance chance, const Link& link, uint64_t ordinal) {
                                                                 : "long delay";
   if (StrikesAs(name, faults_.delay_tail, Chance::kDelayTail, about, ordinal,
                 link.from, link.to)) {
-    // Halves the tail as often as a coin shows heads, at most eight times.
+    // Halve the tail a geometrically distributed number of times, at most
+    // eight.
     int64_t tail = absl::ToInt64Nanoseconds(faults_.delay_tail_max);
     uint64_t coins = dice_.Draw(Chance::kDelayTail, ~about, ordinal);
     for (int i = 0; i < 8 && (coins & 1) != 0; ++i, coins >>= 1) tail /= 2;
@@ -163,7 +164,7 @@ void World::RunOne() {
       return;
     }
     if (node->MustWait()) {
-      if (node->Wait(std::move(event))) WakeLater(node);
+      if (node->Enqueue(std::move(event))) WakeLater(node);
       return;
     }
   }
@@ -178,13 +179,13 @@ void World::Run(SimEvent event) {
     std::move(event.task)();
   } else if (node->PassCrashPoint()) {
     event.process->Run(std::move(event.task));
-    if (node->slow_until() > now_) node->TakeTime(events_);
+    if (node->slow_until() > now_) node->DelayNextEvent(events_);
   }
-  if (look_ != nullptr) look_();
+  if (on_event_ != nullptr) on_event_();
 }
 
-// Runs what waited for a host, one after the other: each may end the process,
-// or take its time.
+// Runs a host's queued events one at a time, because each may end the process
+// or delay the next.
 void World::WakeLater(Node* node) {
   At(node->paused_until(), [this, node] {
     if (node->paused_until() <= now_) {
@@ -203,7 +204,8 @@ uint64_t World::Draw() {
 }
 
 SimHost& World::AddHost(std::string name, SimHost::Boot boot) {
-  TRIVET_INVARIANT(Find(name) == nullptr, "a host's name is new");
+  TRIVET_INVARIANT(Find(name) == nullptr,
+                   "AddHost requires an unused host name");
   hosts_.push_back(absl::WrapUnique(new SimHost(
       std::make_unique<Node>(this, std::move(name), std::move(boot)))));
   SimHost& host = *hosts_.back();
@@ -225,23 +227,23 @@ Node* World::Find(std::string_view name) {
   return host == nullptr ? nullptr : host->node_.get();
 }
 
-void World::Play(std::string_view role, Node* node) {
-  std::vector<Node*>& players = players_[std::string(role)];
-  if (std::find(players.begin(), players.end(), node) == players.end()) {
-    players.push_back(node);
+void World::RegisterRole(std::string_view role, Node* node) {
+  std::vector<Node*>& servers = servers_[std::string(role)];
+  if (std::find(servers.begin(), servers.end(), node) == servers.end()) {
+    servers.push_back(node);
   }
 }
 
-// To one of those who play the role now; if there is none, to one of those who
-// played it, and may be back when the envelope arrives.
+// Picks a host that serves the role. If there is none, picks one that did
+// earlier, since it may restart before the envelope arrives.
 Node* World::Route(const Envelope& envelope, const Node& from) {
-  const auto players = players_.find(envelope.to);
-  if (players == players_.end()) return nullptr;
+  const auto servers = servers_.find(envelope.to);
+  if (servers == servers_.end()) return nullptr;
   std::vector<Node*> live;
   std::copy_if(
-      players->second.begin(), players->second.end(), std::back_inserter(live),
-      [&](const Node* node) { return node->process()->Plays(envelope.to); });
-  const std::vector<Node*>& choice = live.empty() ? players->second : live;
+      servers->second.begin(), servers->second.end(), std::back_inserter(live),
+      [&](const Node* node) { return node->process()->Serves(envelope.to); });
+  const std::vector<Node*>& choice = live.empty() ? servers->second : live;
   if (choice.size() == 1) return choice.front();
   const uint64_t about = Combine(from.hash(), NameHash(envelope.to));
   const uint64_t ordinal = LinkBetween(from, from).envelopes++;
@@ -250,14 +252,14 @@ Node* World::Route(const Envelope& envelope, const Node& from) {
 
 void World::Send(Process* process, Envelope envelope) {
   Node* const from = process->node();
-  const std::string_view who = Keep(envelope.from);
-  const std::string_view whom = Keep(envelope.to);
+  const std::string_view source = Intern(envelope.from);
+  const std::string_view target = Intern(envelope.to);
   Node* const to = Route(envelope, *from);
-  trace_.Add(now_, Happening::kSend, who, whom, envelope.payload.size(),
+  trace_.Add(now_, TraceKind::kSend, source, target, envelope.payload.size(),
              NameHash(envelope.payload),
              describe_ ? describe_(envelope.payload) : std::string());
   if (to == nullptr) {
-    trace_.Add(now_, Happening::kNobody, who, whom, 0, 0);
+    trace_.Add(now_, TraceKind::kNoReceiver, source, target, 0, 0);
     return;
   }
   Link& link = LinkBetween(*from, *to);
@@ -290,19 +292,18 @@ void World::Send(Process* process, Envelope envelope) {
   });
 }
 
-// At the far end of the wire. What the host does with it is an event of its
-// own, which waits while the host is paused.
+// The receiver runs in a separate event, which waits while the host is paused.
 void World::Deliver(Node* from, Node* to, const Envelope& envelope) {
   if (IsCut(LinkBetween(*from, *to))) return;
-  const std::string_view who = Keep(envelope.from);
-  const std::string_view whom = Keep(envelope.to);
-  if (!to->process()->Plays(envelope.to) || to->IsAsleep()) {
-    trace_.Add(now_, Happening::kNobody, who, whom, 0, 0);
+  const std::string_view source = Intern(envelope.from);
+  const std::string_view target = Intern(envelope.to);
+  if (!to->process()->Serves(envelope.to) || to->IsAsleep()) {
+    trace_.Add(now_, TraceKind::kNoReceiver, source, target, 0, 0);
     return;
   }
-  AtNode(now_, to, [this, to, envelope, who, whom] {
-    trace_.Add(now_, Happening::kDeliver, who, whom, envelope.payload.size(),
-               NameHash(envelope.payload),
+  AtNode(now_, to, [this, to, envelope, source, target] {
+    trace_.Add(now_, TraceKind::kDeliver, source, target,
+               envelope.payload.size(), NameHash(envelope.payload),
                describe_ ? describe_(envelope.payload) : std::string());
     to->process()->Receive(envelope);
   });
@@ -318,9 +319,10 @@ Link& World::LinkBetween(const Node& from, const Node& to) {
 void World::Cut(std::string_view from, std::string_view to) {
   const Node* const a = Find(from);
   const Node* const b = Find(to);
-  TRIVET_INVARIANT(a != nullptr && b != nullptr, "a partition of known hosts");
+  TRIVET_INVARIANT(a != nullptr && b != nullptr,
+                   "Partition requires added hosts or kWorld");
   LinkBetween(*a, *b).cut = true;
-  trace_.Add(now_, Happening::kCut, a->name(), b->name(), 0, 0);
+  trace_.Add(now_, TraceKind::kCut, a->name(), b->name(), 0, 0);
 }
 
 void World::Heal() {
@@ -329,29 +331,30 @@ void World::Heal() {
     link.cut_until = 0;
     link.flaps_until = 0;
   }
-  trace_.Add(now_, Happening::kHeal, {}, {}, 0, 0);
+  trace_.Add(now_, TraceKind::kHeal, {}, {}, 0, 0);
 }
 
 void World::Calm() {
   calm_ = true;
-  trace_.Add(now_, Happening::kCalm, {}, {}, 0, 0);
+  trace_.Add(now_, TraceKind::kCalm, {}, {}, 0, 0);
   Heal();
 }
 
-void World::Disturb() {
+void World::InjectPeriodicFaults() {
   if (calm_) return;
   const uint64_t tick = ticks_++;
   for (size_t i = 0; i < hosts_.size(); ++i) {
     Node* const node = hosts_[i]->node_.get();
-    DisturbLink(*node, outside_, tick);
-    for (size_t j = 0; j < i; ++j) DisturbLink(*hosts_[j]->node_, *node, tick);
-    if (node->HasProgram()) DisturbHost(node, tick);
+    InjectLinkFaults(*node, outside_, tick);
+    for (size_t j = 0; j < i; ++j)
+      InjectLinkFaults(*hosts_[j]->node_, *node, tick);
+    if (node->HasProgram()) InjectHostFaults(node, tick);
   }
-  At(now_ + kSecond, [this] { Disturb(); });
+  At(now_ + kSecond, [this] { InjectPeriodicFaults(); });
 }
 
-void World::DisturbHost(Node* node, uint64_t tick) {
-  // At some moment until the next tick.
+void World::InjectHostFaults(Node* node, uint64_t tick) {
+  // Schedules the fault at a random time before the next tick.
   const auto soon = [&](Chance chance, double probability,
                         absl::Duration span_max, auto act) {
     if (!Strikes(chance, probability, node->hash(), tick, node->name())) return;
@@ -374,10 +377,10 @@ void World::DisturbHost(Node* node, uint64_t tick) {
   }
 }
 
-void World::DisturbLink(const Node& a, const Node& b, uint64_t tick) {
+void World::InjectLinkFaults(const Node& a, const Node& b, uint64_t tick) {
   Link& there = LinkBetween(a, b);
   Link& back = LinkBetween(b, a);
-  // Until when, if it strikes.
+  // Returns when the fault ends, or 0 if there is none.
   const auto until = [&](Chance chance, double probability) -> int64_t {
     if (!Strikes(chance, probability, there.hash, tick, a.name(), b.name())) {
       return 0;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// World: what all hosts of a simulation share. Time and the event queue, the
-// network between hosts, the shared stores, chance, and the trace.
+// World: the state that all simulated hosts share: time (in nanoseconds), the
+// event queue, the network, shared stores, randomness and the trace.
 
 #ifndef TRIVET_SRC_TESTING_SIMULATOR_WORLD_H_
 #define TRIVET_SRC_TESTING_SIMULATOR_WORLD_H_
@@ -46,9 +46,9 @@ struct Link {
   uint64_t hash = 0;
   uint64_t envelopes = 0;  // Sent so far: the ordinal of the next one.
   uint64_t calls = 0;
-  int64_t cut_until = 0;  // By chance.
+  int64_t cut_until = 0;  // Set by random faults.
   int64_t flaps_until = 0;
-  bool cut = false;  // By the test.
+  bool cut = false;  // Set by the test.
 };
 
 class World : private RandomSource {
@@ -64,8 +64,8 @@ class World : private RandomSource {
   const Dice& dice() const { return dice_; }
   int64_t now() const { return now_; }
 
-  // `span` from now. Time ends after 73 years, so that clocks that are fast can
-  // still show it.
+  // The time `span` from now, capped at 73 years so that fast clocks cannot
+  // overflow.
   int64_t After(absl::Duration span) const {
     return now_ + std::min(kEndOfTime - now_, absl::ToInt64Nanoseconds(span));
   }
@@ -74,25 +74,25 @@ class World : private RandomSource {
   Trace& trace() { return trace_; }
   const Trace& trace() const { return trace_; }
 
-  // `text`, kept as long as the world.
-  std::string_view Keep(std::string_view text);
+  // Returns a copy of `text` that lives as long as the world.
+  std::string_view Intern(std::string_view text);
 
-  // Whether the fault strikes. Then it stands in the trace, about `who`, and on
-  // the link to `whom` if that is named; both must be kept by the world.
+  // Decides whether to inject a fault at `source`, or on its link to `target`,
+  // and traces it if so. Both names must live as long as the world.
   bool Strikes(Chance chance, double probability, uint64_t about,
-               uint64_t ordinal, std::string_view who,
-               std::string_view whom = {}) {
-    return StrikesAs(ToString(chance), probability, chance, about, ordinal, who,
-                     whom);
+               uint64_t ordinal, std::string_view source,
+               std::string_view target = {}) {
+    return StrikesAs(ToString(chance), probability, chance, about, ordinal,
+                     source, target);
   }
 
-  // The same, with another name in its id. Name, `who`, `whom` and `ordinal`
-  // must tell decisions apart as `chance`, `about` and `ordinal` do.
+  // Like Strikes, with `name` as the class in the fault's id. For ids to be
+  // unique, (name, source, target) must determine (chance, about).
   bool StrikesAs(std::string_view name, double probability, Chance chance,
-                 uint64_t about, uint64_t ordinal, std::string_view who,
-                 std::string_view whom);
+                 uint64_t about, uint64_t ordinal, std::string_view source,
+                 std::string_view target);
 
-  // How long one leg over the network takes.
+  // The one-way latency of one message.
   int64_t Delay(Chance chance, const Link& link, uint64_t ordinal);
 
   // --- Events ---------------------------------------------------------------
@@ -110,15 +110,15 @@ class World : private RandomSource {
     return queue_.TakeTasksOf(process);
   }
 
-  // Runs what is due by `until`, as long as `go_on` says so. The clock stands
-  // at `until` if it never said no.
+  // Runs the events due by `until` while `go_on` returns true. Unless it
+  // returned false, the clock then advances to `until`.
   void Run(int64_t until, absl::FunctionRef<bool()> go_on);
 
   // --- Hosts and the network between them -----------------------------------
   testing::SimHost& AddHost(std::string name, testing::SimHost::Boot boot);
-  Node* Find(std::string_view name);  // Of a host, or kWorld.
+  Node* Find(std::string_view name);  // A host's name, or kWorld.
   testing::SimHost* FindHost(std::string_view name);
-  void Play(std::string_view role, Node* node);
+  void RegisterRole(std::string_view role, Node* node);
   void Send(Process* from, Envelope envelope);
   Link& LinkBetween(const Node& from, const Node& to);
   bool IsCut(const Link& link) const {
@@ -129,17 +129,19 @@ class World : private RandomSource {
   void Heal();
   void Calm();
 
-  // --- What every host reaches ----------------------------------------------
+  // --- Shared stores --------------------------------------------------------
   SharedFile* SharedLogFile(std::string_view name);
   struct Register {
     VersionedValue now;
-    VersionedValue before;  // The latest write.
+    VersionedValue before;  // The previous value, for stale reads.
     uint64_t reads = 0;
   };
   Register& RegisterOf(const std::string& key) { return registers_[key]; }
 
   // --- For Simulation -------------------------------------------------------
-  void OnEvent(absl::AnyInvocable<void()> look) { look_ = std::move(look); }
+  void OnEvent(absl::AnyInvocable<void()> callback) {
+    on_event_ = std::move(callback);
+  }
   void DescribePayloads(
       absl::AnyInvocable<std::string(std::string_view)> describe) {
     describe_ = std::move(describe);
@@ -154,13 +156,13 @@ class World : private RandomSource {
     transcripts_ = std::make_unique<Transcripts>(this, std::move(sink));
   }
 
-  // Whose event is running. nullptr: nobody's.
+  // The process that is running an event, or nullptr.
   const Process* running() const { return running_; }
 
  private:
-  friend class Process;  // Tells which one is running.
+  friend class Process;  // Sets running_.
 
-  uint64_t Draw() override;  // What the program draws from "the kernel".
+  uint64_t Draw() override;  // Replaces the kernel's random numbers.
   void Push(int64_t when, SimEvent event) {
     queue_.Push(when > now_ ? when : now_, std::move(event));
   }
@@ -169,11 +171,11 @@ class World : private RandomSource {
   void WakeLater(Node* node);
   void Deliver(Node* from, Node* to, const Envelope& envelope);
   Node* Route(const Envelope& envelope, const Node& from);
-  void Disturb();  // Once a second: links and hosts.
-  void DisturbLink(const Node& a, const Node& b, uint64_t tick);
-  void DisturbHost(Node* node, uint64_t tick);
+  void InjectPeriodicFaults();  // Once a second, for links and hosts.
+  void InjectLinkFaults(const Node& a, const Node& b, uint64_t tick);
+  void InjectHostFaults(Node* node, uint64_t tick);
 
-  // Up to `most`, by this tick's strike of `chance`.
+  // The random duration of a fault, at most `most`.
   int64_t SpanOf(Chance chance, absl::Duration most, uint64_t about,
                  uint64_t tick) const {
     return dice_.UpTo(absl::ToInt64Nanoseconds(most), chance, ~about, tick);
@@ -182,33 +184,32 @@ class World : private RandomSource {
   const testing::FaultOptions faults_;
   const Dice dice_;
   Trace trace_;
-  std::set<std::string, std::less<>> kept_;
+  std::set<std::string, std::less<>> interned_;
 
   int64_t now_ = 0;
   uint64_t events_ = 0;
   EventQueue queue_;
   Process* running_ = nullptr;
-  uint64_t drawn_ = 0;  // By nobody's process: the test itself.
-  uint64_t ticks_ = 0;  // Of Disturb.
+  uint64_t drawn_ = 0;  // Draw() calls outside any process.
+  uint64_t ticks_ = 0;  // InjectPeriodicFaults() calls.
   bool calm_ = false;
-  bool lost_one_ = false;  // Of the hosts, by chance.
+  bool lost_one_ = false;  // host_loss takes at most one host.
 
-  Node outside_;  // kWorld: what is nobody's host.
+  Node outside_;  // SimHost::kWorld.
   std::vector<std::unique_ptr<testing::SimHost>> hosts_;
-  std::map<std::string, std::vector<Node*>, std::less<>> players_;
+  std::map<std::string, std::vector<Node*>, std::less<>> servers_;
   std::map<uint64_t, Link> links_;  // By hash.
   std::map<std::string, SharedFile, std::less<>> shared_logs_;
   std::map<std::string, Register> registers_;
 
   std::unique_ptr<Transcripts> transcripts_;
-  absl::AnyInvocable<void()> look_;
+  absl::AnyInvocable<void()> on_event_;
   absl::AnyInvocable<std::string(std::string_view)> describe_;
   std::function<void(const testing::SimFault&)> on_fault_;
   std::vector<testing::SimFault> fired_;
   std::vector<std::string> left_out_;
   std::set<std::string, std::less<>> muted_;
-  std::set<std::string, std::less<>>
-      chosen_;  // The only ones, if only_chosen_.
+  std::set<std::string, std::less<>> chosen_;  // Used if only_chosen_.
   bool only_chosen_ = false;
 };
 
