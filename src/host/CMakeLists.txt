@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The interfaces that a host implements, and the small internals that more than
-# one room stands on.
+# one module uses.
 trivet_library(
   NAME host
   SOURCES monotonic_time.cc ../internal/crc32c.cc ../internal/random.cc

@@ -10,8 +10,7 @@ namespace trivet {
 inline namespace v0_1 {
 namespace {
 
-// The two largest magnitudes mean infinity, so a finite sum stops short of
-// them.
+// INT64_MIN and INT64_MAX mean infinity, so finite sums saturate before them.
 constexpr int64_t kNanosMin = INT64_MIN + 1;
 constexpr int64_t kNanosMax = INT64_MAX - 1;
 

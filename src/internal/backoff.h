@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Jittered exponential backoff, without a state of its own: machines keep an
-// attempt count where they would keep a delay.
+// Stateless exponential backoff with jitter. The caller counts the attempts.
 
 #ifndef TRIVET_SRC_INTERNAL_BACKOFF_H_
 #define TRIVET_SRC_INTERNAL_BACKOFF_H_
@@ -38,10 +37,9 @@ class SplitMix64 {
   uint64_t state_;
 };
 
-// The delay before attempt number `attempt` + 1, where 0 is the first: half of
-// min(delay_min * 2^attempt, delay_max), plus a random part of the other half.
-// At least a nanosecond, the step of MonotonicTime: what is armed anew is never
-// due at once, or a machine would not get out of its step.
+// Returns the delay after the zero-based `attempt`: a random 50% to 100% of
+// min(delay_min * 2^attempt, delay_max). It is at least 1 ns, the resolution of
+// MonotonicTime, because a timer that is due at once would make a machine loop.
 // REQUIRES: 0 < delay_min <= delay_max.
 inline absl::Duration BackoffDelay(absl::Duration delay_min,
                                    absl::Duration delay_max, uint32_t attempt,

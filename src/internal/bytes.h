@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ByteWriter and ByteReader: the one way in which trivet turns values into
-// bytes that outlive the process or leave it.
+// ByteWriter and ByteReader: the binary encoding of trivet's stored records and
+// messages.
 //
 //   std::string bytes;
 //   ByteWriter writer(&bytes);
@@ -13,9 +13,9 @@
 //   const std::string_view name = reader.Bytes(kNameSizeMax);
 //   if (!reader.Finished()) return absl::DataLossError("...");
 //
-// Fixed numbers are little-endian. A varint is LEB128 in its shortest form, the
-// only one that is read, so a value has one encoding. Bytes are a varint length
-// and that many bytes.
+// Fixed-width integers are little-endian. A varint is LEB128; the reader
+// accepts only the shortest form, so each value has one encoding. A byte string
+// is a varint length followed by the bytes.
 //
 // Thread safety: thread-compatible.
 
@@ -57,7 +57,7 @@ class ByteWriter {
     Raw(bytes);
   }
 
-  // The bytes alone; the reader has to know how many they are.
+  // Appends `bytes` without a length prefix.
   void Raw(std::string_view bytes) { out_->append(bytes); }
 
  private:
@@ -72,10 +72,9 @@ class ByteWriter {
   std::string* out_;
 };
 
-// Reads from bytes that it does not own. The first thing that is not there, or
-// not well formed, fails the reader for good: it then returns zeros and empty
-// views, so one look at ok() or Finished() at the end is enough. Nothing is
-// ever allocated.
+// Reads from bytes that it does not own, and never allocates. After a truncated
+// or malformed field, every read returns zero or an empty view, so one check of
+// ok() or Finished() at the end is enough.
 class ByteReader {
  public:
   explicit ByteReader(std::string_view bytes) : rest_(bytes) {}
@@ -101,7 +100,7 @@ class ByteReader {
     return 0;
   }
 
-  // Fails on more than `size_max` bytes, before looking at any of them.
+  // Fails if the length prefix exceeds `size_max`.
   std::string_view Bytes(size_t size_max) {
     const uint64_t size = Varint();
     if (size > size_max) Fail();
@@ -118,12 +117,12 @@ class ByteReader {
 
   bool ok() const { return ok_; }
 
-  // Whether all went well and nothing is left over.
+  // Returns whether all reads succeeded and consumed the whole input.
   bool Finished() const { return ok_ && rest_.empty(); }
 
   size_t remaining() const { return rest_.size(); }
 
-  // Fails the reader, for a caller who finds a value out of range.
+  // Marks the input as invalid, for example after an out-of-range value.
   void Fail() {
     ok_ = false;
     rest_ = {};

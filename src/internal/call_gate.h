@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CallGate: lets a driver's destructor promise that no call out of the driver
-// is running any more when it returns.
+// CallGate: lets a driver's destructor wait for the driver's outgoing calls.
 //
-// Every call to the user's code or to a host interface is made between Enter()
-// and Leave(). Close() turns all later ones away and waits for those that are
-// running on other threads. A call on the closing thread itself is below it on
-// the stack: it cannot be waited for, and has to look at IsOpen() before it
-// calls out again.
+// Wrap every call to user code or to a host interface in Enter() and Leave().
+// Close() rejects later calls and waits for those running on other threads. It
+// cannot wait for a call on its own thread's stack, so check IsOpen() between
+// two outgoing calls.
 //
 //   if (!gate.Enter()) return;
 //   transport->Send(first);                        // may destroy the driver,
-//   if (gate.IsOpen()) transport->Send(second);    // so look again
+//   if (gate.IsOpen()) transport->Send(second);    // so check again
 //   gate.Leave();
 //
 // Thread safety: thread-safe.
@@ -34,7 +32,7 @@ namespace internal {
 
 class TRIVET_EXPORT CallGate {
  public:
-  // Begins a call out. False: closed, and there is nothing to leave.
+  // Begins an outgoing call. Returns false if closed; do not call Leave() then.
   [[nodiscard]] bool Enter();
 
   // Ends the call that this thread began last.
@@ -47,12 +45,12 @@ class TRIVET_EXPORT CallGate {
   bool IsOpen() const { return open_.load(std::memory_order_acquire); }
 
  private:
-  size_t CallsOfOthers() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  size_t CallsOnOtherThreads() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   std::atomic<bool> open_{true};
   absl::Mutex mu_;
   absl::CondVar left_;
-  std::vector<std::thread::id> inside_ ABSL_GUARDED_BY(mu_);
+  std::vector<std::thread::id> callers_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace internal

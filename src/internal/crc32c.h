@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // CRC-32C (Castagnoli polynomial 0x1EDC6F41, reflected; RFC 3720, appendix
-// B.4), by the processor's own instruction where there is one.
+// B.4), using SSE 4.2 where available.
 
 #ifndef TRIVET_SRC_INTERNAL_CRC32C_H_
 #define TRIVET_SRC_INTERNAL_CRC32C_H_
@@ -15,15 +15,15 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// Extends `crc`, the checksum of some bytes, by `bytes`. The checksum of no
-// bytes is 0, so Crc32c(bytes) is that of `bytes` alone.
+// Given `crc`, the checksum of a prefix, returns the checksum of that prefix
+// followed by `bytes`. The empty prefix has checksum 0.
 TRIVET_EXPORT uint32_t ExtendCrc32c(uint32_t crc, std::string_view bytes);
 
 inline uint32_t Crc32c(std::string_view bytes) {
   return ExtendCrc32c(0, bytes);
 }
 
-// The same by tables alone, for the tests that hold the two together.
+// The table-driven fallback, exposed so that tests can compare the two.
 TRIVET_EXPORT uint32_t ExtendCrc32cPortable(uint32_t crc,
                                             std::string_view bytes);
 

@@ -22,7 +22,7 @@ void CountChild() { generation.fetch_add(1, std::memory_order_relaxed); }
 
 uint64_t ForkGeneration() {
   static const int error = pthread_atfork(nullptr, nullptr, &CountChild);
-  TRIVET_INVARIANT(error == 0, "pthread_atfork(3) finds room");
+  TRIVET_INVARIANT(error == 0, "pthread_atfork(3) succeeds");
   return generation.load(std::memory_order_relaxed);
 }
 

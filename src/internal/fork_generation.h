@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ForkGeneration: tells a forked child from its parent. What was made in one
-// generation is dead in the next.
+// ForkGeneration: detects objects that a forked child inherited from its parent
+// and must not use.
 //
 // Thread safety: thread-safe.
 
@@ -19,11 +19,11 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// Rises by one in every child of fork(). One load, no system call. Does not see
-// a child of the bare system call, nor one before the first call of this.
+// Returns a counter that is incremented in every child of fork(). Costs one
+// atomic load. Misses forks before its first call, and raw fork system calls.
 TRIVET_EXPORT uint64_t ForkGeneration();
 
-// Tells an object whether it is a forked child's copy. Such a copy has no
+// Detects whether an object is a forked child's copy. Such a copy has no
 // threads and shares its connections with the parent, so it must do nothing.
 class ForkGuard {
  public:
@@ -40,12 +40,11 @@ class ForkGuard {
   const uint64_t generation_ = ForkGeneration();
 };
 
-// For a destructor in a forked child: another thread of the parent may have
-// been inside when the process was forked. Nothing in there can be trusted to
-// be whole, so it stays.
+// Leaks `impl`, for destructors in a forked child. Another thread of the parent
+// may have been modifying it during fork(), so destroying it is unsafe.
 template <typename Impl>
 void LeaveToParent(std::shared_ptr<Impl> impl) {
-  // NOLINTNEXTLINE(bugprone-unhandled-exception-at-new): or it ends so.
+  // NOLINTNEXTLINE(bugprone-unhandled-exception-at-new): bad_alloc is fatal.
   new std::shared_ptr<Impl>(std::move(impl));
 }
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TRIVET_INVARIANT: trivet's own promises, checked in every build.
+// TRIVET_INVARIANT: an assertion that is checked in every build.
 //
-// A false condition is a bug in trivet and ends the process before it can act
-// on a broken state. Never use it for what a host, a peer or a disk can cause:
-// those are a Status.
+// A false condition is a bug, and aborts the process before it can act on
+// broken state. Return a Status for any failure that a host, peer or disk can
+// cause.
 //
 //   // P1: a yes vote leaves only after Prepared is durable.
 //   TRIVET_INVARIANT(branch.prepared_durable, "P1");

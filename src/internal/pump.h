@@ -1,23 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pump: runs one machine for a driver. The only concurrency in trivet.
+// Pump: serializes events from any thread into one state machine, and performs
+// the machine's effects.
 //
 //   any thread --Enqueue(event)--> queue --Step, under the mutex--> effects
 //                                    ^                                 |
 //                                    |     Perform, without the mutex  v
 //   executor --OnTimer, completions--+------------------------- host interfaces
 //
-// Whoever enqueues into an idle pump becomes its runner, and goes on until the
-// queue is empty or enough has been done inline; then the executor goes on. So
-// one thread at a time steps and performs, in order, and nobody ever waits: an
-// event that arrives meanwhile, also from inside a host interface, is queued.
-// No host interface and no callback is called with the mutex held.
+// A thread that enqueues into an idle pump becomes the runner. It processes
+// events until the queue is empty, or hands over to the executor after
+// kStepsPerRun steps. Events that arrive meanwhile, including re-entrant ones
+// from a host interface, are queued without waiting for the runner. One thread
+// at a time therefore steps and performs, in order. Host interfaces and
+// callbacks are never called with the mutex held.
 //
-// A driver's Impl derives from Pump<ItsMachine> and is held by shared_ptr, not
-// from make_shared: timers hold weak pointers, which would pin its memory. A
-// Machine has Event, Effects with Clear(), Ticked, Step() and NextWakeup().
+// A driver's Impl derives from Pump<ItsMachine> and is owned by a shared_ptr.
+// Avoid make_shared: weak pointers in timers would pin the memory. A Machine
+// provides Event, Effects with Clear(), Ticked, Step() and NextWakeup().
 //
-// In a forked child it is not open: what it had to do, the parent does.
+// In a forked child the pump acts as closed; the parent does the pending work.
 //
 // Thread safety: thread-safe.
 
@@ -58,8 +60,8 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   Pump& operator=(const Pump&) = delete;
   virtual ~Pump() = default;
 
-  // Has the machine take `event`: inside this call if nobody is pumping, else
-  // soon. Dropped once closed.
+  // Passes `event` to the machine: inside this call if the pump is idle,
+  // otherwise through the current runner. Drops it if the pump is closed.
   void Enqueue(Event event) {
     if (!IsOpen()) return;
     {
@@ -71,8 +73,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
     Run();
   }
 
-  // The same for several events, in order: they are stepped together, and what
-  // they bring about is performed together.
+  // Enqueues `events` in order and atomically, so their effects are batched.
   void EnqueueAll(std::vector<Event> events) {
     if (events.empty() || !IsOpen()) return;
     {
@@ -84,9 +85,9 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
     Run();
   }
 
-  // Turns everything away from now on, waits for calls out that run on other
-  // threads, and then runs the callbacks that were still to be run, and those
-  // that they add. For the driver's destructor, also inside a callback.
+  // Rejects further events, waits for outgoing calls on other threads, then
+  // runs the queued callbacks and any that they add. The driver's destructor
+  // calls this, possibly inside a callback.
   void Close() {
     gate_.Close();
     std::deque<Event> events;
@@ -97,8 +98,8 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
     while (Callback callback = NextCallback()) std::move(callback)();
   }
 
-  // Looked at before any mutex is taken, which another thread of the parent may
-  // have held.
+  // Check this before locking a mutex, which another thread of the parent may
+  // have held during fork().
   bool IsForked() const { return ForkGeneration() != fork_generation_; }
 
  protected:
@@ -112,37 +113,38 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
     machine->Step(now, std::move(event), effects);
   }
 
-  // Acts on what the machine wants. Called by one thread at a time, in the
-  // order of the steps, without the mutex. Looks at IsOpen() before every call
-  // to a host interface, because the call before may have destroyed the driver.
+  // Performs the machine's effects. Called by one thread at a time, in step
+  // order, without the mutex. Must check IsOpen() before every call to a host
+  // interface, because the previous call may have destroyed the driver.
   virtual void Perform(Effects& effects) = 0;
 
-  // Has `callback`, which is the user's, run on the executor: one at a time, in
-  // order, never inside this call. While Perform runs it only queues up and
-  // calls nobody, so what a batch has to tell is queued before anybody can
-  // destroy the driver.
+  // Runs a user's `callback` on the executor, never inside this call. Callbacks
+  // run one at a time, in order. During Perform this only queues and makes no
+  // outgoing call, so Perform can queue all of a batch's callbacks before such
+  // a call destroys the driver.
   void CallBack(Callback callback) {
     {
       const MutexLock lock(&mu_);
       callbacks_.push_back(std::move(callback));
-      if (performing_ || !MustPost()) return;
+      if (performing_ || !ClaimCallbackTask()) return;
     }
     PostCallbacks();
   }
 
-  // Looks at the machine between two steps. `look` must not call out.
-  template <typename Look>
-  auto Inspect(Look look) const {
+  // Calls `reader` with the machine, under the mutex. `reader` must not call
+  // user code or a host interface.
+  template <typename Reader>
+  auto Inspect(Reader reader) const {
     const MutexLock lock(&mu_);
-    return look(machine_);
+    return reader(machine_);
   }
 
   bool IsOpen() const { return gate_.IsOpen() && !IsForked(); }
   Executor* executor() const { return executor_; }
 
  private:
-  // Bounds how long a caller of Enqueue works for everybody, and how long the
-  // mutex is held.
+  // These bound how long Enqueue runs inline, how long the mutex is held, and
+  // how long callbacks occupy an executor thread.
   static constexpr size_t kStepsPerRun = 1024;
   static constexpr size_t kStepsPerBatch = 128;
   static constexpr size_t kCallbacksPerTask = 128;
@@ -152,7 +154,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   // The runner: owns `pumping_` until the queue is empty or it hands over.
   void Run() {
     if (!Enter()) return;
-    const auto alive = this->shared_from_this();  // Its driver may die below.
+    const auto alive = this->shared_from_this();  // May outlive the driver.
     size_t steps = 0;
     bool hand_over = false;
     while (IsOpen() && !hand_over) {
@@ -166,7 +168,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
           break;
         }
         steps += StepBatch(now);
-        wakeup = ToArm();
+        wakeup = ReserveTimer();
         hand_over = steps >= kStepsPerRun;
         performing_ = true;
       }
@@ -191,21 +193,21 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
     return count;
   }
 
-  // Whether callbacks have queued up that nobody is about to run.
+  // Returns whether the caller must call PostCallbacks.
   bool EndPerform() {
     const MutexLock lock(&mu_);
     performing_ = false;
-    return !callbacks_.empty() && MustPost();
+    return !callbacks_.empty() && ClaimCallbackTask();
   }
 
-  // Whoever is told so has to post them.
-  bool MustPost() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+  // Returns true if no callback task is pending. The caller must then post one.
+  bool ClaimCallbackTask() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     return !std::exchange(calling_, true);
   }
 
-  // The one chain of timers: `armed_` holds the times of outstanding ones, each
-  // earlier than the one before it. InfiniteFuture: the last one will do.
-  MonotonicTime ToArm() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+  // Returns the time for a new timer, or InfiniteFuture if none is needed.
+  // `armed_` holds the times of outstanding timers in descending order.
+  MonotonicTime ReserveTimer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     const MonotonicTime wakeup = machine_.NextWakeup();
     if (wakeup == MonotonicTime::InfiniteFuture() ||
         (!armed_.empty() && armed_.back() <= wakeup)) {
@@ -232,21 +234,22 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
     Enqueue(typename Machine::Ticked{});
   }
 
-  // Enters before it takes: a callback that was taken is run, whatever happens.
+  // Enters the gate before dequeuing, so a dequeued callback always runs.
   void RunCallbacks() {
     for (size_t run = 0; run < kCallbacksPerTask; ++run) {
       if (!Enter()) return;
       Callback callback = NextCallback();
       const bool taken = callback != nullptr;
       if (taken) std::move(callback)();
-      callback = nullptr;  // What it captured is the user's too.
+      callback = nullptr;  // The captures' destructors are user code too.
       gate_.Leave();
       if (!taken) return;
     }
-    PostCallbacks();  // Others want to use this thread too.
+    PostCallbacks();  // Yields the thread to other tasks.
   }
 
-  // Null, and nobody is calling any more: there is none.
+  // If the queue is empty, returns null and marks the callback task as
+  // finished.
   Callback NextCallback() {
     const MutexLock lock(&mu_);
     if (callbacks_.empty()) {
@@ -269,16 +272,16 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   Executor* const executor_;
   const uint64_t fork_generation_ = ForkGeneration();
   CallGate gate_;
-  Effects effects_;  // The runner's; a member to keep its memory.
+  Effects effects_;  // Runner only. A member, to reuse its capacity.
 
   mutable absl::Mutex mu_;
   Machine machine_ ABSL_GUARDED_BY(mu_);
   std::deque<Event> queue_ ABSL_GUARDED_BY(mu_);
   std::deque<Callback> callbacks_ ABSL_GUARDED_BY(mu_);
   std::vector<MonotonicTime> armed_ ABSL_GUARDED_BY(mu_);
-  bool pumping_ ABSL_GUARDED_BY(mu_) = false;     // Somebody is the runner,
-  bool performing_ ABSL_GUARDED_BY(mu_) = false;  // and in Perform.
-  bool calling_ ABSL_GUARDED_BY(mu_) = false;  // A RunCallbacks is on its way.
+  bool pumping_ ABSL_GUARDED_BY(mu_) = false;     // There is a runner.
+  bool performing_ ABSL_GUARDED_BY(mu_) = false;  // Perform is running.
+  bool calling_ ABSL_GUARDED_BY(mu_) = false;     // RunCallbacks is pending.
 };
 
 }  // namespace internal

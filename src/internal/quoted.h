@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Quoted: a name as it stands in the text of an error.
+// Quoted: formats a name for an error message.
 
 #ifndef TRIVET_SRC_INTERNAL_QUOTED_H_
 #define TRIVET_SRC_INTERNAL_QUOTED_H_
@@ -18,7 +18,7 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// Readable and short, whatever bytes the name has and however many.
+// Truncates `name` to `size_max` bytes, escapes it and adds quotes.
 inline std::string Quoted(std::string_view name, size_t size_max = 64) {
   return absl::StrCat("\"", absl::CHexEscape(Sv(name.substr(0, size_max))),
                       name.size() > size_max ? "\"..." : "\"");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Random bytes from the kernel, for names that must be unique in the world: a
-// generator in user space repeats itself after fork().
+// Random bytes from the kernel, for globally unique ids. A user-space generator
+// would repeat its output after fork().
 
 #ifndef TRIVET_SRC_INTERNAL_RANDOM_H_
 #define TRIVET_SRC_INTERNAL_RANDOM_H_
@@ -15,16 +15,16 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// 128 bits from getrandom(2), as 32 lower-case hexadecimal digits. A kernel
-// that has no entropy source at all ends the process.
+// Returns 128 bits from getrandom(2) as 32 lower-case hexadecimal digits.
+// Aborts the process if getrandom fails.
 TRIVET_EXPORT std::string UniqueId();
 
 // 64 bits from getrandom(2), for seeds.
 TRIVET_EXPORT uint64_t RandomSeed();
 
-// While one exists, what its thread draws comes from it and not from the
-// kernel; of several, from the newest. For the simulator alone, where equal
-// seeds give equal histories.
+// While it exists, replaces the kernel as the source for the thread that
+// created it. The newest instance wins. The simulator uses it to make runs
+// reproducible.
 class TRIVET_EXPORT RandomSource {
  public:
   RandomSource();

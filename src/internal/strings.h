@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The one converter between std's and abseil's string_view, which are different
-// types where abseil was built with its own, as Debian's is.
+// Converts std::string_view to absl::string_view. They are distinct types in
+// some abseil builds, including Debian's.
 
 #ifndef TRIVET_SRC_INTERNAL_STRINGS_H_
 #define TRIVET_SRC_INTERNAL_STRINGS_H_

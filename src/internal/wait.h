@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// BlockOn: the only blocking code in trivet. Every blocking method is its async
-// form plus this.
+// BlockOn: turns an asynchronous method into its blocking form.
 
 #ifndef TRIVET_SRC_INTERNAL_WAIT_H_
 #define TRIVET_SRC_INTERNAL_WAIT_H_
@@ -20,10 +19,9 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// Calls `start` with a callback that takes one T, and blocks the calling thread
-// until that has been called.
-// REQUIRES: executor->MayBlock(); on a thread that must not block, waiting
-// would hang for ever, so it crashes.
+// Calls `start` with a callback that takes one T, waits for that callback and
+// returns its argument.
+// REQUIRES: executor->MayBlock(). Aborts otherwise, rather than deadlock.
 template <typename T, typename Start>
 T BlockOn(const Executor* executor, Start start) {
   TRIVET_INVARIANT(executor->MayBlock(),
@@ -34,8 +32,8 @@ T BlockOn(const Executor* executor, Start start) {
     std::optional<T> result;
     bool HasResult() const { return result.has_value(); }
   };
-  // Shared, so that the thread that delivers may still hold the mutex when the
-  // waiting thread has gone.
+  // Shared, because the completing thread may still be unlocking the mutex when
+  // this function returns.
   const auto state = std::make_shared<State>();
   start([state](T result) {
     const MutexLock lock(&state->mu);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Leases with fencing tokens. lease_machine.cc decides, lock_client.cc acts.
+# Leases with fencing tokens.
 trivet_library(
   NAME lock
   SOURCES cas_lock_backend.cc

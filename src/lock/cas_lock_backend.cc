@@ -39,47 +39,44 @@ using internal::CasRegister;
 using GrantDone = LockBackend::Done<std::optional<LeaseGrant>>;
 using HolderDone = LockBackend::Done<std::optional<LeaseHolder>>;
 
-constexpr size_t kWatchedMax = 16'384;
+constexpr size_t kCachedVersionsMax = 16'384;
 
-// How often one call starts over because the register moved under it.
+// Limits the compare-and-set attempts of one call.
 constexpr int kConflictsMax = 16;
 
 constexpr absl::Duration kTtlMax = absl::Nanoseconds(INT64_MAX);
 
 enum class Method { kAcquire, kRenew, kRelease };
 
-absl::Status Gone() {
+absl::Status BackendDestroyedError() {
   return absl::UnavailableError("the backend is being destroyed");
 }
 
-// Since when registers have not changed, as far as this process has seen. Of a
-// bounded number of them: the one looked at longest ago is forgotten, and
-// watching it starts anew.
-class Watch {
+// An LRU cache of when this process first saw each register's current version.
+// Eviction is safe: it only restarts the wait for a takeover.
+class VersionAgeCache {
  public:
-  // Takes in that a read, answered at `now`, showed `version`, which if it is
-  // new has stood since `since`. Returns how long it has stood; zero if a later
-  // version was seen already.
-  absl::Duration Saw(const std::string& key, uint64_t version,
-                     MonotonicTime since, MonotonicTime now) {
+  // Records that a read returned `version` at `now`. A new version's age counts
+  // from `since`. Returns the age, or zero if a later version is already known.
+  absl::Duration Observe(const std::string& key, uint64_t version,
+                         MonotonicTime since, MonotonicTime now) {
     const auto found = by_key_.find(key);
     if (found == by_key_.end()) {
       recent_.push_front({key, version, since});
       by_key_.emplace(key, recent_.begin());
-      if (recent_.size() > kWatchedMax) {
+      if (recent_.size() > kCachedVersionsMax) {
         by_key_.erase(recent_.back().key);
         recent_.pop_back();
       }
       return now - since;
     }
     recent_.splice(recent_.begin(), recent_, found->second);
-    Watched& watched = recent_.front();
-    if (version > watched.version) {
-      watched.version = version;
-      watched.since = since;
+    Entry& entry = recent_.front();
+    if (version > entry.version) {
+      entry.version = version;
+      entry.since = since;
     }
-    return version == watched.version ? now - watched.since
-                                      : absl::ZeroDuration();
+    return version == entry.version ? now - entry.since : absl::ZeroDuration();
   }
 
   void Forget(const std::string& key) {
@@ -90,19 +87,19 @@ class Watch {
   }
 
  private:
-  struct Watched {
+  struct Entry {
     std::string key;
     uint64_t version;
     MonotonicTime since;
   };
 
-  std::list<Watched> recent_;  // Looked at last comes first.
-  std::unordered_map<std::string, std::list<Watched>::iterator> by_key_;
+  std::list<Entry> recent_;  // Most recently used first.
+  std::unordered_map<std::string, std::list<Entry>::iterator> by_key_;
 };
 
 }  // namespace
 
-// Every call reads the register, decides, and writes it if it has not moved:
+// Every call is a read-modify-write of the register:
 //
 //   Start -> Read -> OnRead -> Finish
 //              ^        `----> Write -> OnWritten -> Finish
@@ -128,7 +125,7 @@ class CasLockBackend::Impl
     int conflicts = 0;
     uint64_t number = 0;
 
-    // Of an Inspect, which only reads: where to put what it found.
+    // The result of an Inspect, which only reads. Null for other calls.
     std::optional<LeaseHolder>* holder = nullptr;
     GrantDone done;
   };
@@ -137,21 +134,21 @@ class CasLockBackend::Impl
   void Begin(const CallPtr& call);
   void Read(const CallPtr& call);
   void OnRead(const CallPtr& call, absl::StatusOr<VersionedValue> content);
-  std::optional<CasRegister> Next(const Call& call, uint64_t version,
-                                  const CasRegister& seen);
+  std::optional<CasRegister> NextValue(const Call& call, uint64_t version,
+                                       const CasRegister& seen);
   void Write(const CallPtr& call, uint64_t version, const CasRegister& lease);
   void OnWritten(const CallPtr& call, const CasRegister& lease,
                  const absl::Status& written);
   void Finish(const CallPtr& call,
               absl::StatusOr<std::optional<LeaseGrant>> result);
-  bool HasRunOut(const Call& call, uint64_t version, const CasRegister& seen);
+  bool HasExpired(const Call& call, uint64_t version, const CasRegister& seen);
 
   Executor* const executor_;
   VersionedStore* const store_;
   internal::CallGate gate_;
 
   absl::Mutex mu_;
-  Watch watch_ ABSL_GUARDED_BY(mu_);
+  VersionAgeCache ages_ ABSL_GUARDED_BY(mu_);
   uint64_t last_call_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<uint64_t, CallPtr> calls_ ABSL_GUARDED_BY(mu_);
 };
@@ -169,7 +166,7 @@ void CasLockBackend::Impl::Start(Method method, const LeaseKey& key,
   Begin(call);
 }
 
-// As the register says.
+// Reports the stored holder, even if its lease has expired.
 void CasLockBackend::Impl::Inspect(const LeaseKey& key, HolderDone done) {
   const auto holder = std::make_shared<std::optional<LeaseHolder>>();
   const auto call = std::make_shared<Call>();
@@ -186,7 +183,8 @@ void CasLockBackend::Impl::Inspect(const LeaseKey& key, HolderDone done) {
 }
 
 void CasLockBackend::Impl::Begin(const CallPtr& call) {
-  if (!gate_.IsOpen()) return std::exchange(call->done, nullptr)(Gone());
+  if (!gate_.IsOpen())
+    return std::exchange(call->done, nullptr)(BackendDestroyedError());
   {
     const internal::MutexLock lock(&mu_);
     call->number = ++last_call_;
@@ -216,41 +214,41 @@ void CasLockBackend::Impl::OnRead(const CallPtr& call,
       *call->holder = LeaseHolder{seen->owner, {0, seen->token}};
     return Finish(call, std::nullopt);
   }
-  const std::optional<CasRegister> next = Next(*call, content->version, *seen);
+  const std::optional<CasRegister> next =
+      NextValue(*call, content->version, *seen);
   if (!next.has_value()) return Finish(call, std::nullopt);
   Write(call, content->version, *next);
 }
 
-// What the register should hold next; nothing: it stays as it is, refused.
-std::optional<CasRegister> CasLockBackend::Impl::Next(const Call& call,
-                                                      uint64_t version,
-                                                      const CasRegister& seen) {
+// Returns the register's next value, or nullopt to leave it unchanged.
+std::optional<CasRegister> CasLockBackend::Impl::NextValue(
+    const Call& call, uint64_t version, const CasRegister& seen) {
   const bool ours = seen.lease_id == call.key.lease_id;
   if (call.method == Method::kRelease) {
     if (!ours) return std::nullopt;
     return CasRegister();
   }
   if (ours) {
-    // A repeated Acquire renews too: what it grants counts from now. The ttl
-    // never shrinks, because others may have been promised the longer one.
+    // A repeated Acquire also renews. The ttl never shrinks, because the holder
+    // may still rely on the longer one.
     CasRegister renewed = seen;
     renewed.ttl = std::max(seen.ttl, call.ttl);
     ++renewed.beat;
     return renewed;
   }
   if (call.method == Method::kRenew) return std::nullopt;
-  if (!seen.IsFree() && !HasRunOut(call, version, seen)) return std::nullopt;
-  // Unique would not do: a resource tells by its size which token is later.
+  if (!seen.IsFree() && !HasExpired(call, version, seen)) return std::nullopt;
+  // Tokens must increase, not just differ: a resource orders holders by them.
   const uint64_t token = version + 1;
   return CasRegister{call.key.lease_id, call.key.owner, call.ttl, token, 0};
 }
 
-bool CasLockBackend::Impl::HasRunOut(const Call& call, uint64_t version,
-                                     const CasRegister& seen) {
+bool CasLockBackend::Impl::HasExpired(const Call& call, uint64_t version,
+                                      const CasRegister& seen) {
   const MonotonicTime now = executor_->Now();
   // Count from the reply: the holder may have written after the read was sent.
   const internal::MutexLock lock(&mu_);
-  return watch_.Saw(call.store_key, version, /*since=*/now, now) >= seen.ttl;
+  return ages_.Observe(call.store_key, version, /*since=*/now, now) >= seen.ttl;
 }
 
 void CasLockBackend::Impl::Write(const CallPtr& call, uint64_t version,
@@ -272,21 +270,25 @@ void CasLockBackend::Impl::OnWritten(const CallPtr& call,
   if (written.ok()) {
     {
       const internal::MutexLock lock(&mu_);
-      watch_.Forget(call->store_key);
+      ages_.Forget(call->store_key);
     }
     return Finish(call, LeaseGrant{FencingToken{0, lease.token}, lease.ttl});
   }
   if (!absl::IsAborted(written)) return Finish(call, written);
-  // Who was faster? It may have been an earlier request for this same lease.
+  // A conflict is not a refusal: an earlier request for this lease may have
+  // won.
   if (++call->conflicts < kConflictsMax && executor_->Now() < call->deadline) {
     return Read(call);
   }
-  Finish(call, absl::UnavailableError("others kept writing the register"));
+  Finish(
+      call,
+      absl::UnavailableError(
+          "concurrent writes to the lock's register kept conflicting; retry"));
 }
 
 void CasLockBackend::Impl::Finish(
     const CallPtr& call, absl::StatusOr<std::optional<LeaseGrant>> result) {
-  GrantDone done = std::move(call->done);  // Whatever it captured goes with it.
+  GrantDone done = std::move(call->done);  // Frees its captures on return.
   {
     const internal::MutexLock lock(&mu_);
     calls_.erase(call->number);
@@ -302,12 +304,12 @@ void CasLockBackend::Impl::Close() {
     calls.reserve(calls_.size());
     for (const auto& [number, call] : calls_) calls.push_back(call);
   }
-  for (const CallPtr& call : calls) Finish(call, Gone());
+  for (const CallPtr& call : calls) Finish(call, BackendDestroyedError());
 }
 
 // --- CasLockBackend ----------------------------------------------------------
 
-// Not from make_shared: calls in flight hold weak pointers.
+// Avoids make_shared: weak pointers in pending calls would pin the memory.
 CasLockBackend::CasLockBackend(Executor* executor, VersionedStore* store)
     : impl_(new Impl(executor, store)) {}
 
@@ -315,7 +317,7 @@ CasLockBackend::~CasLockBackend() { impl_->Close(); }
 
 LockBackendTraits CasLockBackend::Traits() const {
   LockBackendTraits traits;
-  traits.fence = FenceStrength::kMonotonic;  // Versions are never seen twice.
+  traits.fence = FenceStrength::kMonotonic;  // Versions are never reused.
   traits.ttl_max = kTtlMax;
   traits.lock_name_max = internal::kLockNameMax;
   return traits;
@@ -344,7 +346,7 @@ void CasLockBackend::Release(const LeaseKey& key, MonotonicTime deadline,
   const absl::Status valid =
       internal::CheckLease(Traits(), key, kTtlMax, internal::kOwnerMax);
   if (!valid.ok()) return std::move(done)(valid);
-  // Whether it was ours to free or had ended already: it is not held.
+  // Reports true also if the lease had already ended.
   impl_->Start(
       Method::kRelease, key, kTtlMax, deadline,
       [done = std::move(done)](

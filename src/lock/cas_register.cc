@@ -23,14 +23,14 @@ constexpr std::string_view kMagic = "TRVL";
 constexpr uint8_t kFormat = 1;
 constexpr size_t kChecksumSize = 4;
 
-bool IsPlain(char c) {
+bool IsUnescaped(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
          (c >= '0' && c <= '9') || c == '_' || c == '-' || c == '.';
 }
 
-absl::Status NotOurs(const char* what) {
+absl::Status InvalidRegisterError(const char* what) {
   return absl::DataLossError("the lock's register holds " + std::string(what) +
-                             "; it is left as it is");
+                             "; trivet will not overwrite it");
 }
 
 }  // namespace
@@ -53,7 +53,8 @@ absl::StatusOr<CasRegister> DecodeCasRegister(const VersionedValue& content) {
   if (content.version == 0) return CasRegister();
   const std::string_view bytes = content.value;
   ByteReader head(bytes);
-  if (head.Raw(kMagic.size()) != kMagic) return NotOurs("no trivet lease");
+  if (head.Raw(kMagic.size()) != kMagic)
+    return InvalidRegisterError("no trivet lease");
   const uint8_t format = head.U8();
   if (head.ok() && format > kFormat) {
     return absl::UnimplementedError(
@@ -62,12 +63,12 @@ absl::StatusOr<CasRegister> DecodeCasRegister(const VersionedValue& content) {
         std::to_string(kFormat));
   }
   if (format != kFormat || head.remaining() < kChecksumSize) {
-    return NotOurs("a damaged lease");
+    return InvalidRegisterError("a damaged lease");
   }
   const size_t body_size = bytes.size() - kChecksumSize;
   ByteReader tail(bytes.substr(body_size));
   if (tail.U32() != Crc32c(bytes.substr(0, body_size))) {
-    return NotOurs("a damaged lease");
+    return InvalidRegisterError("a damaged lease");
   }
   ByteReader body(
       bytes.substr(kMagic.size() + 1, body_size - kMagic.size() - 1));
@@ -79,14 +80,14 @@ absl::StatusOr<CasRegister> DecodeCasRegister(const VersionedValue& content) {
   lease.ttl = absl::Nanoseconds(static_cast<int64_t>(nanos));
   lease.token = body.Varint();
   lease.beat = body.Varint();
-  if (!body.Finished()) return NotOurs("a malformed lease");
+  if (!body.Finished()) return InvalidRegisterError("a malformed lease");
   return lease;
 }
 
 std::string CasRegisterKey(std::string_view lock) {
   std::string key = "trivet/lock/";
   for (const char c : lock) {
-    if (IsPlain(c)) {
+    if (IsUnescaped(c)) {
       key.push_back(c);
       continue;
     }

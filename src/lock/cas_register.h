@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CasRegister: what CasLockBackend keeps in a register, and its bytes.
+// CasRegister: the value that CasLockBackend stores for a lock, encoded as:
 //
 //   "TRVL" | u8 format = 1 | bytes lease_id | bytes owner | varint ttl, ns |
-//   varint token | varint beat | u32 CRC-32C of all before
+//   varint token | varint beat | u32 CRC-32C of the preceding bytes
 //
-// (numbers and bytes as in src/internal/bytes.h). A free lock has an empty
-// lease_id. A register that was never written is free as well.
+// See src/internal/bytes.h for the field encodings. A lock is free if its
+// lease_id is empty or its register was never written.
 
 #ifndef TRIVET_SRC_LOCK_CAS_REGISTER_H_
 #define TRIVET_SRC_LOCK_CAS_REGISTER_H_
@@ -36,18 +36,19 @@ struct CasRegister {
   std::string owner;
   absl::Duration ttl;
   uint64_t token = 0;
-  uint64_t beat = 0;  // Rises with each renewal.
+  uint64_t beat = 0;  // Incremented by each renewal.
 };
 
 TRIVET_EXPORT std::string EncodeCasRegister(const CasRegister& lease);
 
-// kDataLoss: not what a trivet wrote. kUnimplemented: a newer one wrote it.
+// Returns kDataLoss for a damaged or foreign value, and kUnimplemented for a
+// newer format.
 TRIVET_EXPORT absl::StatusOr<CasRegister> DecodeCasRegister(
     const VersionedValue& content);
 
-// Where a lock's register stands: the name with a prefix, with every byte but
-// letters, digits, '_', '-' and '.' as %XX, so that no two names share a key
-// and any store can carry it.
+// Returns the store key for `lock`: a prefix and the name, with every byte
+// except letters, digits, '_', '-' and '.' escaped as %XX. Distinct names get
+// distinct keys, which are valid in any store.
 TRIVET_EXPORT std::string CasRegisterKey(std::string_view lock);
 
 }  // namespace internal

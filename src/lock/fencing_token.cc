@@ -17,10 +17,10 @@ namespace trivet {
 inline namespace v0_1 {
 namespace {
 
-// A token is short; whatever is longer is quoted only in part.
+// Limits how much of an invalid token an error message quotes.
 constexpr size_t kQuotedMax = 64;
 
-// One way to write a number is enough: digits, no sign, no leading zero.
+// Accepts only the canonical form: digits, with no sign or leading zero.
 std::optional<uint64_t> ParseNumber(std::string_view digits) {
   if (digits.empty() || (digits.size() > 1 && digits[0] == '0')) return {};
   uint64_t number = 0;
@@ -72,10 +72,11 @@ absl::Status CheckFence(std::optional<FencingToken> highest,
   if (!highest.has_value()) return absl::OkStatus();
   if (token.generation != highest->generation) {
     return absl::AbortedError(
-        "fencing token " + ToString(token) + " is of generation " +
-        std::to_string(token.generation) + ", the resource has seen " +
+        "fencing token " + ToString(token) + " has generation " +
+        std::to_string(token.generation) + ", but the resource has seen " +
         ToString(*highest) +
-        "; the lock's store was rebuilt, and a person must Adopt one of them");
+        "; the lock's store was rebuilt, so an operator must Adopt the valid "
+        "generation");
   }
   if (token.value < highest->value) {
     return absl::FailedPreconditionError(

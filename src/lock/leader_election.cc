@@ -44,8 +44,8 @@ class LeaderElection::Impl
   }
 
  private:
-  void Ask(uint64_t attempt);
-  void OnAnswer(uint64_t attempt, absl::StatusOr<Lease> lease);
+  void RequestLock(uint64_t attempt);
+  void OnResult(uint64_t attempt, absl::StatusOr<Lease> lease);
   void OnLost(uint64_t attempt, absl::Status why);
   bool IsCurrent(uint64_t attempt) const {
     const internal::MutexLock lock(&mu_);
@@ -59,29 +59,29 @@ class LeaderElection::Impl
   internal::CallGate gate_;
 
   mutable absl::Mutex mu_;
-  bool in_it_ ABSL_GUARDED_BY(mu_) = false;
-  uint64_t attempt_ ABSL_GUARDED_BY(mu_) = 0;  // Answers to others are late.
+  bool campaigning_ ABSL_GUARDED_BY(mu_) = false;
+  uint64_t attempt_ ABSL_GUARDED_BY(mu_) = 0;  // Detects stale callbacks.
   LockClient::Waiting waiting_ ABSL_GUARDED_BY(mu_);
-  std::optional<Lease> lease_ ABSL_GUARDED_BY(mu_);  // Leads, or was deposed.
+  std::optional<Lease> lease_ ABSL_GUARDED_BY(mu_);  // May already be lost.
 };
 
 void LeaderElection::Impl::Campaign() {
   uint64_t attempt;
   {
     const internal::MutexLock lock(&mu_);
-    if (std::exchange(in_it_, true)) return;
+    if (std::exchange(campaigning_, true)) return;
     attempt = ++attempt_;
   }
-  Ask(attempt);
+  RequestLock(attempt);
 }
 
-void LeaderElection::Impl::Ask(uint64_t attempt) {
+void LeaderElection::Impl::RequestLock(uint64_t attempt) {
   LockClient::Waiting waiting = client_.LockAsync(
       election_, absl::InfiniteDuration(),
       [weak = weak_from_this(), attempt](absl::StatusOr<Lease> lease) {
         const auto self = weak.lock();
         if (self == nullptr || !self->gate_.Enter()) return;
-        self->OnAnswer(attempt, std::move(lease));
+        self->OnResult(attempt, std::move(lease));
         self->gate_.Leave();
       });
   {
@@ -89,10 +89,10 @@ void LeaderElection::Impl::Ask(uint64_t attempt) {
     if (attempt == attempt_) std::swap(waiting_, waiting);
     if (attempt == attempt_) return;
   }
-  waiting.Cancel();  // It has resigned meanwhile.
+  waiting.Cancel();  // The candidate resigned meanwhile.
 }
 
-void LeaderElection::Impl::OnAnswer(uint64_t attempt,
+void LeaderElection::Impl::OnResult(uint64_t attempt,
                                     absl::StatusOr<Lease> lease) {
   FencingToken term;
   const absl::Status status = lease.status();
@@ -107,39 +107,39 @@ void LeaderElection::Impl::OnAnswer(uint64_t attempt,
   }
   {
     const internal::MutexLock lock(&mu_);
-    if (attempt != attempt_) return;  // A lease goes with the argument.
+    if (attempt != attempt_) return;  // Destroying `lease` releases it.
     if (status.ok()) {
       lease_.emplace(*std::move(lease));
     } else {
-      in_it_ = false;
+      campaigning_ = false;
     }
   }
   if (!status.ok()) return events_.OnCampaignFailed(status);
   events_.OnElected(term);
 }
 
-// Keeps the lease until that is told: whoever resigns meanwhile is answered by
-// it, and so afterwards.
+// Keeps the lease until OnDeposed returns. A concurrent Resign then completes
+// through the lease's callback queue, and therefore after OnDeposed.
 void LeaderElection::Impl::OnLost(uint64_t attempt, absl::Status why) {
   if (!IsCurrent(attempt)) return;
   events_.OnDeposed(std::move(why));
   std::optional<Lease> lost;  // Destroyed unlocked.
   {
     const internal::MutexLock lock(&mu_);
-    if (attempt != attempt_) return;  // It has resigned, or is gone.
+    if (attempt != attempt_) return;  // Resigned or destroyed.
     attempt = ++attempt_;
     lost.swap(lease_);
   }
-  Ask(attempt);
+  RequestLock(attempt);
 }
 
-// What it held.
+// Ends the campaign and returns the lease, if any.
 std::optional<Lease> LeaderElection::Impl::Leave() {
   std::optional<Lease> lease;
   LockClient::Waiting waiting;
   {
     const internal::MutexLock lock(&mu_);
-    if (!std::exchange(in_it_, false)) return std::nullopt;
+    if (!std::exchange(campaigning_, false)) return std::nullopt;
     ++attempt_;
     lease.swap(lease_);
     std::swap(waiting, waiting_);
@@ -150,7 +150,7 @@ std::optional<Lease> LeaderElection::Impl::Leave() {
 
 void LeaderElection::Impl::Close() {
   gate_.Close();
-  Leave();  // Its lease gives itself back.
+  Leave();  // Destroying the returned lease releases it.
 }
 
 absl::Status LeaderElection::Impl::CheckLeading() const {
@@ -160,8 +160,9 @@ absl::Status LeaderElection::Impl::CheckLeading() const {
   }
   const internal::MutexLock lock(&mu_);
   if (lease_.has_value()) return lease_->CheckHeld();
-  return absl::FailedPreconditionError(in_it_ ? "somebody else may lead"
-                                              : "it is no candidate");
+  return absl::FailedPreconditionError(
+      campaigning_ ? "this candidate has not been elected"
+                   : "not a candidate; call Campaign first");
 }
 
 FencingToken LeaderElection::Impl::term() const {
@@ -174,8 +175,8 @@ FencingToken LeaderElection::Impl::term() const {
 LeaderElection::LeaderElection(LockClient* client, std::string election,
                                LeaderEvents* events) {
   TRIVET_INVARIANT(client != nullptr && events != nullptr,
-                   "REQUIRES: a client, and whom to tell");
-  // Not from make_shared: callbacks hold weak pointers, which would pin it.
+                   "REQUIRES: client and events are not null");
+  // Avoids make_shared: weak pointers in callbacks would pin the memory.
   impl_.reset(new Impl(client, std::move(election), events));
 }
 
@@ -213,7 +214,7 @@ FencingToken LeaderElection::term() const { return impl_->term(); }
 
 // --- LeaderObserver ----------------------------------------------------------
 
-// One question, or the wait for the next, at a time.
+// At most one Inspect call or timer is outstanding.
 class LeaderObserver::Impl
     : public std::enable_shared_from_this<LeaderObserver::Impl> {
  public:
@@ -225,13 +226,13 @@ class LeaderObserver::Impl
         interval_(interval),
         on_change_(std::move(on_change)) {}
 
-  void Ask() {
+  void Poll() {
     if (!gate_.Enter()) return;
-    // The key lives until the answer, but nothing of the user's.
+    // The callback keeps the key alive, but not the user's `on_change`.
     backend_.Inspect(*key_, executor_.Now() + interval_,
                      [weak = weak_from_this(), key = key_](Leader leader) {
                        const auto self = weak.lock();
-                       if (self != nullptr) self->PassOn(std::move(leader));
+                       if (self != nullptr) self->PostResult(std::move(leader));
                      });
     gate_.Leave();
   }
@@ -241,25 +242,25 @@ class LeaderObserver::Impl
   }
 
  private:
-  void PassOn(Leader leader) {
+  void PostResult(Leader leader) {
     if (!gate_.Enter()) return;
     executor_.Post([weak = weak_from_this(), leader = std::move(leader)] {
       const auto self = weak.lock();
       if (self == nullptr || !self->gate_.Enter()) return;
-      self->OnAnswer(leader);
+      self->OnResult(leader);
       self->gate_.Leave();
     });
     gate_.Leave();
   }
 
-  void OnAnswer(const Leader& leader) {
+  void OnResult(const Leader& leader) {
     if (!last_.has_value() || !IsSame(*last_, leader)) {
       last_ = leader;
       on_change_(leader);
     }
     if (!gate_.IsOpen() || absl::IsUnimplemented(leader.status())) return;
     executor_.PostAt(executor_.Now() + interval_, [weak = weak_from_this()] {
-      if (const auto self = weak.lock()) self->Ask();
+      if (const auto self = weak.lock()) self->Poll();
     });
   }
 
@@ -280,7 +281,7 @@ class LeaderObserver::Impl
   OnChange on_change_;
   const uint64_t fork_generation_ = internal::ForkGeneration();
   internal::CallGate gate_;
-  std::optional<Leader> last_;  // One answer at a time.
+  std::optional<Leader> last_;  // Needs no mutex: polls do not overlap.
 };
 
 LeaderObserver::LeaderObserver(Executor* executor, LockBackend* backend,
@@ -289,10 +290,10 @@ LeaderObserver::LeaderObserver(Executor* executor, LockBackend* backend,
   TRIVET_INVARIANT(executor != nullptr && backend != nullptr,
                    "REQUIRES: an executor and a backend");
   TRIVET_INVARIANT(interval > absl::ZeroDuration(), "REQUIRES: interval > 0");
-  // Not from make_shared: timers hold weak pointers, which would pin it.
+  // Avoids make_shared: weak pointers in timers would pin the memory.
   impl_.reset(new Impl(executor, backend, std::move(election), interval,
                        std::move(on_change)));
-  impl_->Ask();
+  impl_->Poll();
 }
 
 LeaderObserver::~LeaderObserver() {

@@ -26,13 +26,13 @@ namespace trivet {
 inline namespace v0_1 {
 namespace {
 
-// Of how many unanswered requests the time of sending is remembered. A backend
-// that answers the ninth last request is as good as one that does not answer.
+// The number of unanswered requests that keep their send time. A reply to an
+// older request cannot establish or extend the validity.
 constexpr size_t kSentMax = 8;
 
 using GrantReply = absl::StatusOr<std::optional<LeaseGrant>>;
 
-// nullptr: refused, or an error.
+// Returns nullptr for a refusal or an error.
 const LeaseGrant* GrantOf(const GrantReply& reply) {
   if (!reply.ok()) return nullptr;
   const std::optional<LeaseGrant>& grant = *reply;
@@ -64,13 +64,13 @@ std::string_view ToString(LeaseState state) {
   return "unknown";
 }
 
-// The answer to an Acquire or a Renew.
+// The reply to an Acquire or a Renew.
 struct LeaseMachine::Reply {
   bool Refused() const { return error.ok() && grant == nullptr; }
 
   uint64_t request;
-  bool current;           // To the request that is waited for.
-  MonotonicTime sent_at;  // InfinitePast: long forgotten.
+  bool current;           // Whether this is the awaited request.
+  MonotonicTime sent_at;  // InfinitePast if dropped from sent_.
   const LeaseGrant* grant;
   const absl::Status& error;
 };
@@ -89,10 +89,10 @@ LeaseMachine::LeaseMachine(const LeaseOptions& options, uint64_t jitter_seed)
 void LeaseMachine::Step(MonotonicTime now, Event&& event, Effects* effects) {
   TRIVET_INVARIANT(now >= now_, "REQUIRES: time does not decrease");
   now_ = now;
-  PassTime(effects);  // Before the event: what is late comes too late.
+  HandleTimers(effects);  // First, so a late reply cannot undo an expiry.
   std::visit([&](auto&& e) { On(std::forward<decltype(e)>(e), effects); },
              std::move(event));
-  // L2: a lease is valid while it is held, and is not held once it is not.
+  // L2: the lease is valid exactly while the state is kHeld.
   TRIVET_INVARIANT(state_ == LeaseState::kHeld
                        ? now_ < valid_until_
                        : valid_until_ == MonotonicTime::InfinitePast(),
@@ -103,25 +103,26 @@ MonotonicTime LeaseMachine::NextWakeup() const {
   return std::min(act_at_, limit_at_);
 }
 
-bool LeaseMachine::IsWanted() const {
+bool LeaseMachine::IsPending() const {
   return state_ == LeaseState::kAcquiring || state_ == LeaseState::kWaiting;
 }
 
-bool LeaseMachine::IsOver() const {
+bool LeaseMachine::IsTerminal() const {
   return state_ == LeaseState::kReleased || state_ == LeaseState::kLost;
 }
 
 // --- Events ------------------------------------------------------------------
 
-void LeaseMachine::PassTime(Effects* effects) {
+void LeaseMachine::HandleTimers(Effects* effects) {
   if (now_ >= limit_at_) {
-    if (IsWanted()) return StartRelease(so_far_, effects);
+    if (IsPending()) return StartRelease(last_error_, effects);
     if (state_ == LeaseState::kHeld) {
-      return Lose(absl::FailedPreconditionError(
-                      "the lease ran out" +
-                      (so_far_.ok() ? std::string()
-                                    : ": " + std::string(so_far_.message()))),
-                  effects);
+      return Lose(
+          absl::FailedPreconditionError(
+              "the lease ran out" +
+              (last_error_.ok() ? std::string()
+                                : ": " + std::string(last_error_.message()))),
+          effects);
     }
     return Enter(LeaseState::kReleased,
                  absl::UnavailableError("the backend did not confirm the "
@@ -130,117 +131,116 @@ void LeaseMachine::PassTime(Effects* effects) {
                  effects);
   }
   if (now_ < act_at_) return;
-  if (current_ == 0) return AskAndWait(effects);
-  if (state_ == LeaseState::kAcquiring && !confirming_) doubtful_ = true;
-  Failed(absl::UnavailableError("timed out"), effects);
+  if (current_ == 0) return SendNext(effects);
+  if (state_ == LeaseState::kAcquiring && !confirming_) in_doubt_ = true;
+  HandleError(absl::UnavailableError("timed out"), effects);
 }
 
 void LeaseMachine::On(Started&& event, Effects* effects) {
-  TRIVET_INVARIANT(asked_ == 0, "REQUIRES: started once, first");
+  TRIVET_INVARIANT(last_request_ == 0, "REQUIRES: started once, first");
   limit_at_ = event.give_up_at;
   wait_ = event.wait;
-  so_far_ = absl::UnavailableError("the backend did not answer in time");
-  AskAndWait(effects);
+  last_error_ = absl::UnavailableError("the backend did not answer in time");
+  SendNext(effects);
 }
 
 void LeaseMachine::On(Cancelled&&, Effects* effects) {
-  if (!IsWanted()) return;
+  if (!IsPending()) return;
   StartRelease(absl::CancelledError("cancelled"), effects);
 }
 
 void LeaseMachine::On(ReleaseRequested&&, Effects* effects) {
-  if (IsWanted()) return On(Cancelled{}, effects);
+  if (IsPending()) return On(Cancelled{}, effects);
   if (state_ == LeaseState::kHeld) StartRelease(absl::OkStatus(), effects);
 }
 
-void LeaseMachine::On(Ticked&&, Effects*) {}  // Time has passed already.
+void LeaseMachine::On(Ticked&&, Effects*) {}  // See HandleTimers.
 
 void LeaseMachine::On(Acquired&& event, Effects* effects) {
   const bool is_current = event.request == current_;
-  const Reply reply{event.request, is_current, Answered(event.request),
+  const Reply reply{event.request, is_current, CompleteRequest(event.request),
                     GrantOf(event.reply), event.reply.status()};
-  if (IsWanted()) return OnAcquireReply(reply, effects);
-  // L5: the first token is kept; while held there is nothing to learn.
+  if (IsPending()) return OnAcquireReply(reply, effects);
+  // L5: a held lease keeps its first token.
   if (state_ == LeaseState::kHeld) return;
   if (reply.Refused()) return;
-  // L4, L5: it was granted, or may have been, when nobody wants it any more. A
-  // release that is under way may have overtaken it.
-  if (state_ == LeaseState::kReleasing) return AskToRelease(effects);
-  Ask(Method::kRelease, now_ + options_.request_timeout, effects);
+  // L4, L5: release a grant, or possible grant, that is no longer wanted. An
+  // earlier Release may have reached the backend before this Acquire.
+  if (state_ == LeaseState::kReleasing) return SendRelease(effects);
+  Send(Method::kRelease, now_ + options_.request_timeout, effects);
 }
 
 void LeaseMachine::On(Renewed&& event, Effects* effects) {
   const bool is_current = event.request == current_;
-  const Reply reply{event.request, is_current, Answered(event.request),
+  const Reply reply{event.request, is_current, CompleteRequest(event.request),
                     GrantOf(event.reply), event.reply.status()};
-  if (IsWanted()) return OnConfirmReply(reply, effects);
+  if (IsPending()) return OnConfirmReply(reply, effects);
   if (state_ == LeaseState::kHeld) return OnRenewReply(reply, effects);
-  // L5: a late reply never extends past loss.
+  // L5: a late reply never revives a lost lease.
 }
 
 void LeaseMachine::On(Released&& event, Effects* effects) {
   const bool is_current = event.request == current_;
-  Answered(event.request);
+  CompleteRequest(event.request);
   if (state_ != LeaseState::kReleasing) return;
   if (!event.reply.ok()) {
-    if (is_current) Failed(event.reply.status(), effects);
+    if (is_current) HandleError(event.reply.status(), effects);
     return;
   }
   if (event.request < release_from_) return;  // L5: may have been overtaken.
-  // L8: also if refused; then nothing of ours was there to release.
+  // L8: a refusal means that there was nothing to release.
   Enter(LeaseState::kReleased, absl::OkStatus(), effects);
 }
 
 void LeaseMachine::On(MaybeFreed&&, Effects* effects) {
   awaiting_ = false;
-  if (state_ == LeaseState::kWaiting && !confirming_) AskAndWait(effects);
+  if (state_ == LeaseState::kWaiting && !confirming_) SendNext(effects);
 }
 
 // --- Replies -----------------------------------------------------------------
 
-// To an Acquire, while the lease is wanted.
+// REQUIRES: IsPending().
 void LeaseMachine::OnAcquireReply(const Reply& reply, Effects* effects) {
   if (reply.grant != nullptr) {
     if (confirming_) return;
-    // L1: if an earlier request may have made this grant, or the answer took
-    // too long, the lease is ours but nobody knows for how long. Asking for
-    // more tells.
-    const bool sure = reply.current && !doubtful_ && IsUsable(reply);
+    // L1: if an earlier request may have created this grant, or the reply took
+    // too long, the remaining validity is unknown. A renewal establishes it.
+    const bool sure = reply.current && !in_doubt_ && IsUsable(reply);
     if (sure) return Hold(reply, effects);
     confirming_ = true;
-    return AskAndWait(effects);
+    return SendNext(effects);
   }
-  if (!reply.current) return;  // It has been counted as unknown.
+  if (!reply.current) return;  // Already handled as a timeout.
   if (!reply.Refused()) {
-    doubtful_ = true;
-    return Failed(reply.error, effects);
+    in_doubt_ = true;
+    return HandleError(reply.error, effects);
   }
-  so_far_ = absl::DeadlineExceededError("someone else holds the lock");
-  TryAgainLater(effects);
+  last_error_ = absl::DeadlineExceededError("someone else holds the lock");
+  ScheduleRetry(effects);
   if (state_ != LeaseState::kWaiting || awaiting_) return;
   awaiting_ = true;
-  Ask(Method::kAwaitRelease, MonotonicTime::InfiniteFuture(), effects);
+  Send(Method::kAwaitRelease, MonotonicTime::InfiniteFuture(), effects);
 }
 
-// To the Renew that asks whether a doubtful grant stands.
+// Handles the reply to the Renew that confirms an in-doubt grant.
 void LeaseMachine::OnConfirmReply(const Reply& reply, Effects* effects) {
   if (IsUsable(reply)) return Hold(reply, effects);
   if (!reply.current) return;
-  if (!reply.error.ok()) return Failed(reply.error, effects);
-  if (reply.Refused()) confirming_ = false;  // It has ended: acquire anew.
-  TryAgainLater(effects);
+  if (!reply.error.ok()) return HandleError(reply.error, effects);
+  if (reply.Refused()) confirming_ = false;  // It expired; acquire again.
+  ScheduleRetry(effects);
 }
 
-// To a Renew, while the lease is held.
+// REQUIRES: the lease is held.
 void LeaseMachine::OnRenewReply(const Reply& reply, Effects* effects) {
   if (!reply.error.ok()) {
-    if (reply.current) Failed(reply.error, effects);
+    if (reply.current) HandleError(reply.error, effects);
     return;
   }
-  // It may be about what was held before, under the same id.
+  // An old reply may refer to an earlier grant under the same lease id.
   if (reply.request < held_from_ &&
       (reply.grant == nullptr || reply.grant->token != token_)) {
-    if (current_ == 0) AskAndWait(effects);
+    if (current_ == 0) SendNext(effects);
     return;
   }
   if (reply.grant == nullptr) {
@@ -255,40 +255,40 @@ void LeaseMachine::OnRenewReply(const Reply& reply, Effects* effects) {
                 effects);
   }
   Extend(reply);
-  so_far_ = absl::OkStatus();
+  last_error_ = absl::OkStatus();
   attempts_ = 0;
 }
 
 // --- Actions -----------------------------------------------------------------
 
-uint64_t LeaseMachine::Ask(Method method, MonotonicTime deadline,
-                           Effects* effects) {
-  effects->requests.push_back({++asked_, method, deadline});
-  if (method == Method::kAwaitRelease) return asked_;  // Has no reply.
+uint64_t LeaseMachine::Send(Method method, MonotonicTime deadline,
+                            Effects* effects) {
+  effects->requests.push_back({++last_request_, method, deadline});
+  if (method == Method::kAwaitRelease) return last_request_;  // Has no reply.
   ++unanswered_;
   if (sent_.size() == kSentMax) sent_.erase(sent_.begin());
-  sent_.push_back({asked_, now_});
-  return asked_;
+  sent_.push_back({last_request_, now_});
+  return last_request_;
 }
 
-// Asks for what the state is about.
-void LeaseMachine::AskAndWait(Effects* effects) {
+// Sends the request that the current state needs, and starts its timeout.
+void LeaseMachine::SendNext(Effects* effects) {
   Method method = confirming_ ? Method::kRenew : Method::kAcquire;
   absl::Duration timeout = options_.request_timeout;
   if (state_ == LeaseState::kWaiting) {
     Enter(LeaseState::kAcquiring, absl::OkStatus(), effects);
   } else if (state_ == LeaseState::kHeld) {
     method = Method::kRenew;
-    timeout = std::min(timeout, renew_every_);  // L7: there is a second one.
+    timeout = std::min(timeout, renew_every_);  // L7: leave time to retry.
   } else if (state_ == LeaseState::kReleasing) {
     method = Method::kRelease;
   }
   act_at_ = now_ + timeout;
-  current_ = Ask(method, std::min(act_at_, limit_at_), effects);
+  current_ = Send(method, std::min(act_at_, limit_at_), effects);
 }
 
-// When the request was sent that has been answered now.
-MonotonicTime LeaseMachine::Answered(uint64_t request) {
+// Marks `request` as answered and returns its send time.
+MonotonicTime LeaseMachine::CompleteRequest(uint64_t request) {
   if (unanswered_ > 0) --unanswered_;
   if (current_ == request) current_ = 0;
   const auto found = std::find_if(
@@ -300,21 +300,22 @@ MonotonicTime LeaseMachine::Answered(uint64_t request) {
   return at;
 }
 
-void LeaseMachine::Failed(const absl::Status& error, Effects* effects) {
-  so_far_ = NoAnswer(error);
+void LeaseMachine::HandleError(const absl::Status& error, Effects* effects) {
+  last_error_ = NoAnswer(error);
   if (internal::IsPermanent(error)) {
-    if (IsWanted()) return StartRelease(error, effects);
+    if (IsPending()) return StartRelease(error, effects);
     if (state_ == LeaseState::kReleasing) {
       return Enter(LeaseState::kReleased, error, effects);
     }
   }
-  TryAgainLater(effects);
+  ScheduleRetry(effects);
 }
 
-void LeaseMachine::TryAgainLater(Effects* effects) {
+void LeaseMachine::ScheduleRetry(Effects* effects) {
   current_ = 0;
-  if (IsWanted() && !wait_) return StartRelease(so_far_, effects);
-  const uint64_t random = internal::SplitMix64(jitter_seed_ + asked_).Next();
+  if (IsPending() && !wait_) return StartRelease(last_error_, effects);
+  const uint64_t random =
+      internal::SplitMix64(jitter_seed_ + last_request_).Next();
   act_at_ =
       now_ + internal::BackoffDelay(options_.retry_min, options_.retry_max,
                                     attempts_++, random);
@@ -337,7 +338,7 @@ bool LeaseMachine::IsUsable(const Reply& reply) const {
 void LeaseMachine::Hold(const Reply& reply, Effects* effects) {
   token_ = reply.grant->token;
   held_from_ = reply.request;
-  so_far_ = absl::OkStatus();
+  last_error_ = absl::OkStatus();
   attempts_ = 0;
   current_ = 0;
   Extend(reply);
@@ -356,26 +357,27 @@ void LeaseMachine::StartRelease(absl::Status why, Effects* effects) {
   Enter(LeaseState::kReleasing, std::move(why), effects);
   attempts_ = 0;
   limit_at_ = now_ + options_.ttl;
-  AskToRelease(effects);
+  SendRelease(effects);
 }
 
-// From here on: what was asked before does not release what is there now.
-void LeaseMachine::AskToRelease(Effects* effects) {
-  AskAndWait(effects);
+// Sends a Release. Replies to earlier ones no longer end kReleasing.
+void LeaseMachine::SendRelease(Effects* effects) {
+  SendNext(effects);
   release_from_ = current_;
 }
 
-// It may live on at the backend and keep others out: also after a refusal,
-// which may be the late answer to a question about an earlier grant.
+// Also releases, because the lease may still block other clients at the
+// backend. That holds even after a refusal, which may refer to an earlier
+// grant.
 void LeaseMachine::Lose(absl::Status why, Effects* effects) {
   Enter(LeaseState::kLost, std::move(why), effects);
-  Ask(Method::kRelease, now_ + options_.request_timeout, effects);
+  Send(Method::kRelease, now_ + options_.request_timeout, effects);
 }
 
 void LeaseMachine::Enter(LeaseState state, absl::Status why, Effects* effects) {
   state_ = state;
   if (state != LeaseState::kHeld) valid_until_ = MonotonicTime::InfinitePast();
-  if (IsOver()) {
+  if (IsTerminal()) {
     current_ = 0;
     act_at_ = limit_at_ = MonotonicTime::InfiniteFuture();
   }

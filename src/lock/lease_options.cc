@@ -14,8 +14,8 @@ namespace {
 
 constexpr double kClockRateBoundMax = 2;
 
-absl::Status Wrong(const char* field, const std::string& value,
-                   const std::string& limit) {
+absl::Status InvalidLeaseOption(const char* field, const std::string& value,
+                                const std::string& limit) {
   return absl::InvalidArgumentError("LeaseOptions." + std::string(field) +
                                     " is " + value + ", must be " + limit);
 }
@@ -24,7 +24,8 @@ absl::Status CheckPositive(const char* field, absl::Duration value) {
   if (value > absl::ZeroDuration() && value < absl::InfiniteDuration()) {
     return absl::OkStatus();
   }
-  return Wrong(field, absl::FormatDuration(value), "positive and finite");
+  return InvalidLeaseOption(field, absl::FormatDuration(value),
+                            "positive and finite");
 }
 
 }  // namespace
@@ -37,29 +38,31 @@ absl::Status LeaseOptions::Validate() const {
   status.Update(CheckPositive("retry_max", retry_max));
   if (!status.ok()) return status;
   if (retry_min > retry_max) {
-    return Wrong("retry_min", absl::FormatDuration(retry_min),
-                 "at most retry_max, " + absl::FormatDuration(retry_max));
+    return InvalidLeaseOption(
+        "retry_min", absl::FormatDuration(retry_min),
+        "at most retry_max, " + absl::FormatDuration(retry_max));
   }
   // Written so that a NaN is refused.
   if (!(clock_rate_bound >= 1 && clock_rate_bound <= kClockRateBoundMax)) {
-    return Wrong("clock_rate_bound", std::to_string(clock_rate_bound),
-                 "in [1, 2]");
+    return InvalidLeaseOption("clock_rate_bound",
+                              std::to_string(clock_rate_bound), "in [1, 2]");
   }
   if (margin < absl::ZeroDuration() || margin == absl::InfiniteDuration()) {
-    return Wrong("margin", absl::FormatDuration(margin),
-                 "finite and not negative");
+    return InvalidLeaseOption("margin", absl::FormatDuration(margin),
+                              "finite and not negative");
   }
   // L7: two renewals fit into the validity.
   const absl::Duration validity = ttl / clock_rate_bound - margin;
   const absl::Duration second_renewal =
       2 * std::min(renew_after, ttl / 3) + retry_min;
   if (second_renewal >= validity) {
-    return Wrong("ttl", absl::FormatDuration(ttl),
-                 "long enough for two renewals: the second may leave " +
-                     absl::FormatDuration(second_renewal) +
-                     " after the grant, and validity, ttl / clock_rate_bound "
-                     "- margin, ends after " +
-                     absl::FormatDuration(validity));
+    return InvalidLeaseOption(
+        "ttl", absl::FormatDuration(ttl),
+        "long enough for two renewals: the second may be sent " +
+            absl::FormatDuration(second_renewal) +
+            " after the grant, and validity, ttl / clock_rate_bound "
+            "- margin, ends after " +
+            absl::FormatDuration(validity));
   }
   return absl::OkStatus();
 }

@@ -30,9 +30,8 @@ using internal::LeaseTable;
 
 namespace {
 
-// `done`, to be called with `status`.
 template <typename Done>
-absl::AnyInvocable<void() &&> Telling(Done done, absl::Status status) {
+absl::AnyInvocable<void() &&> BindStatus(Done done, absl::Status status) {
   return [done = std::move(done), status = std::move(status)]() mutable {
     std::move(done)(std::move(status));
   };
@@ -56,8 +55,8 @@ Lease::Session::Session(std::weak_ptr<LockClient::Impl> client,
       fork_generation_(internal::ForkGeneration()),
       acquired_(std::move(done)) {}
 
-// L8: a forked child holds nothing. Looked at before any mutex is taken, which
-// another thread of the parent may have held.
+// L8: a forked child holds nothing. Check this before locking a mutex, which
+// another thread of the parent may have held during fork().
 bool Lease::Session::Forked() const {
   return internal::ForkGeneration() != fork_generation_;
 }
@@ -68,32 +67,32 @@ std::shared_ptr<LockClient::Impl> Lease::Session::OpenClient() const {
   return client;
 }
 
-absl::Status Lease::Session::About(const absl::Status& status) const {
+absl::Status Lease::Session::WithLockName(const absl::Status& status) const {
   if (status.ok()) return status;
   return absl::Status(status.code(), "lock " + internal::Quoted(key.lock) +
                                          ": " + std::string(status.message()));
 }
 
 FencingToken Lease::Session::token() const {
-  if (Forked()) return FencingToken();  // Which every gate refuses.
+  if (Forked()) return FencingToken();  // Every gate refuses token 0.
   const internal::MutexLock lock(&mu_);
   return token_;
 }
 
-// Asks the clock itself: after a pause the loss may not have been noticed yet.
+// Reads the clock, because after a pause the machine may not have ticked yet.
 absl::Status Lease::Session::CheckHeld() const {
   if (Forked()) {
-    return About(absl::FailedPreconditionError(
+    return WithLockName(absl::FailedPreconditionError(
         "the lease belongs to the process that forked this one"));
   }
   MonotonicTime valid_until;
   {
     const internal::MutexLock lock(&mu_);
-    if (!ended_.ok()) return About(ended_);
+    if (!end_reason_.ok()) return WithLockName(end_reason_);
     valid_until = valid_until_;
   }
   if (executor_->Now() < valid_until) return absl::OkStatus();
-  return About(absl::FailedPreconditionError("the lease ran out"));
+  return WithLockName(absl::FailedPreconditionError("the lease ran out"));
 }
 
 absl::Duration Lease::Session::ValidFor() const {
@@ -103,7 +102,7 @@ absl::Duration Lease::Session::ValidFor() const {
     const internal::MutexLock lock(&mu_);
     valid_until = valid_until_;
   }
-  // It is over, and the executor may be too.
+  // After the lease has ended, the executor may no longer exist.
   if (valid_until == MonotonicTime::InfinitePast()) return absl::ZeroDuration();
   return std::max(valid_until - executor_->Now(), absl::ZeroDuration());
 }
@@ -115,42 +114,43 @@ void Lease::Session::OnLost(LostDone on_lost) {
   {
     const internal::MutexLock lock(&mu_);
     if (!lost_) {
-      // What was there before is destroyed with the argument, unlocked.
-      if (ended_.ok()) std::swap(on_lost_, on_lost);
+      // The swap destroys the previous callback outside the mutex.
+      if (end_reason_.ok()) std::swap(on_lost_, on_lost);
       return;
     }
-    why = About(ended_);
+    why = WithLockName(end_reason_);
   }
   if (client == nullptr) return;
-  client->CallBack(Telling(std::move(on_lost), std::move(why)));
+  client->CallBack(BindStatus(std::move(on_lost), std::move(why)));
 }
 
 void Lease::Session::Release(ReleaseDone done) {
-  const bool asked = done != nullptr;
+  const bool has_callback = done != nullptr;
   if (Forked()) {
-    if (asked) std::move(done)(CheckHeld());
+    if (has_callback) std::move(done)(CheckHeld());
     return;
   }
   const auto client = OpenClient();
-  bool over;
+  bool finished;
   {
     const internal::MutexLock lock(&mu_);
-    over = over_;
-    if (!over) {
-      given_back_ = true;
+    finished = finished_;
+    if (!finished) {
+      released_ = true;
       valid_until_ = MonotonicTime::InfinitePast();
-      ended_ = absl::FailedPreconditionError("the lease was released");
-      if (asked && client != nullptr) {
+      end_reason_ = absl::FailedPreconditionError("the lease was released");
+      if (has_callback && client != nullptr) {
         releases_.push_back(std::exchange(done, nullptr));
       }
     }
   }
-  if (client == nullptr) {  // Its Shutdown releases what it still can.
-    if (asked) std::move(done)(ClientIsGone());
-  } else if (!over) {
-    client->Enqueue(LeaseTable::Told{id, LeaseMachine::ReleaseRequested{}});
-  } else if (asked) {
-    client->CallBack(Telling(std::move(done), absl::OkStatus()));
+  if (client == nullptr) {  // The client's Shutdown sends the release.
+    if (has_callback) std::move(done)(ClosedError());
+  } else if (!finished) {
+    client->Enqueue(
+        LeaseTable::SessionEvent{id, LeaseMachine::ReleaseRequested{}});
+  } else if (has_callback) {
+    client->CallBack(BindStatus(std::move(done), absl::OkStatus()));
   }
 }
 
@@ -162,14 +162,14 @@ absl::Status Lease::Session::BlockingRelease() {
 void Lease::Session::Cancel() {
   if (Forked()) return;
   if (const auto client = client_.lock()) {
-    client->Enqueue(LeaseTable::Told{id, LeaseMachine::Cancelled{}});
+    client->Enqueue(LeaseTable::SessionEvent{id, LeaseMachine::Cancelled{}});
   }
 }
 
 std::vector<Lease::Session::Callback> Lease::Session::Apply(
     const LeaseTable::Change& change) {
   std::vector<Callback> callbacks;
-  LostDone unneeded;  // Destroyed after the mutex is given back.
+  LostDone unneeded;  // Destroyed after the mutex is unlocked.
   const internal::MutexLock lock(&mu_);
   switch (change.state) {
     case LeaseState::kAcquiring:
@@ -177,9 +177,9 @@ std::vector<Lease::Session::Callback> Lease::Session::Apply(
       return callbacks;
     case LeaseState::kHeld:
       token_ = change.token;
-      if (!given_back_) {
+      if (!released_) {
         valid_until_ = change.valid_until;
-        ended_ = absl::OkStatus();
+        end_reason_ = absl::OkStatus();
       }
       if (acquired_ != nullptr) {
         callbacks.push_back(
@@ -191,33 +191,36 @@ std::vector<Lease::Session::Callback> Lease::Session::Apply(
     case LeaseState::kReleasing:
       valid_until_ = MonotonicTime::InfinitePast();
       if (acquired_ != nullptr) {
-        callbacks.push_back(Telling(std::move(acquired_), About(change.why)));
+        callbacks.push_back(
+            BindStatus(std::move(acquired_), WithLockName(change.why)));
       }
       break;
     case LeaseState::kLost:
     case LeaseState::kReleased:
-      over_ = true;
+      finished_ = true;
       lost_ = change.state == LeaseState::kLost;
       valid_until_ = MonotonicTime::InfinitePast();
-      if (lost_) ended_ = change.why;
+      if (lost_) end_reason_ = change.why;
       if (lost_ && on_lost_ != nullptr) {
-        callbacks.push_back(Telling(std::move(on_lost_), About(change.why)));
+        callbacks.push_back(
+            BindStatus(std::move(on_lost_), WithLockName(change.why)));
       }
       for (ReleaseDone& release : releases_) {
-        // What was lost before it could be released has ended: that is fine.
-        callbacks.push_back(Telling(
-            std::move(release), lost_ ? absl::OkStatus() : About(change.why)));
+        // Releasing a lost lease succeeds.
+        callbacks.push_back(
+            BindStatus(std::move(release),
+                       lost_ ? absl::OkStatus() : WithLockName(change.why)));
       }
       releases_.clear();
       unneeded = std::exchange(on_lost_, nullptr);
       break;
   }
-  acquired_ = nullptr;  // Called back, if it was there.
+  acquired_ = nullptr;  // It may have been moved from.
   return callbacks;
 }
 
 void Lease::Session::Deliver(LockClient::LockDone done) {
-  if (OpenClient() == nullptr) return std::move(done)(ClientIsGone());
+  if (OpenClient() == nullptr) return std::move(done)(ClosedError());
   std::move(done)(Lease(shared_from_this()));
 }
 
@@ -227,21 +230,22 @@ void Lease::Session::Orphan() {
   std::vector<ReleaseDone> releases;
   {
     const internal::MutexLock lock(&mu_);
-    over_ = true;
+    finished_ = true;
     valid_until_ = MonotonicTime::InfinitePast();
-    if (ended_.ok()) {
-      ended_ = absl::FailedPreconditionError("its client is gone");
+    if (end_reason_.ok()) {
+      end_reason_ =
+          absl::FailedPreconditionError("the LockClient was destroyed");
     }
     std::swap(acquired, acquired_);
     std::swap(unneeded, on_lost_);
     releases.swap(releases_);
   }
-  if (acquired != nullptr) std::move(acquired)(ClientIsGone());
-  for (ReleaseDone& release : releases) std::move(release)(ClientIsGone());
+  if (acquired != nullptr) std::move(acquired)(ClosedError());
+  for (ReleaseDone& release : releases) std::move(release)(ClosedError());
 }
 
-absl::Status Lease::Session::ClientIsGone() const {
-  return About(absl::CancelledError("the client is gone"));
+absl::Status Lease::Session::ClosedError() const {
+  return WithLockName(absl::CancelledError("the LockClient was destroyed"));
 }
 
 // --- Lease -------------------------------------------------------------------
@@ -252,11 +256,11 @@ Lease::Lease(Lease&&) noexcept = default;
 
 Lease& Lease::operator=(Lease&& other) noexcept {
   std::swap(session_, other.session_);
-  if (this != &other) Lease(std::move(other));  // Gives back what was held.
+  if (this != &other) Lease(std::move(other));  // Releases the previous lease.
   return *this;
 }
 
-// NOLINTNEXTLINE(bugprone-exception-escape): out of memory, it may end so.
+// NOLINTNEXTLINE(bugprone-exception-escape): bad_alloc ends the process.
 Lease::~Lease() {
   if (session_ != nullptr) session_->Release(nullptr);
 }

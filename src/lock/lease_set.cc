@@ -26,14 +26,14 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// Takes one lock after another. What it has is given back with it.
+// Acquires the locks one at a time. Destroying it releases those acquired.
 class LockAllCall : public std::enable_shared_from_this<LockAllCall> {
  public:
   static LockAllWaiting Start(LockClient* client,
                               std::vector<std::string> locks,
                               absl::Duration timeout, LockAllDone done);
 
-  // One like it, that waits.
+  // The blocking form of Start.
   static absl::StatusOr<LeaseSet> Run(LockClient* client,
                                       std::vector<std::string> locks,
                                       absl::Duration timeout);
@@ -45,30 +45,30 @@ class LockAllCall : public std::enable_shared_from_this<LockAllCall> {
         deadline_(deadline),
         done_(std::move(done)) {}
 
-  // Ends the wait, with `why`.
+  // Ends the wait with the error `why`.
   void Stop(absl::Status why);
 
  private:
   static absl::Status Check(const LockClient& client,
                             const std::vector<std::string>& locks,
                             absl::Duration timeout);
-  void AskForNext();
-  void On(absl::StatusOr<Lease> lease);
-  absl::Status CheckSoFar() const;
+  void AcquireNext();
+  void OnAcquired(absl::StatusOr<Lease> lease);
+  absl::Status CheckAcquired() const;
   static absl::Status Lost(const absl::Status& why);
 
   LockClient& client_;
   const std::vector<std::string> locks_;
   const MonotonicTime deadline_;
 
-  // Only the callback has these, one at a time.
+  // These need no mutex: only the client's serialized callbacks modify them.
   LockAllDone done_;
   std::vector<Lease> leases_;
 
   absl::Mutex mu_;
-  size_t asked_ ABSL_GUARDED_BY(mu_) = 0;  // Which lock is asked for.
+  size_t current_ ABSL_GUARDED_BY(mu_) = 0;  // Index into locks_.
   LockClient::Waiting waiting_ ABSL_GUARDED_BY(mu_);
-  absl::Status stopped_ ABSL_GUARDED_BY(mu_);  // Why; OK: it goes on.
+  absl::Status stopped_ ABSL_GUARDED_BY(mu_);  // OK until Stop is called.
 };
 
 absl::Status LockAllCall::Check(const LockClient& client,
@@ -76,7 +76,7 @@ absl::Status LockAllCall::Check(const LockClient& client,
                                 absl::Duration timeout) {
   absl::Status valid;
   if (locks.empty()) {
-    valid.Update(absl::InvalidArgumentError("LockAll names no lock"));
+    valid.Update(absl::InvalidArgumentError("LockAll needs at least one lock"));
   }
   for (const std::string& lock : locks) {
     valid.Update(client.impl_->CheckName(lock));
@@ -104,10 +104,10 @@ LockAllWaiting LockAllCall::Start(LockClient* client,
   std::sort(locks.begin(), locks.end());
   locks.erase(std::unique(locks.begin(), locks.end()), locks.end());
   const MonotonicTime deadline = client->impl_->executor()->Now() + timeout;
-  // Not from make_shared: its leases hold weak pointers, which would pin it.
+  // Avoids make_shared: weak pointers in the leases would pin the memory.
   const std::shared_ptr<LockAllCall> call(
       new LockAllCall(client, std::move(locks), deadline, std::move(done)));
-  call->AskForNext();
+  call->AcquireNext();
   return LockAllWaiting(call);
 }
 
@@ -120,36 +120,36 @@ absl::StatusOr<LeaseSet> LockAllCall::Run(LockClient* client,
       });
 }
 
-void LockAllCall::AskForNext() {
+void LockAllCall::AcquireNext() {
   const size_t next = leases_.size();
   {
     const internal::MutexLock lock(&mu_);
-    asked_ = next;
+    current_ = next;
   }
   const absl::Duration left = std::max(
       deadline_ - client_.impl_->executor()->Now(), absl::ZeroDuration());
   LockClient::Waiting waiting = client_.LockAsync(
       locks_[next], left,
       [self = shared_from_this()](absl::StatusOr<Lease> lease) {
-        self->On(std::move(lease));
+        self->OnAcquired(std::move(lease));
       });
   {
     const internal::MutexLock lock(&mu_);
-    if (asked_ != next) return;  // It has been answered already.
+    if (current_ != next) return;  // The request has already completed.
     waiting_ = waiting;
     if (stopped_.ok()) return;
   }
   waiting.Cancel();
 }
 
-void LockAllCall::On(absl::StatusOr<Lease> lease) {
+void LockAllCall::OnAcquired(absl::StatusOr<Lease> lease) {
   absl::Status status = lease.status();
   if (status.ok()) {
     leases_.push_back(*std::move(lease));
     leases_.back().OnLost([weak = weak_from_this()](const absl::Status& why) {
       if (const auto self = weak.lock()) self->Stop(Lost(why));
     });
-    status = CheckSoFar();
+    status = CheckAcquired();
   }
   {
     const internal::MutexLock lock(&mu_);
@@ -159,12 +159,12 @@ void LockAllCall::On(absl::StatusOr<Lease> lease) {
     leases_.clear();
     return std::exchange(done_, nullptr)(std::move(status));
   }
-  if (leases_.size() < locks_.size()) return AskForNext();
+  if (leases_.size() < locks_.size()) return AcquireNext();
   std::exchange(done_, nullptr)(LeaseSet(std::move(leases_)));
 }
 
-// After a pause a loss may not have been told yet.
-absl::Status LockAllCall::CheckSoFar() const {
+// After a pause, a lease may have expired before its OnLost callback runs.
+absl::Status LockAllCall::CheckAcquired() const {
   for (const Lease& lease : leases_) {
     const absl::Status held = lease.CheckHeld();
     if (!held.ok()) return Lost(held);
@@ -173,7 +173,7 @@ absl::Status LockAllCall::CheckSoFar() const {
 }
 
 absl::Status LockAllCall::Lost(const absl::Status& why) {
-  return absl::UnavailableError("lost while others were waited for: " +
+  return absl::UnavailableError("lost a lease while waiting for another: " +
                                 std::string(why.message()));
 }
 
@@ -235,16 +235,16 @@ absl::Duration LeaseSet::ValidFor() const {
 
 namespace {
 
-// A callback that several may call, and only the last is heard, or the first.
-struct Shared {
+// Calls `done` with the first error after `left` calls, and ignores later ones.
+struct CountdownCallback {
   absl::Mutex mu;
-  size_t left ABSL_GUARDED_BY(mu) = 1;  // Of those that are not heard.
+  size_t left ABSL_GUARDED_BY(mu) = 1;
   absl::Status first_error ABSL_GUARDED_BY(mu);
   absl::AnyInvocable<void(absl::Status) &&> done ABSL_GUARDED_BY(mu);
 
   void Call(const absl::Status& status) {
     absl::AnyInvocable<void(absl::Status) &&> call;
-    absl::Status told;
+    absl::Status result;
     {
       const internal::MutexLock lock(&mu);
       first_error.Update(status);
@@ -252,40 +252,42 @@ struct Shared {
       --left;
       if (left > 0) return;
       call = std::exchange(done, nullptr);
-      told = first_error;
+      result = first_error;
     }
-    std::move(call)(std::move(told));
+    std::move(call)(std::move(result));
   }
 };
 
 }  // namespace
 
 void LeaseSet::OnLost(absl::AnyInvocable<void(absl::Status) &&> on_lost) {
-  const auto shared = std::make_shared<Shared>();
+  const auto countdown = std::make_shared<CountdownCallback>();
   {
-    const internal::MutexLock lock(&shared->mu);
-    shared->done = std::move(on_lost);
+    const internal::MutexLock lock(&countdown->mu);
+    countdown->done = std::move(on_lost);
   }
   for (Lease& lease : leases_) {
-    lease.OnLost([shared](const absl::Status& why) { shared->Call(why); });
+    lease.OnLost(
+        [countdown](const absl::Status& why) { countdown->Call(why); });
   }
 }
 
 void LeaseSet::ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done) {
   if (leases_.empty()) return std::move(done)(absl::OkStatus());
-  const auto shared = std::make_shared<Shared>();
+  const auto countdown = std::make_shared<CountdownCallback>();
   {
-    const internal::MutexLock lock(&shared->mu);
-    shared->left = leases_.size();
-    shared->done = std::move(done);
+    const internal::MutexLock lock(&countdown->mu);
+    countdown->left = leases_.size();
+    countdown->done = std::move(done);
   }
   for (Lease& lease : leases_) {
     lease.ReleaseAsync(
-        [shared](const absl::Status& status) { shared->Call(status); });
+        [countdown](const absl::Status& status) { countdown->Call(status); });
   }
 }
 
-// All at once; who asks again is answered after who asked before.
+// Releases in parallel. A lease's release callbacks run in order, so the
+// ReleaseAsync callback has run when the last blocking Release returns.
 absl::Status LeaseSet::Release() {
   const auto first_error = std::make_shared<absl::Status>();
   ReleaseAsync(

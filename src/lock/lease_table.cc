@@ -16,16 +16,16 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Bounds how long one tick takes. What is left is overdue, so the next tick
-// follows at once.
+// Bounds the duration of one tick. The remaining sessions are overdue, so the
+// next tick follows at once.
 constexpr int kSessionsPerTick = 128;
 
 }  // namespace
 
 void LeaseTable::Effects::Clear() {
   changes.clear();
-  asks.clear();
-  forgotten.clear();
+  requests.clear();
+  removed.clear();
 }
 
 void LeaseTable::Step(MonotonicTime now, Event&& event, Effects* effects) {
@@ -36,13 +36,13 @@ void LeaseTable::Step(MonotonicTime now, Event&& event, Effects* effects) {
     const bool is_new =
         entries_.emplace(opened->session, std::move(owned)).second;
     TRIVET_INVARIANT(is_new, "REQUIRES: a new session");
-    entry->place = wakeups_.size();
+    entry->index = wakeups_.size();
     wakeups_.push_back(entry);
     StepEntry(now, entry, opened->started, effects);
-  } else if (auto* const told = std::get_if<Told>(&event)) {
-    const auto found = entries_.find(told->session);
+  } else if (auto* const routed = std::get_if<SessionEvent>(&event)) {
+    const auto found = entries_.find(routed->session);
     if (found == entries_.end()) return;
-    StepEntry(now, found->second.get(), std::move(told->event), effects);
+    StepEntry(now, found->second.get(), std::move(routed->event), effects);
   } else {
     for (int i = 0; i < kSessionsPerTick && NextWakeup() <= now; ++i) {
       StepEntry(now, wakeups_.front(), LeaseMachine::Ticked{}, effects);
@@ -63,7 +63,7 @@ void LeaseTable::StepEntry(MonotonicTime now, Entry* entry,
   scratch_.Clear();
   machine.Step(now, std::move(event), &scratch_);
   for (const LeaseMachine::Request& request : scratch_.requests) {
-    effects->asks.push_back({entry->session, request});
+    effects->requests.push_back({entry->session, request});
   }
   if (machine.state() != state_before ||
       machine.valid_until() != valid_before) {
@@ -72,56 +72,56 @@ void LeaseTable::StepEntry(MonotonicTime now, Entry* entry,
                                 std::move(scratch_.why)});
   }
   if (machine.Finished()) {
-    effects->forgotten.push_back(entry->session);
-    return Forget(entry);
+    effects->removed.push_back(entry->session);
+    return Remove(entry);
   }
   entry->wakeup = machine.NextWakeup();
-  Settle(entry);
+  Sift(entry);
 }
 
 // --- The heap ----------------------------------------------------------------
 
-// Ties go by session, so that equal histories take equal turns.
+// Breaks ties by session id, to keep the order deterministic.
 bool LeaseTable::Before(const Entry* a, const Entry* b) {
   return a->wakeup != b->wakeup ? a->wakeup < b->wakeup
                                 : a->session < b->session;
 }
 
-void LeaseTable::Put(size_t place, Entry* entry) {
-  wakeups_[place] = entry;
-  entry->place = place;
+void LeaseTable::Put(size_t index, Entry* entry) {
+  wakeups_[index] = entry;
+  entry->index = index;
 }
 
-// Moves `entry` from where it is to where its wake-up belongs.
-void LeaseTable::Settle(Entry* entry) {
-  size_t place = entry->place;
-  while (place > 0) {
-    Entry* const parent = wakeups_[(place - 1) / 2];
+// Moves `entry` up or down to restore the heap order.
+void LeaseTable::Sift(Entry* entry) {
+  size_t index = entry->index;
+  while (index > 0) {
+    Entry* const parent = wakeups_[(index - 1) / 2];
     if (!Before(entry, parent)) break;
-    const size_t parent_place = parent->place;
-    Put(place, parent);
-    place = parent_place;
+    const size_t parent_index = parent->index;
+    Put(index, parent);
+    index = parent_index;
   }
   while (true) {
-    size_t child = 2 * place + 1;
+    size_t child = 2 * index + 1;
     if (child >= wakeups_.size()) break;
     if (child + 1 < wakeups_.size() &&
         Before(wakeups_[child + 1], wakeups_[child])) {
       ++child;
     }
     if (!Before(wakeups_[child], entry)) break;
-    Put(place, wakeups_[child]);
-    place = child;
+    Put(index, wakeups_[child]);
+    index = child;
   }
-  Put(place, entry);
+  Put(index, entry);
 }
 
-void LeaseTable::Forget(Entry* entry) {
+void LeaseTable::Remove(Entry* entry) {
   Entry* const last = wakeups_.back();
   wakeups_.pop_back();
   if (last != entry) {
-    last->place = entry->place;
-    Settle(last);
+    last->index = entry->index;
+    Sift(last);
   }
   entries_.erase(entry->session);
 }

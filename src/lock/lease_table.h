@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LeaseTable: the lease machines of one client as a single machine, so that a
-// client needs one pump and one chain of timers however many leases it has.
+// LeaseTable: combines a client's lease machines into one machine, so the
+// client needs one pump and one timer for any number of leases.
 //
-//   Told{7, Renewed} --> sessions[7].Step() --> asks, changes of session 7
-//   Ticked           --> every session whose wake-up has come
+//   SessionEvent{7, Renewed} --> steps session 7 --> its requests and changes
+//   Ticked                   --> steps the sessions that are due
 //
-// A session appears with Opened and vanishes, told in `forgotten`, when its
-// machine has finished. What is told to a session that is gone is dropped.
+// Opened adds a session. When its machine has finished, the table removes it
+// and lists it in `removed`. Events for a removed session are dropped.
 //
 // Thread safety: thread-compatible.
 
@@ -36,25 +36,25 @@ class TRIVET_EXPORT LeaseTable {
  public:
   using SessionId = uint64_t;
 
-  // --- What can happen -----------------------------------------------------
+  // --- Events ----------------------------------------------------------------
   struct Opened {  // REQUIRES: `session` was never used before.
     SessionId session;
     uint64_t jitter_seed;
     LeaseMachine::Started started;
   };
-  struct Told {
+  struct SessionEvent {
     SessionId session;
     LeaseMachine::Event event;
   };
   struct Ticked {};
-  using Event = std::variant<Opened, Told, Ticked>;
+  using Event = std::variant<Opened, SessionEvent, Ticked>;
 
-  // --- What the table wants done --------------------------------------------
-  struct Ask {
+  // --- Effects ---------------------------------------------------------------
+  struct Request {
     SessionId session;
     LeaseMachine::Request request;
   };
-  // How a session stands after a step that changed its state or validity.
+  // A session's new state, after a step that changed its state or validity.
   struct Change {
     SessionId session;
     LeaseState state;
@@ -64,8 +64,8 @@ class TRIVET_EXPORT LeaseTable {
   };
   struct Effects {
     std::vector<Change> changes;
-    std::vector<Ask> asks;
-    std::vector<SessionId> forgotten;
+    std::vector<Request> requests;
+    std::vector<SessionId> removed;
 
     void Clear();
   };
@@ -86,19 +86,18 @@ class TRIVET_EXPORT LeaseTable {
     SessionId session;
     LeaseMachine machine;
     MonotonicTime wakeup = MonotonicTime::InfiniteFuture();
-    size_t place = 0;  // In wakeups_.
+    size_t index = 0;  // In wakeups_.
   };
 
   void StepEntry(MonotonicTime now, Entry* entry, LeaseMachine::Event&& event,
                  Effects* effects);
-  void Forget(Entry* entry);
+  void Remove(Entry* entry);
 
-  // wakeups_ is a binary heap of all entries, the earliest first; each entry
-  // knows its place, so that it moves when its wake-up does and nothing stale
-  // is left behind.
+  // wakeups_ is a binary min-heap of all entries. Each entry stores its index,
+  // so a changed wake-up moves the entry and leaves no stale one behind.
   static bool Before(const Entry* a, const Entry* b);
-  void Put(size_t place, Entry* entry);
-  void Settle(Entry* entry);
+  void Put(size_t index, Entry* entry);
+  void Sift(Entry* entry);
 
   LeaseOptions options_;
   absl::flat_hash_map<SessionId, std::unique_ptr<Entry>> entries_;

@@ -18,7 +18,7 @@ void LockBackend::AwaitRelease(const LeaseKey&, absl::AnyInvocable<void() &&>) {
 void LockBackend::Inspect(const LeaseKey&, MonotonicTime,
                           Done<std::optional<LeaseHolder>> done) {
   std::move(done)(absl::UnimplementedError(
-      "this lock backend does not tell who holds a lock"));
+      "this lock backend cannot report a lock's holder"));
 }
 
 }  // namespace v0_1

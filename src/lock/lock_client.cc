@@ -46,7 +46,7 @@ absl::Status CheckTtl(absl::Duration ttl, const LockBackendTraits& traits) {
       absl::FormatDuration(traits.ttl_max));
 }
 
-absl::Status Forbidden() {
+absl::Status ForkedClientError() {
   return absl::FailedPreconditionError(
       "this LockClient belongs to the process that forked this one; create a "
       "new one in the child");
@@ -58,12 +58,12 @@ using internal::LeaseTable;
 
 // --- Impl --------------------------------------------------------------------
 
-// What the backend is given as `done`. Keeps the session, whose key the backend
-// may look at until then. A backend that drops it did not answer.
-template <typename Answered>
+// The `done` callback for the backend. It keeps the session, and thus the key,
+// alive. If the backend destroys it uncalled, the request fails.
+template <typename ReplyEvent>
 class LockClient::Impl::Reply {
  public:
-  using Result = decltype(Answered::reply);
+  using Result = decltype(ReplyEvent::reply);
 
   Reply(std::weak_ptr<Impl> impl, std::shared_ptr<Lease::Session> session,
         uint64_t request)
@@ -72,20 +72,20 @@ class LockClient::Impl::Reply {
         request_(request) {}
   Reply(Reply&&) noexcept = default;
   Reply& operator=(Reply&&) = delete;
-  // NOLINTNEXTLINE(bugprone-exception-escape): out of memory, it may end so.
+  // NOLINTNEXTLINE(bugprone-exception-escape): bad_alloc ends the process.
   ~Reply() {
-    if (session_ != nullptr) Tell(absl::UnavailableError("dropped"));
+    if (session_ != nullptr) Complete(absl::UnavailableError("dropped"));
   }
 
-  void operator()(Result result) && { Tell(std::move(result)); }
+  void operator()(Result result) && { Complete(std::move(result)); }
 
  private:
-  void Tell(Result result) {
+  void Complete(Result result) {
     const auto session = std::exchange(session_, nullptr);
     const auto impl = impl_.lock();
     if (impl == nullptr) return;
-    impl->Enqueue(
-        LeaseTable::Told{session->id, Answered{request_, std::move(result)}});
+    impl->Enqueue(LeaseTable::SessionEvent{
+        session->id, ReplyEvent{request_, std::move(result)}});
   }
 
   std::weak_ptr<Impl> impl_;
@@ -93,8 +93,7 @@ class LockClient::Impl::Reply {
   const uint64_t request_;
 };
 
-// The seed of the jitter is no secret and comes from no generator, so that
-// equal histories in virtual time stay equal.
+// The jitter seed is deterministic so that simulations are reproducible.
 LockClient::Impl::Impl(Executor* executor, LockBackend* backend,
                        std::string owner, const LockClientOptions& options)
     : Pump(executor, LeaseTable(options.lease)),
@@ -147,11 +146,11 @@ void LockClient::Impl::Perform(LeaseTable::Effects& effects) {
       CallBack(std::move(callback));
     }
   }
-  for (const LeaseTable::Ask& ask : effects.asks) {
+  for (const LeaseTable::Request& request : effects.requests) {
     if (!IsOpen()) return;
-    Send(ask);
+    Send(request);
   }
-  for (const LeaseTable::SessionId id : effects.forgotten) {
+  for (const LeaseTable::SessionId id : effects.removed) {
     std::shared_ptr<Lease::Session> last;  // Destroyed unlocked.
     const internal::MutexLock lock(&sessions_mu_);
     const auto found = sessions_.find(id);
@@ -160,32 +159,32 @@ void LockClient::Impl::Perform(LeaseTable::Effects& effects) {
   }
 }
 
-void LockClient::Impl::Send(const LeaseTable::Ask& ask) {
+void LockClient::Impl::Send(const LeaseTable::Request& request) {
   const auto self = std::static_pointer_cast<Impl>(shared_from_this());
-  auto session = Find(ask.session);
+  auto session = Find(request.session);
   const LeaseKey& key = session->key;
-  const auto [request, method, deadline] = ask.request;
+  const auto [id, method, deadline] = request.request;
   switch (method) {
     case LeaseMachine::Method::kAcquire:
       return backend_->Acquire(
           key, ttl_, deadline,
-          Reply<LeaseMachine::Acquired>(self, std::move(session), request));
+          Reply<LeaseMachine::Acquired>(self, std::move(session), id));
     case LeaseMachine::Method::kRenew:
       return backend_->Renew(
           key, ttl_, deadline,
-          Reply<LeaseMachine::Renewed>(self, std::move(session), request));
+          Reply<LeaseMachine::Renewed>(self, std::move(session), id));
     case LeaseMachine::Method::kRelease:
       return backend_->Release(
           key, deadline,
-          Reply<LeaseMachine::Released>(self, std::move(session), request));
+          Reply<LeaseMachine::Released>(self, std::move(session), id));
     case LeaseMachine::Method::kAwaitRelease:
-      if (!traits_.notifies) return;  // L6: the timer does it.
+      if (!traits_.notifies) return;  // L6: the retry timer polls.
       return backend_->AwaitRelease(
           key, [weak = std::weak_ptr<Impl>(self), session] {
             const auto impl = weak.lock();
             if (impl == nullptr) return;
-            impl->Enqueue(
-                LeaseTable::Told{session->id, LeaseMachine::MaybeFreed{}});
+            impl->Enqueue(LeaseTable::SessionEvent{session->id,
+                                                   LeaseMachine::MaybeFreed{}});
           });
   }
 }
@@ -193,7 +192,8 @@ void LockClient::Impl::Send(const LeaseTable::Ask& ask) {
 std::shared_ptr<Lease::Session> LockClient::Impl::Find(Lease::Session::Id id) {
   const internal::MutexLock lock(&sessions_mu_);
   const auto found = sessions_.find(id);
-  TRIVET_INVARIANT(found != sessions_.end(), "forgotten only when finished");
+  TRIVET_INVARIANT(found != sessions_.end(),
+                   "a session is removed only when finished");
   return found->second;
 }
 
@@ -205,10 +205,8 @@ std::vector<std::shared_ptr<Lease::Session>> LockClient::Impl::AllSessions() {
   return all;
 }
 
-// L4: giving up also releases, as far as that takes no waiting. Past the table,
-// which takes no more events: a release that a dying Lease has just asked for
-// may still have been in the queue, and that of what was lost may not have been
-// sent.
+// L4: sends a release for every session, without waiting. It bypasses the
+// closed pump, which may have dropped the release of a destroyed or lost Lease.
 void LockClient::Impl::Shutdown() {
   Close();
   for (const auto& session : AllSessions()) {
@@ -241,7 +239,7 @@ absl::StatusOr<std::unique_ptr<LockClient>> LockClient::Create(
         "\", but the backend's fence is \"" +
         std::string(ToString(traits.fence)) + "\"");
   }
-  // Not from make_shared: timers hold weak pointers, which would pin it.
+  // Avoids make_shared: weak pointers in timers would pin the memory.
   return std::unique_ptr<LockClient>(new LockClient(std::shared_ptr<Impl>(
       new Impl(executor, backend, std::move(owner), options))));
 }
@@ -269,8 +267,9 @@ LockClient::Waiting LockClient::LockAsync(std::string_view lock,
                                             absl::FormatDuration(timeout) +
                                             ", must not be negative"));
   }
-  if (!impl_->IsOpen()) valid = absl::CancelledError("the client is going");
-  if (impl_->IsForked()) valid = Forbidden();
+  if (!impl_->IsOpen())
+    valid = absl::CancelledError("the LockClient is being destroyed");
+  if (impl_->IsForked()) valid = ForkedClientError();
   if (!valid.ok()) {
     impl_->Refuse(std::move(valid), std::move(done));
     return Waiting();

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What stands behind LockClient and Lease.
+// The implementation of LockClient and Lease.
 //
-//   LockClient --> Impl: the pump over a LeaseTable; asks the backend
-//                    | sessions by id          ^ Opened, Told
+//   LockClient --> Impl: a Pump over a LeaseTable; calls the backend
+//                    | sessions by id          ^ Opened, SessionEvent
 //                    v changes                 |
-//   Lease ------> Session: how one acquisition stands, and whom to call back
+//   Lease ------> Session: one acquisition's state and callbacks
 //
-// An Impl holds its sessions until the table forgets them; a Session knows its
-// Impl weakly, so a Lease or a Waiting may be dropped whenever.
+// An Impl keeps each session until the table removes it. A Session has only a
+// weak pointer to its Impl, so a Lease or Waiting can be destroyed at any time.
 
 #ifndef TRIVET_SRC_LOCK_LOCK_CLIENT_IMPL_H_
 #define TRIVET_SRC_LOCK_LOCK_CLIENT_IMPL_H_
@@ -52,15 +52,15 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session> {
   absl::Status CheckHeld() const;
   absl::Duration ValidFor() const;
   void OnLost(LostDone on_lost);
-  void Release(ReleaseDone done);  // nullptr: nobody asks.
+  void Release(ReleaseDone done);  // `done` may be null.
   absl::Status BlockingRelease();
   void Cancel();
 
   // --- For the client --------------------------------------------------------
-  // Takes a change over and returns whom to call back.
+  // Applies `change` and returns the callbacks to run.
   std::vector<Callback> Apply(const internal::LeaseTable::Change& change);
 
-  // The client is going: calls back what is unfinished with kCancelled.
+  // Completes pending callbacks with kCancelled when the client shuts down.
   void Orphan();
 
   const Id id;
@@ -68,11 +68,11 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session> {
 
  private:
   void Deliver(LockClient::LockDone done);
-  absl::Status About(const absl::Status& status) const;
-  absl::Status ClientIsGone() const;
+  absl::Status WithLockName(const absl::Status& status) const;
+  absl::Status ClosedError() const;
   bool Forked() const;
 
-  // nullptr: it is gone, or going.
+  // Returns nullptr once the client's destruction has begun.
   std::shared_ptr<LockClient::Impl> OpenClient() const;
 
   const std::weak_ptr<LockClient::Impl> client_;
@@ -83,10 +83,10 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session> {
   MonotonicTime valid_until_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
   FencingToken token_ ABSL_GUARDED_BY(mu_);
-  absl::Status ended_ ABSL_GUARDED_BY(mu_);  // Why it is not held any more.
-  bool given_back_ ABSL_GUARDED_BY(mu_) = false;  // By the user.
+  absl::Status end_reason_ ABSL_GUARDED_BY(mu_);  // OK while held.
+  bool released_ ABSL_GUARDED_BY(mu_) = false;    // By the user.
   bool lost_ ABSL_GUARDED_BY(mu_) = false;
-  bool over_ ABSL_GUARDED_BY(mu_) = false;  // Lost or released.
+  bool finished_ ABSL_GUARDED_BY(mu_) = false;  // Lost or released.
   LockClient::LockDone acquired_ ABSL_GUARDED_BY(mu_);
   LostDone on_lost_ ABSL_GUARDED_BY(mu_);
   std::vector<ReleaseDone> releases_ ABSL_GUARDED_BY(mu_);
@@ -98,13 +98,13 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   Impl(Executor* executor, LockBackend* backend, std::string owner,
        const LockClientOptions& options);
 
-  // Starts an acquisition. Returns nothing if it was refused inside the call.
+  // Starts an acquisition.
   std::shared_ptr<Lease::Session> Open(std::string_view lock,
                                        LeaseMachine::Started started,
                                        LockDone done);
 
-  // Has `done` called back with `status`; inside the call in a forked child,
-  // and when the client is being destroyed.
+  // Calls `done` with `status` on the executor. In a forked child or during
+  // destruction, calls it inline instead.
   void Refuse(absl::Status status, LockDone done);
 
   void Shutdown();
@@ -115,11 +115,11 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   using Pump::IsOpen;
 
  private:
-  template <typename Answered>
+  template <typename ReplyEvent>
   class Reply;
 
   void Perform(internal::LeaseTable::Effects& effects) override;
-  void Send(const internal::LeaseTable::Ask& ask);
+  void Send(const internal::LeaseTable::Request& request);
   std::shared_ptr<Lease::Session> Find(Lease::Session::Id id);
   std::vector<std::shared_ptr<Lease::Session>> AllSessions();
 

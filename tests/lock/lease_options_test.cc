@@ -85,7 +85,7 @@ TEST(LeaseOptions, L7_TwoRenewalsFitIntoTheValidity) {
   options.retry_min = absl::Seconds(1);
   EXPECT_THAT(WhyNot(options),
               AllOf(HasSubstr("ttl is 3s"), HasSubstr("two renewals"),
-                    HasSubstr("leave 3s"), HasSubstr("after 2.969")));
+                    HasSubstr("be sent 3s"), HasSubstr("after 2.969")));
   options.retry_min = absl::Milliseconds(50);
   options.clock_rate_bound = 1.6;
   EXPECT_THAT(WhyNot(options), HasSubstr("two renewals"));

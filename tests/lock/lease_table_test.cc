@@ -66,7 +66,7 @@ class Twin {
     LeaseTable::Effects effects;
     table_.Step(now_, LeaseTable::Ticked{}, &effects);
     std::map<LeaseTable::SessionId, size_t> asked;
-    for (const auto& ask : effects.asks) ++asked[ask.session];
+    for (const auto& ask : effects.requests) ++asked[ask.session];
     for (auto& [session, machine] : machines_) {
       size_t asks = 0;
       while (machine.NextWakeup() <= now_) {
@@ -94,7 +94,7 @@ class Twin {
  private:
   void Tell(LeaseTable::SessionId session, const LeaseMachine::Event& event) {
     LeaseTable::Effects effects;
-    table_.Step(now_, LeaseTable::Told{session, event}, &effects);
+    table_.Step(now_, LeaseTable::SessionEvent{session, event}, &effects);
     Compare(session, event, effects);
   }
 
@@ -102,15 +102,15 @@ class Twin {
                const LeaseTable::Effects& effects) {
     const auto machine = machines_.find(session);
     if (machine == machines_.end()) {
-      EXPECT_TRUE(effects.asks.empty() && effects.changes.empty());
+      EXPECT_TRUE(effects.requests.empty() && effects.changes.empty());
       return;
     }
     LeaseMachine::Effects own;
     machine->second.Step(now_, std::move(event), &own);
-    ASSERT_EQ(effects.asks.size(), own.requests.size());
+    ASSERT_EQ(effects.requests.size(), own.requests.size());
     for (size_t i = 0; i < own.requests.size(); ++i) {
-      EXPECT_EQ(effects.asks[i].session, session);
-      EXPECT_EQ(effects.asks[i].request.id, own.requests[i].id);
+      EXPECT_EQ(effects.requests[i].session, session);
+      EXPECT_EQ(effects.requests[i].request.id, own.requests[i].id);
     }
     if (!effects.changes.empty()) {
       EXPECT_EQ(effects.changes[0].state, machine->second.state());
@@ -121,8 +121,8 @@ class Twin {
   }
 
   void Take(const LeaseTable::Effects& effects) {
-    asks_.insert(asks_.end(), effects.asks.begin(), effects.asks.end());
-    for (const LeaseTable::SessionId session : effects.forgotten) {
+    asks_.insert(asks_.end(), effects.requests.begin(), effects.requests.end());
+    for (const LeaseTable::SessionId session : effects.removed) {
       EXPECT_TRUE(machines_.at(session).Finished());
       machines_.erase(session);
       ++finished_;
@@ -133,7 +133,7 @@ class Twin {
   MonotonicTime now_ = MonotonicTime::FromOrigin(absl::Seconds(1));
   LeaseTable table_;
   std::map<LeaseTable::SessionId, LeaseMachine> machines_;
-  std::vector<LeaseTable::Ask> asks_;
+  std::vector<LeaseTable::Request> asks_;
   LeaseTable::SessionId last_ = 0;
   uint64_t finished_ = 0;
 };
@@ -189,8 +189,9 @@ TEST(LeaseTable, WhatIsToldToASessionThatIsGoneIsDropped) {
   LeaseTable table((LeaseOptions()));
   LeaseTable::Effects effects;
   table.Step(MonotonicTime(),
-             LeaseTable::Told{7, LeaseMachine::ReleaseRequested{}}, &effects);
-  EXPECT_TRUE(effects.asks.empty());
+             LeaseTable::SessionEvent{7, LeaseMachine::ReleaseRequested{}},
+             &effects);
+  EXPECT_TRUE(effects.requests.empty());
   EXPECT_TRUE(table.NextWakeup() == MonotonicTime::InfiniteFuture());
 }
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The host's notion of time and of "later".
+// Executor: the host's clock, task queue and timers.
 //
-// One interface carries both the clock and the timers, because a deadline only
-// means something against the clock that will fire it. Substituting this single
-// object puts every trivet driver into virtual time; see testing/simulation.h.
+// The clock and the timers share one interface because a deadline is meaningful
+// only on the clock that fires it. Replacing this one object runs all of
+// trivet's drivers in virtual time; see testing/simulation.h.
 //
 // Thread safety: implementations must allow every method from any thread,
 // including from inside a running task.
@@ -25,24 +25,24 @@ class TRIVET_EXPORT Executor {
 
   virtual ~Executor() = default;
 
-  // Returns the current time. Never decreases, and counts time spent suspended
-  // (CLOCK_BOOTTIME where there is one): a lease runs out while a laptop
-  // sleeps.
+  // Returns the current time, which never decreases. It must include time spent
+  // suspended (CLOCK_BOOTTIME where available), because leases expire while a
+  // machine sleeps.
   virtual MonotonicTime Now() const = 0;
 
   // Runs `task` once, soon, never inside this call. Tasks posted by one thread
   // start in the order posted; tasks may otherwise run concurrently.
   virtual void Post(Task task) = 0;
 
-  // Runs `task` once, no earlier than `when`. Late is allowed; early is not.
-  // Timers cannot be cancelled: trivet tolerates stale wake-ups by design, and
-  // arms one chain per driver, not one per lease or transaction. A task that
-  // will never run is destroyed.
+  // Runs `task` once, at `when` or later. Timers cannot be cancelled: trivet
+  // tolerates stale wake-ups, and each driver sets a timer only for its
+  // earliest deadline, not for every lease or transaction. A task that will
+  // never run must be destroyed.
   virtual void PostAt(MonotonicTime when, Task task) = 0;
 
-  // Whether the calling thread may wait for other tasks of this executor. False
-  // on its own threads and in a simulation: blocking forms crash there instead
-  // of hanging.
+  // Returns whether the calling thread may wait for tasks of this executor. It
+  // is false on the executor's own threads and in a simulation, where trivet's
+  // blocking methods abort the process rather than deadlock.
   virtual bool MayBlock() const = 0;
 };
 

@@ -1,30 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LogStore: the host's durable, append-only log. What a transaction coordinator
-// or participant must still know after a crash, and the place where a deposed
-// coordinator is stopped.
+// LogStore: the host's durable, append-only log. A transaction coordinator or
+// participant recovers from it after a crash. The log also fences off a deposed
+// coordinator.
 //
 // Contract:
 //
-//   Prefix      After a crash the log is a prefix of what was appended, and
+//   Prefix      After a crash the log is a prefix of the appended records. It
 //               holds at least every record up to the last kForced append that
 //               reported success.
-//   Whole       A record is replayed whole or not at all. Checksums and torn
-//               tails are the store's concern, not trivet's.
+//   Whole       A record is replayed whole or not at all. The store is
+//               responsible for checksums and torn tails.
 //   Visited     Every record that Claim visits is durable before Claim returns,
-//               and later Claims visit it again until it is trimmed. What was
-//               merely read back after a crash is not durable: write it anew.
-//   Contiguous  What is retained is contiguous up to its end: never a record
-//               without its successors.
-//   Fenced      Once Claim(e) has succeeded, no append under a smaller epoch
-//               succeeds, wherever it comes from, for ever.
-//   Unknown     Any append error but kAborted leaves it unknown whether the
-//               records are in the log. After one, every later append by this
-//               object fails, until the log is claimed again: a failed sync
+//               and later Claims visit it again until it is trimmed. A record
+//               that is readable after a crash may not be durable, so the store
+//               must rewrite it.
+//   Contiguous  If a record is retained, all later records are retained too.
+//   Fenced      Once Claim(e) has succeeded, no append with a smaller epoch
+//               ever succeeds, from any process.
+//   Unknown     After any append error but kAborted, the records may or may not
+//               be in the log. Every later append through this object then
+//               fails until the log is claimed again, because a failed sync
 //               cannot be retried.
 //
-// A local file keeps this with a file lock and an epoch record; a store with
-// compare-and-set (etcd, SQL) with one conditional write per append.
+// A local file can meet this contract with a file lock and an epoch record. A
+// store with compare-and-set (etcd, SQL) needs one conditional write per
+// append.
 //
 // Thread safety: implementations must allow Append and Trim from any thread.
 
@@ -46,13 +47,13 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// The place of a record in one log. The first record ever appended is 1.
+// The position of a record in a log. The first record ever appended is 1.
 using LogIndex = uint64_t;
 
-// Which incarnation of the log's owner is writing. Never reused.
+// Identifies one incarnation of the log's writer. Never reused.
 using Epoch = uint64_t;
 
-// How hard an append must try before it reports success.
+// The guarantee that a successful append gives.
 enum class Durability {
   kForced,  // The records survive power loss once `done` is called.
   kLazy,    // The records may be lost in a crash, in reverse append order.
@@ -66,34 +67,35 @@ class TRIVET_EXPORT LogStore {
 
   virtual ~LogStore() = default;
 
-  // Makes the caller the log's one writer, then visits every retained record in
-  // index order; stops at the first error and returns it. `wanted` is the epoch
-  // to claim: a lease's fencing token where several hosts share the log, or 0
-  // for "one more than the last". Returns the epoch claimed, which stays
-  // claimed even if `visit` fails. May block. kAborted: an epoch at or above
-  // `wanted` was claimed before. kDataLoss: the log is damaged somewhere a
-  // crash cannot explain.
+  // Makes the caller the log's only writer, then visits every retained record
+  // in index order. Stops at the first error and returns it. `wanted` is the
+  // epoch to claim: a lease's fencing token if several hosts share the log, or
+  // 0 for the last epoch plus one. Returns the claimed epoch. The epoch stays
+  // claimed even if `visit` fails. May block.
+  //   kAborted   An epoch at or above `wanted` was claimed before.
+  //   kDataLoss  The log has damage that a crash cannot explain.
   virtual absl::StatusOr<Epoch> Claim(Epoch wanted, Visitor visit) = 0;
 
-  // Appends `records` in order, then calls `done` exactly once, on any thread,
-  // possibly inside this call, never with a lock of its own held. Appends
-  // complete in the order they were issued. kAborted: fenced; the first and
-  // only attempt was refused, and nothing will ever be written. An
-  // implementation never retries an append. An append may hold any number of
-  // records: a role writes all that is live again in one.
+  // Appends `records` in order, then calls `done` exactly once. `done` may run
+  // on any thread or inside this call, but never with one of the store's
+  // mutexes held. Appends complete in the order they were issued.
+  //
+  // kAborted means that the writer is fenced and none of the records was or
+  // will be written. An implementation must never retry an append. It must
+  // accept any number of records, because compaction rewrites all live records
+  // in one append.
   virtual void Append(Epoch epoch, std::vector<std::string> records,
                       Durability durability, AppendDone done) = 0;
 
-  // Allows the store to forget records before `first_needed`, oldest first. A
-  // hint: keeping them all is always correct, keeping some with holes is not.
-  // One of an epoch below the latest that was claimed is to be ignored,
-  // whenever it arrives. REQUIRES: `first_needed` is at most one above the last
-  // index that was reported.
+  // Allows the store to discard records before `first_needed`, oldest first.
+  // The store may keep them, but must not leave holes. It must ignore the call
+  // if a higher epoch has been claimed by the time the call arrives.
+  // REQUIRES: `first_needed` is at most the last reported index plus one.
   virtual void Trim(Epoch epoch, LogIndex first_needed) = 0;
 
-  // The largest record that Append takes, in bytes. A role is not opened over a
-  // log that could not take what its options allow. Whoever wraps a log passes
-  // this on.
+  // Returns the largest record that Append accepts, in bytes. A coordinator or
+  // participant fails to open if its options allow larger records. A wrapper
+  // around a LogStore must forward this method.
   virtual size_t RecordSizeMax() const { return SIZE_MAX; }
 };
 

@@ -2,12 +2,11 @@
 //
 // MonotonicTime: a point on one process's monotonic clock, in nanoseconds.
 //
-// A type of its own, because absl::Time prints like a date, compares across
-// machines by accident and finds its way into messages and files. A
-// MonotonicTime cannot: it has no origin, no text form and no bytes. One int64,
-// saturating, because machines compare times on every step.
+// Unlike absl::Time, it has no defined origin, text form or serialization, so
+// it cannot be sent, stored or compared across machines by accident. It is one
+// saturating int64, because the state machines compare times on every step.
 //
-// Thread safety: a value.
+// Thread safety: thread-compatible value type.
 
 #ifndef TRIVET_HOST_MONOTONIC_TIME_H_
 #define TRIVET_HOST_MONOTONIC_TIME_H_
@@ -22,7 +21,7 @@ inline namespace v0_1 {
 
 class TRIVET_EXPORT MonotonicTime {
  public:
-  constexpr MonotonicTime() = default;  // The origin, which means nothing.
+  constexpr MonotonicTime() = default;  // The clock's arbitrary origin.
 
   static constexpr MonotonicTime InfinitePast() {
     return MonotonicTime(INT64_MIN);
@@ -33,7 +32,8 @@ class TRIVET_EXPORT MonotonicTime {
   // For clocks and simulators only.
   static MonotonicTime FromOrigin(absl::Duration since_origin);
 
-  // Saturate: nothing added to or taken from an infinite time changes it.
+  // Arithmetic saturates. Adding to or subtracting from an infinite time leaves
+  // it unchanged.
   friend TRIVET_EXPORT MonotonicTime operator+(MonotonicTime t,
                                                absl::Duration d);
   friend TRIVET_EXPORT MonotonicTime operator-(MonotonicTime t,

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The host's way of carrying bytes to another node.
+// Transport: the host's interface for sending bytes to another node.
 //
-// A Transport only sends. Receiving is a plain call in the other direction:
-// when bytes arrive, the host calls Receive() on the object they are for. There
-// is no handler to register, so there is no handler lifetime to get wrong.
+// A Transport only sends. When bytes arrive, the host calls Receive() on the
+// destination object, so there is no handler to register or keep alive.
 
 #ifndef TRIVET_HOST_TRANSPORT_H_
 #define TRIVET_HOST_TRANSPORT_H_
@@ -16,10 +15,10 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// Bytes from one role to another. A name is the address of a role, chosen by
-// the host and opaque to trivet: route it to whoever plays the role now.
-// Processes that stand by for one another share a name, and stale delivery is
-// safe.
+// A message between two roles (coordinators or participants). `from` and `to`
+// are role names, chosen by the host and opaque to trivet. Route the envelope
+// to the process that currently runs the role. A primary and its standbys share
+// a name, and delivery to a former primary is safe.
 struct Envelope {
   std::string from;
   std::string to;

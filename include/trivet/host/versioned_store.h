@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The host's store of versioned registers: one compare-and-set away from a
-// lock. Only CasLockBackend uses it.
+// VersionedStore: the host's key-value store with compare-and-set. Only
+// CasLockBackend uses it.
 
 #ifndef TRIVET_HOST_VERSIONED_STORE_H_
 #define TRIVET_HOST_VERSIONED_STORE_H_
@@ -23,8 +23,8 @@ struct VersionedValue {
 };
 
 // Contract: each key is a linearizable register, and its version strictly
-// increases with every successful write, for ever: there is no delete, so a
-// version is never seen twice. CasLockBackend uses it as the fencing token.
+// increases with every successful write. Keys are never deleted, so a version
+// is never reused. CasLockBackend derives fencing tokens from the versions.
 class TRIVET_EXPORT VersionedStore {
  public:
   template <typename T>
@@ -35,8 +35,8 @@ class TRIVET_EXPORT VersionedStore {
   virtual void Get(std::string key, Done<VersionedValue> done) = 0;
 
   // Writes `value` if the register is still at `expected_version`, and reports
-  // the new version. kAborted: the version had moved on. Any other error leaves
-  // it unknown whether the write happened.
+  // the new version. Reports kAborted if the version differs. After any other
+  // error, the write may or may not have happened.
   virtual void CompareAndSet(std::string key, uint64_t expected_version,
                              std::string value, Done<uint64_t> done) = 0;
 };

@@ -6,21 +6,23 @@
 //   contender        reads v9    reads v9    reads v9
 //                    |<------- ttl --------->| CAS(v9 -> lease B, token 10)
 //
-// The register for a lock holds the lease id, its ttl and a beat. A contender
-// takes over only after it has itself watched the register stay unchanged for
-// the whole ttl that stands in it, counted from the *reply* of the first read
-// that showed this version, so no clock is ever compared with another. The
-// fencing token is the version that the grant replaced, plus one: it stands in
-// the value, and renewals keep it.
+// Each lock has one register, which holds the lease id, the ttl and a heartbeat
+// counter. A contender takes the lock over only after it has seen the register
+// stay unchanged for the whole stored ttl. It counts from the *reply* to the
+// first read that returned this version, so clocks are never compared. The
+// fencing token is the version that the grant replaced, plus one. It is stored
+// in the value, and renewals keep it.
 //
-// A register that holds anything but a trivet lease is never overwritten:
-// kDataLoss, or kUnimplemented if a newer trivet wrote it. Polls: it does not
-// notify, and is not fair. A contender that looks at a lock less than once in a
-// while still takes over: observations are kept between attempts, of the 16,384
-// locks looked at last.
+// A register that holds anything but a trivet lease is never overwritten.
+// Requests for that lock fail with kDataLoss, or with kUnimplemented if a newer
+// trivet wrote the register.
 //
-// Destruction calls what is unfinished back with kUnavailable; what that asks
-// for again too, inside the call.
+// Waiters poll, and are served in no particular order. The backend remembers
+// its observations of the 16,384 most recently contended locks, so a contender
+// that polls rarely still takes over an expired lease.
+//
+// The destructor completes pending requests with kUnavailable. A request made
+// from one of those callbacks fails the same way, inside the call.
 //
 // Thread safety: thread-safe.
 

@@ -9,9 +9,8 @@
 //
 // A lease holder can be paused past its expiry and not know it. So every grant
 // carries a token larger than all earlier tokens for that lock, the holder
-// sends it along with each write, and the resource refuses a token smaller than
-// the largest it has seen. FencingGate is that refusal: the half that everybody
-// forgets.
+// sends it with each write, and the resource refuses a token smaller than the
+// largest it has seen. FencingGate implements the resource's check.
 //
 //   absl::Status admitted = gate.Admit(token);  // at the resource
 //   if (!admitted.ok()) return admitted;
@@ -35,21 +34,19 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// How far a backend's tokens can be trusted to rise. A larger enumerator
-// promises more.
+// How reliably a backend's tokens increase, from weakest to strongest.
 enum class FenceStrength {
-  kNone,                     // No order at all: a quorum of independent stores.
-  kMonotonicUnlessDataLost,  // Falls back if the store forgets: Redis
-                             // fail-over.
-  kMonotonic,                // Never falls back: etcd, ZooKeeper, durable SQL.
+  kNone,                     // Unordered: a quorum of independent stores.
+  kMonotonicUnlessDataLost,  // May decrease after a Redis failover.
+  kMonotonic,                // Never decreases: etcd, ZooKeeper, durable SQL.
 };
 
 // "none", "monotonic unless data is lost", "monotonic".
 TRIVET_EXPORT std::string_view ToString(FenceStrength strength);
 
-// Partially ordered: tokens of different `generation` (the store was rebuilt)
-// cannot be compared, and a gate refuses what it cannot compare. Hence no
-// operator<: ask CheckFence.
+// Tokens are partially ordered. `generation` changes when the store is rebuilt,
+// and tokens of different generations cannot be compared, so a gate refuses
+// them. There is no operator<; use CheckFence.
 struct FencingToken {
   uint64_t generation = 0;
   uint64_t value = 0;  // 0 is smaller than every granted token.
@@ -66,16 +63,18 @@ struct FencingToken {
   }
 };
 
-// "generation.value", and back. Only what ToString writes is read: anything
-// else is kInvalidArgument.
+// Convert to and from "generation.value". ParseFencingToken returns
+// kInvalidArgument for any text that ToString would not produce.
 TRIVET_EXPORT std::string ToString(FencingToken token);
 TRIVET_EXPORT absl::StatusOr<FencingToken> ParseFencingToken(
     std::string_view text);
 
-// The decision alone, for a resource that keeps `highest` in a row of its own.
-// OK: admit and store `token`. kFailedPrecondition: a later holder has already
-// written. kAborted: another generation; a person must decide which store is
-// the real one. kInvalidArgument: value 0, which nobody was granted.
+// Checks `token` for a resource that stores `highest` itself. Returns:
+//   OK                   Admit the write and store `token` as the highest.
+//   kFailedPrecondition  The token is stale: a later holder has written.
+//   kAborted             The generations differ. An operator must decide which
+//                        store is authoritative.
+//   kInvalidArgument     The token's value is 0, which is never valid.
 TRIVET_EXPORT absl::Status CheckFence(std::optional<FencingToken> highest,
                                       FencingToken token);
 
@@ -89,10 +88,11 @@ class TRIVET_EXPORT FencingGate {
   FencingGate() = default;
   explicit FencingGate(FencingToken highest) : highest_(highest) {}
 
-  // CheckFence, and remembers what it admitted.
+  // Calls CheckFence, and on success records `token` as the highest.
   absl::Status Admit(FencingToken token);
 
-  // Starts a new generation at `token`: a person has decided.
+  // Makes `token` the highest without a check. Call it once an operator has
+  // decided to accept a new generation.
   void Adopt(FencingToken token);
 
   std::optional<FencingToken> highest() const { return highest_; }

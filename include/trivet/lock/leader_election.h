@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LeaderElection: of all candidates for a role one leads. It is a lock, by the
-// name of the election, that a candidate wants again whenever it has lost it.
+// LeaderElection: elects one leader among the candidates for a role. The leader
+// holds the lock that has the election's name. If it loses the lock, it becomes
+// a candidate again.
 //
 //   Scheduler events;  // Your subclass of LeaderEvents.
 //   LeaderElection election(locks.get(), "scheduler", &events);
 //   election.Campaign();
 //
-//            Campaign                 elected
-//   out of it -------> a candidate -------------> leads
-//       ^                 |    ^     OnElected      |
-//       +---- Resign -----+    +----- OnDeposed ----+
+//          Campaign              OnElected
+//   idle -----------> candidate -----------> leader
+//     ^                 |   ^                  |
+//     +---- Resign -----+   +--- OnDeposed ----+
 //
-// A leader may be deposed and not know it yet, as a lease may be lost. So it
-// asks CheckLeading() before each step, and hands the term, a fencing token, to
-// whatever it writes to.
+// A leader can be deposed before it is notified. Call CheckLeading() before
+// each step, and pass the term, a fencing token, with every write.
 //
-// LeaderObserver tells who leads, whether it is a candidate or not.
+// LeaderObserver reports the current leader. Any process can use it.
 //
 // Thread safety: both are thread-safe.
 
@@ -40,49 +40,52 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// What a candidate is told: on the executor, one at a time, with no lock held.
-// Each election is followed by a deposition or by a Resign of its own. Do the
-// leader's work elsewhere: until an event returns, no callback of the client
-// runs, so nobody hears of a deposition.
+// A candidate's callbacks. They run on the executor, one at a time, with no
+// mutex held. Each OnElected is followed by OnDeposed, unless the leader
+// resigns first. Do the leader's work elsewhere: a running callback delays all
+// other callbacks of the LockClient, including OnDeposed.
 class TRIVET_EXPORT LeaderEvents {
  public:
   virtual ~LeaderEvents() = default;
 
-  // Leads from now on, or did until a moment ago: see CheckLeading.
+  // The candidate became the leader. It may already have been deposed again;
+  // see CheckLeading.
   virtual void OnElected(FencingToken term) = 0;
 
-  // Does not lead any more, and is a candidate again.
+  // The leader lost its lease and is a candidate again.
   virtual void OnDeposed(absl::Status why) = 0;
 
-  // Is no candidate any more: the backend, or the name of the election, will
-  // not do. Errors as of LockClient::LockAsync.
+  // The campaign ended because of a permanent backend error or an invalid
+  // election name. See LockClient::LockAsync for the codes.
   virtual void OnCampaignFailed(absl::Status why) = 0;
 };
 
 class TRIVET_EXPORT LeaderElection {
  public:
-  // Owns neither; both must outlive it.
+  // Does not own `client` or `events`; both must outlive the election.
   LeaderElection(LockClient* client, std::string election,
                  LeaderEvents* events);
 
-  // Resigns without waiting for the answer. When it has returned no event is
-  // told any more; it waits for one that is being told on another thread.
+  // Resigns without waiting for the backend. Waits for a callback that is
+  // running on another thread. No callback starts afterwards.
   ~LeaderElection();
   LeaderElection(const LeaderElection&) = delete;
   LeaderElection& operator=(const LeaderElection&) = delete;
 
-  // Becomes a candidate, until Resign. Does nothing if it is one, or leads.
+  // Becomes a candidate until Resign. Does nothing in a candidate or leader.
   void Campaign();
 
-  // Is no candidate any more, and does not lead from the call on; OnDeposed is
-  // not told. `done` as of Lease::ReleaseAsync, and after an event that is
-  // being told meanwhile; inside the call if it did not lead.
+  // Ends the campaign, and any leadership, immediately. Does not call
+  // OnDeposed. In a leader, `done` behaves as in Lease::ReleaseAsync and runs
+  // after any LeaderEvents callback in progress. Otherwise it runs inside this
+  // call.
   void ResignAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status Resign();  // REQUIRES: executor->MayBlock().
 
-  // OK if it certainly leads at this moment; otherwise kFailedPrecondition, and
-  // why not. No I/O. term(): of value 0, which every gate refuses, where it
-  // does not lead.
+  // CheckLeading returns OK if this candidate is certainly the leader now, and
+  // otherwise kFailedPrecondition with the reason. term() returns the leader's
+  // fencing token; in a non-leader its value is 0, which every gate refuses.
+  // Neither does I/O.
   absl::Status CheckLeading() const;
   FencingToken term() const;
 
@@ -91,22 +94,23 @@ class TRIVET_EXPORT LeaderElection {
   std::shared_ptr<Impl> impl_;
 };
 
-// Asks the backend again and again who holds the lock of an election.
+// Polls the backend for the leader of an election.
 class TRIVET_EXPORT LeaderObserver {
  public:
-  // nullopt: nobody leads. An error: the backend does not tell, at this moment,
-  // or never (kUnimplemented), and then it is not asked any more.
+  // nullopt if there is no leader, or the error of LockBackend::Inspect.
+  // Polling continues after every error except kUnimplemented.
   using Leader = absl::StatusOr<std::optional<LeaseHolder>>;
   using OnChange = absl::AnyInvocable<void(const Leader& leader)>;
 
-  // Owns neither pointer; both must outlive it. Calls `on_change` on the
-  // executor, one at a time: when it is known who leads, and when that changes.
-  // Between two questions it waits for `interval`. REQUIRES: interval > 0.
+  // Calls `on_change` with the first result and with every change, on the
+  // executor, one call at a time. Waits for `interval` between polls. Does not
+  // own `executor` or `backend`; both must outlive the observer.
+  // REQUIRES: interval > 0.
   LeaderObserver(Executor* executor, LockBackend* backend, std::string election,
                  absl::Duration interval, OnChange on_change);
 
-  // When it has returned `on_change` is not called any more; it waits for a
-  // call on another thread.
+  // Waits for an `on_change` call that is running on another thread. No call
+  // starts afterwards.
   ~LeaderObserver();
   LeaderObserver(const LeaderObserver&) = delete;
   LeaderObserver& operator=(const LeaderObserver&) = delete;

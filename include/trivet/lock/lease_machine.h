@@ -1,39 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LeaseMachine: the life of one lease, as a pure state machine.
+// LeaseMachine: the lifecycle of one lease, as a pure state machine.
 //
-//              granted                          renewed
-//  kAcquiring -----------> kHeld <-----------------------------+
-//    ^    | refused,         | | |  at renew time: ask for more |
-//    |    v error            | | +------------------------------+
-//   kWaiting                 | |
-//    | gives up              | | validity ran out, or renewal refused
-//    v            release    | v
-//  kReleasing <--------------+ kLost                       (terminal)
-//    | answered, or the ttl has passed
-//    v
-//  kReleased                                               (terminal)
+//               granted
+//   kAcquiring ---------> kHeld (renews periodically)
+//     ^    | refused,      |  |
+//     |    v error         |  | validity ended, or renewal refused
+//    kWaiting              |  v
+//     | gives up           | kLost (terminal)
+//     v           release  |
+//   kReleasing <-----------+
+//     | reply, or the ttl has passed
+//     v
+//   kReleased (terminal)
 //
-// The rules. Each is asserted where it can be, and each has a test that carries
-// its number:
+// Invariants, asserted where possible. Test names carry these labels.
 //
-//   L1  Validity counts from the moment a request was *sent*:
-//       sent + granted_ttl / clock_rate_bound - margin. A grant that an earlier
-//       request, whose answer is unknown, may have made is confirmed by a
-//       renewal before it is believed.
-//   L2  At or after the end of validity the first effect of any step is Lost.
-//       Lost is final.
-//   L3  One lease id per acquisition, repeated on every retry: one machine is
-//       one lease id.
-//   L4  An unknown outcome is never "free" and never "held": ask again, or
-//       release. Giving up also releases.
+//   L1  Validity counts from the moment a request was *sent*. It ends at sent +
+//       granted_ttl / clock_rate_bound - margin. If an earlier request with an
+//       unknown outcome may have created the grant, a renewal confirms the
+//       grant before the lease counts as held.
+//   L2  Any step at or after the end of validity first enters kLost, which is
+//       final.
+//   L3  One machine is one acquisition. All its retries use the same lease id.
+//   L4  An unknown outcome counts as neither "free" nor "held": the machine
+//       retries or releases. Giving up also releases.
 //   L5  A grant that arrives after giving up, releasing or losing is released.
-//       A late reply never extends past loss. The first token is kept.
-//   L6  Hints (MaybeFreed) may be lost, late, doubled or spurious.
-//   L7  Renews at min(renew_after, granted_ttl / 3), so that two renewals fit
-//       into the validity. Renewing never shortens. A renewal that answers with
-//       another token means Lost.
-//   L8  Being refused a renewal or a release is survived.
+//       A late reply never revives a lost lease. The first token is kept.
+//   L6  Hints (MaybeFreed) may be lost, late, duplicated or spurious.
+//   L7  The machine renews after min(renew_after, granted_ttl / 3), so two
+//       attempts fit into the validity. A renewal never shortens the validity.
+//       A renewal that returns a different token loses the lease.
+//   L8  A refused renewal leads to kLost, and a refused release to kReleased.
 //
 // No I/O, no clock, no threads, no virtual calls. Thread-compatible.
 
@@ -72,13 +70,13 @@ TRIVET_EXPORT std::string_view ToString(LeaseState state);
 
 class TRIVET_EXPORT LeaseMachine {
  public:
-  // --- What can happen -----------------------------------------------------
-  struct Started {  // REQUIRES: once, first.
+  // --- Events ----------------------------------------------------------------
+  struct Started {  // REQUIRES: is the first event, and occurs once.
     MonotonicTime give_up_at;
-    bool wait = true;  // False: the first answer is final.
+    bool wait = true;  // If false, makes one attempt only.
   };
-  struct Cancelled {};         // Nobody wants it any more, unless it is held.
-  struct ReleaseRequested {};  // Nobody wants it any more.
+  struct Cancelled {};         // Stops acquiring; keeps a held lease.
+  struct ReleaseRequested {};  // Stops acquiring, or releases.
   struct Ticked {};
   struct Acquired {
     uint64_t request;
@@ -96,17 +94,17 @@ class TRIVET_EXPORT LeaseMachine {
   using Event = std::variant<Started, Cancelled, ReleaseRequested, Ticked,
                              Acquired, Renewed, Released, MaybeFreed>;
 
-  // --- What the machine wants done ------------------------------------------
+  // --- Effects ---------------------------------------------------------------
   enum class Method { kAcquire, kRenew, kRelease, kAwaitRelease };
   struct Request {
     uint64_t id;
     Method method;
-    MonotonicTime deadline;  // For the backend: nobody waits longer.
+    MonotonicTime deadline;  // The deadline to pass to the backend.
   };
   struct Effects {
     std::vector<Request> requests;      // Pass to the backend.
-    std::optional<LeaseState> entered;  // Tell the owner,
-    absl::Status why;                   // and why, if it is over.
+    std::optional<LeaseState> entered;  // The new state, if it changed.
+    absl::Status why;                   // Why the wait or the lease ended.
 
     void Clear();
   };
@@ -114,12 +112,12 @@ class TRIVET_EXPORT LeaseMachine {
   // REQUIRES: options.Validate().ok().
   LeaseMachine(const LeaseOptions& options, uint64_t jitter_seed);
 
-  // Advances by one event. Perform the effects of a step in any order, or lose
-  // them in a crash: safety still holds.
+  // Processes one event. The caller may perform the effects in any order, or
+  // lose them in a crash, without affecting safety.
   // REQUIRES: `now` does not decrease from step to step.
   void Step(MonotonicTime now, Event&& event, Effects* effects);
 
-  // Step(Ticked{}) is due no later than this. InfiniteFuture: never.
+  // Returns when the next Ticked event is due, or InfiniteFuture if none is.
   MonotonicTime NextWakeup() const;
 
   LeaseState state() const { return state_; }
@@ -128,8 +126,9 @@ class TRIVET_EXPORT LeaseMachine {
   // The lease may be relied on strictly before this. InfinitePast unless held.
   MonotonicTime valid_until() const { return valid_until_; }
 
-  // Over, and every request was answered: the machine may be forgotten.
-  bool Finished() const { return IsOver() && unanswered_ == 0; }
+  // Returns true if the state is terminal and every request has had its reply.
+  // The machine can then be discarded.
+  bool Finished() const { return IsTerminal() && unanswered_ == 0; }
 
  private:
   struct Sent {
@@ -137,10 +136,10 @@ class TRIVET_EXPORT LeaseMachine {
     MonotonicTime at;
   };
   struct Reply;
-  bool IsWanted() const;  // Not held yet, and not given up.
-  bool IsOver() const;
+  bool IsPending() const;  // Not held yet, and not given up.
+  bool IsTerminal() const;
 
-  void PassTime(Effects* effects);
+  void HandleTimers(Effects* effects);
   void On(Started&& event, Effects* effects);
   void On(Cancelled&& event, Effects* effects);
   void On(ReleaseRequested&& event, Effects* effects);
@@ -153,17 +152,17 @@ class TRIVET_EXPORT LeaseMachine {
   void OnConfirmReply(const Reply& reply, Effects* effects);
   void OnRenewReply(const Reply& reply, Effects* effects);
 
-  uint64_t Ask(Method method, MonotonicTime deadline, Effects* effects);
-  void AskAndWait(Effects* effects);
-  MonotonicTime Answered(uint64_t request);
-  void Failed(const absl::Status& error, Effects* effects);
-  void TryAgainLater(Effects* effects);
+  uint64_t Send(Method method, MonotonicTime deadline, Effects* effects);
+  void SendNext(Effects* effects);
+  MonotonicTime CompleteRequest(uint64_t request);
+  void HandleError(const absl::Status& error, Effects* effects);
+  void ScheduleRetry(Effects* effects);
   MonotonicTime ValidUntil(const Reply& reply) const;
   bool IsUsable(const Reply& reply) const;
   void Hold(const Reply& reply, Effects* effects);
   void Extend(const Reply& reply);
   void StartRelease(absl::Status why, Effects* effects);
-  void AskToRelease(Effects* effects);
+  void SendRelease(Effects* effects);
   void Lose(absl::Status why, Effects* effects);
   void Enter(LeaseState state, absl::Status why, Effects* effects);
 
@@ -174,23 +173,23 @@ class TRIVET_EXPORT LeaseMachine {
   FencingToken token_;
   MonotonicTime valid_until_ = MonotonicTime::InfinitePast();
   absl::Duration renew_every_;
-  absl::Status so_far_;  // What giving up now would say.
+  absl::Status last_error_;  // Reported if the wait or the lease ends now.
 
   MonotonicTime now_ = MonotonicTime::InfinitePast();
-  MonotonicTime act_at_ = MonotonicTime::InfiniteFuture();    // Ask, time out.
+  MonotonicTime act_at_ = MonotonicTime::InfiniteFuture();    // Send, time out.
   MonotonicTime limit_at_ = MonotonicTime::InfiniteFuture();  // State ends.
 
   bool wait_ = true;
-  bool doubtful_ = false;      // An Acquire with unknown outcome may grant.
-  bool confirming_ = false;    // Asking by Renew whether such a grant stands.
-  bool awaiting_ = false;      // A hint was asked for.
-  uint32_t attempts_ = 0;      // Without success, for the backoff.
+  bool in_doubt_ = false;      // An Acquire had an unknown outcome.
+  bool confirming_ = false;    // Confirming a grant with Renew (L1).
+  bool awaiting_ = false;      // An AwaitRelease is outstanding.
+  uint32_t attempts_ = 0;      // Consecutive failures, for the backoff.
   uint32_t unanswered_ = 0;    // Requests that have had no reply.
-  uint64_t asked_ = 0;         // Requests so far; also the id of the last.
-  uint64_t current_ = 0;       // The one waited for; 0: none.
-  uint64_t held_from_ = 0;     // The one that brought the lease.
-  uint64_t release_from_ = 0;  // The first that no grant has overtaken.
-  std::vector<Sent> sent_;     // The newest unanswered.
+  uint64_t last_request_ = 0;  // Request ids count from 1.
+  uint64_t current_ = 0;       // The awaited request, or 0.
+  uint64_t held_from_ = 0;     // The request that led to kHeld.
+  uint64_t release_from_ = 0;  // Earlier releases do not count (L5).
+  std::vector<Sent> sent_;     // The newest unanswered requests.
 };
 
 }  // namespace v0_1

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LeaseOptions: how long a lease is, and how it is kept.
+// LeaseOptions: a lease's duration and its renewal and retry schedule.
 //
 //   sent   renew_after        2 * renew_after            ttl / rate - margin
 //     |---------|-------------------|--------------------------|
 //     held      first renewal       second, if that failed     Lost
 //
-// Thread safety: a value.
+// Thread safety: thread-compatible value type.
 
 #ifndef TRIVET_LOCK_LEASE_OPTIONS_H_
 #define TRIVET_LOCK_LEASE_OPTIONS_H_
@@ -19,26 +19,28 @@ namespace trivet {
 inline namespace v0_1 {
 
 struct TRIVET_EXPORT LeaseOptions {
-  // What is asked of the backend; how long others wait if this process dies.
+  // The lease duration to request from the backend. If this process dies, other
+  // clients wait for the lease to expire.
   absl::Duration ttl = absl::Seconds(15);
 
   // A lease is renewed this long after it was granted or renewed, or after a
   // third of the ttl that was granted, if that is earlier.
   absl::Duration renew_after = absl::Seconds(5);
 
-  // A request without an answer for this long is repeated. While a lease is
-  // held, the time between two renewals if that is shorter.
+  // A request is retried if it has no reply after this long. While the lease is
+  // held, the renewal interval is used instead if it is shorter.
   absl::Duration request_timeout = absl::Seconds(2);
 
-  // Jittered exponential backoff between attempts, and between looks at a lock
-  // that someone else holds.
+  // Bounds of the jittered exponential backoff between retries, and between
+  // polls of a lock that another client holds.
   absl::Duration retry_min = absl::Milliseconds(50);
   absl::Duration retry_max = absl::Seconds(2);
 
   // Upper bound on how much faster the backend's clock may run than ours.
   double clock_rate_bound = 1.01;
 
-  // Taken off every validity: covers a backend that rounds to milliseconds.
+  // Subtracted from every validity, because a backend may round to
+  // milliseconds.
   absl::Duration margin = absl::Milliseconds(1);
 
   // kInvalidArgument unless every duration is positive and finite (margin may

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LeaseSet: several locks, all of them or none.
+// LeaseSet: acquires several locks, all or none.
 //
 //   absl::StatusOr<LeaseSet> both =
 //       LockAll(locks.get(), {"account/7", "account/3"}, absl::Seconds(30));
@@ -8,12 +8,12 @@
 //   Transfer(both->fencing_token("account/3"),
 //            both->fencing_token("account/7"));
 //
-// The locks are taken one after another in the order of their names, so two
-// that want the same locks do not wait for each other. That holds among those
-// who use LockAll: whoever waits here while it holds another lock may still.
+// LockAll takes the locks one at a time, sorted by name, so LockAll calls do
+// not deadlock with each other. A caller that already holds another lock can
+// still deadlock.
 //
-// A lease of the set may be lost alone, as any lease: CheckHeld tells. Then the
-// others go on until the set is released.
+// Each lease in the set can be lost separately, which CheckHeld reports. The
+// other leases stay held until the set is released.
 
 #ifndef TRIVET_LOCK_LEASE_SET_H_
 #define TRIVET_LOCK_LEASE_SET_H_
@@ -35,34 +35,34 @@
 namespace trivet {
 inline namespace v0_1 {
 
-class LockAllCall;  // Behind LockAllAsync.
+class LockAllCall;  // Implements LockAllAsync.
 
 // Holds its locks until released or destroyed. Move-only; a moved-from set
-// holds nothing. Must not outlive its LockClient. Thread-safe, as Lease.
+// holds nothing. Must not outlive its LockClient. Thread-safe.
 class TRIVET_EXPORT LeaseSet {
  public:
   LeaseSet(LeaseSet&&) noexcept = default;
   LeaseSet& operator=(LeaseSet&&) noexcept = default;
-  ~LeaseSet() = default;  // Releases without waiting for the answers.
+  ~LeaseSet() = default;  // Releases without waiting for the backend.
 
-  // In the order of the locks' names.
+  // Sorted by lock name.
   const std::vector<Lease>& leases() const { return leases_; }
 
-  // Of the lease on `lock`; of value 0, which every gate refuses, if the set
-  // has none.
+  // Returns the token for `lock`. If `lock` is not in the set, the token's
+  // value is 0, which every gate refuses.
   FencingToken fencing_token(std::string_view lock) const;
 
-  // OK if all are certainly held at this moment; otherwise why one is not.
-  // ValidFor: how long all can still be relied on.
+  // CheckHeld returns the first error of Lease::CheckHeld, or OK if all leases
+  // are certainly held now. ValidFor returns the shortest Lease::ValidFor.
   absl::Status CheckHeld() const;
   absl::Duration ValidFor() const;
 
-  // Calls `on_lost` once, on the executor, with the reason, if ever one of them
-  // is lost; as Lease's.
+  // Like Lease::OnLost. Calls `on_lost` once, for the first lease that is lost.
   void OnLost(absl::AnyInvocable<void(absl::Status why) &&> on_lost);
 
-  // Releases all. `done` gets the first error, as Lease's, when all have been
-  // answered. From the call on none is held.
+  // Releases all leases; none counts as held after this call. When every
+  // release has completed, `done` receives OK or the first error of
+  // Lease::ReleaseAsync.
   void ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status Release();  // REQUIRES: executor->MayBlock().
 
@@ -72,11 +72,11 @@ class TRIVET_EXPORT LeaseSet {
   std::vector<Lease> leases_;
 };
 
-// Ends the wait of the LockAllAsync that returned it, with kCancelled. Does
-// nothing once that has been called back. May outlive the client.
+// A handle that cancels a LockAllAsync call, which then fails with kCancelled.
+// Cancel does nothing once the call has completed. May outlive the client.
 class TRIVET_EXPORT LockAllWaiting {
  public:
-  LockAllWaiting() = default;  // For nothing.
+  LockAllWaiting() = default;  // Cancel does nothing.
   void Cancel();
 
  private:
@@ -88,11 +88,12 @@ class TRIVET_EXPORT LockAllWaiting {
 
 using LockAllDone = absl::AnyInvocable<void(absl::StatusOr<LeaseSet>) &&>;
 
-// Waits up to `timeout` for all of `locks`, each of which counts once however
-// often it stands there; zero: one attempt for each. On any error, also when
-// one was lost while others were waited for (kUnavailable), all are given back.
-// kInvalidArgument: `locks` is empty. Others as LockClient::LockAsync's, of the
-// lock that they name.
+// Waits up to `timeout` in total for all of `locks`, ignoring duplicates. A
+// zero timeout makes one attempt per lock. On any error, releases the locks
+// already acquired.
+//   kInvalidArgument  `locks` is empty.
+//   kUnavailable      One lease was lost during the wait for another.
+// Other errors come from LockClient::LockAsync for one of the locks.
 TRIVET_EXPORT LockAllWaiting LockAllAsync(LockClient* client,
                                           std::vector<std::string> locks,
                                           absl::Duration timeout,

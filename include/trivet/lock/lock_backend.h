@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LockBackend: where leases live. Implement this to put trivet locks on a store
-// trivet does not know.
+// LockBackend: the interface to a store of leases. Implement it to run trivet's
+// locks on another store.
 //
-//   LeaseMachine (when to ask)  --Acquire, Renew, Release-->  LockBackend
-//                               <--grant, refusal, error----  (who holds it)
+//   LeaseMachine  --Acquire, Renew, Release-->  LockBackend
+//   (policy)      <--grant, refusal, error----  (lock state)
 //
-// A backend is dumb: no timers of its own for leases, no retries, no policy. It
-// is the only authority on who holds a lock and on when a lease runs out, and
-// it measures `ttl` on its own clock. Contract, which the tests try line by
-// line on every backend that comes with trivet, and on liars that must fail:
+// A backend has no renewal timers, retries or policy. It is the only authority
+// on a lock's holder and a lease's expiry, and it measures `ttl` on its own
+// clock. The conformance suite tests each clause of this contract on every
+// backend in trivet:
 //
 //   Exclusive    At most one lease per lock is live at any moment of the
 //                backend's clock.
@@ -49,9 +49,9 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// What identifies one acquisition. `lease_id` is unique in the world and not
-// guessable: trivet draws a fresh one from the kernel for each acquisition and
-// repeats it on every retry. `owner` is for people.
+// Identifies one acquisition. `lease_id` is globally unique and unguessable:
+// trivet draws a random one from the kernel for each acquisition and repeats it
+// on every retry. `owner` is a human-readable label.
 struct LeaseKey {
   std::string lock;
   std::string lease_id;
@@ -59,22 +59,22 @@ struct LeaseKey {
 };
 
 struct LeaseGrant {
-  FencingToken token;          // Meaningful as far as Traits().fence says.
-  absl::Duration granted_ttl;  // What the backend really gave; may be longer.
+  FencingToken token;          // As reliable as Traits().fence states.
+  absl::Duration granted_ttl;  // May exceed the requested ttl.
 };
 
-// Who holds a lock. An owner is what the holder said of itself, and empty where
-// a foreign client holds the lock, in which case its token is 0.
+// The holder of a lock. `owner` is the holder's LeaseKey::owner. If a client
+// other than trivet holds the lock, `owner` is empty and the token is 0.
 struct LeaseHolder {
   std::string owner;
   FencingToken token;
 };
 
-// What kind of backend this is. Constant for its life.
+// A backend's guarantees and limits. They are constant for its lifetime.
 struct LockBackendTraits {
   FenceStrength fence = FenceStrength::kNone;
   bool fair = false;      // First come, first served.
-  bool notifies = false;  // AwaitRelease tells; otherwise the client polls.
+  bool notifies = false;  // Implements AwaitRelease; else clients only poll.
   absl::Duration ttl_min = absl::ZeroDuration();
   absl::Duration ttl_max = absl::InfiniteDuration();
   size_t lock_name_max = 512;  // Bytes; any byte value is allowed in a name.
@@ -89,39 +89,42 @@ class TRIVET_EXPORT LockBackend {
 
   virtual LockBackendTraits Traits() const = 0;
 
-  // `done` is called exactly once, on any thread, possibly inside the call, but
-  // never with a lock of the backend's held, and before the backend's
-  // destructor returns. `key` is valid until then. An error means the outcome
-  // is unknown. Being refused is not an error: it is a value, std::nullopt or
-  // false. After `deadline` nobody waits for the answer; what was asked may
-  // still happen.
+  // Rules for every method that takes a Done callback:
+  //   * `done` is called exactly once, before the backend's destructor returns.
+  //     It may run on any thread or inside the call, but never with one of the
+  //     backend's mutexes held.
+  //   * The caller keeps `key` valid until `done` is called.
+  //   * An error means that the outcome is unknown. A refusal is not an error:
+  //     it is std::nullopt or false.
+  //   * The caller stops waiting at `deadline`. The request may still take
+  //     effect later.
 
-  // Takes the lock if it is free. nullopt: someone else holds it.
+  // Takes the lock if it is free. Reports nullopt if another lease holds it.
   virtual void Acquire(const LeaseKey& key, absl::Duration ttl,
                        MonotonicTime deadline,
                        Done<std::optional<LeaseGrant>> done) = 0;
 
-  // Extends a live lease to `ttl` from now. nullopt: this lease has ended.
+  // Extends a live lease to `ttl` from now. Reports nullopt if it has ended.
   virtual void Renew(const LeaseKey& key, absl::Duration ttl,
                      MonotonicTime deadline,
                      Done<std::optional<LeaseGrant>> done) = 0;
 
-  // Ends the lease, or gives up its place in the queue. Ending a lease that has
-  // ended is fine: true.
+  // Ends the lease, or removes it from the queue. Reports true also if the
+  // lease had already ended.
   virtual void Release(const LeaseKey& key, MonotonicTime deadline,
                        Done<bool> done) = 0;
 
   // Calls `done` at most once, when `key.lock` may have become free for this
-  // lease_id. A hint: late, for nothing or never is allowed, and locks must
-  // still work. Release of the same lease_id ends the wait. Only called where
-  // Traits().notifies, and after a refusal; the default does nothing.
+  // lease_id. The call is a hint: it may be late, spurious or missing. Release
+  // of the same lease_id ends the wait. Clients call this only after a refusal,
+  // and only if Traits().notifies. The default does nothing.
   virtual void AwaitRelease(const LeaseKey& key,
                             absl::AnyInvocable<void() &&> done);
 
-  // Who holds `key.lock`, for people and for observers; nobody else is in
-  // `key`. nullopt: nobody. It may have changed when the answer comes, and a
-  // lease that has run out may still be shown by a backend that compares no
-  // clocks: never act upon it. kUnimplemented, by default: it cannot tell.
+  // Reports the holder of `key.lock`, or nullopt if the lock is free. Ignores
+  // the other fields of `key`. Use the result for monitoring only: it may be
+  // stale on arrival, and a backend without a clock may report an expired
+  // lease. The default reports kUnimplemented.
   virtual void Inspect(const LeaseKey& key, MonotonicTime deadline,
                        Done<std::optional<LeaseHolder>> done);
 

@@ -10,24 +10,25 @@
 //                       lease->fencing_token());  // the store checks it
 //                                                 // ~Lease gives it back
 //
-// A Lease is deliberately not a std::mutex-like guard. It can be lost while you
-// hold it; ask CheckHeld() before each step and hand fencing_token() to every
-// resource you touch.
+// Unlike a mutex, a Lease can be lost while you hold it. Call CheckHeld()
+// before each step and pass fencing_token() to every resource that you write
+// to.
 //
-// Callbacks run on the executor, one at a time, never inside the call that
-// takes them. Blocking forms crash where !executor->MayBlock().
+// Callbacks run on the executor, one at a time, and never inside the call that
+// takes them, except as noted below. Blocking methods abort the process if
+// !executor->MayBlock().
 //
-// Destruction of a LockClient: acquisitions and releases that are unfinished
-// are called back with kCancelled first, on the destroying thread. Locks that
-// were asked for are given up without waiting for the answer. When the
-// destructor has returned no callback runs and no host interface is called any
-// more. It waits only for a callback that runs on another thread, never for
-// I/O, and may run inside a callback. What a callback asks of the client from
-// then on is answered with kCancelled inside the call.
+// Destroying a LockClient completes pending acquisitions and releases with
+// kCancelled, on the destroying thread. A request made from one of those
+// callbacks fails with kCancelled inside the call. The destructor sends a
+// release for every requested lock, but never waits for I/O. It waits only for
+// a callback that is running on another thread, and may itself run inside a
+// callback. After it returns, the client calls no callback and no host
+// interface.
 //
-// After fork() the child holds nothing: its copies of leases are not held and
-// have no token, its copy of a client refuses, inside the call, and sends
-// nothing for the parent. Create a new client in the child.
+// After fork(), the child's copies of leases are not held and have token 0. Its
+// copy of a client sends nothing, and fails requests with kFailedPrecondition
+// inside the call. Create a new client in the child.
 //
 // Thread safety: LockClient and Lease are thread-safe.
 
@@ -62,26 +63,28 @@ class TRIVET_EXPORT Lease {
   Lease(const Lease&) = delete;
   Lease& operator=(const Lease&) = delete;
 
-  // Releases without waiting for the answer; the LockClient carries it on.
+  // Starts a release, which the LockClient completes in the background.
   ~Lease();
 
   std::string_view lock_name() const;
   FencingToken fencing_token() const;
 
-  // OK if the lease is certainly held at this moment; otherwise
-  // kFailedPrecondition, and why not. Cheap: no I/O. ValidFor: how long it can
-  // still be relied on without renewal.
+  // CheckHeld returns OK if the lease is certainly held now, and otherwise
+  // kFailedPrecondition with the reason. ValidFor returns how long the lease
+  // stays valid without another renewal. Neither does I/O.
   absl::Status CheckHeld() const;
   absl::Duration ValidFor() const;
 
-  // Calls `on_lost` once, on the executor, with the reason, if the lease is
-  // ever lost; soon, if it already is. Losing is final: take the lock again. A
-  // later call replaces what has not been called yet.
+  // Calls `on_lost` once, on the executor, if the lease is or has already been
+  // lost. A loss is final: acquire the lock again to continue. A later call
+  // replaces a callback that has not been triggered yet.
   void OnLost(absl::AnyInvocable<void(absl::Status why) &&> on_lost);
 
-  // Releases; `done` with OK also when the lease had already ended.
-  // kUnavailable: no answer; it runs out by itself. From the call on the lease
-  // is not held. A moved-from lease calls `done` inside the call.
+  // Releases the lease, which no longer counts as held after this call. `done`
+  // receives OK, also if the lease had already ended. If the backend does not
+  // confirm the release, `done` receives kUnavailable or the backend's
+  // permanent error, and the lease is left to expire. A moved-from lease calls
+  // `done` inside this call.
   void ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status Release();  // REQUIRES: executor->MayBlock().
 
@@ -95,7 +98,7 @@ class TRIVET_EXPORT Lease {
 struct LockClientOptions {
   LeaseOptions lease;
 
-  // The weakest fence that will do: kMonotonic for tokens that guard data.
+  // The weakest acceptable fence. Use kMonotonic if the tokens protect data.
   FenceStrength require_fence = FenceStrength::kNone;
 };
 
@@ -105,11 +108,11 @@ class TRIVET_EXPORT LockClient {
   using TryLockDone =
       absl::AnyInvocable<void(absl::StatusOr<std::optional<Lease>>) &&>;
 
-  // Ends the wait of the LockAsync that returned it, with kCancelled. Does
-  // nothing once that has been called back. May outlive the client.
+  // A handle that cancels a LockAsync call, which then fails with kCancelled.
+  // Cancel does nothing once the call has completed. May outlive the client.
   class TRIVET_EXPORT Waiting {
    public:
-    Waiting() = default;  // For nothing.
+    Waiting() = default;  // Cancel does nothing.
     void Cancel();
 
    private:
@@ -120,29 +123,33 @@ class TRIVET_EXPORT LockClient {
   };
 
   // Does not own `executor` or `backend`; both must outlive the client. `owner`
-  // names this process in the store, for people: 1 to 512 bytes.
-  // kInvalidArgument: options or owner. kFailedPrecondition: the backend's
-  // fence is weaker than require_fence.
+  // is a human-readable label for this process in the store, of 1 to 512 bytes.
+  //   kInvalidArgument     `options` or `owner` is invalid, or the ttl is
+  //                        outside the backend's limits.
+  //   kFailedPrecondition  The backend's fence is weaker than require_fence.
   static absl::StatusOr<std::unique_ptr<LockClient>> Create(
       Executor* executor, LockBackend* backend, std::string owner,
       LockClientOptions options);
   ~LockClient();
 
-  // Waits up to `timeout` for `lock`; zero: as TryLock. kDeadlineExceeded:
-  // someone else kept it. kUnavailable: the backend did not answer in time.
-  // kInvalidArgument: the name is not 1 to Traits().lock_name_max bytes, or
-  // `timeout` is negative. What the backend says will not change
-  // (kPermissionDenied, kDataLoss, ...) ends the wait as it is.
+  // Waits up to `timeout` for `lock`. A zero timeout makes one attempt.
+  //   kDeadlineExceeded  Another lease still held the lock.
+  //   kUnavailable       The backend failed or did not reply in time.
+  //   kInvalidArgument   The name is not 1 to Traits().lock_name_max bytes, or
+  //                      `timeout` is negative.
+  // A permanent backend error, such as kPermissionDenied or kDataLoss, ends the
+  // wait at once and keeps its code.
   Waiting LockAsync(std::string_view lock, absl::Duration timeout,
                     LockDone done);
   absl::StatusOr<Lease> Lock(std::string_view lock, absl::Duration timeout);
 
-  // One attempt. nullopt: someone else holds it. Errors as of LockAsync.
+  // Makes one attempt. The result is nullopt if another lease holds the lock.
+  // Other errors are those of LockAsync.
   void TryLockAsync(std::string_view lock, TryLockDone done);
   absl::StatusOr<std::optional<Lease>> TryLock(std::string_view lock);
 
  private:
-  friend class Lease;  // Whose Session talks to Impl.
+  friend class Lease;  // Lease::Session uses Impl.
   friend class LockAllCall;
   class Impl;
   explicit LockClient(std::shared_ptr<Impl> impl);

@@ -19,8 +19,8 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// Tasks under way hold it weakly, so they find nothing once the transport is
-// gone.
+// Delivery tasks hold weak pointers, so they do nothing after the transport is
+// destroyed.
 class InProcessTransport::Impl {
  public:
   explicit Impl(Executor* executor) : executor_(executor) {}

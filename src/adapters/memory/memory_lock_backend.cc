@@ -37,33 +37,33 @@ constexpr size_t kBytesMax = 512;
 
 using Hint = absl::AnyInvocable<void() &&>;
 
-// A lease, or a place in the queue.
+// A lease or a queue entry.
 struct Claim {
   std::string lease_id;
   MonotonicTime until;
-  std::string owner;    // Of a lease.
-  Hint hint = nullptr;  // Of a place: wanted when the lock may be free.
+  std::string owner;
+  Hint hint = nullptr;  // A waiter's AwaitRelease callback.
 };
 
 struct Lock {
-  uint64_t ordinal = 0;  // Of its first use: turns at equal times go by it.
+  uint64_t ordinal = 0;  // Order of first use; breaks ties between expiries.
   uint64_t last_token = 0;
   uint64_t token = 0;  // The holder's.
   std::optional<Claim> holder;
   std::list<Claim> queue;
-  MonotonicTime turn_at = MonotonicTime::InfiniteFuture();
+  MonotonicTime expiry = MonotonicTime::InfiniteFuture();
 
   bool IsHeldBy(const std::string& lease_id) const {
     return holder.has_value() && holder->lease_id == lease_id;
   }
-  std::list<Claim>::iterator PlaceOf(const std::string& lease_id) {
-    return std::find_if(queue.begin(), queue.end(), [&](const Claim& place) {
-      return place.lease_id == lease_id;
+  std::list<Claim>::iterator FindWaiter(const std::string& lease_id) {
+    return std::find_if(queue.begin(), queue.end(), [&](const Claim& waiter) {
+      return waiter.lease_id == lease_id;
     });
   }
 
-  // When time alone next changes who is to be told.
-  MonotonicTime NextTurn() const {
+  // Returns when the next expiry may require a notification.
+  MonotonicTime NextExpiry() const {
     if (queue.empty()) return MonotonicTime::InfiniteFuture();
     return holder.has_value() ? holder->until : queue.front().until;
   }
@@ -71,8 +71,8 @@ struct Lock {
 
 }  // namespace
 
-// Every operation is one Turn on one lock: time passes, the operation acts, and
-// then the first of the queue is told if the lock is free.
+// Every operation is one Update of one lock: it removes expired claims, applies
+// the operation, and notifies the head of the queue if the lock is free.
 class MemoryLockBackend::Impl
     : public std::enable_shared_from_this<MemoryLockBackend::Impl> {
  public:
@@ -86,18 +86,19 @@ class MemoryLockBackend::Impl
   void Close();
 
  private:
-  // What a turn leaves to be done without the mutex.
-  struct Rest {
-    std::vector<Hint> hints;  // To give.
+  // The work that an update leaves for after the mutex is unlocked.
+  struct Deferred {
+    std::vector<Hint> hints;  // To post.
     MonotonicTime arm = MonotonicTime::InfiniteFuture();
     std::list<Claim> ended;  // To destroy.
   };
 
-  void BeginTurn(MonotonicTime now, Lock* lock, Rest* rest);
-  void EndTurn(Lock* lock, Rest* rest) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RemoveExpired(MonotonicTime now, Lock* lock, Deferred* deferred);
+  void ScheduleWakeups(Lock* lock, Deferred* deferred)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   template <typename Act>
-  void Turn(const std::string& name, Act act);
-  void Finish(Rest rest);
+  void Update(const std::string& name, Act act);
+  void RunDeferred(Deferred deferred);
   void OnTimer(MonotonicTime when);
 
   Executor* const executor_;
@@ -106,49 +107,49 @@ class MemoryLockBackend::Impl
   absl::Mutex mu_;
   std::unordered_map<std::string, Lock> locks_ ABSL_GUARDED_BY(mu_);
   std::vector<Lock*> by_ordinal_ ABSL_GUARDED_BY(mu_);
-  // When time alone ends something that a queue waits for, and of which lock.
-  std::set<std::pair<MonotonicTime, uint64_t>> turns_ ABSL_GUARDED_BY(mu_);
+  // The next expiry and the ordinal of each lock that has waiters.
+  std::set<std::pair<MonotonicTime, uint64_t>> expiries_ ABSL_GUARDED_BY(mu_);
   MonotonicTime armed_at_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfiniteFuture();
 };
 
-// Ends what has run out by `now`.
-void MemoryLockBackend::Impl::BeginTurn(MonotonicTime now, Lock* lock,
-                                        Rest* rest) {
+void MemoryLockBackend::Impl::RemoveExpired(MonotonicTime now, Lock* lock,
+                                            Deferred* deferred) {
   if (lock->holder.has_value() && lock->holder->until <= now) {
     lock->holder.reset();
   }
-  for (auto place = lock->queue.begin(); place != lock->queue.end();) {
-    const auto next = std::next(place);
-    if (place->until <= now) {
-      rest->ended.splice(rest->ended.end(), lock->queue, place);
+  for (auto waiter = lock->queue.begin(); waiter != lock->queue.end();) {
+    const auto next = std::next(waiter);
+    if (waiter->until <= now) {
+      deferred->ended.splice(deferred->ended.end(), lock->queue, waiter);
     }
-    place = next;
+    waiter = next;
   }
 }
 
-// In line: only the first of the queue is told.
-void MemoryLockBackend::Impl::EndTurn(Lock* lock, Rest* rest) {
+// Notifies only the head of the queue ("In line"), and schedules the next
+// expiry.
+void MemoryLockBackend::Impl::ScheduleWakeups(Lock* lock, Deferred* deferred) {
   if (!lock->holder.has_value() && !lock->queue.empty()) {
     Hint hint = std::exchange(lock->queue.front().hint, nullptr);
-    if (hint != nullptr) rest->hints.push_back(std::move(hint));
+    if (hint != nullptr) deferred->hints.push_back(std::move(hint));
   }
-  const MonotonicTime turn_at = lock->NextTurn();
-  if (turn_at != lock->turn_at) {
-    turns_.erase({lock->turn_at, lock->ordinal});
-    lock->turn_at = turn_at;
-    if (turn_at != MonotonicTime::InfiniteFuture()) {
-      turns_.insert({turn_at, lock->ordinal});
+  const MonotonicTime expiry = lock->NextExpiry();
+  if (expiry != lock->expiry) {
+    expiries_.erase({lock->expiry, lock->ordinal});
+    lock->expiry = expiry;
+    if (expiry != MonotonicTime::InfiniteFuture()) {
+      expiries_.insert({expiry, lock->ordinal});
     }
   }
-  if (turns_.empty() || turns_.begin()->first >= armed_at_) return;
-  armed_at_ = rest->arm = turns_.begin()->first;
+  if (expiries_.empty() || expiries_.begin()->first >= armed_at_) return;
+  armed_at_ = deferred->arm = expiries_.begin()->first;
 }
 
 template <typename Act>
-void MemoryLockBackend::Impl::Turn(const std::string& name, Act act) {
+void MemoryLockBackend::Impl::Update(const std::string& name, Act act) {
   const MonotonicTime now = executor_->Now();
-  Rest rest;
+  Deferred deferred;
   {
     const internal::MutexLock guard(&mu_);
     Lock& lock = locks_[name];
@@ -156,15 +157,15 @@ void MemoryLockBackend::Impl::Turn(const std::string& name, Act act) {
       by_ordinal_.push_back(&lock);
       lock.ordinal = by_ordinal_.size();
     }
-    BeginTurn(now, &lock, &rest);
-    act(now, lock, rest);
-    EndTurn(&lock, &rest);
+    RemoveExpired(now, &lock, &deferred);
+    act(now, lock, deferred);
+    ScheduleWakeups(&lock, &deferred);
   }
-  Finish(std::move(rest));
+  RunDeferred(std::move(deferred));
 }
 
-void MemoryLockBackend::Impl::Finish(Rest rest) {
-  for (Hint& hint : rest.hints) {
+void MemoryLockBackend::Impl::RunDeferred(Deferred deferred) {
+  for (Hint& hint : deferred.hints) {
     executor_->Post(
         [weak = weak_from_this(), hint = std::move(hint)]() mutable {
           const auto self = weak.lock();
@@ -173,52 +174,53 @@ void MemoryLockBackend::Impl::Finish(Rest rest) {
           self->gate_.Leave();
         });
   }
-  if (rest.arm == MonotonicTime::InfiniteFuture()) return;
-  executor_->PostAt(rest.arm, [weak = weak_from_this(), when = rest.arm] {
-    const auto self = weak.lock();
-    if (self == nullptr || !self->gate_.Enter()) return;
-    self->OnTimer(when);
-    self->gate_.Leave();
-  });
+  if (deferred.arm == MonotonicTime::InfiniteFuture()) return;
+  executor_->PostAt(deferred.arm,
+                    [weak = weak_from_this(), when = deferred.arm] {
+                      const auto self = weak.lock();
+                      if (self == nullptr || !self->gate_.Enter()) return;
+                      self->OnTimer(when);
+                      self->gate_.Leave();
+                    });
 }
 
 void MemoryLockBackend::Impl::OnTimer(MonotonicTime when) {
   const MonotonicTime now = executor_->Now();
-  Rest rest;
+  Deferred deferred;
   {
     const internal::MutexLock guard(&mu_);
     if (when == armed_at_) armed_at_ = MonotonicTime::InfiniteFuture();
-    while (!turns_.empty() && turns_.begin()->first <= now) {
-      Lock* const lock = by_ordinal_[turns_.begin()->second - 1];
-      BeginTurn(now, lock, &rest);
-      EndTurn(lock, &rest);
+    while (!expiries_.empty() && expiries_.begin()->first <= now) {
+      Lock* const lock = by_ordinal_[expiries_.begin()->second - 1];
+      RemoveExpired(now, lock, &deferred);
+      ScheduleWakeups(lock, &deferred);
     }
-    // The last turn may have been of a lock with nothing more to wait for.
-    if (!turns_.empty() && turns_.begin()->first < armed_at_) {
-      armed_at_ = rest.arm = turns_.begin()->first;
+    // Rearms even if no lock was due.
+    if (!expiries_.empty() && expiries_.begin()->first < armed_at_) {
+      armed_at_ = deferred.arm = expiries_.begin()->first;
     }
   }
-  Finish(std::move(rest));
+  RunDeferred(std::move(deferred));
 }
 
 std::optional<LeaseGrant> MemoryLockBackend::Impl::Acquire(const LeaseKey& key,
                                                            absl::Duration ttl) {
   std::optional<LeaseGrant> grant;
-  Turn(key.lock, [&](MonotonicTime now, Lock& lock, Rest& rest) {
-    const auto place = lock.PlaceOf(key.lease_id);
+  Update(key.lock, [&](MonotonicTime now, Lock& lock, Deferred& deferred) {
+    const auto waiter = lock.FindWaiter(key.lease_id);
     if (lock.IsHeldBy(key.lease_id)) {
       lock.holder->until = std::max(lock.holder->until, now + ttl);
       grant = LeaseGrant{{0, lock.token}, ttl};
     } else if (lock.holder.has_value() ||
-               (!lock.queue.empty() && place != lock.queue.begin())) {
-      if (place == lock.queue.end()) {
+               (!lock.queue.empty() && waiter != lock.queue.begin())) {
+      if (waiter == lock.queue.end()) {
         lock.queue.push_back({key.lease_id, now + ttl, key.owner});
       } else {
-        place->until = std::max(place->until, now + ttl);
+        waiter->until = std::max(waiter->until, now + ttl);
       }
     } else {
-      if (place != lock.queue.end()) {
-        rest.ended.splice(rest.ended.end(), lock.queue, place);
+      if (waiter != lock.queue.end()) {
+        deferred.ended.splice(deferred.ended.end(), lock.queue, waiter);
       }
       lock.holder = Claim{key.lease_id, now + ttl, key.owner};
       lock.token = ++lock.last_token;
@@ -231,7 +233,7 @@ std::optional<LeaseGrant> MemoryLockBackend::Impl::Acquire(const LeaseKey& key,
 std::optional<LeaseGrant> MemoryLockBackend::Impl::Renew(const LeaseKey& key,
                                                          absl::Duration ttl) {
   std::optional<LeaseGrant> grant;
-  Turn(key.lock, [&](MonotonicTime now, Lock& lock, Rest&) {
+  Update(key.lock, [&](MonotonicTime now, Lock& lock, Deferred&) {
     if (!lock.IsHeldBy(key.lease_id)) {
       return;
     }
@@ -242,23 +244,23 @@ std::optional<LeaseGrant> MemoryLockBackend::Impl::Renew(const LeaseKey& key,
 }
 
 void MemoryLockBackend::Impl::Release(const LeaseKey& key) {
-  Turn(key.lock, [&](MonotonicTime, Lock& lock, Rest& rest) {
+  Update(key.lock, [&](MonotonicTime, Lock& lock, Deferred& deferred) {
     if (lock.IsHeldBy(key.lease_id)) lock.holder.reset();
-    const auto place = lock.PlaceOf(key.lease_id);
-    if (place != lock.queue.end()) {
-      rest.ended.splice(rest.ended.end(), lock.queue, place);
+    const auto waiter = lock.FindWaiter(key.lease_id);
+    if (waiter != lock.queue.end()) {
+      deferred.ended.splice(deferred.ended.end(), lock.queue, waiter);
     }
   });
 }
 
 void MemoryLockBackend::Impl::Await(const LeaseKey& key, Hint hint) {
-  Turn(key.lock, [&](MonotonicTime, Lock& lock, Rest& rest) {
-    const auto place = lock.PlaceOf(key.lease_id);
-    if (place == lock.queue.end()) {
-      rest.hints.push_back(std::move(hint));  // Not in line: ask again.
+  Update(key.lock, [&](MonotonicTime, Lock& lock, Deferred& deferred) {
+    const auto waiter = lock.FindWaiter(key.lease_id);
+    if (waiter == lock.queue.end()) {
+      deferred.hints.push_back(std::move(hint));  // Not queued: retry now.
     } else {
-      // The hint that was there is destroyed with the argument, unlocked.
-      std::swap(place->hint, hint);
+      // The swap destroys the previous hint outside the mutex.
+      std::swap(waiter->hint, hint);
     }
   });
 }
@@ -266,7 +268,7 @@ void MemoryLockBackend::Impl::Await(const LeaseKey& key, Hint hint) {
 std::optional<LeaseHolder> MemoryLockBackend::Impl::Inspect(
     const LeaseKey& key) {
   std::optional<LeaseHolder> holder;
-  Turn(key.lock, [&](MonotonicTime, Lock& lock, Rest&) {
+  Update(key.lock, [&](MonotonicTime, Lock& lock, Deferred&) {
     if (!lock.holder.has_value()) return;
     holder = LeaseHolder{lock.holder->owner, {0, lock.token}};
   });
@@ -275,16 +277,16 @@ std::optional<LeaseHolder> MemoryLockBackend::Impl::Inspect(
 
 void MemoryLockBackend::Impl::Close() {
   gate_.Close();
-  Rest rest;
+  Deferred deferred;
   const internal::MutexLock guard(&mu_);
   for (Lock* const lock : by_ordinal_) {
-    rest.ended.splice(rest.ended.end(), lock->queue);
+    deferred.ended.splice(deferred.ended.end(), lock->queue);
   }
 }
 
 // --- MemoryLockBackend -------------------------------------------------------
 
-// Not from make_shared: timers hold weak pointers, which would pin it.
+// Avoids make_shared: weak pointers in timers would pin the memory.
 MemoryLockBackend::MemoryLockBackend(Executor* executor)
     : impl_(new Impl(executor)) {}
 

@@ -34,8 +34,8 @@ namespace {
 
 constexpr size_t kMembersMin = 3;
 
-// Rounds are looked through for old ones when there are twice as many as were
-// left the last time, and at least so many.
+// Expired rounds are pruned when the map has doubled since the last pruning and
+// has at least this many entries.
 constexpr size_t kRoundsMin = 64;
 
 using Grant = std::optional<LeaseGrant>;
@@ -43,16 +43,16 @@ using Reply = absl::StatusOr<Grant>;
 
 enum class Method { kAcquire, kRenew, kRelease };
 
-absl::Status Gone() {
+absl::Status BackendDestroyedError() {
   return absl::UnavailableError("the backend is being destroyed");
 }
 
 }  // namespace
 
-// Every call is asked of all members, and decided by what they say:
+// Every call is sent to all members and decided by their replies:
 //
-//   Start -> Ask, member by member -> OnAnswer -> Judge -> Decide -> Finish
-//                                     OnTimer -----------'
+//   Start -> Broadcast -> OnReply -> Tally -> Decide -> Finish
+//                         OnTimer ------------^
 class QuorumLockBackend::Impl
     : public internal::ForkGuard,
       public std::enable_shared_from_this<QuorumLockBackend::Impl> {
@@ -73,18 +73,18 @@ class QuorumLockBackend::Impl
  private:
   using Name = std::pair<std::string, std::string>;  // Lock and lease id.
 
-  // One attempt at a lease, until it is released. Once it has ended nobody is
-  // asked to grant it, and nothing that is answered counts as granted.
+  // One attempt at a lease, until its release. After a round has ended, it
+  // sends no more Acquires and late replies do not count as grants.
   struct Round {
     Name name;
-    LeaseKey key;                    // As the members know it.
-    absl::Duration ttl;              // The longest that was asked for.
-    std::vector<size_t> unanswered;  // How many Acquires, by member.
-    size_t undecided = 0;            // Calls,
-    size_t acquires = 0;             // and how many of them are Acquires.
-    // A majority's word stands until then.
+    LeaseKey key;                    // The key sent to the members.
+    absl::Duration ttl;              // The longest requested.
+    std::vector<size_t> unanswered;  // Outstanding Acquires per member.
+    size_t undecided = 0;            // Undecided calls.
+    size_t acquires = 0;             // Undecided Acquire calls.
+    // When the majority's grant expires.
     MonotonicTime until = MonotonicTime::InfinitePast();
-    MonotonicTime forget_at = MonotonicTime::InfinitePast();
+    MonotonicTime prune_at = MonotonicTime::InfinitePast();
     bool ended = false;
   };
   using RoundPtr = std::shared_ptr<Round>;
@@ -96,7 +96,7 @@ class QuorumLockBackend::Impl
     MonotonicTime sent_at;
     MonotonicTime deadline;
     uint64_t number = 0;
-    Done<Grant> done;  // Of whoever takes the call out of `waiting_`.
+    Done<Grant> done;  // Run by the thread that erases it from `waiting_`.
     bool decided = false;
     size_t agreed = 0;
     size_t refused = 0;
@@ -106,7 +106,7 @@ class QuorumLockBackend::Impl
   };
   using CallPtr = std::shared_ptr<Call>;
 
-  // What a decision leaves to be done without the mutex.
+  // The work that a decision leaves for after the mutex is unlocked.
   struct Decision {
     CallPtr call;
     Reply reply;
@@ -116,13 +116,13 @@ class QuorumLockBackend::Impl
   bool Enter() { return !IsForked() && gate_.Enter(); }
   RoundPtr RoundOf(Method method, const LeaseKey& key, absl::Duration ttl,
                    MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void ForgetOldRounds(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  CallPtr Admit(Method method, const LeaseKey& key, absl::Duration ttl,
-                MonotonicTime deadline, Done<Grant>* done);
-  void AskAll(const CallPtr& call);
-  void Ask(const CallPtr& call, size_t member);
-  void OnAnswer(const CallPtr& call, size_t member, const Reply& reply);
-  std::optional<Reply> Judge(const Call& call, MonotonicTime now) const
+  void PruneRounds(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  CallPtr RegisterCall(Method method, const LeaseKey& key, absl::Duration ttl,
+                       MonotonicTime deadline, Done<Grant>* done);
+  void Broadcast(const CallPtr& call);
+  void Send(const CallPtr& call, size_t member);
+  void OnReply(const CallPtr& call, size_t member, const Reply& reply);
+  std::optional<Reply> Tally(const Call& call, MonotonicTime now) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Decision Decide(const CallPtr& call, Reply reply, MonotonicTime now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -130,7 +130,7 @@ class QuorumLockBackend::Impl
   void ReleaseOn(const RoundPtr& round, size_t member, MonotonicTime now);
   void Arm(MonotonicTime when);
   void OnTimer(MonotonicTime when);
-  absl::Status Unknown(const Call& call, const char* why) const;
+  absl::Status UnknownOutcome(const Call& call, const char* why) const;
 
   Executor* const executor_;
   const std::vector<LockBackend*> members_;
@@ -138,7 +138,7 @@ class QuorumLockBackend::Impl
   const LockBackendTraits traits_;
   internal::CallGate gate_;
 
-  absl::Mutex mu_;  // Also of what is in rounds and calls.
+  absl::Mutex mu_;  // Also guards the fields of Round and Call.
   std::map<Name, RoundPtr> rounds_ ABSL_GUARDED_BY(mu_);
   size_t rounds_max_ ABSL_GUARDED_BY(mu_) = kRoundsMin;
   std::map<std::pair<MonotonicTime, uint64_t>, CallPtr> waiting_
@@ -152,15 +152,15 @@ void QuorumLockBackend::Impl::Start(Method method, const LeaseKey& key,
                                     absl::Duration ttl, MonotonicTime deadline,
                                     Done<Grant> done) {
   if (IsForked()) return std::move(done)(CheckNotForked());
-  absl::Status sound = internal::CheckLease(traits_, key, ttl);
-  if (!sound.ok()) return std::move(done)(std::move(sound));
+  absl::Status valid = internal::CheckLease(traits_, key, ttl);
+  if (!valid.ok()) return std::move(done)(std::move(valid));
   const auto self = shared_from_this();  // `done` may destroy the backend.
-  if (!gate_.Enter()) return std::move(done)(Gone());
-  const CallPtr call = Admit(method, key, ttl, deadline, &done);
+  if (!gate_.Enter()) return std::move(done)(BackendDestroyedError());
+  const CallPtr call = RegisterCall(method, key, ttl, deadline, &done);
   if (call == nullptr) {
     std::move(done)(std::nullopt);
   } else {
-    AskAll(call);
+    Broadcast(call);
     bool decided;
     {
       const internal::MutexLock lock(&mu_);
@@ -171,9 +171,9 @@ void QuorumLockBackend::Impl::Start(Method method, const LeaseKey& key,
   gate_.Leave();
 }
 
-// The call, with `done` in it. nullptr: there is nothing to ask for; there is
-// no such lease.
-QuorumLockBackend::Impl::CallPtr QuorumLockBackend::Impl::Admit(
+// Registers a call and moves `done` into it. Returns nullptr, leaving `done`
+// intact, if there is no lease to renew or release.
+QuorumLockBackend::Impl::CallPtr QuorumLockBackend::Impl::RegisterCall(
     Method method, const LeaseKey& key, absl::Duration ttl,
     MonotonicTime deadline, Done<Grant>* done) {
   const MonotonicTime now = executor_->Now();
@@ -195,8 +195,8 @@ QuorumLockBackend::Impl::CallPtr QuorumLockBackend::Impl::Admit(
     round->ended = true;
   } else {
     round->ttl = std::max(round->ttl, ttl);
-    // Longer than members have it, so that a late release finds it.
-    round->forget_at = std::max(round->forget_at, now + 2 * ttl);
+    // Outlasts the members' leases, so a late Release still finds the round.
+    round->prune_at = std::max(round->prune_at, now + 2 * ttl);
   }
   return call;
 }
@@ -209,7 +209,7 @@ QuorumLockBackend::Impl::RoundPtr QuorumLockBackend::Impl::RoundOf(
   if (method == Method::kRelease) return there ? found->second : nullptr;
   if (there && !found->second->ended) return found->second;
   if (method == Method::kRenew) return nullptr;
-  ForgetOldRounds(now);
+  PruneRounds(now);
   const auto round = std::make_shared<Round>();
   round->name = name;
   round->key = {key.lock, internal::UniqueId(), key.owner};
@@ -219,13 +219,12 @@ QuorumLockBackend::Impl::RoundPtr QuorumLockBackend::Impl::RoundOf(
   return round;
 }
 
-// Those of whoever never released them. Takes no longer, on average, than to
-// add them took.
-void QuorumLockBackend::Impl::ForgetOldRounds(MonotonicTime now) {
+// Removes expired rounds that were never released, in amortized constant time.
+void QuorumLockBackend::Impl::PruneRounds(MonotonicTime now) {
   if (rounds_.size() < rounds_max_) return;
   for (auto it = rounds_.begin(); it != rounds_.end();) {
     Round& round = *it->second;
-    if (round.undecided > 0 || now < round.forget_at) {
+    if (round.undecided > 0 || now < round.prune_at) {
       ++it;
       continue;
     }
@@ -235,44 +234,46 @@ void QuorumLockBackend::Impl::ForgetOldRounds(MonotonicTime now) {
   rounds_max_ = std::max(kRoundsMin, 2 * rounds_.size());
 }
 
-void QuorumLockBackend::Impl::AskAll(const CallPtr& call) {
+void QuorumLockBackend::Impl::Broadcast(const CallPtr& call) {
   for (size_t member = 0; member < members_.size(); ++member) {
     if (!gate_.IsOpen()) return;
     if (call->method == Method::kAcquire) {
       const internal::MutexLock lock(&mu_);
-      if (call->round->ended) return;  // Members answer inside the call.
+      if (call->round->ended) return;  // An inline reply may have ended it.
       ++call->round->unanswered[member];
     }
-    Ask(call, member);
+    Send(call, member);
   }
 }
 
-void QuorumLockBackend::Impl::Ask(const CallPtr& call, size_t member) {
-  const LeaseKey& key = call->round->key;  // As long as anybody has the call.
-  const auto answer = [weak = weak_from_this(), call,
-                       member](const Reply& reply) {
+void QuorumLockBackend::Impl::Send(const CallPtr& call, size_t member) {
+  const LeaseKey& key = call->round->key;  // Kept alive by `call`.
+  const auto on_reply = [weak = weak_from_this(), call,
+                         member](const Reply& reply) {
     const auto self = weak.lock();
     if (self == nullptr || !self->Enter()) return;
-    self->OnAnswer(call, member, reply);
+    self->OnReply(call, member, reply);
     self->gate_.Leave();
   };
   switch (call->method) {
     case Method::kAcquire:
-      return members_[member]->Acquire(key, call->ttl, call->deadline, answer);
+      return members_[member]->Acquire(key, call->ttl, call->deadline,
+                                       on_reply);
     case Method::kRenew:
-      return members_[member]->Renew(key, call->ttl, call->deadline, answer);
+      return members_[member]->Renew(key, call->ttl, call->deadline, on_reply);
     case Method::kRelease:
-      // Refused or not: it is not held there.
+      // A refusal counts as agreement: the member does not hold the lease.
       return members_[member]->Release(
-          key, call->deadline, [answer](const absl::StatusOr<bool>& released) {
-            if (!released.ok()) return answer(released.status());
-            answer(LeaseGrant{{}, absl::InfiniteDuration()});
+          key, call->deadline,
+          [on_reply](const absl::StatusOr<bool>& released) {
+            if (!released.ok()) return on_reply(released.status());
+            on_reply(LeaseGrant{{}, absl::InfiniteDuration()});
           });
   }
 }
 
-void QuorumLockBackend::Impl::OnAnswer(const CallPtr& call, size_t member,
-                                       const Reply& reply) {
+void QuorumLockBackend::Impl::OnReply(const CallPtr& call, size_t member,
+                                      const Reply& reply) {
   const MonotonicTime now = executor_->Now();
   bool too_late = false;
   std::optional<Decision> decision;
@@ -288,11 +289,11 @@ void QuorumLockBackend::Impl::OnAnswer(const CallPtr& call, size_t member,
     }
     Round& round = *call->round;
     if (call->method == Method::kAcquire) {
-      // A release that was sent before may have overtaken what is answered now.
+      // An earlier Release may have reached the member before this Acquire.
       too_late = --round.unanswered[member] == 0 && round.ended;
     }
     if (!call->decided) {
-      std::optional<Reply> verdict = Judge(*call, now);
+      std::optional<Reply> verdict = Tally(*call, now);
       if (verdict.has_value()) {
         decision = Decide(call, *std::move(verdict), now);
       }
@@ -302,8 +303,8 @@ void QuorumLockBackend::Impl::OnAnswer(const CallPtr& call, size_t member,
   if (decision.has_value()) Finish(*std::move(decision), now);
 }
 
-// What the members' answers come to; nullopt: that is open.
-std::optional<Reply> QuorumLockBackend::Impl::Judge(const Call& call,
+// Returns the call's result, or nullopt if it needs more replies.
+std::optional<Reply> QuorumLockBackend::Impl::Tally(const Call& call,
                                                     MonotonicTime now) const {
   const size_t refusals_max = members_.size() - majority_;
   if (call.method != Method::kRelease && call.round->ended) {
@@ -311,13 +312,13 @@ std::optional<Reply> QuorumLockBackend::Impl::Judge(const Call& call,
   }
   if (call.agreed >= majority_) {
     if (now >= call.sent_at + call.shortest) {
-      return Unknown(call, "a majority granted too late");
+      return UnknownOutcome(call, "a majority granted too late");
     }
     return Reply(LeaseGrant{{}, call.shortest});
   }
   if (call.refused > refusals_max) return Reply(std::nullopt);
   if (call.refused + call.failed > refusals_max) {
-    return Unknown(call, "no majority can agree any more");
+    return UnknownOutcome(call, "no majority can agree any more");
   }
   return std::nullopt;
 }
@@ -340,21 +341,21 @@ QuorumLockBackend::Impl::Decision QuorumLockBackend::Impl::Decide(
   }
   if (call->method == Method::kRenew) return decision;
   --round.acquires;
-  // Another Acquire may still be granted; and what was granted stands, whatever
-  // came of a repeat.
+  // Keep the round if another Acquire may still succeed or an earlier grant is
+  // still valid.
   if (grant.has_value() || round.ended || round.acquires > 0 ||
       now < round.until) {
     return decision;
   }
   round.ended = true;
   for (size_t member = 0; member < members_.size(); ++member) {
-    // The others once they have answered.
+    // OnReply releases the other members when they reply.
     if (round.unanswered[member] == 0) decision.releases.push_back(member);
   }
   return decision;
 }
 
-// Releases come first: whoever is told may ask again at once.
+// Releases before calling `done`, which may retry at once.
 void QuorumLockBackend::Impl::Finish(Decision decision, MonotonicTime now) {
   const CallPtr& call = decision.call;
   for (const size_t member : decision.releases) {
@@ -369,7 +370,7 @@ void QuorumLockBackend::Impl::Finish(Decision decision, MonotonicTime now) {
   std::move(done)(std::move(decision.reply));
 }
 
-// Where it fails, the lease runs out by itself.
+// Best effort: if the release fails, the lease expires.
 void QuorumLockBackend::Impl::ReleaseOn(const RoundPtr& round, size_t member,
                                         MonotonicTime now) {
   if (!gate_.IsOpen()) return;
@@ -377,7 +378,8 @@ void QuorumLockBackend::Impl::ReleaseOn(const RoundPtr& round, size_t member,
                             [round](const absl::StatusOr<bool>&) {});
 }
 
-// One chain of timers: a call that was decided in time leaves none behind.
+// Sets a timer only if `when` is earlier than the pending one, so timers do not
+// accumulate with calls.
 void QuorumLockBackend::Impl::Arm(MonotonicTime when) {
   if (!gate_.IsOpen()) return;
   {
@@ -400,13 +402,13 @@ void QuorumLockBackend::Impl::OnTimer(MonotonicTime when) {
   {
     const internal::MutexLock lock(&mu_);
     if (when == armed_at_) armed_at_ = MonotonicTime::InfiniteFuture();
-    for (const auto& [turn, call] : waiting_) {
-      if (turn.first > now) {
-        next = turn.first;
+    for (const auto& [order, call] : waiting_) {
+      if (order.first > now) {
+        next = order.first;
         break;
       }
-      if (call->decided) continue;  // Another thread is about to tell.
-      Reply reply = Unknown(*call, "no majority agreed in time");
+      if (call->decided) continue;  // Another thread is completing it.
+      Reply reply = UnknownOutcome(*call, "no majority agreed in time");
       if (call->method != Method::kRelease && call->round->ended) {
         reply = std::nullopt;
       }
@@ -417,9 +419,8 @@ void QuorumLockBackend::Impl::OnTimer(MonotonicTime when) {
   Arm(next);
 }
 
-// The error of a call whose outcome is unknown.
-absl::Status QuorumLockBackend::Impl::Unknown(const Call& call,
-                                              const char* why) const {
+absl::Status QuorumLockBackend::Impl::UnknownOutcome(const Call& call,
+                                                     const char* why) const {
   return absl::UnavailableError(absl::StrCat(
       why, ": of ", members_.size(), " members ", call.agreed, " agreed, ",
       call.refused, " refused and ", call.failed, " failed, a majority is ",
@@ -433,7 +434,8 @@ void QuorumLockBackend::Impl::Close() {
     const internal::MutexLock lock(&mu_);
     waiting.swap(waiting_);
   }
-  for (const auto& [turn, call] : waiting) std::move(call->done)(Gone());
+  for (const auto& [order, call] : waiting)
+    std::move(call->done)(BackendDestroyedError());
 }
 
 // --- QuorumLockBackend -------------------------------------------------------
@@ -455,12 +457,12 @@ absl::Status CheckMembers(const std::vector<LockBackend*>& members) {
     if (at == i) continue;
     return absl::InvalidArgumentError(
         absl::StrCat("members[", i, "] is the same backend as members[", at,
-                     "]; each must be another"));
+                     "]; members must be distinct"));
   }
   return absl::OkStatus();
 }
 
-// The strictest of the members'.
+// Returns the strictest limits of all members.
 LockBackendTraits TraitsOf(const std::vector<LockBackend*>& members) {
   LockBackendTraits strictest = members.front()->Traits();
   for (const LockBackend* const member : members) {
@@ -483,21 +485,22 @@ absl::StatusOr<std::unique_ptr<QuorumLockBackend>> QuorumLockBackend::Create(
   if (executor == nullptr) {
     return absl::InvalidArgumentError("executor is nullptr");
   }
-  absl::Status sound = CheckMembers(members);
-  if (!sound.ok()) return sound;
+  absl::Status valid = CheckMembers(members);
+  if (!valid.ok()) return valid;
   const LockBackendTraits traits = TraitsOf(members);
   if (traits.ttl_max < traits.ttl_min ||
       traits.ttl_max <= absl::ZeroDuration()) {
     return absl::InvalidArgumentError(
-        absl::StrCat("there is no ttl that all members take: one takes at "
+        absl::StrCat("no ttl is valid for all members: one requires at "
                      "least ",
                      absl::FormatDuration(traits.ttl_min), ", one at most ",
                      absl::FormatDuration(traits.ttl_max)));
   }
   if (traits.lock_name_max == 0) {
-    return absl::InvalidArgumentError("a member takes no lock names at all");
+    return absl::InvalidArgumentError(
+        "a member accepts no lock names: its lock_name_max is 0");
   }
-  // Not from make_shared: timers and members hold weak pointers.
+  // Avoids make_shared: weak pointers in callbacks would pin the memory.
   return std::unique_ptr<QuorumLockBackend>(new QuorumLockBackend(
       std::shared_ptr<Impl>(new Impl(executor, std::move(members), traits))));
 }
@@ -534,7 +537,7 @@ void QuorumLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
   impl_->Start(Method::kRenew, key, ttl, deadline, std::move(done));
 }
 
-// Whether it was held or had ended already: it is not held.
+// Reports true also if the lease had already ended.
 void QuorumLockBackend::Release(const LeaseKey& key, MonotonicTime deadline,
                                 Done<bool> done) {
   impl_->Start(Method::kRelease, key, impl_->traits().ttl_max, deadline,

@@ -33,7 +33,7 @@ namespace {
 
 constexpr int kThreadsMax = 1024;
 
-absl::Status NoMore(const char* what, int error) {
+absl::Status ExhaustedError(const char* what, int error) {
   return absl::ResourceExhaustedError(std::string("ThreadExecutor: ") + what +
                                       ": " +
                                       std::generic_category().message(error));
@@ -41,10 +41,10 @@ absl::Status NoMore(const char* what, int error) {
 
 }  // namespace
 
-// Workers take tasks from `ready_`. One more thread, the timekeeper, sleeps on
-// a timerfd and moves the tasks of `timers_` over as they come due. A condition
-// variable with a time-out would do without it, but it waits on clocks that
-// stop while the machine is suspended or that somebody can set.
+// Workers take tasks from `ready_`. A timer thread sleeps on a timerfd and
+// moves due tasks from `timers_` to `ready_`. A timed wait on a condition
+// variable would save that thread, but its clocks either stop during suspend or
+// can be set.
 class ThreadExecutor::Impl {
  public:
   absl::Status Start(int threads);
@@ -65,14 +65,14 @@ class ThreadExecutor::Impl {
     uint64_t order;  // Equal times fire in the order posted.
     Task task;
   };
-  // Whether `a` fires after `b`, which makes a heap of the earliest.
+  // Orders the heap with the earliest timer on top.
   static bool Later(const Timer& a, const Timer& b) {
     return a.when != b.when ? a.when > b.when : a.order > b.order;
   }
 
   absl::Status StartThread(void* (*run)(void*));
-  void Work();
-  void KeepTime();
+  void RunWorker();
+  void RunTimers();
   void Arm(MonotonicTime when);
 
   static thread_local const Impl* executor_of_this_thread;
@@ -84,7 +84,7 @@ class ThreadExecutor::Impl {
   std::vector<Timer> timers_ ABSL_GUARDED_BY(mu_);  // A heap by Later.
   uint64_t timers_posted_ ABSL_GUARDED_BY(mu_) = 0;
 
-  int alarm_ = -1;
+  int timer_fd_ = -1;
   std::vector<pthread_t> threads_;
 };
 
@@ -92,26 +92,26 @@ thread_local const ThreadExecutor::Impl*
     ThreadExecutor::Impl::executor_of_this_thread = nullptr;
 
 absl::Status ThreadExecutor::Impl::Start(int threads) {
-  alarm_ = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
-  if (alarm_ < 0) return NoMore("no timer", errno);
+  timer_fd_ = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
+  if (timer_fd_ < 0) return ExhaustedError("cannot create a timerfd", errno);
   absl::Status started = StartThread([](void* self) -> void* {
-    static_cast<Impl*>(self)->KeepTime();
+    static_cast<Impl*>(self)->RunTimers();
     return nullptr;
   });
   for (int i = 0; i < threads && started.ok(); ++i) {
     started = StartThread([](void* self) -> void* {
-      static_cast<Impl*>(self)->Work();
+      static_cast<Impl*>(self)->RunWorker();
       return nullptr;
     });
   }
   return started;
 }
 
-// By pthread_create, because std::thread reports failure by an exception.
+// Uses pthread_create because std::thread throws on failure.
 absl::Status ThreadExecutor::Impl::StartThread(void* (*run)(void*)) {
   pthread_t thread;
   const int error = pthread_create(&thread, nullptr, run, this);
-  if (error != 0) return NoMore("no thread", error);
+  if (error != 0) return ExhaustedError("cannot start a thread", error);
   threads_.push_back(thread);
   return absl::OkStatus();
 }
@@ -124,11 +124,11 @@ void ThreadExecutor::Impl::Stop() {
     stopping_ = true;
     wake_.SignalAll();
   }
-  if (alarm_ >= 0) Arm(MonotonicTime::InfinitePast());
+  if (timer_fd_ >= 0) Arm(MonotonicTime::InfinitePast());
   for (const pthread_t thread : threads_) pthread_join(thread, nullptr);
-  if (alarm_ >= 0) close(alarm_);
+  if (timer_fd_ >= 0) close(timer_fd_);
 
-  // Destroyed here, outside the lock: their destructors may post, in vain.
+  // Destroys the tasks outside the mutex, because their destructors may post.
   std::deque<Task> ready;
   std::vector<Timer> timers;
   const internal::MutexLock lock(&mu_);
@@ -152,7 +152,7 @@ void ThreadExecutor::Impl::PostAt(MonotonicTime when, Task task) {
   if (is_next) Arm(when);
 }
 
-// Makes the alarm ring at `when`, at once if that has passed.
+// Sets the timerfd to fire at `when`, or at once if that has passed.
 void ThreadExecutor::Impl::Arm(MonotonicTime when) {
   const absl::Duration since_origin =
       std::max(when - MonotonicTime(), absl::Nanoseconds(1));
@@ -160,14 +160,15 @@ void ThreadExecutor::Impl::Arm(MonotonicTime when) {
   if (since_origin != absl::InfiniteDuration()) {
     alarm.it_value = absl::ToTimespec(since_origin);
   }
-  const int set = timerfd_settime(alarm_, TFD_TIMER_ABSTIME, &alarm, nullptr);
+  const int set =
+      timerfd_settime(timer_fd_, TFD_TIMER_ABSTIME, &alarm, nullptr);
   TRIVET_INVARIANT(set == 0, "a timer is given a valid time");
 }
 
-void ThreadExecutor::Impl::KeepTime() {
+void ThreadExecutor::Impl::RunTimers() {
   while (true) {
-    uint64_t rings;
-    const ssize_t got = read(alarm_, &rings, sizeof(rings));
+    uint64_t expirations;
+    const ssize_t got = read(timer_fd_, &expirations, sizeof(expirations));
     TRIVET_INVARIANT(got > 0 || errno == EINTR, "a timer can be waited for");
     const internal::MutexLock lock(&mu_);
     if (stopping_) return;
@@ -182,7 +183,7 @@ void ThreadExecutor::Impl::KeepTime() {
   }
 }
 
-void ThreadExecutor::Impl::Work() {
+void ThreadExecutor::Impl::RunWorker() {
   executor_of_this_thread = this;
   while (true) {
     Task task;

@@ -254,7 +254,7 @@ TEST(ThreadExecutor, ReportsThatTheSystemGivesNoMoreDescriptors) {
   GTEST_SKIP() << "the sanitizer needs descriptors of its own to look at types";
 #endif
 #endif
-  EXPECT_TRUE(CreateReports("no timer", RLIMIT_NOFILE, 0));
+  EXPECT_TRUE(CreateReports("cannot create a timerfd", RLIMIT_NOFILE, 0));
 }
 
 // The first thread, and each one more, with those that there are by then.
@@ -266,7 +266,8 @@ TEST(ThreadExecutor, ReportsThatTheSystemGivesNoMoreThreads) {
 #endif
 #endif
   for (rlim_t threads = 1; threads <= 5; ++threads) {
-    EXPECT_TRUE(CreateReports("no thread", RLIMIT_NPROC, threads)) << threads;
+    EXPECT_TRUE(CreateReports("cannot start a thread", RLIMIT_NPROC, threads))
+        << threads;
   }
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// InProcessTransport: envelopes between roles that live in one process.
+// InProcessTransport: a Transport between roles in the same process.
 //
 //   InProcessTransport net(&executor);
 //   net.Register("shard-a",
@@ -8,9 +8,8 @@
 //   net.Send({"bank", "shard-a", "..."});
 //   net.Unregister("shard-a");  // From here on shard_a may be destroyed.
 //
-// Every envelope is delivered by a task of its own on the executor, never
-// inside Send. An envelope to a role that nobody has registered at that moment
-// is dropped, as a network would.
+// Each envelope is delivered by a separate task on the executor, never inside
+// Send. It is dropped if its destination is not registered when that task runs.
 //
 // Thread safety: thread-safe.
 
@@ -31,24 +30,25 @@ inline namespace v0_1 {
 
 class TRIVET_EXPORT InProcessTransport : public Transport {
  public:
-  // Takes one envelope. const, because several threads of the executor may
-  // deliver at once.
+  // Handles one envelope. It is const because several executor threads may call
+  // it concurrently.
   using Receiver = absl::AnyInvocable<void(Envelope envelope) const>;
 
   // Does not own `executor`, which must outlive it.
   explicit InProcessTransport(Executor* executor);
 
-  // Drops what is under way, and waits as Unregister does.
+  // Drops undelivered envelopes and waits for running receivers, like
+  // Unregister.
   ~InProcessTransport() override;
 
-  // Sends what is addressed to `role` to `receiver` from now on, in place of
-  // an earlier receiver, which is unregistered first.
+  // Delivers envelopes for `role` to `receiver` from now on. Unregisters the
+  // previous receiver, if any.
   void Register(std::string role, Receiver receiver);
 
-  // Delivers to `role` no more. When this returns, its receiver is not running
-  // on any other thread: it waits for deliveries that are, so hold no lock that
-  // they need. May be called by the receiver itself. What the receiver captured
-  // may be destroyed a moment later, where the last delivery ran.
+  // Stops delivery to `role` and waits for calls of its receiver on other
+  // threads, so do not hold a mutex that the receiver needs. The receiver
+  // itself may call this. Its captures may be destroyed slightly later, on the
+  // thread of the last delivery.
   void Unregister(std::string_view role);
 
   void Send(Envelope envelope) override;

@@ -1,23 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// MemoryLockBackend: leases in this process. The reference model of what a
-// LockBackend must do, and a real one for the threads of one process.
+// MemoryLockBackend: leases for the threads of one process. It is also the
+// reference implementation of LockBackend.
 //
 //   lock "jobs"   last token 7
 //     holder      lease A, until 12.0 s
-//     queue       lease B, place until 14.5 s    waits for a release
-//                 lease C, place until 13.1 s
+//     queue       lease B, until 14.5 s    notified next
+//                 lease C, until 13.1 s
 //
-// Fair: who is refused is queued, and when the lock is free only the first of
-// the queue is granted it. A place is kept for the ttl that was asked for, and
-// kept longer by asking again. Notifies: the first of the queue is told when
-// the lock is released or runs out, or when the one before it has vanished.
+// The backend is fair: a refused lease is queued, and a free lock is granted
+// only to the head of the queue. A queue entry lasts for the requested ttl, and
+// each repeated Acquire extends it. The head is notified when the lock is
+// released or expires, or when its predecessor leaves the queue of a free lock.
 //
-// Time is the executor's: virtual time works. Tokens rise as long as the object
-// lives: it keeps a few dozen bytes for every lock name it has ever seen. A new
-// object starts at 1 again, so tokens must not outlive it.
+// The backend uses the executor's clock, so it works in virtual time. Tokens
+// increase for the lifetime of the object, which keeps a small record for every
+// lock name it has seen. A new object starts at 1 again, so tokens must not
+// outlive it.
 //
-// Answers come inside the call; hints on the executor.
+// AwaitRelease callbacks run on the executor, and all others inside the call.
 //
 // Thread safety: thread-safe.
 
@@ -42,8 +43,8 @@ class TRIVET_EXPORT MemoryLockBackend : public LockBackend {
   // Does not own `executor`, which must outlive it.
   explicit MemoryLockBackend(Executor* executor);
 
-  // Destroys the hints that were not given. When it has returned, none is given
-  // any more.
+  // Destroys pending AwaitRelease callbacks without calling them. None starts
+  // after the destructor returns.
   ~MemoryLockBackend() override;
 
   LockBackendTraits Traits() const override;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// QuorumLockBackend: leases on a majority of independent backends, so that some
-// of them may be down. For efficiency, not for correctness.
+// QuorumLockBackend: leases on a majority of independent backends, so some of
+// them may be down. Use it to avoid duplicate work, not to protect data.
 //
 //   auto backend = QuorumLockBackend::Create(&executor, {&one, &two, &three});
 //   if (!backend.ok()) return backend.status();
@@ -12,38 +12,40 @@
 //   Release            +--> member 3   silent
 //
 // The algorithm is Redlock (S. Sanfilippo, "Distributed Locks with Redis").
-// Every call goes to all N members at once, and is answered as soon as it is
-// decided: a majority, N / 2 + 1, has agreed, or none can any more. So
-// (N - 1) / 2 members may be dead or slow, and nobody waits for them.
+// Every request goes to all N members at once. It completes as soon as a
+// majority, N / 2 + 1, has agreed or has become impossible. Up to (N - 1) / 2
+// dead or slow members therefore do not delay a grant.
 //
-//   so many refused that there is no majority    nullopt
-//   a majority granted                           a grant, of the shortest ttl
-//     only when that ttl had passed already      kUnavailable
-//   too many failed, or the deadline came        kUnavailable: how many did
+//   a majority granted                       a grant with the shortest ttl
+//   the same, but that ttl has passed        kUnavailable
+//   refusals alone rule out a majority       nullopt
+//   too many failed, or the deadline passed  kUnavailable, with the counts
 //
-// A grant counts from the request, as each of the members' does. A repeated
-// Acquire asks all members again; when it fails, what was granted before stays.
-// Any other Acquire that is not granted is released on every member, also on
-// those that answer later. So that such a release cannot end what is granted
-// next, members know each attempt by a lease id of its own. A renewal needs a
-// majority, and takes nothing on members that have lost the lease.
+// A grant's ttl counts from the request, as on each member. A repeated Acquire
+// goes to all members again; if it fails, the earlier grant stays valid. Any
+// other unsuccessful Acquire is released on every member, including members
+// that reply later. Each attempt uses a new lease id on the members, so such a
+// release cannot end a later grant. A renewal needs a majority, and does not
+// reacquire the lock on members that have lost the lease.
 //
-// What it cannot keep:
-//   Exclusive   ends when members forget: one that loses its leases in a
-//               restart must stay away for a ttl before it answers again.
-//   Fenced      not at all: FenceStrength::kNone. Every token is 0, which every
-//               FencingGate refuses. What must not be written by two needs one
-//               backend with a fence.
-//   A refusal   may also be of several who got in each other's way. Nobody
-//               holds the lock then; ask again after a random while, as
-//               LockClient does.
+// Limits, compared with the LockBackend contract:
+//   Exclusive   Holds only while members keep their data. A member that loses
+//               its leases in a restart must stay offline for one ttl.
+//   Fenced      Not provided: FenceStrength::kNone. Every token is 0, which
+//               every FencingGate refuses. To protect data, use a single
+//               backend with fencing.
 //
-// Waiting is by polling, in no order. Traits() are the strictest of the
-// members'. Errors besides the above: kInvalidArgument (a name or a ttl is out
-// of bounds), kFailedPrecondition (in a forked child).
+// Contenders can split the members between them, so all are refused although
+// the lock has no holder. Retry after a random delay, as LockClient does.
 //
-// Thread safety: thread-safe. Callbacks run inside the call, where a member
-// answers, or on the executor, with no lock held; they may destroy the backend.
+// Waiters poll, and are served in no particular order. Traits() has the
+// strictest limits of all members. Requests also fail with kInvalidArgument if
+// a name or ttl is out of bounds, and with kFailedPrecondition in a forked
+// child.
+//
+// Thread safety: thread-safe. Callbacks run inside the call, on a member's
+// callback thread or on the executor, with no mutex held. They may destroy the
+// backend.
 
 #ifndef TRIVET_ADAPTERS_QUORUM_QUORUM_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_QUORUM_QUORUM_LOCK_BACKEND_H_
@@ -65,17 +67,16 @@ inline namespace v0_1 {
 
 class TRIVET_EXPORT QuorumLockBackend : public LockBackend {
  public:
-  // Does not own its arguments, which must outlive it. The executor is for its
-  // clock, by which deadlines are meant, and for one timer at a time.
-  // kInvalidArgument: there is no executor; fewer than 3 members; one is
-  // nullptr or there twice; or their Traits() leave no ttl or no name that all
-  // of them take.
+  // Does not own its arguments, which must outlive the backend. Deadlines use
+  // the clock and timers of `executor`. Returns kInvalidArgument if `executor`
+  // is null, there are fewer than 3 members, a member is null or duplicated, or
+  // no ttl or lock name is valid for all members.
   static absl::StatusOr<std::unique_ptr<QuorumLockBackend>> Create(
       Executor* executor, std::vector<LockBackend*> members);
 
-  // Answers what is unfinished with kUnavailable; what that asks for again too,
-  // inside the call. When it has returned no member is called any more: what
-  // one grants later is not released, and runs out by itself.
+  // Completes pending requests with kUnavailable. A request made from one of
+  // those callbacks fails the same way, inside the call. No member is called
+  // afterwards, so a member's late grant is left to expire.
   ~QuorumLockBackend() override;
 
   LockBackendTraits Traits() const override;

@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ThreadExecutor: an Executor of a few threads of its own.
+// ThreadExecutor: an Executor backed by a small thread pool.
 //
 //   absl::StatusOr<std::unique_ptr<ThreadExecutor>> executor =
 //       ThreadExecutor::Create();
 //   (*executor)->Post([] { std::puts("on a worker thread"); });
 //
-// For programs that have no event loop or pool of their own; a host that has
-// one implements Executor over it instead. Time is CLOCK_BOOTTIME, for Now()
-// and for timers: it counts while the machine is suspended, and nobody can set
-// it.
+// Use it if your program has no event loop or thread pool; otherwise implement
+// Executor on top of yours. Now() and timers use CLOCK_BOOTTIME, which advances
+// while the machine is suspended and cannot be set.
 //
-// Tasks are taken from one queue, first come first served, so tasks posted by
-// one thread start in the order posted. Timers that are due join the same
-// queue. A task is destroyed on the thread that ran it, right after it ran, and
-// no lock is held while a task runs or is destroyed.
+// Workers take tasks from one FIFO queue, so tasks posted by one thread start
+// in the order posted. Expired timers join the same queue. A task is destroyed
+// right after it runs, on the same thread. No mutex is held while a task runs
+// or is destroyed.
 //
 // Thread safety: thread-safe. After fork() the child has no threads: it must
 // not use the executor.
@@ -33,19 +32,19 @@ namespace trivet {
 inline namespace v0_1 {
 
 struct ThreadExecutorOptions {
-  int threads = 2;  // That run tasks: 1 to 1024. One more waits for timers.
+  int threads = 2;  // Workers, 1 to 1024. Timers use one more thread.
 };
 
 class TRIVET_EXPORT ThreadExecutor : public Executor {
  public:
-  // Starts the threads. kInvalidArgument: options. kResourceExhausted: the
-  // system gave no more threads or descriptors.
+  // Starts the threads. Returns kInvalidArgument for invalid options, and
+  // kResourceExhausted if a thread or file descriptor cannot be created.
   static absl::StatusOr<std::unique_ptr<ThreadExecutor>> Create(
       ThreadExecutorOptions options = {});
 
-  // Waits for the tasks that are running, runs nothing more, and destroys the
-  // tasks that wait. What is posted from then on, by running tasks or by the
-  // destructors of waiting ones, is destroyed at once.
+  // Waits for running tasks, and destroys queued tasks without running them. A
+  // task posted meanwhile, by a running task or by a task's destructor, is
+  // destroyed at once.
   // REQUIRES: not called by one of its own tasks.
   ~ThreadExecutor() override;
 
