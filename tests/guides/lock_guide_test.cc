@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The code shown in src/lock/README.md.
+
+#include <sqlite3.h>
+
+#include <iostream>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/notification.h"
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/backends/open_lock_backend.h"
+#include "trivet/adapters/sqlite/sqlite_fence.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/leader_election.h"
+#include "trivet/lock/lease_set.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+namespace {
+
+constexpr absl::Duration kTimeout = absl::Seconds(30);
+
+absl::Status Exec(sqlite3* db, const char* sql) {
+  return sqlite3_exec(db, sql, nullptr, nullptr, nullptr) == SQLITE_OK
+             ? absl::OkStatus()
+             : absl::UnavailableError(sqlite3_errmsg(db));
+}
+
+// [fence]
+absl::Status WriteReport(sqlite3* db, FencingToken token) {
+  absl::Status status = Exec(db, "BEGIN IMMEDIATE");
+  if (!status.ok()) return status;
+  status = AdmitInSqlite(db, "report", token);
+  if (status.ok()) status = Exec(db, "INSERT INTO report VALUES ('done')");
+  if (status.ok()) status = Exec(db, "COMMIT");
+  if (!status.ok()) Exec(db, "ROLLBACK").IgnoreError();
+  return status;
+}
+// [/fence]
+
+absl::Status RunJob(const std::string& url, sqlite3* db) {
+  // [take]
+  const auto executor = ThreadExecutor::Create();
+  if (!executor.ok()) return executor.status();
+  const auto backend = OpenLockBackend(url, executor->get());
+  if (!backend.ok()) return backend.status();
+  const auto locks =
+      LockClient::Create(executor->get(), backend->get(), "worker-7", {});
+  if (!locks.ok()) return locks.status();
+
+  absl::StatusOr<Lease> lease = (*locks)->Lock("report", absl::Seconds(30));
+  if (!lease.ok()) return lease.status();
+  absl::Status status = WriteReport(db, lease->fencing_token());
+  status.Update(lease->Release());
+  return status;
+  // [/take]
+}
+
+absl::Status RunOneStep(const Lease& lease, sqlite3* db) {
+  // [check]
+  if (absl::Status held = lease.CheckHeld(); !held.ok()) return held;
+  return WriteReport(db, lease.fencing_token());
+  // [/check]
+}
+
+// One database holds both the locks and the report.
+struct LockGuideTest : ::testing::Test {
+  void SetUp() override {
+    ASSERT_EQ(sqlite3_open(path.c_str(), &db), SQLITE_OK);
+    sqlite3_busy_timeout(db, 30'000);
+    ASSERT_EQ(Exec(db, "CREATE TABLE report (line TEXT)"), absl::OkStatus());
+  }
+  void TearDown() override { sqlite3_close(db); }
+
+  std::unique_ptr<LockClient> NewClient(LockClientOptions options = {}) const {
+    options.lease.request_timeout = kTimeout;  // For overloaded machines.
+    return LockClient::Create(executor.get(), backend.get(), "guide", options)
+        .value();
+  }
+
+  int ReportLines() const {
+    sqlite3_stmt* query = nullptr;
+    sqlite3_prepare_v2(db, "SELECT count(*) FROM report", -1, &query, nullptr);
+    EXPECT_EQ(sqlite3_step(query), SQLITE_ROW);
+    const int lines = sqlite3_column_int(query, 0);
+    sqlite3_finalize(query);
+    return lines;
+  }
+
+  TempDir dir{WhereSyncsAreCheap()};
+  std::string path = dir.Sub("locks.db");
+  std::string url = "sqlite://" + path;
+  std::unique_ptr<ThreadExecutor> executor = ThreadExecutor::Create().value();
+  std::unique_ptr<LockBackend> backend =
+      OpenLockBackend(url, executor.get()).value();
+  std::unique_ptr<LockClient> locks = NewClient();
+  sqlite3* db = nullptr;
+};
+
+TEST_F(LockGuideTest, JobWritesAndReleases) {
+  EXPECT_EQ(RunJob(url, db), absl::OkStatus());
+  EXPECT_EQ(ReportLines(), 1);
+  EXPECT_NE(locks->TryLock("report").value(), std::nullopt);
+}
+
+TEST_F(LockGuideTest, LocalFileHasNoSafetyWarnings) {
+  // [warnings]
+  for (const std::string& warning : backend->SafetyWarnings()) {
+    std::cerr << "unsafe lock store: " << warning << "\n";
+  }
+  // [/warnings]
+  EXPECT_TRUE(backend->SafetyWarnings().empty());
+}
+
+TEST_F(LockGuideTest, StaleTokenCannotWrite) {
+  const FencingToken stale =
+      locks->Lock("report", kTimeout).value().fencing_token();
+  ASSERT_EQ(RunJob(url, db), absl::OkStatus());
+  EXPECT_TRUE(absl::IsFailedPrecondition(WriteReport(db, stale)));
+  EXPECT_EQ(ReportLines(), 1);
+}
+
+TEST_F(LockGuideTest, LostLeaseStopsTheWork) {
+  LockClientOptions options;
+  options.lease.renew_after = absl::Milliseconds(50);
+  locks = NewClient(options);
+  Lease lease = locks->Lock("report", kTimeout).value();
+  // [lost]
+  const auto stop = std::make_shared<absl::Notification>();
+  lease.OnLost([stop](const absl::Status& why) {
+    std::cerr << why << "\n";
+    stop->Notify();
+  });
+  // [/lost]
+  EXPECT_EQ(RunOneStep(lease, db), absl::OkStatus());
+
+  // The store loses the lease, so it refuses the next renewal.
+  ASSERT_EQ(Exec(db, "DELETE FROM trivet_lease"), absl::OkStatus());
+  ASSERT_TRUE(stop->WaitForNotificationWithTimeout(kTimeout));
+  EXPECT_TRUE(absl::IsFailedPrecondition(RunOneStep(lease, db)));
+  EXPECT_EQ(ReportLines(), 1);
+}
+
+TEST_F(LockGuideTest, TtlBoundsTheValidity) {
+  // [ttl]
+  LockClientOptions options;
+  options.lease.ttl = absl::Seconds(60);
+  options.lease.renew_after = absl::Seconds(20);
+  // [/ttl]
+  locks = NewClient(options);
+  const Lease lease = locks->Lock("report", kTimeout).value();
+  EXPECT_GT(lease.ValidFor(), absl::Seconds(15));
+  EXPECT_LT(lease.ValidFor(), absl::Seconds(60) / 1.01);
+}
+
+TEST_F(LockGuideTest, LockAllHoldsEveryLock) {
+  // [several]
+  const absl::StatusOr<LeaseSet> accounts =
+      LockAll(locks.get(), {"account/7", "account/3"}, absl::Seconds(30));
+  // [/several]
+  ASSERT_EQ(accounts.status(), absl::OkStatus());
+  for (const char* const name : {"account/3", "account/7"}) {
+    EXPECT_GT(accounts->fencing_token(name).value, 0U);
+    EXPECT_EQ(locks->TryLock(name).value(), std::nullopt);
+  }
+}
+
+struct Scheduler : LeaderEvents {
+  void OnElected(FencingToken) override { elected.Notify(); }
+  void OnDeposed(absl::Status why) override { error = std::move(why); }
+  void OnCampaignFailed(absl::Status why) override { error = std::move(why); }
+
+  absl::Notification elected;
+  absl::Status error;
+};
+
+TEST_F(LockGuideTest, StandbyLeadsAfterResignation) {
+  // [elect]
+  Scheduler scheduler;  // Your subclass of LeaderEvents.
+  LeaderElection election(locks.get(), "scheduler", &scheduler);
+  election.Campaign();
+  // [/elect]
+  ASSERT_TRUE(scheduler.elected.WaitForNotificationWithTimeout(kTimeout));
+  EXPECT_EQ(election.CheckLeading(), absl::OkStatus());
+  const FencingToken first_term = election.term();
+
+  Scheduler standby;
+  LeaderElection second(locks.get(), "scheduler", &standby);
+  second.Campaign();
+  EXPECT_TRUE(absl::IsFailedPrecondition(second.CheckLeading()));
+  EXPECT_EQ(election.Resign(), absl::OkStatus());
+  ASSERT_TRUE(standby.elected.WaitForNotificationWithTimeout(kTimeout));
+  EXPECT_GT(second.term().value, first_term.value);
+  EXPECT_EQ(scheduler.error, absl::OkStatus());
+}
+
+TEST_F(LockGuideTest, CodeShowsWhyTheWaitEnded) {
+  const Lease held = locks->Lock("report", kTimeout).value();
+  EXPECT_EQ(locks->Lock("report", absl::ZeroDuration()).status().code(),
+            absl::StatusCode::kDeadlineExceeded);
+  EXPECT_EQ(locks->Lock("", kTimeout).status().code(),
+            absl::StatusCode::kInvalidArgument);
+}
+
+}  // namespace
+}  // namespace trivet
