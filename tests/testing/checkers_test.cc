@@ -79,7 +79,7 @@ TEST(ProgressChecker, WhatNeverHoldsIsReportedByName) {
   progress.Expect("pigs fly", [] { return false; });
   EXPECT_FALSE(progress.Await(&sim, absl::Seconds(5)));
   EXPECT_THAT(violations.list(),
-              ElementsAre("AC5: it never came to this: pigs fly"));
+              ElementsAre("AC5: timed out waiting until: pigs fly"));
 }
 
 std::vector<uint64_t> Hashes(const std::vector<std::string>& records) {
@@ -138,7 +138,7 @@ TEST_F(LogCheckerTest, FN_AnAppendThatTheClaimSawAnotherOneAtIsReported) {
   Force(1, {"a", "x"}, 2);
   EXPECT_EQ(violations_.ToString(),
             "FN: log l: epoch 1 appended record 2, where the claim of epoch 2 "
-            "had visited another one\n");
+            "had visited a different record\n");
 }
 
 TEST_F(LogCheckerTest, FN_WhatALaterOwnerAppendedIsNotTheDeposedOnes) {
@@ -147,7 +147,7 @@ TEST_F(LogCheckerTest, FN_WhatALaterOwnerAppendedIsNotTheDeposedOnes) {
   Force(2, {"b"}, 1);
   checker_.Claimed(3, 1, {"b"});
   Force(1, {"a"}, 1);
-  EXPECT_THAT(violations_.ToString(), HasSubstr("visited another one"));
+  EXPECT_THAT(violations_.ToString(), HasSubstr("visited a different record"));
 }
 
 TEST_F(LogCheckerTest, FN_TheEpochOfAClaimWhoseVisitFailedStaysClaimed) {
@@ -157,7 +157,7 @@ TEST_F(LogCheckerTest, FN_TheEpochOfAClaimWhoseVisitFailedStaysClaimed) {
   Force(1, {"c"}, 3);  // Told late; how much the claim would have seen is open.
   EXPECT_EQ(violations_.ToString(), "");
   Force(1, {"x"}, 1);
-  EXPECT_THAT(violations_.ToString(), HasSubstr("visited another one"));
+  EXPECT_THAT(violations_.ToString(), HasSubstr("visited a different record"));
   checker_.Claimed(2, 1, {"a", "b"});
   EXPECT_THAT(violations_.ToString(), HasSubstr("epoch 2 was claimed after 2"));
 }

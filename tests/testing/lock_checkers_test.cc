@@ -71,8 +71,8 @@ TEST(FencingChecker, WhereTokensAreMonotonicThereIsOneGeneration) {
   fencing.Admitted("l", {1, 2});
   EXPECT_THAT(
       violations.list(),
-      ElementsAre("Rises: a lease of lock l has the token 1.2, and 0.1 was "
-                  "given before it was asked for",
+      ElementsAre("Rises: a lease of lock l has the token 1.2, but 0.1 was "
+                  "granted before that lease was requested",
                   "Unique: two leases of lock l have the token 1.1",
                   "Fence: lock l admitted a write with token 1.2 after 0.1"));
 }
@@ -91,8 +91,8 @@ TEST(FencingChecker, ATokenBelowWhatWasKnownWhenItWasAskedForIsReported) {
   EXPECT_EQ(violations.ToString(), "");
   fencing.Granted("l", {0, 4}, before);
   EXPECT_THAT(violations.list(),
-              ElementsAre("Rises: a lease of lock l has the token 0.4, and 0.5 "
-                          "was given before it was asked for"));
+              ElementsAre("Rises: a lease of lock l has the token 0.4, but 0.5 "
+                          "was granted before that lease was requested"));
 }
 
 TEST(FencingChecker, AWriteThatIsRefusedForNothingIsReported) {
@@ -104,10 +104,10 @@ TEST(FencingChecker, AWriteThatIsRefusedForNothingIsReported) {
   fencing.Refused("l", {0, 3});
   fencing.Refused("m", {0, 1});
   EXPECT_THAT(violations.list(),
-              ElementsAre("Refused: lock l refused a write with token 0.3, and "
-                          "had admitted no larger one",
-                          "Refused: lock m refused a write with token 0.1, and "
-                          "had admitted no larger one"));
+              ElementsAre("Refused: lock l refused a write with token 0.3 "
+                          "without having admitted a larger token",
+                          "Refused: lock m refused a write with token 0.1 "
+                          "without having admitted a larger token"));
 }
 
 // Says what it is told to say next.
@@ -230,14 +230,15 @@ TEST_F(GrantCheckerTest, AnotherTokenForTheSameLeaseIsReported) {
 TEST_F(GrantCheckerTest, RenewingForAnotherIsReported) {
   Acquire("a", Token(1));
   Renew("b", Token(1));
-  EXPECT_THAT(violations_.ToString(), HasSubstr("b is renewed and does not"));
+  EXPECT_THAT(violations_.ToString(),
+              HasSubstr("b renewed a lease that it does not hold"));
 }
 
 TEST_F(GrantCheckerTest, RenewingWhatRanOutIsReported) {
   Acquire("a", Token(1));
   sim_.RunFor(absl::Seconds(2));
   Renew("a", Token(1));
-  EXPECT_THAT(violations_.ToString(), HasSubstr("a is renewed after it ran"));
+  EXPECT_THAT(violations_.ToString(), HasSubstr("a renewed an expired lease"));
 }
 
 TEST_F(GrantCheckerTest, AnotherTokenForARenewalIsReported) {
@@ -254,8 +255,8 @@ TEST_F(GrantCheckerTest, RefusingToRenewALiveLeaseIsReported) {
   EXPECT_EQ(violations_.ToString(), "");
   Renew("a", std::nullopt);
   EXPECT_THAT(violations_.ToString(),
-              HasSubstr("NotBefore: lock l: a is refused a renewal, and holds "
-                        "it for another 100ms"));
+              HasSubstr("NotBefore: lock l: a is refused a renewal, but its "
+                        "lease lasts another 100ms"));
 }
 
 // Answers when it is told to.

@@ -49,7 +49,7 @@ TEST_F(RingAgreementTest, RingsInOrderOfArrivalAreReported) {
   checker_.Uses("y", "a b",
                 *HashRing::Builder(options).Add("b").Add("a").Build());
   EXPECT_EQ(violations_.ToString(),
-            "Fingerprint: the rings of x and y differ, and both have the "
+            "Fingerprint: the rings of x and y differ, but both have the "
             "members a b\n");
 }
 

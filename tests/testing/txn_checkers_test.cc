@@ -66,7 +66,7 @@ TEST_F(AtomicityTest, AC1_WhoIsCountedOnMustNotAbortThoughItPreparesAgain) {
   Vote("a", Vote::kYes);
   checker_.Committed(kId, "b");
   EXPECT_EQ(violations_.ToString(),
-            "AC1: bank#1/1.7: b commits, and a has aborted\n");
+            "AC1: bank#1/1.7: b commits, but a has aborted\n");
 }
 
 TEST_F(AtomicityTest, WhoVotedReadOnlyBindsNobody) {
@@ -88,7 +88,7 @@ TEST_F(AtomicityTest, WhoseLaterVoteCountedIsBoundByIt) {
   checker_.Committed(kId, "a");
   checker_.Aborted(kId, "b");
   EXPECT_EQ(violations_.ToString(),
-            "AC1: bank#1/1.7: b aborts, and a has committed\n");
+            "AC1: bank#1/1.7: b aborts, but a has committed\n");
 }
 
 TEST_F(AtomicityTest, AC3_WhoLeftAsReadOnlyMustNotCommit) {
@@ -101,7 +101,7 @@ TEST_F(AtomicityTest, AC3_WhoLeftAsReadOnlyMustNotCommit) {
   EXPECT_EQ(violations_.ToString(), "");
   checker_.Committed(kId, "b");
   EXPECT_EQ(violations_.ToString(),
-            "AC3: bank#1/1.7: b commits, and has left as read-only\n");
+            "AC3: bank#1/1.7: b commits after a read-only vote\n");
 }
 
 TEST_F(AtomicityTest, AC3_AVoteThatTheResourceNeverGaveIsReported) {
@@ -114,8 +114,8 @@ TEST_F(AtomicityTest, AC3_AVoteThatTheResourceNeverGaveIsReported) {
   checker_.Counted(other, "a", Vote::kYes);
   checker_.Counted(other, "b", Vote::kReadOnly);
   EXPECT_EQ(violations_.ToString(),
-            "AC3: bank#1/1.8: a is counted for what it never voted\n"
-            "AC3: bank#1/1.8: b is counted for what it never voted\n");
+            "AC3: bank#1/1.8: a never cast the vote that was counted\n"
+            "AC3: bank#1/1.8: b never cast the vote that was counted\n");
 }
 
 TEST_F(AtomicityTest, AC3_CommitAgainstANoThatCountedIsReported) {
@@ -124,7 +124,7 @@ TEST_F(AtomicityTest, AC3_CommitAgainstANoThatCountedIsReported) {
   checker_.Counted(kId, "b", Vote::kNo);
   Vote("b", Vote::kYes);
   checker_.Committed(kId, "a");
-  EXPECT_THAT(violations_.ToString(), HasSubstr("b never voted for it"));
+  EXPECT_THAT(violations_.ToString(), HasSubstr("b did not vote yes"));
 }
 
 TEST_F(AtomicityTest, AC1_CommitBesideAbortIsReportedInEitherOrder) {
@@ -133,7 +133,7 @@ TEST_F(AtomicityTest, AC1_CommitBesideAbortIsReportedInEitherOrder) {
   checker_.Aborted(kId, "b");
   checker_.Committed(kId, "a");
   EXPECT_EQ(violations_.ToString(),
-            "AC1: bank#1/1.7: a commits, and b has aborted\n");
+            "AC1: bank#1/1.7: a commits, but b has aborted\n");
   Violations more;
   AtomicityChecker again(&more);
   again.Voted(kId, "a", Vote::kYes);
@@ -141,7 +141,7 @@ TEST_F(AtomicityTest, AC1_CommitBesideAbortIsReportedInEitherOrder) {
   again.Committed(kId, "a");
   again.Aborted(kId, "b");
   EXPECT_EQ(more.ToString(),
-            "AC1: bank#1/1.7: b aborts, and a has committed\n");
+            "AC1: bank#1/1.7: b aborts, but a has committed\n");
 }
 
 TEST_F(AtomicityTest, AC2_UndoneOrUnpreparedIsReported) {
@@ -151,17 +151,17 @@ TEST_F(AtomicityTest, AC2_UndoneOrUnpreparedIsReported) {
   checker_.Committed(kId, "a");
   checker_.Aborted(kId, "a");
   EXPECT_THAT(violations_.ToString(),
-              HasSubstr("AC2: bank#1/1.7: a aborts what it has committed"));
+              HasSubstr("AC2: bank#1/1.7: a aborts after committing"));
   checker_.Committed(kId, "a");
   EXPECT_THAT(violations_.ToString(),
-              HasSubstr("AC2: bank#1/1.7: a commits what it does not hold"));
+              HasSubstr("AC2: bank#1/1.7: a commits without being prepared"));
 }
 
 TEST_F(AtomicityTest, AC3_CommitWithoutEveryVoteIsReported) {
   Vote("a", Vote::kYes);
   checker_.Committed(kId, "a");
   EXPECT_EQ(violations_.ToString(),
-            "AC3: bank#1/1.7: a commits, and b never voted for it\n");
+            "AC3: bank#1/1.7: a commits, but b did not vote yes\n");
 }
 
 TEST_F(AtomicityTest, P4_PrepareAfterCommitIsReported) {
@@ -198,13 +198,13 @@ TEST_F(ToldTest, CL_ToldBothIsReported) {
 TEST_F(ToldTest, CL_ACommitAgainstWhatWasToldIsReported) {
   checker_.Told(kId, Decision::kAbort);
   checker_.Committed(kId, "a");
-  EXPECT_THAT(violations_.ToString(), HasSubstr("a commits, and a caller"));
+  EXPECT_THAT(violations_.ToString(), HasSubstr("a commits, but a caller"));
 }
 
 TEST_F(ToldTest, CL_AnAbortAgainstWhatWasToldIsReported) {
   checker_.Told(kId, Decision::kCommit);
   checker_.Aborted(kId, "a");
-  EXPECT_THAT(violations_.ToString(), HasSubstr("a aborts, and a caller"));
+  EXPECT_THAT(violations_.ToString(), HasSubstr("a aborts, but a caller"));
 }
 
 TEST_F(ToldTest, CL_ToldCommitAfterAnAbortIsReported) {
@@ -214,7 +214,7 @@ TEST_F(ToldTest, CL_ToldCommitAfterAnAbortIsReported) {
   checker_.Voted(kId, "a", Vote::kYes);  // Too late: the first one counts.
   checker_.Told(kId, Decision::kCommit);
   EXPECT_EQ(violations_.ToString(),
-            "CL: bank#1/1.7: a caller was told commit, and a has aborted\n");
+            "CL: bank#1/1.7: a caller was told commit, but a has aborted\n");
 }
 
 TEST_F(ToldTest, AnOrphanMayBeAbortedAndVoteAgainBeforeACallerIsTold) {
@@ -252,7 +252,8 @@ TEST_F(ToldTest, CL_ACommitThatNobodyWasToldOfIsReported) {
     return !participant.empty();
   };
   checker_.Finish(excused);
-  EXPECT_THAT(violations_.ToString(), HasSubstr("nobody was told, and a has"));
+  EXPECT_THAT(violations_.ToString(),
+              HasSubstr("no outcome was reported, but a has"));
 }
 
 TEST_F(ToldTest, CL_ACoordinatorThatIsGoneTellsNobody) {

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AtomicityChecker: nobody commits while another aborts.
+// AtomicityChecker: checks that all participants of a transaction reach the
+// same valid decision.
 //
-//   AC1  No participant commits what another one aborts.
-//   AC2  What was committed or aborted is never undone, and nothing is
-//        committed that was not prepared.
-//   AC3  Nothing commits unless every participant voted yes or read-only.
-//   P4   Nobody is asked to prepare what it has committed.
+//   AC1  No participant commits a transaction that another one aborts.
+//   AC2  A commit or abort is never undone, and only a prepared transaction
+//        commits.
+//   AC3  A transaction commits only if every participant voted yes or
+//        read-only.
+//   P4   No participant is asked to prepare a transaction it has committed.
 //
-// Tell it what each Resource really does. A participant that voted read-only
-// has left: what it does with the id later binds nobody.
+// Report the actual effects of each Resource to the checker. A participant that
+// voted read-only has left the transaction, so a later abort there does not
+// constrain the others.
 //
 // Thread safety: thread-compatible.
 
@@ -34,23 +37,26 @@ class TRIVET_EXPORT AtomicityChecker {
  public:
   explicit AtomicityChecker(Violations* violations);
 
-  // The participants of a transaction, from whoever sees its id first. Said
-  // again, it changes nothing.
+  // Registers the participants of a transaction. Call it wherever the id is
+  // first seen. Idempotent.
   void Knows(const TxnId& id, const std::vector<std::string>& participants);
 
-  // Resource::Prepare was called, and voted. Nothing is kept after a no.
+  // Asked records a call of Resource::Prepare, and Voted records its result.
+  // After a no vote the participant is not prepared.
   void Asked(const TxnId& id, std::string_view participant);
   void Voted(const TxnId& id, std::string_view participant, Vote::Kind vote);
 
-  // A vote has reached the coordinator that began the transaction: of each
-  // participant the first one counts. Who voted read-only, crashed, and was
-  // asked again may vote otherwise. Where this is told, it is bound by the vote
-  // that counted, which must be one that its resource gave (a no needs none);
-  // where it is not, a read-only vote excuses it for good.
+  // Records that a vote reached the coordinator that began the transaction.
+  // Only the first call for each participant has an effect. A counted yes or
+  // read-only vote must have been reported through Voted; a no vote need not.
+  //
+  // A participant that votes read-only and crashes may vote differently when
+  // asked again. With Counted, the checker holds it to the counted vote.
+  // Without Counted, a read-only vote exempts it permanently.
   void Counted(const TxnId& id, std::string_view participant, Vote::Kind vote);
 
-  // Resource::Apply changed something: it was prepared, and is no more. An
-  // abort of what is unknown changes nothing, and is not told.
+  // Records that Resource::Apply resolved a prepared transaction. Do not report
+  // the abort of an unknown id, which changes nothing.
   void Committed(const TxnId& id, std::string_view participant);
   void Aborted(const TxnId& id, std::string_view participant);
 
@@ -58,11 +64,11 @@ class TRIVET_EXPORT AtomicityChecker {
   struct Branch {
     bool voted_yes = false;
     bool voted_read_only = false;
-    bool left = false;  // By a read-only vote, for all that is known.
+    bool left = false;  // Voted read-only, and no other vote was counted.
     std::optional<Vote::Kind> counted;
     bool prepared = false;
     bool committed = false;
-    bool aborted = false;  // And not prepared again since.
+    bool aborted = false;  // Aborted and not prepared again since.
   };
   using Branches = std::map<std::string, Branch, std::less<>>;
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ExclusionChecker: at no moment do two holders both believe that they hold a
-// lock. That is promised as long as clocks keep within the rate bound.
+// ExclusionChecker: checks that two clients never consider themselves the
+// holder of one lock at the same time. trivet guarantees this as long as clock
+// rates stay within the configured bound.
 //
 //   exclusion.Believes("jobs", "worker-1", [&] {
 //     return lease.CheckHeld().ok();
@@ -30,11 +31,13 @@ class TRIVET_EXPORT ExclusionChecker {
  public:
   explicit ExclusionChecker(Violations* violations) : violations_(violations) {}
 
-  // `held` is asked at every Check() until Forget() of the same holder.
+  // Registers `holder`, replacing an earlier registration for this lock. Every
+  // Check() may call `held`, until Forget() removes the holder.
   void Believes(std::string_view lock, std::string_view holder,
                 std::function<bool()> held);
 
-  // Before what `held` looks at is gone: released, crashed.
+  // Unregisters `holder`. Call it before the state that `held` reads is
+  // destroyed, such as on release or in a crash.
   void Forget(std::string_view lock, std::string_view holder);
 
   void Check();

@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FencingChecker: no write is admitted below a higher token.
+// FencingChecker: checks that fencing tokens increase and that a resource
+// rejects writes with stale tokens.
 //
-//   auto before = fencing.Latest("jobs");    // when a client begins to ask
-//   fencing.Granted("jobs", token, before);  // when it is given a lease
-//   fencing.Admitted("jobs", token);         // when the resource takes a write
-//   fencing.Refused("jobs", token);          // or does not
+//   auto before = fencing.Latest("jobs");    // A client requests the lock.
+//   fencing.Granted("jobs", token, before);  // It receives a lease.
+//   fencing.Admitted("jobs", token);         // The resource accepts a write.
+//   fencing.Refused("jobs", token);          // The resource rejects a write.
 //
-//   Fence    Of the writes to one lock's resource, tokens never fall.
+//   Fence    The tokens of the writes that a lock's resource admits never
+//            decrease.
 //   Unique   No two leases of a lock have the same token.
-//   Rises    A lease has a larger token than every one that was given before
-//            it was asked for. (Of two that are asked for at once, who hears of
-//            its grant first says nothing.)
-//   Refused  No write is refused but for a larger token that was admitted.
+//   Rises    A lease has a larger token than every lease granted before it was
+//            requested. Concurrent requests may complete in either order.
+//   Refused  A write is refused only after a larger token was admitted.
 //
-// Within a generation of tokens. Where the backend promises kMonotonic, a lock
-// has only one: what has another breaks Rises, and a value that two leases have
-// is reported whatever their generations.
+// The properties apply within one token generation. If the backend promises
+// kMonotonic, a lock has a single generation: a change of generation violates
+// Rises, and a repeated value violates Unique even across generations.
 //
 // Thread safety: thread-compatible.
 
@@ -41,25 +42,25 @@ namespace testing {
 
 class TRIVET_EXPORT FencingChecker {
  public:
-  // `fence`: what the backend's Traits() promise.
+  // `fence` is the backend's Traits().fence.
   explicit FencingChecker(
       Violations* violations,
       FenceStrength fence = FenceStrength::kMonotonicUnlessDataLost)
       : violations_(violations), fence_(fence) {}
 
-  // The largest token that was given so far; of several generations, of the
-  // one that was given last.
+  // Returns the largest token granted since the generation last changed, or
+  // nullopt if the lock was never granted.
   std::optional<FencingToken> Latest(std::string_view lock) const;
 
-  // `before`: Latest() when this lease was asked for.
+  // Records a new lease. `before` is the value of Latest() at the time the
+  // lease was requested.
   void Granted(std::string_view lock, FencingToken token,
                std::optional<FencingToken> before = std::nullopt);
   void Admitted(std::string_view lock, FencingToken token);
   void Refused(std::string_view lock, FencingToken token);
 
  private:
-  // Granted values, and the highest admitted one. By generation, of which
-  // kMonotonic knows only one.
+  // The granted values and the highest admitted token, keyed by GenerationOf().
   struct Lock {
     std::map<uint64_t, std::set<uint64_t>> granted;
     std::map<uint64_t, FencingToken> highest;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GrantChecker: a lock backend's promises, watched where it grants.
+// GrantChecker: a LockBackend wrapper that checks each grant and refusal
+// against the backend's contract. It runs on the same host as the backend.
 //
 //   MemoryLockBackend leases(server.executor());
 //   GrantChecker checked(server.executor(), &leases, &violations);
@@ -10,12 +11,12 @@
 //   Fenced      Each new lease has a larger token than every earlier one, as
 //               far as the backend's Traits() promise it.
 //   Idempotent  A lease that is granted again, or renewed, keeps its token.
-//   Owned       Renewals are granted to the latest holder alone, and only while
-//               it has not released.
-//   NotBefore   A live lease is not refused a renewal.
-//   Available   A free lock is not refused while nobody else is in line.
+//   Owned       Only the latest holder can renew, and only until its lease is
+//               released or expires.
+//   NotBefore   The renewal of a live lease is not refused.
+//   Available   A free lock is not refused unless another client is waiting.
 //
-// Everything must come to the backend through the one checker.
+// All calls to the backend must go through the same checker.
 //
 // Thread safety: thread-compatible.
 
@@ -46,22 +47,28 @@ namespace testing {
 
 class TRIVET_EXPORT GrantChecker : public LockBackend {
  public:
-  // Does not own its arguments. `executor` has the backend's clock.
+  // Does not own its arguments. `executor` must use the backend's clock.
   GrantChecker(Executor* executor, LockBackend* backend,
                Violations* violations);
   ~GrantChecker() override;
 
-  // Ends a live lease before its time, as a store that lost it does; with
-  // `again`, a late request then takes the lock anew for the same lease_id.
-  // False: nobody holds the lock. The holder goes on believing in its lease,
-  // which excludes nobody any more: EndedEarly says of which token.
+  // EndEarly ends the current lease before it expires, as if the store had lost
+  // it. With `again`, it then reacquires the lock for the same lease_id, as a
+  // delayed request would. Returns false if the lock has no holder.
+  //
+  // The holder is not notified, so it still relies on a lease that no longer
+  // excludes other clients. EndedEarly returns whether this happened to the
+  // lease with `token`.
   bool EndEarly(std::string_view lock, bool again = false);
   bool EndedEarly(std::string_view lock, FencingToken token) const;
 
-  // The same for all that `owner` holds, as a store that lost its session does.
+  // Calls EndEarly on every lock that `owner` holds, as if the store had lost
+  // its session. Returns false if there is no such lock.
   bool EndSession(std::string_view owner);
 
-  // Gives a live lease `ttl` from now on, as a store may that was restarted.
+  // Extends a live lease to `ttl` from now, as a restarted store may do.
+  // Returns false if the lock has no live lease.
+  // REQUIRES: the backend completes Renew inside the call.
   bool RestoreTtl(std::string_view lock, absl::Duration ttl);
 
   LockBackendTraits Traits() const override;
@@ -78,16 +85,16 @@ class TRIVET_EXPORT GrantChecker : public LockBackend {
 
  private:
   struct Lock {
-    std::optional<LeaseKey> holder;  // The latest, unless it has released.
-    // It lives at least until `until`, perhaps until `until_latest`: who asks
-    // for what it holds may be given more time, or not.
+    std::optional<LeaseKey> holder;  // The latest holder, until it releases.
+    // The lease expires between `until` and `until_latest`. The two differ
+    // because a repeated Acquire may or may not extend the lease.
     MonotonicTime until;
     MonotonicTime until_latest;
-    FencingToken token;                    // The latest.
-    std::map<uint64_t, uint64_t> highest;  // Of each generation.
+    FencingToken token;                    // Of the latest lease.
+    std::map<uint64_t, uint64_t> highest;  // Token value by generation.
     std::vector<FencingToken> ended_early;
-    // Who was refused, and how long its place in line is kept.
-    std::map<std::string, MonotonicTime> places;
+    // For each refused lease_id, the time at which its queue entry expires.
+    std::map<std::string, MonotonicTime> waiters;
   };
   void OnAcquired(const LeaseKey& key, absl::Duration ttl,
                   const std::optional<LeaseGrant>& grant);
@@ -97,7 +104,8 @@ class TRIVET_EXPORT GrantChecker : public LockBackend {
   void Report(std::string_view property, const LeaseKey& key,
               std::string_view what);
 
-  // A callback may come when this is gone; then nobody watches any more.
+  // Callbacks may outlive the checker. The destructor sets *self_ to null so
+  // that they skip their checks.
   const std::shared_ptr<GrantChecker*> self_;
   Executor* const executor_;
   LockBackend* const backend_;

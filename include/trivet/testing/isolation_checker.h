@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// IsolationChecker: no reader sees one half of a transaction (IS), provided
-// that the resources keep their locks: from the yes of Resource::Prepare until
-// Resource::Apply has done what it does. trivet promises no more than that, and
-// no less: a resource that shows what is only prepared, or lets go too early,
-// shows halves whatever trivet does.
+// IsolationChecker: checks that no reader sees part of a transaction (IS).
+//
+// trivet guarantees this if each resource holds its locks from its yes vote in
+// Resource::Prepare until Resource::Apply has taken effect. trivet cannot
+// prevent partial reads from a resource that exposes prepared changes or
+// unlocks early.
 //
 //   IsolationChecker isolation(&violations);
 //   isolation.Knows(id, {"shard-a", "shard-b"});
@@ -34,20 +35,22 @@ class TRIVET_EXPORT IsolationChecker {
  public:
   explicit IsolationChecker(Violations* violations);
 
-  // As AtomicityChecker's. Who left as read-only has nothing to show.
+  // See AtomicityChecker. A participant that left with a read-only vote is not
+  // expected to show any effect.
   void Knows(const TxnId& id, const std::vector<std::string>& participants);
   void Voted(const TxnId& id, std::string_view participant, Vote::Kind vote);
   void Counted(const TxnId& id, std::string_view participant, Vote::Kind vote);
 
-  // A reader looked for what the transaction does at these participants, under
-  // locks that it held all at one moment: does it show? Of participants that it
-  // did not read, or that have no part in it, nothing is expected.
+  // Records a read during which the reader held all of its locks at once.
+  // `shows` maps each participant that was read to whether the transaction's
+  // effect was visible there. Names that are not part of the transaction are
+  // ignored.
   void Read(const TxnId& id, const std::map<std::string, bool>& shows);
 
  private:
   struct Branch {
-    bool left = false;     // Voted read-only,
-    bool counted = false;  // and whether that binds is known.
+    bool left = false;     // Voted read-only.
+    bool counted = false;  // A vote was counted, so `left` is final.
   };
   Violations* const violations_;
   std::map<TxnId, std::map<std::string, Branch, std::less<>>> transactions_;

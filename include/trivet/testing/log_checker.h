@@ -1,24 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LogChecker: one live epoch, and nothing lost that was promised (FN).
+// LogChecker: checks that a log has one live epoch and loses no durable record.
 //
-// Watches one log from the outside, through the LogStores of all hosts that
-// write it, each wrapped in a CheckedLog:
+// One checker observes one log. Wrap the LogStore of every host that writes the
+// log in a CheckedLog:
 //
 //   LogChecker checker("bank", &violations);       // outlives all processes
 //   CheckedLog log(host.shared_log("bank"), &checker);
 //   auto coordinator =
 //       Coordinator::Open(host.executor(), host.transport(), &log, "bank", {});
 //
-//   FN          No append succeeds under an epoch below a claimed one, unless
-//               it came before the claim and was visited by it, as the very
-//               records. Epochs only rise, also where a visit failed.
-//   Prefix      A claim visits every record up to the last successful forced
-//               append, and to the last that an earlier claim visited,
-//               unchanged, except what was allowed to be trimmed: by the live
-//               epoch, and of what was there.
-//   Contiguous  A claim begins no later than at the first record that nobody
-//               allowed to forget.
+//   FN          An append under an epoch below a claimed one succeeds only if
+//               it preceded the claim and the claim visited exactly its
+//               records. Epochs only increase, even if a visitor fails.
+//   Prefix      A claim visits, unchanged, every record up to the last
+//               successful forced append, and every record that an earlier
+//               claim visited. Trimmed records are exempt. A trim counts only
+//               under the live epoch, and only for records that existed then.
+//   Contiguous  A claim starts at or before the first untrimmed record.
 //   Order       Appends complete in the order they were issued.
 //
 // Thread safety: thread-compatible.
@@ -51,9 +50,10 @@ class TRIVET_EXPORT LogChecker {
   void Claimed(Epoch epoch, LogIndex first,
                const std::vector<std::string>& visited);
 
-  // A claim failed after it had visited these records: they are there for ever,
-  // and if it was `visit` that failed, the epoch stays claimed. 0: it is not
-  // known which, but one above all others; none: not known whether.
+  // Records a claim that failed after visiting `visited`. These records now
+  // count as durable. If the visitor caused the failure, the epoch stays
+  // claimed: pass it as `epoch`, or 0 for an unknown epoch above all earlier
+  // ones. Pass nullopt if it is unknown whether an epoch was claimed.
   void ClaimFailed(std::optional<Epoch> epoch, LogIndex first,
                    const std::vector<std::string>& visited);
   void Appended(Epoch epoch, const std::vector<uint64_t>& records,
@@ -61,36 +61,38 @@ class TRIVET_EXPORT LogChecker {
   void Trimmed(Epoch epoch, LogIndex first_needed);
   void OutOfOrder();
 
-  // The largest epoch claimed, and what the latest claim visited.
+  // The largest epoch claimed, and the records that the latest successful claim
+  // visited.
   Epoch epoch() const { return epoch_; }
   const std::vector<std::string>& visited() const { return visited_; }
 
-  // The first record that nobody has allowed to forget.
+  // The index of the first record that no Trim has released.
   LogIndex trimmed() const { return trimmed_; }
 
-  // Any hash of a record that is the same every time.
+  // A deterministic hash of a record. Appended takes these hashes as `records`.
   static uint64_t Hash(std::string_view record);
 
  private:
-  void Rise(Epoch epoch);
-  void See(LogIndex first, const std::vector<std::string>& visited);
-  void CheckDeposed(Epoch epoch, const std::vector<uint64_t>& records,
-                    LogIndex last);
+  void AdvanceEpoch(Epoch epoch);
+  void RecordVisited(LogIndex first, const std::vector<std::string>& visited);
+  void CheckFencedAppend(Epoch epoch, const std::vector<uint64_t>& records,
+                         LogIndex last);
   void Report(std::string_view property, std::string_view what);
 
   const std::string name_;
   Violations* const violations_;
-  Epoch epoch_ = 0;  // The largest claimed,
-  // and the last record that its claim visited; none: it did not visit all.
+  Epoch epoch_ = 0;  // The largest epoch claimed.
+  // The last record that the claim of epoch_ visited; nullopt if the visit
+  // stopped early.
   std::optional<LogIndex> claimed_last_ = 0;
-  LogIndex trimmed_ = 1;   // The smallest that must be kept.
-  LogIndex promised_ = 0;  // The last that must be there for ever.
-  LogIndex last_ = 0;      // The last that was reported.
-  std::map<LogIndex, uint64_t> hashes_;  // Of records that were reported.
+  LogIndex trimmed_ = 1;  // The first record that must be kept.
+  LogIndex durable_ = 0;  // The last record that must be durable.
+  LogIndex last_ = 0;     // The last record appended or visited.
+  std::map<LogIndex, uint64_t> hashes_;  // Of appended or visited records.
   std::vector<std::string> visited_;
 };
 
-// Passes everything on, and tells the checker.
+// A LogStore that forwards every call to `log` and reports it to `checker`.
 class TRIVET_EXPORT CheckedLog : public LogStore {
  public:
   // Does not own its arguments. `checker` must outlive every completion.

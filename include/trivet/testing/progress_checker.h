@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ProgressChecker: once faults have stopped, everything ends (AC5).
+// ProgressChecker: checks that all work finishes once faults have stopped
+// (AC5).
 //
 //   progress.Expect("no shard is in doubt", [&] { return NobodyInDoubt(); });
 //   progress.Await(&sim, absl::Minutes(1));
@@ -28,11 +29,12 @@ class TRIVET_EXPORT ProgressChecker {
  public:
   explicit ProgressChecker(Violations* violations) : violations_(violations) {}
 
-  // All that is expected must hold at one moment.
+  // Adds a condition. `what` describes it in the violation text.
   void Expect(std::string what, std::function<bool()> holds);
 
-  // Runs `sim` until it does, and looks every 50 ms of virtual time. What does
-  // not hold by `limit` is a violation, and false is returned.
+  // Runs `sim` until all conditions hold at the same time, polling every 50 ms
+  // of virtual time. After `limit`, reports each unmet condition as a violation
+  // and returns false.
   bool Await(Simulation* sim, absl::Duration limit);
 
  private:

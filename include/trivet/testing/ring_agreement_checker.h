@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RingAgreementChecker: hosts with the same members have the same owner for
-// every key, in whatever order they heard of the changes.
+// RingAgreementChecker: checks that hosts with the same members agree on the
+// owner of every key, regardless of the order of membership changes.
 //
 //   RingAgreementChecker agreement(&violations);
 //   // whenever a host begins to use a ring:
 //   agreement.Uses("cache-1", members, ring);
 //
-//   Members      A ring has the members that it was made for.
-//   Fingerprint  Rings of the same members have the same fingerprint.
-//   Owner        Rings of the same fingerprint have the same owner for every
-//                token, not only for those that somebody looked up; and what is
-//                looked up, on both sides of where owners change and at tokens
-//                that are others each time, is what Diff says.
+//   Members      A ring has the members that it was built for.
+//   Fingerprint  Rings with the same members have the same fingerprint.
+//   Owner        Rings with the same fingerprint have the same owner for every
+//                token, according to Diff. Lookups agree too, on a new sample
+//                of range boundaries and random tokens in each call.
 //
-// What is wrong alike on all hosts agrees: for that compare with another
-// implementation, as trivet's own tests do. All rings must have equal options.
+// All rings must have equal options. The checker cannot detect an error that
+// all hosts share. To find those, compare with another implementation, as
+// trivet's own tests do.
 //
 // Thread safety: thread-compatible.
 
@@ -44,28 +44,30 @@ class TRIVET_EXPORT RingAgreementChecker {
   explicit RingAgreementChecker(Violations* violations)
       : violations_(violations) {}
 
-  // `host` looks keys up in `ring` from now on, which it made for `members`, in
-  // any order.
+  // Records that `host` now uses `ring`, which it built for `members`. The
+  // order of `members` does not matter.
   void Uses(std::string_view host, std::vector<RingNode> members,
             const HashRing& ring);
 
-  // The same where a text is known that is the same for the same members, and
-  // for no others. Members is not checked.
+  // As above, but `members` is any string that uniquely identifies the member
+  // set. Does not check the Members property.
   void Uses(std::string_view host, std::string_view members,
             const HashRing& ring);
 
  private:
-  // The first ring of its kind, which those that follow are compared with.
-  struct First {
+  // The first ring seen for a member set or fingerprint. Later rings are
+  // compared with it.
+  struct Reference {
     std::string host;
     HashRing ring;
-    std::vector<RangeTransfer> owned;  // Who owns what, all of the circle.
+    std::vector<RangeTransfer> owned;  // Every range, with its owner in `from`.
   };
-  void Compare(const First& same, std::string_view host, const HashRing& ring);
+  void Compare(const Reference& reference, std::string_view host,
+               const HashRing& ring);
 
   Violations* const violations_;
-  std::map<std::string, First, std::less<>> by_members_;
-  std::map<uint64_t, First> by_fingerprint_;
+  std::map<std::string, Reference, std::less<>> by_members_;
+  std::map<uint64_t, Reference> by_fingerprint_;
   uint64_t drawn_ = 0;
 };
 

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ToldChecker: what a caller was told holds for ever (CL).
+// ToldChecker: checks that the outcome reported to a caller is the final
+// outcome of the transaction (CL).
 //
-//   told commit  nobody aborts it, or has aborted it since the vote that
-//                counts, and in the end every participant that did not leave
-//                as read-only has committed
-//   told abort   nobody commits it
-//   told both    never
-//   told nobody  nothing has committed, once everything has settled
+//   Reported  Requirement
+//   commit    No participant aborts after its counted vote, and every
+//             participant eventually commits. Participants that left with a
+//             read-only vote are exempt.
+//   abort     No participant commits.
+//   both      Always a violation.
+//   neither   No participant has committed at the end of the run.
 //
 // Thread safety: thread-compatible.
 
@@ -35,21 +37,24 @@ class TRIVET_EXPORT ToldChecker {
  public:
   explicit ToldChecker(Violations* violations);
 
-  // A caller was told, by an Outcome, by OutcomeOf or by Untold.
+  // Records that a caller learned `decision` from an Outcome, OutcomeOf or
+  // Untold.
   void Told(const TxnId& id, Decision decision);
 
-  // As AtomicityChecker's. A read-only vote ends what is expected of it, if it
-  // is the one that counts.
+  // See AtomicityChecker. A read-only vote exempts the participant, unless a
+  // different vote of that participant is counted.
   void Knows(const TxnId& id, const std::vector<std::string>& participants);
   void Voted(const TxnId& id, std::string_view participant, Vote::Kind vote);
   void Counted(const TxnId& id, std::string_view participant, Vote::Kind vote);
   void Committed(const TxnId& id, std::string_view participant);
   void Aborted(const TxnId& id, std::string_view participant);
 
-  // At the end of a run, when everything has settled. `excused` may name a
-  // participant that need not commit: it is gone for good, or its coordinator
-  // is, and it still holds the branch prepared; and, as the participant "", a
-  // coordinator that could tell nobody, since it is gone.
+  // Call Finish at the end of a run, when all transactions have settled.
+  //
+  // `excused` returns true for a participant that need not commit: either it is
+  // permanently lost, or its coordinator is and the branch is still prepared.
+  // The participant "" stands for the coordinator: return true if it was lost
+  // and so could not report the outcome.
   using Excused =
       absl::FunctionRef<bool(const TxnId& id, std::string_view participant)>;
   void Finish(Excused excused = [](const TxnId&, std::string_view) {

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Violations: what checkers have found. Checkers watch a run from outside,
-// each for one property, and share one list.
+// Violations: the list of property violations found in a run. Each checker
+// observes the run from outside, and all checkers report to the same list. The
+// list must outlive them.
 //
 //   Violations violations;
 //   AtomicityChecker atomicity(&violations);
 //   // ... run ...
 //   if (!violations.empty()) std::fputs(violations.ToString().c_str(), stderr);
 //
-// Thread safety: thread-compatible, as all checkers.
+// Thread safety: thread-compatible, like all checkers.
 
 #ifndef TRIVET_TESTING_VIOLATIONS_H_
 #define TRIVET_TESTING_VIOLATIONS_H_
@@ -26,13 +27,14 @@ namespace testing {
 
 class TRIVET_EXPORT Violations {
  public:
-  // `property` is its short name, "AC1". Only the first hundred are kept.
+  // Adds the entry "property: what". `property` is a short name such as "AC1".
+  // list() keeps only the first 100 entries; count() includes all of them.
   void Add(std::string_view property, std::string_view what);
 
   bool empty() const { return count_ == 0; }
   size_t count() const { return count_; }
   const std::vector<std::string>& list() const { return list_; }
-  std::string ToString() const;  // One line each.
+  std::string ToString() const;  // One line per entry of list().
 
  private:
   size_t count_ = 0;

@@ -26,7 +26,7 @@ void AtomicityChecker::Knows(const TxnId& id,
 
 void AtomicityChecker::Asked(const TxnId& id, std::string_view participant) {
   if (Find(id, participant).committed) {
-    Report("P4", id, participant, "is asked to prepare what it has committed");
+    Report("P4", id, participant, "is asked to prepare after committing");
   }
 }
 
@@ -36,8 +36,8 @@ void AtomicityChecker::Voted(const TxnId& id, std::string_view participant,
   branch.prepared = vote == Vote::kYes;
   if (vote == Vote::kYes) {
     branch.voted_yes = true;
-    // An orphan that was aborted may be prepared again; but not whoever the
-    // coordinator counts on.
+    // An aborted orphan may be prepared again, unless the coordinator has
+    // already counted its yes vote.
     if (branch.counted != Vote::kYes) branch.aborted = false;
   }
   if (vote != Vote::kReadOnly) return;
@@ -51,7 +51,7 @@ void AtomicityChecker::Counted(const TxnId& id, std::string_view participant,
   if (branch.counted.has_value()) return;
   if ((vote == Vote::kYes && !branch.voted_yes) ||
       (vote == Vote::kReadOnly && !branch.voted_read_only)) {
-    Report("AC3", id, participant, "is counted for what it never voted");
+    Report("AC3", id, participant, "never cast the vote that was counted");
   }
   branch.counted = vote;
   branch.left = vote == Vote::kReadOnly;
@@ -61,10 +61,10 @@ void AtomicityChecker::Committed(const TxnId& id,
                                  std::string_view participant) {
   Branch& mine = Find(id, participant);
   if (!mine.prepared) {
-    Report("AC2", id, participant, "commits what it does not hold prepared");
+    Report("AC2", id, participant, "commits without being prepared");
   }
   if (mine.left && mine.counted.has_value()) {
-    Report("AC3", id, participant, "commits, and has left as read-only");
+    Report("AC3", id, participant, "commits after a read-only vote");
   }
   mine.prepared = false;
   mine.committed = true;
@@ -72,10 +72,10 @@ void AtomicityChecker::Committed(const TxnId& id,
     if (branch.left) continue;
     if (!branch.voted_yes || branch.counted == Vote::kNo) {
       Report("AC3", id, participant,
-             absl::StrCat("commits, and ", name, " never voted for it"));
+             absl::StrCat("commits, but ", name, " did not vote yes"));
     } else if (branch.aborted) {
       Report("AC1", id, participant,
-             absl::StrCat("commits, and ", name, " has aborted"));
+             absl::StrCat("commits, but ", name, " has aborted"));
     }
   }
 }
@@ -83,7 +83,7 @@ void AtomicityChecker::Committed(const TxnId& id,
 void AtomicityChecker::Aborted(const TxnId& id, std::string_view participant) {
   Branch& mine = Find(id, participant);
   if (mine.committed) {
-    Report("AC2", id, participant, "aborts what it has committed");
+    Report("AC2", id, participant, "aborts after committing");
   }
   mine.prepared = false;
   mine.aborted = true;
@@ -91,7 +91,7 @@ void AtomicityChecker::Aborted(const TxnId& id, std::string_view participant) {
   for (const auto& [name, branch] : transactions_[id]) {
     if (branch.committed && name != participant) {
       Report("AC1", id, participant,
-             absl::StrCat("aborts, and ", name, " has committed"));
+             absl::StrCat("aborts, but ", name, " has committed"));
     }
   }
 }

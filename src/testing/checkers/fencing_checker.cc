@@ -34,18 +34,19 @@ void FencingChecker::Granted(std::string_view lock, FencingToken token,
     return from.has_value() && from->generation == token.generation &&
            token.value <= from->value;
   };
-  const bool another =
+  const bool new_generation =
       latest.has_value() && latest->generation != token.generation;
-  if (falls(before) || (another && fence_ == FenceStrength::kMonotonic)) {
+  if (falls(before) ||
+      (new_generation && fence_ == FenceStrength::kMonotonic)) {
     violations_->Add(
         "Rises",
         absl::StrCat(
             "a lease of lock ", internal::Sv(lock), " has the token ",
-            ToString(token), ", and ",
+            ToString(token), ", but ",
             ToString((falls(before) ? before : latest).value_or(token)),
-            " was given before it was asked for"));
+            " was granted before that lease was requested"));
   }
-  if (!latest.has_value() || another || latest->value < token.value) {
+  if (!latest.has_value() || new_generation || latest->value < token.value) {
     latest = token;
   }
 }
@@ -74,7 +75,7 @@ void FencingChecker::Refused(std::string_view lock, FencingToken token) {
   violations_->Add(
       "Refused",
       absl::StrCat("lock ", internal::Sv(lock), " refused a write with token ",
-                   ToString(token), ", and had admitted no larger one"));
+                   ToString(token), " without having admitted a larger token"));
 }
 
 }  // namespace testing

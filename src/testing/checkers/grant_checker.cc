@@ -112,7 +112,7 @@ void GrantChecker::Release(const LeaseKey& key, MonotonicTime deadline,
   if (lock.holder.has_value() && lock.holder->lease_id == key.lease_id) {
     lock.holder.reset();
   }
-  lock.places.erase(key.lease_id);
+  lock.waiters.erase(key.lease_id);
   backend_->Release(key, deadline, std::move(done));
 }
 
@@ -132,7 +132,7 @@ void GrantChecker::OnAcquired(const LeaseKey& key, absl::Duration ttl,
   if (!grant.has_value()) return OnRefused(key, ttl, &lock);
   const MonotonicTime now = executor_->Now();
   const bool held = lock.holder.has_value() && now < lock.until;
-  // After `until` it may be the same lease still, or a new one: its token says.
+  // After `until`, only the token distinguishes the old lease from a new one.
   const bool again =
       lock.holder.has_value() && lock.holder->lease_id == key.lease_id &&
       (held || (now < lock.until_latest && grant->token == lock.token));
@@ -160,7 +160,7 @@ void GrantChecker::OnAcquired(const LeaseKey& key, absl::Duration ttl,
   }
   lock.holder = key;
   lock.until_latest = std::max(lock.until_latest, now + grant->granted_ttl);
-  lock.places.erase(key.lease_id);
+  lock.waiters.erase(key.lease_id);
 }
 
 bool GrantChecker::Rises(FencingToken token, const Lock& lock) const {
@@ -174,14 +174,14 @@ bool GrantChecker::Rises(FencingToken token, const Lock& lock) const {
 void GrantChecker::OnRefused(const LeaseKey& key, absl::Duration ttl,
                              Lock* lock) {
   const MonotonicTime now = executor_->Now();
-  MonotonicTime& place = lock->places[key.lease_id];
-  place = MonotonicTime::InfinitePast();
+  MonotonicTime& expiry = lock->waiters[key.lease_id];
+  expiry = MonotonicTime::InfinitePast();
   const bool held = lock->holder.has_value() && now <= lock->until_latest;
   const bool others =
-      std::any_of(lock->places.begin(), lock->places.end(),
+      std::any_of(lock->waiters.begin(), lock->waiters.end(),
                   [now](const auto& other) { return now <= other.second; });
   if (!held && !others) Report("Available", key, "is refused a free lock");
-  place = now + ttl;
+  expiry = now + ttl;
 }
 
 void GrantChecker::OnRenewed(const LeaseKey& key,
@@ -193,13 +193,13 @@ void GrantChecker::OnRenewed(const LeaseKey& key,
   if (!grant.has_value()) {
     if (holds && now < lock.until) {
       Report("NotBefore", key,
-             absl::StrCat("is refused a renewal, and holds it for another ",
+             absl::StrCat("is refused a renewal, but its lease lasts another ",
                           absl::FormatDuration(lock.until - now)));
     }
     return;
   }
   if (!holds) {
-    Report("Owned", key, "is renewed and does not hold it");
+    Report("Owned", key, "renewed a lease that it does not hold");
     return;
   }
   if (grant->token != lock.token) {
@@ -208,7 +208,7 @@ void GrantChecker::OnRenewed(const LeaseKey& key,
                         " and is renewed with ", ToString(grant->token)));
   }
   if (now > lock.until_latest) {
-    Report("Owned", key, "is renewed after it ran out");
+    Report("Owned", key, "renewed an expired lease");
   }
   lock.until = std::max(lock.until, now + grant->granted_ttl);
   lock.until_latest = std::max(lock.until_latest, lock.until);

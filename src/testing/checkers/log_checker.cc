@@ -33,70 +33,74 @@ uint64_t LogChecker::Hash(std::string_view record) {
 
 void LogChecker::Claimed(Epoch epoch, LogIndex first,
                          const std::vector<std::string>& visited) {
-  Rise(epoch);
+  AdvanceEpoch(epoch);
   const LogIndex last = visited.empty() ? 0 : first + visited.size() - 1;
-  if (last < promised_ && promised_ >= trimmed_) {
-    Report("Prefix", absl::StrCat("record ", promised_,
-                                  " was promised, and a claim visits only ",
+  if (last < durable_ && durable_ >= trimmed_) {
+    Report("Prefix", absl::StrCat("record ", durable_,
+                                  " was durable, but a claim visits only ",
                                   first, " to ", last));
   }
-  See(first, visited);
-  claimed_last_ = promised_;
+  RecordVisited(first, visited);
+  claimed_last_ = durable_;
   visited_ = visited;
 }
 
 void LogChecker::ClaimFailed(std::optional<Epoch> epoch, LogIndex first,
                              const std::vector<std::string>& visited) {
-  See(first, visited);
+  RecordVisited(first, visited);
   if (!epoch.has_value()) return;
-  Rise(*epoch == 0 ? epoch_ + 1 : *epoch);
+  AdvanceEpoch(*epoch == 0 ? epoch_ + 1 : *epoch);
   claimed_last_.reset();
 }
 
-void LogChecker::Rise(Epoch epoch) {
+void LogChecker::AdvanceEpoch(Epoch epoch) {
   if (epoch <= epoch_) {
     Report("FN", absl::StrCat("epoch ", epoch, " was claimed after ", epoch_));
   }
   epoch_ = std::max(epoch_, epoch);
 }
 
-void LogChecker::See(LogIndex first, const std::vector<std::string>& visited) {
+void LogChecker::RecordVisited(LogIndex first,
+                               const std::vector<std::string>& visited) {
   if (visited.empty()) return;
-  if (first > std::min(trimmed_, promised_ + 1)) {
+  if (first > std::min(trimmed_, durable_ + 1)) {
     Report("Contiguous",
            absl::StrCat("a claim begins at ", first,
-                        ", and nobody allowed to forget ", trimmed_));
+                        ", but the first untrimmed record is ", trimmed_));
   }
   for (size_t i = 0; i < visited.size(); ++i) {
     const uint64_t hash = Hash(visited[i]);
     const auto known = hashes_.find(first + i);
-    if (first + i <= promised_ && known != hashes_.end() &&
+    if (first + i <= durable_ && known != hashes_.end() &&
         known->second != hash) {
       Report("Prefix", absl::StrCat("record ", first + i, " has changed"));
     }
     hashes_[first + i] = hash;
   }
-  promised_ = std::max(promised_, first + visited.size() - 1);
-  last_ = std::max(last_, promised_);
+  durable_ = std::max(durable_, first + visited.size() - 1);
+  last_ = std::max(last_, durable_);
 }
 
 void LogChecker::Appended(Epoch epoch, const std::vector<uint64_t>& records,
                           Durability durability, LogIndex last) {
-  if (epoch < epoch_) return CheckDeposed(epoch, records, last);
+  if (epoch < epoch_) return CheckFencedAppend(epoch, records, last);
   for (size_t i = 0; i < records.size(); ++i) {
     hashes_[last - records.size() + 1 + i] = records[i];
   }
   last_ = std::max(last_, last);
-  if (durability == Durability::kForced) promised_ = std::max(promised_, last);
+  if (durability == Durability::kForced) durable_ = std::max(durable_, last);
 }
 
-// It may hear late of what it appended before the claim, which visited it then.
-void LogChecker::CheckDeposed(Epoch epoch, const std::vector<uint64_t>& records,
-                              LogIndex last) {
+// A fenced writer may get a late success for an append that preceded the claim.
+// The claim must then have visited those records.
+void LogChecker::CheckFencedAppend(Epoch epoch,
+                                   const std::vector<uint64_t>& records,
+                                   LogIndex last) {
   if (claimed_last_.has_value() && last > *claimed_last_) {
     Report("FN", absl::StrCat("epoch ", epoch, " appended record ", last,
                               " though epoch ", epoch_,
-                              " was claimed when there were ", *claimed_last_));
+                              " was claimed when the log ended at record ",
+                              *claimed_last_));
     return;
   }
   for (size_t i = 0; i < records.size(); ++i) {
@@ -108,12 +112,13 @@ void LogChecker::CheckDeposed(Epoch epoch, const std::vector<uint64_t>& records,
     if (!visited) {
       Report("FN", absl::StrCat("epoch ", epoch, " appended record ", index,
                                 ", where the claim of epoch ", epoch_,
-                                " had visited another one"));
+                                " had visited a different record"));
     }
   }
 }
 
-// Whoever was deposed allows nothing, whenever the store hears of it.
+// A trim under a fenced epoch releases no records, regardless of when it
+// reaches the store.
 void LogChecker::Trimmed(Epoch epoch, LogIndex first_needed) {
   if (epoch < epoch_) return;
   trimmed_ = std::max(trimmed_, std::min(first_needed, last_ + 1));
@@ -142,9 +147,9 @@ absl::StatusOr<Epoch> CheckedLog::Claim(Epoch wanted, Visitor visit) {
       wanted, [&](LogIndex index, std::string_view record) -> absl::Status {
         if (visited.empty()) first = index;
         visited.emplace_back(record);
-        absl::Status seen = visit(index, record);
-        visit_failed = !seen.ok();
-        return seen;
+        absl::Status status = visit(index, record);
+        visit_failed = !status.ok();
+        return status;
       });
   if (visit_failed) {
     checker_->ClaimFailed(wanted, first, visited);

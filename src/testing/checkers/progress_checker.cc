@@ -33,7 +33,8 @@ bool ProgressChecker::Await(Simulation* sim, absl::Duration limit) {
   while (!all_hold()) {
     if (sim->Elapsed() >= end) {
       for (const auto& [what, holds] : expected_) {
-        if (!holds()) violations_->Add("AC5", "it never came to this: " + what);
+        if (!holds())
+          violations_->Add("AC5", "timed out waiting until: " + what);
       }
       return false;
     }

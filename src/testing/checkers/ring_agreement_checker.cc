@@ -36,16 +36,16 @@ std::string TextOf(const std::vector<RingNode>& members) {
   return text;
 }
 
-// Every range of `ring`, with its owner: what it would give away if all its
-// nodes were replaced.
+// Returns every range of `ring` with its owner in `from`. Replacing all nodes
+// moves every range, so Diff lists them all.
 std::vector<RangeTransfer> OwnedIn(const HashRing& ring) {
   HashRing::Builder builder(ring);
-  std::string stranger = "stranger";
+  std::string replacement = "stranger";
   for (const RingNode& node : ring.nodes()) {
     builder.Remove(node.id);
-    if (node.id == stranger) stranger += "!";
+    if (node.id == replacement) replacement += "!";
   }
-  const absl::StatusOr<HashRing> other = builder.Add(stranger).Build();
+  const absl::StatusOr<HashRing> other = builder.Add(replacement).Build();
   if (!other.ok()) return {};
   return Diff(ring, *other);
 }
@@ -70,51 +70,54 @@ void RingAgreementChecker::Uses(std::string_view host,
 
 void RingAgreementChecker::Uses(std::string_view host, std::string_view members,
                                 const HashRing& ring) {
-  const First& of_members =
+  const Reference& of_members =
       by_members_
-          .try_emplace(std::string(members), First{std::string(host), ring, {}})
+          .try_emplace(std::string(members),
+                       Reference{std::string(host), ring, {}})
           .first->second;
   if (of_members.ring.Fingerprint() != ring.Fingerprint()) {
     violations_->Add(
         "Fingerprint",
         absl::StrCat("the rings of ", of_members.host, " and ",
-                     internal::Sv(host), " differ, and both have the members ",
+                     internal::Sv(host), " differ, but both have the members ",
                      internal::Sv(members)));
-    return;  // Nor need they be comparable.
+    return;  // The rings may not even be comparable.
   }
-  auto same = by_fingerprint_.find(ring.Fingerprint());
-  if (same == by_fingerprint_.end()) {
-    same = by_fingerprint_
-               .emplace(ring.Fingerprint(),
-                        First{std::string(host), ring, OwnedIn(ring)})
-               .first;
+  auto reference = by_fingerprint_.find(ring.Fingerprint());
+  if (reference == by_fingerprint_.end()) {
+    reference = by_fingerprint_
+                    .emplace(ring.Fingerprint(),
+                             Reference{std::string(host), ring, OwnedIn(ring)})
+                    .first;
   }
-  Compare(same->second, host, ring);
+  Compare(reference->second, host, ring);
 }
 
-void RingAgreementChecker::Compare(const First& same, std::string_view host,
+void RingAgreementChecker::Compare(const Reference& reference,
+                                   std::string_view host,
                                    const HashRing& ring) {
   const auto differ = [&](Token token, const std::string& theirs,
                           const std::string& ours) {
     violations_->Add(
-        "Owner",
-        absl::StrCat("token ", absl::Hex(token, absl::kZeroPad16), " is ",
-                     theirs, "'s for ", same.host, " and ", ours, "'s for ",
-                     internal::Sv(host), ", and their rings should be equal"));
+        "Owner", absl::StrCat("token ", absl::Hex(token, absl::kZeroPad16),
+                              " is ", theirs, "'s for ", reference.host,
+                              " and ", ours, "'s for ", internal::Sv(host),
+                              ", but their rings have the same fingerprint"));
   };
-  for (const RangeTransfer& one : Diff(same.ring, ring)) {
+  for (const RangeTransfer& one : Diff(reference.ring, ring)) {
     return differ(one.range.through, one.from, one.to);
   }
-  // And what is looked up is what the points say: both ends of some ranges, and
-  // some tokens.
-  for (uint64_t i = 0; i < kLookups && !same.owned.empty(); ++i) {
+  // Diff compares only the ring points. Test the lookup path too, at both ends
+  // of sampled ranges and at random tokens.
+  for (uint64_t i = 0; i < kLookups && !reference.owned.empty(); ++i) {
     const uint64_t drawn = internal::SplitMix64::Mix(++drawn_);
-    const RangeTransfer& owned = same.owned[drawn % same.owned.size()];
+    const RangeTransfer& owned =
+        reference.owned[drawn % reference.owned.size()];
     for (const Token token : {owned.range.after + 1, owned.range.through}) {
       const std::string& ours = ring.LookupToken(token).id;
       if (owned.from != ours) return differ(token, owned.from, ours);
     }
-    const std::string& theirs = same.ring.LookupToken(drawn).id;
+    const std::string& theirs = reference.ring.LookupToken(drawn).id;
     const std::string& ours = ring.LookupToken(drawn).id;
     if (theirs != ours) return differ(drawn, theirs, ours);
   }

@@ -23,14 +23,14 @@ void ToldChecker::Told(const TxnId& id, Decision decision) {
     Report(id, "a caller was told both commit and abort");
   }
   if (decision == Decision::kAbort && !txn.committed.empty()) {
-    Report(id, absl::StrCat("a caller was told abort, and ",
+    Report(id, absl::StrCat("a caller was told abort, but ",
                             *txn.committed.begin(), " has committed"));
   }
   for (const std::string& participant : txn.aborted) {
     if (decision != Decision::kCommit || txn.left.count(participant) > 0) {
       continue;
     }
-    Report(id, absl::StrCat("a caller was told commit, and ", participant,
+    Report(id, absl::StrCat("a caller was told commit, but ", participant,
                             " has aborted"));
   }
   txn.told = decision;
@@ -45,8 +45,8 @@ void ToldChecker::Knows(const TxnId& id,
 void ToldChecker::Voted(const TxnId& id, std::string_view participant,
                         Vote::Kind vote) {
   Transaction& txn = transactions_[id];
-  // An orphan that was aborted may be prepared again, but not whoever the
-  // coordinator counts on.
+  // An aborted orphan may be prepared again, unless the coordinator has already
+  // counted its vote.
   if (txn.counted.count(participant) > 0) return;
   if (vote == Vote::kReadOnly) txn.left.emplace(participant);
   if (vote == Vote::kYes) txn.aborted.erase(std::string(participant));
@@ -68,7 +68,7 @@ void ToldChecker::Committed(const TxnId& id, std::string_view participant) {
   txn.committed.emplace(participant);
   if (txn.told == Decision::kAbort) {
     Report(id, absl::StrCat(internal::Sv(participant),
-                            " commits, and a caller was told abort"));
+                            " commits, but a caller was told abort"));
   }
 }
 
@@ -78,22 +78,22 @@ void ToldChecker::Aborted(const TxnId& id, std::string_view participant) {
   if (txn.told == Decision::kCommit &&
       txn.left.find(participant) == txn.left.end()) {
     Report(id, absl::StrCat(internal::Sv(participant),
-                            " aborts, and a caller was told commit"));
+                            " aborts, but a caller was told commit"));
   }
 }
 
 void ToldChecker::Finish(Excused excused) {
   for (const auto& [id, txn] : transactions_) {
     if (!txn.told.has_value() && !txn.committed.empty() && !excused(id, "")) {
-      Report(id, absl::StrCat("nobody was told, and ", *txn.committed.begin(),
-                              " has committed"));
+      Report(id, absl::StrCat("no outcome was reported, but ",
+                              *txn.committed.begin(), " has committed"));
     }
     if (txn.told != Decision::kCommit) continue;
     for (const std::string& participant : txn.participants) {
       if (txn.left.count(participant) > 0) continue;
       if (txn.committed.count(participant) > 0) continue;
       if (excused(id, participant)) continue;
-      Report(id, absl::StrCat("a caller was told commit, and ", participant,
+      Report(id, absl::StrCat("a caller was told commit, but ", participant,
                               " never committed"));
     }
   }
