@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FaultOptions: what may go wrong in a Simulation, every class of fault a field
-// of its own, off by default.
+// FaultOptions: the faults that a Simulation injects. Each fault class has its
+// own field and is off by default.
 //
 //   FaultOptions faults;
 //   faults.envelope_loss = 0.01;
 //   faults.crash = 0.001;
 //   Simulation sim(seed, faults);
 //
-// A plain double is a probability. Whether a fault strikes is a hash of the
-// seed, its class, the link or host it would strike, and how often that was
-// asked there before; nothing is drawn from a stream that others share. So one
-// fault can be muted, or one host added, and the rest of the history stays.
+// A double is a probability unless its comment says otherwise. Whether a fault
+// occurs depends on a hash of the seed, the class, the affected link or host,
+// and the number of earlier draws for that class and location. There is no
+// shared random stream, so muting one fault or adding a host does not shift the
+// other draws.
 //
-// Some classes need more of a world than a Simulation has: sectors, or a lock
-// service. They strike only where a scenario asks SimHost::Strikes for them, as
-// those of trivet's own tests do; in any other they do nothing. They are marked
-// "own worlds".
+// Classes marked "scenario-defined" need a model that Simulation lacks, such as
+// disk sectors or a lock service. They take effect only if the scenario calls
+// SimHost::Strikes for them, as trivet's own test scenarios do.
 //
-// Thread safety: a value.
+// Thread safety: thread-compatible value type.
 
 #ifndef TRIVET_TESTING_FAULT_OPTIONS_H_
 #define TRIVET_TESTING_FAULT_OPTIONS_H_
@@ -37,7 +37,8 @@ inline namespace v0_1 {
 namespace testing {
 
 struct TRIVET_EXPORT FaultOptions {
-  // A random choice of few or many classes, each mild or rough.
+  // Returns options for swarm testing: `seed` selects a subset of the classes,
+  // and a low or high rate for each.
   static FaultOptions Swarm(uint64_t seed);
 
   // --- The network ----------------------------------------------------------
@@ -45,105 +46,111 @@ struct TRIVET_EXPORT FaultOptions {
   double envelope_duplication = 0;
   double envelope_corruption = 0;  // One bit of the payload flips.
 
-  // Every leg of the network takes delay_min..delay_max, so envelopes overtake
-  // each other. A tail takes longer: up to delay_tail_max, half as often up to
-  // each half of it.
+  // Each network hop takes delay_min..delay_max, so envelopes can overtake each
+  // other. With probability delay_tail, a hop takes up to delay_tail_max
+  // longer. Half of these extra delays are in the upper half of that range, a
+  // quarter in the quarter below it, and so on.
   absl::Duration delay_min = absl::Microseconds(50);
   absl::Duration delay_max = absl::Milliseconds(2);
   double delay_tail = 0;
   absl::Duration delay_tail_max = absl::Seconds(5);
-  double envelope_reordering = 0;  // Up to eight times delay_max later.
+  double envelope_reordering = 0;  // Adds a delay of up to 8 * delay_max.
 
-  // Of a call to another host's service, or to the world's. After call_timeout
-  // the caller gives up; what it asked for may still happen.
+  // Per call to a service of another host or of the simulation. The caller
+  // gives up after call_timeout, but the request may still take effect.
   double request_loss = 0;
-  double reply_loss = 0;  // It was done, and nobody heard of it.
+  double reply_loss = 0;  // The request takes effect, but the caller times out.
   absl::Duration call_timeout = absl::Seconds(1);
 
-  // That the link between two hosts is cut, per second: both ways, one way, or
-  // both ways again and again for a few milliseconds.
+  // Per second and pair of hosts: the link is cut in both directions, in one
+  // direction, or repeatedly in both for a few milliseconds at a time.
   double partition = 0;
   double partition_one_way = 0;
   double partition_flapping = 0;
   absl::Duration partition_max = absl::Seconds(3);
 
   // --- Hosts ----------------------------------------------------------------
-  // Of the process, at every event of the host and every call of a port, and
-  // the part of the crashes that are a loss of power.
+  // `crash` is the probability of a process crash at each event of the host and
+  // each call of a host interface. `power_loss` is the fraction of crashes that
+  // are power losses.
   double crash = 0;
   double power_loss = 0;
   absl::Duration restart_max = absl::Seconds(1);
 
-  // The same, more often where it hurts: in the middle of an append, and at the
-  // first 30 such moments after a restart.
+  // Additional crashes at critical moments: during an append, and at the first
+  // 30 crash points after a restart.
   double crash_in_append = 0;
   double crash_in_recovery = 0;
 
-  // Per second: the host goes for good, with its disks. One of all hosts does.
+  // Per second: the host and its disks are lost permanently. A run loses at
+  // most one host.
   double host_loss = 0;
 
-  double pause = 0;  // Per second; as SIGSTOP: the clock runs on.
+  double pause = 0;  // Per second. Like SIGSTOP: the clock keeps running.
   absl::Duration pause_max = absl::Seconds(3);
 
-  // Per second; as a laptop's lid: a pause in which nothing arrives, and after
-  // which timers ring late by what they slept through. The clock runs on.
+  // Per second: the machine is suspended. Unlike in a pause, no messages
+  // arrive, and timers fire late by the time spent suspended. The clock keeps
+  // running.
   double suspend = 0;
   absl::Duration suspend_max = absl::Seconds(3);
 
-  // Per second: for up to slow_host_max every event of the host takes up to
-  // slow_event_max.
+  // Per second: the host becomes slow for up to slow_host_max. During that time
+  // each of its events takes up to slow_event_max.
   double slow_host = 0;
   absl::Duration slow_host_max = absl::Seconds(3);
   absl::Duration slow_event_max = absl::Milliseconds(10);
 
-  double clock_rate_spread = 0;  // Hosts' clocks run at 1 +/- this.
+  double clock_rate_spread = 0;  // Clock rates lie within 1 +/- this value.
   absl::Duration timer_late_max = absl::ZeroDuration();
 
   // --- Disks ----------------------------------------------------------------
   absl::Duration sync_max = absl::Milliseconds(2);
   double slow_sync = 0;  // A sync takes up to slow_sync_max.
   absl::Duration slow_sync_max = absl::Seconds(1);
-  double sync_error = 0;    // Forced append: unknown what survives.
-  double disk_full = 0;     // Append: kResourceExhausted, a part is written.
+  double sync_error = 0;    // A forced append fails; its records may survive.
+  double disk_full = 0;     // A partial append fails with kResourceExhausted.
   double claim_error = 0;   // Claim fails; the epoch may have been claimed.
-  double read_error = 0;    // Claim fails in the middle of what it visits.
-  double trim_ignored = 0;  // The store keeps what it need not.
+  double read_error = 0;    // Claim fails partway through the records.
+  double trim_ignored = 0;  // Trim discards nothing.
 
-  // Own worlds (trivet's tests/sim/file_disk.h). Of disks that hold files and
-  // sectors, not just records. At a loss of power, of each sector and name that
-  // was not synced and would have survived; and at a restart, that one bit
-  // flips in what was synced long before.
+  // Scenario-defined (see trivet's tests/sim/file_disk.h), for disks that model
+  // files and sectors. The first three apply at a power loss, to each unsynced
+  // sector or file name that would otherwise survive. bit_rot applies at a
+  // restart and flips one bit of data that was synced long before.
   double sector_loss = 0;
-  double torn_write = 0;  // Of a sector only the first part is written.
+  double torn_write = 0;  // Only the first part of a sector is written.
   double name_loss = 0;
-  double bit_rot = 0;  // As host_loss if it is seen: one of all hosts.
+  double bit_rot = 0;  // If detected, acts as host_loss. At most one host.
 
   // --- Lock services --------------------------------------------------------
-  // Own worlds (trivet's tests/sim/lock_world.h). Per second: of one lock, and
-  // at each renewal by FaultyLockBackend; or of all that one client holds, as
-  // when the store restarts.
+  // Scenario-defined (see trivet's tests/sim/lock_world.h), per second.
+  // lease_lost ends one lease early; FaultyLockBackend also applies it, per
+  // renewal. session_loss ends all leases of one client, as a store restart
+  // may.
   double lease_lost = 0;
   double session_loss = 0;
-  double ttl_restored = 0;  // The lease lasts its whole ttl from now on.
+  double ttl_restored = 0;  // A lease's full ttl starts again.
 
-  // A read shows what was there before the latest write: of a host's
-  // versioned_store(), which forbids it; exclusion and tokens must stand it all
-  // the same. Own worlds (tests/sim/stale_lock_backend.h): of a LockBackend,
-  // where only a free lock may be refused.
+  // A read from a host's versioned_store() returns the state before the latest
+  // write. This breaks the VersionedStore contract, but mutual exclusion and
+  // token order must still hold. For a LockBackend the class is
+  // scenario-defined (see tests/sim/stale_lock_backend.h), and its only effect
+  // is that a free lock may be refused.
   double stale_read = 0;
 
-  // Every fault class is a field; these are the names of those that are on, of
-  // all, and a way to put one back to its default. False: there is no such
-  // class.
+  // A fault class is named after its field. Classes returns the enabled
+  // classes, and AllClasses returns all of them. TurnOff resets one class to
+  // its default, or returns false if `name` is not a class.
   std::vector<std::string> Classes() const;
   static std::vector<std::string> AllClasses();
   bool TurnOff(std::string_view name);
 
-  // kInvalidArgument unless probabilities are 0..1, clock_rate_spread < 0.5,
-  // durations 0 to 24 hours, and delay_min <= delay_max.
+  // Returns kInvalidArgument unless probabilities are in 0..1, durations are 0
+  // to 24 hours, clock_rate_spread < 0.5, and delay_min <= delay_max.
   absl::Status Validate() const;
 
-  // The fields that differ from the defaults, "crash=0.001 sync_max=9ms".
+  // Lists the non-default fields, such as "crash=0.001 sync_max=9ms".
   std::string ToString() const;
 };
 

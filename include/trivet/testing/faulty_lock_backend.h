@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FaultyLockBackend: a LockBackend of your own that runs in the client's
-// process, with a simulation's faults between the client and it:
+// FaultyLockBackend: injects a simulation's faults between a client and your
+// own LockBackend, which runs in the client's process:
 //
 //   MyLockBackend mine;
 //   FaultyLockBackend backend(&host, "locks", &mine);
 //   auto client = LockClient::Create(host.executor(), &backend, "host-7", {});
 //
-// Requests and replies are late or lost, as FaultOptions says of calls; a lost
-// reply leaves done what was asked for, and after call_timeout the caller is
-// told kUnavailable. At a renewal the lease may have been ended: lease_lost, of
-// each. Every call is a moment at which the process may crash. For a backend on
-// a host of its own there is SimLockBackend.
+// Requests and replies are delayed or lost according to FaultOptions. A call
+// with no reply fails with kUnavailable after call_timeout. If only the reply
+// was lost, the request has taken effect. Before each renewal, the lease ends
+// with probability lease_lost. The process may crash at every call.
 //
-// Thread safety: none, as in every Simulation.
+// For a backend that runs on a separate host, use SimLockBackend.
+//
+// Thread safety: none. A Simulation is single-threaded.
 
 #ifndef TRIVET_TESTING_FAULTY_LOCK_BACKEND_H_
 #define TRIVET_TESTING_FAULTY_LOCK_BACKEND_H_
@@ -41,12 +42,12 @@ namespace testing {
 
 class TRIVET_EXPORT FaultyLockBackend : public LockBackend {
  public:
-  // Part of the process that runs on `host` now. Does not own its arguments;
-  // `backend` must live as long as the process. `name` stands in the faults'
-  // ids.
+  // The wrapper belongs to the current process of `host`. Does not own its
+  // arguments; `backend` must live as long as the process. `name` appears in
+  // fault ids.
   FaultyLockBackend(SimHost* host, std::string name, LockBackend* backend);
 
-  // What is not answered yet is answered here: kUnavailable.
+  // Completes all pending calls with kUnavailable.
   ~FaultyLockBackend() override;
 
   LockBackendTraits Traits() const override;
@@ -63,8 +64,8 @@ class TRIVET_EXPORT FaultyLockBackend : public LockBackend {
                Done<std::optional<LeaseHolder>> done) override;
 
  private:
-  template <typename T, typename Ask>
-  void Call(const LeaseKey& key, Done<T> done, Ask ask);
+  template <typename T, typename Send>
+  void Call(const LeaseKey& key, Done<T> done, Send send);
 
   SimHost* const host_;
   Executor* const executor_;

@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FaultyLogStore: a LogStore of your own, with a simulation's faults around it.
-// Inside a process of a SimHost:
+// FaultyLogStore: injects a simulation's faults into your own LogStore. Create
+// it inside a process of a SimHost:
 //
 //   MyLogStore mine;
 //   FaultyLogStore log(&host, "bank", &mine);
 //   auto coordinator =
 //       Coordinator::Open(host.executor(), host.transport(), &log, "bank", {});
 //
-// Of FaultOptions it takes what stands there of disks that hold records, and
-// crash_in_append.
-// An append that fails may have been written all the same; after it every
-// append fails until the next claim, as LogStore says. Appends complete in
-// order. Every call is a moment at which the process may crash, before and
-// after it was passed on. What a crash leaves of your store is its own affair:
-// see SimHost::log() for a log that forgets what was not synced.
+// It applies crash_in_append and the disk faults of FaultOptions that are not
+// scenario-defined. A failed append may still have been written. All later
+// appends then fail until the next claim, as LogStore specifies. Appends
+// complete in order.
 //
-// Thread safety: none, as in every Simulation.
+// The process may crash before each call is forwarded, and also after a Claim
+// or Append. The wrapper does not discard your store's data in a crash. For a
+// log that loses unsynced records, see SimHost::log().
+//
+// Thread safety: none. A Simulation is single-threaded.
 
 #ifndef TRIVET_TESTING_FAULTY_LOG_STORE_H_
 #define TRIVET_TESTING_FAULTY_LOG_STORE_H_
@@ -37,8 +38,9 @@ namespace testing {
 
 class TRIVET_EXPORT FaultyLogStore : public LogStore {
  public:
-  // Part of the process that runs on `host` now. Does not own its arguments;
-  // `log` must live as long as the process. `name` stands in the faults' ids.
+  // The wrapper belongs to the current process of `host`. Does not own its
+  // arguments; `log` must live as long as the process. `name` appears in fault
+  // ids.
   FaultyLogStore(SimHost* host, std::string name, LogStore* log);
   ~FaultyLogStore() override;
 
@@ -49,14 +51,14 @@ class TRIVET_EXPORT FaultyLogStore : public LogStore {
   size_t RecordSizeMax() const override { return log_->RecordSizeMax(); }
 
  private:
-  class InOrder;
+  class CompletionQueue;
 
   SimHost* const host_;
   const std::string name_;
   LogStore* const log_;
-  Epoch claimed_ = 0;    // Through this port, last.
-  bool failed_ = false;  // An append did, since then.
-  const std::shared_ptr<InOrder> answers_;
+  Epoch claimed_ = 0;    // The latest epoch claimed through this wrapper.
+  bool failed_ = false;  // An append has failed since that claim.
+  const std::shared_ptr<CompletionQueue> completions_;
 };
 
 }  // namespace testing

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FaultyResource: a Resource of your own, with a simulation's faults around it.
-// Inside a process of a SimHost:
+// FaultyResource: injects a simulation's faults into your own Resource. Create
+// it inside a process of a SimHost:
 //
 //   MyResource mine;
 //   FaultyResource resource(&host, "shard-a", &mine, /*error=*/0.05);
 //   auto shard = Participant::Open(host.executor(), host.transport(), &log,
 //                                  &resource, "shard-a", {});
 //
-// With probability `error` a Prepare is voted no, a ListPrepared fails, and an
-// Apply fails, of which nobody knows then whether it was done: what Resource
-// allows, and what your participant must live with. Every call is a moment at
-// which the process may crash, before and after your resource has done it, and
-// every answer takes up to FaultOptions::sync_max.
+// With probability `error`, Prepare votes no, and ListPrepared and Apply fail
+// with kUnavailable. A failed Apply may or may not have taken effect. The
+// Resource contract allows all of this, so a participant must tolerate it.
 //
-// Thread safety: none, as in every Simulation.
+// The process may crash before and after your resource handles each call. Each
+// completion is delayed by up to FaultOptions::sync_max.
+//
+// Thread safety: none. A Simulation is single-threaded.
 
 #ifndef TRIVET_TESTING_FAULTY_RESOURCE_H_
 #define TRIVET_TESTING_FAULTY_RESOURCE_H_
@@ -37,9 +38,10 @@ namespace testing {
 
 class TRIVET_EXPORT FaultyResource : public Resource {
  public:
-  // Part of the process that runs on `host` now. Does not own its arguments;
-  // `resource` must live as long as the process. `name` stands in the faults'
-  // ids. REQUIRES: `error` is in 0..1.
+  // The wrapper belongs to the current process of `host`. Does not own its
+  // arguments; `resource` must live as long as the process. `name` appears in
+  // fault ids.
+  // REQUIRES: `error` is in 0..1.
   FaultyResource(SimHost* host, std::string name, Resource* resource,
                  double error);
 
@@ -53,7 +55,7 @@ class TRIVET_EXPORT FaultyResource : public Resource {
 
  private:
   template <typename T>
-  absl::AnyInvocable<void(T) &&> Slowly(absl::AnyInvocable<void(T) &&> done);
+  absl::AnyInvocable<void(T) &&> Delayed(absl::AnyInvocable<void(T) &&> done);
 
   SimHost* const host_;
   Executor* const executor_;

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FaultyTransport: a Transport of your own, with a simulation's faults around
-// it. Inside a process of a SimHost:
+// FaultyTransport: injects a simulation's faults into your own Transport.
+// Create it inside a process of a SimHost:
 //
 //   MyTransport mine;
 //   FaultyTransport transport(&host, &mine);
 //   auto coordinator =
 //       Coordinator::Open(host.executor(), &transport, &log, "bank", {});
 //
-// Envelopes are lost, doubled, damaged, late and out of order before they reach
-// the real one, as FaultOptions says of envelopes; partitions do not cut it.
-// Each Send() is a moment at which the process may crash. Not needed around
-// SimHost::transport(), which has these faults already.
+// Envelopes are lost, duplicated, corrupted, delayed and reordered according to
+// FaultOptions before they reach your transport. Partitions do not apply. The
+// process may crash at each Send(). SimHost::transport() already has these
+// faults and needs no wrapper.
 //
-// Thread safety: none, as in every Simulation.
+// Thread safety: none. A Simulation is single-threaded.
 
 #ifndef TRIVET_TESTING_FAULTY_TRANSPORT_H_
 #define TRIVET_TESTING_FAULTY_TRANSPORT_H_
@@ -30,8 +30,8 @@ namespace testing {
 
 class TRIVET_EXPORT FaultyTransport : public Transport {
  public:
-  // Part of the process that runs on `host` now. Does not own its arguments;
-  // `transport` must live as long as the process.
+  // The wrapper belongs to the current process of `host`. Does not own its
+  // arguments; `transport` must live as long as the process.
   FaultyTransport(SimHost* host, Transport* transport);
 
   void Send(Envelope envelope) override;

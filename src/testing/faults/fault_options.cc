@@ -19,12 +19,12 @@ inline namespace v0_1 {
 namespace testing {
 namespace {
 
-// Every field, by the name it is printed under.
+// A field of FaultOptions and its printed name.
 struct Probability {
   const char* name;
   double FaultOptions::*field;
-  double mild;  // Swarm's choices.
-  double rough;
+  double low;  // The two rates that Swarm chooses from.
+  double high;
 };
 constexpr std::array<Probability, 33> kProbabilities = {{
     {"envelope_loss", &FaultOptions::envelope_loss, 0.01, 0.1},
@@ -65,7 +65,7 @@ constexpr std::array<Probability, 33> kProbabilities = {{
 struct Span {
   const char* name;
   absl::Duration FaultOptions::*field;
-  bool is_class = false;  // A fault of its own, not the size of another.
+  bool is_class = false;  // False for a parameter of another fault class.
 };
 constexpr std::array<Span, 13> kSpans = {{
     {"delay_min", &FaultOptions::delay_min},
@@ -83,28 +83,28 @@ constexpr std::array<Span, 13> kSpans = {{
     {"slow_sync_max", &FaultOptions::slow_sync_max},
 }};
 
-// What the field is while its class is off: its default, as far as the others
-// allow that.
-absl::Duration Idle(const Span& span, const FaultOptions& faults) {
-  const absl::Duration idle = FaultOptions().*span.field;
+// Returns the value of a field when its class is off. This is the default,
+// except that delay_max cannot be less than delay_min.
+absl::Duration DisabledValue(const Span& span, const FaultOptions& faults) {
+  const absl::Duration value = FaultOptions().*span.field;
   const bool is_delay_max = span.field == &FaultOptions::delay_max;
-  return is_delay_max ? std::max(idle, faults.delay_min) : idle;
+  return is_delay_max ? std::max(value, faults.delay_min) : value;
 }
 
 }  // namespace
 
 FaultOptions FaultOptions::Swarm(uint64_t seed) {
   FaultOptions faults;
-  // Half of the classes, a quarter, or an eighth: where much goes wrong, what
-  // takes long to go wrong has no time to.
+  // Enable about a half, a quarter or an eighth of the classes. With too many
+  // faults, a run never reaches the bugs that need a long undisturbed stretch.
   constexpr std::array<uint64_t, 4> kPeriods = {4, 4, 8, 16};
   const uint64_t period =
       kPeriods[internal::Combine(seed, internal::NameHash("density")) % 4];
   for (const Probability& p : kProbabilities) {
     const uint64_t drawn =
         internal::Combine(seed, internal::NameHash(p.name)) % period;
-    if (drawn == 0) faults.*p.field = p.mild;
-    if (drawn == 1) faults.*p.field = p.rough;
+    if (drawn == 0) faults.*p.field = p.low;
+    if (drawn == 1) faults.*p.field = p.high;
   }
   const uint64_t drawn = internal::Combine(seed, internal::NameHash("spans"));
   if (drawn % 2 == 0) faults.delay_max = absl::Milliseconds(20);
@@ -120,7 +120,7 @@ std::vector<std::string> FaultOptions::Classes() const {
     if (this->*p.field != defaults.*p.field) classes.emplace_back(p.name);
   }
   for (const Span& s : kSpans) {
-    if (s.is_class && this->*s.field != Idle(s, *this)) {
+    if (s.is_class && this->*s.field != DisabledValue(s, *this)) {
       classes.emplace_back(s.name);
     }
   }
@@ -146,7 +146,7 @@ bool FaultOptions::TurnOff(std::string_view name) {
   }
   for (const Span& s : kSpans) {
     if (!s.is_class || name != s.name) continue;
-    this->*s.field = Idle(s, *this);
+    this->*s.field = DisabledValue(s, *this);
     return true;
   }
   return false;

@@ -45,43 +45,44 @@ std::vector<std::string> FaultyLockBackend::SafetyWarnings() const {
   return backend_->SafetyWarnings();
 }
 
-// There, unless the request is lost; back, unless the reply is. `ask` takes the
-// key, which lives as long as it is used, and a callback for the result.
-template <typename T, typename Ask>
-void FaultyLockBackend::Call(const LeaseKey& key, Done<T> done, Ask ask) {
+// Simulates one round trip. `send` calls the wrapped backend. It receives a
+// copy of the key that outlives the request, and a callback for the result.
+template <typename T, typename Send>
+void FaultyLockBackend::Call(const LeaseKey& key, Done<T> done, Send send) {
   const auto request = std::make_shared<internal::LockRequest<T>>(
       internal::LockRequest<T>{key, std::nullopt});
   const uint64_t call = pending_->Add(request, std::move(done));
-  if (!host_->PassCrashPoint()) return;  // It is answered at the end.
+  if (!host_->PassCrashPoint()) return;  // The destructor completes the call.
   const FaultOptions& faults = host_->faults();
-  const auto answer_after = [executor = executor_, pending = pending_, call](
-                                absl::Duration span,
-                                const absl::Status& status) {
+  const auto complete_after = [executor = executor_, pending = pending_, call](
+                                  absl::Duration span,
+                                  const absl::Status& status) {
     executor->PostAt(executor->Now() + span, [pending, call, status] {
       pending->Answer(call, status);
     });
   };
-  answer_after(faults.call_timeout,
-               absl::UnavailableError("no answer from the lock backend"));
-  // All are asked of every call: a fault that is muted moves no other.
+  complete_after(faults.call_timeout,
+                 absl::UnavailableError("no answer from the lock backend"));
+  // Make every draw for every call, so that muting a fault shifts no other.
   const bool request_lost =
       host_->Strikes("backend request loss", faults.request_loss, name_);
-  const absl::Duration there =
+  const absl::Duration request_delay =
       internal::DrawDelay(host_, "backend request delay", name_);
-  const absl::Duration back =
+  const absl::Duration reply_delay =
       internal::DrawDelay(host_, "backend reply delay", name_);
   const bool reply_lost =
       host_->Strikes("backend reply loss", faults.reply_loss, name_);
   if (request_lost) return;
-  executor_->PostAt(executor_->Now() + there,
-                    [request, ask, answer_after, back, reply_lost]() mutable {
-                      ask(request->key, [request, answer_after, back,
-                                         reply_lost](absl::StatusOr<T> result) {
-                        if (reply_lost) return;
-                        request->result = std::move(result);
-                        answer_after(back, absl::OkStatus());
-                      });
-                    });
+  executor_->PostAt(
+      executor_->Now() + request_delay,
+      [request, send, complete_after, reply_delay, reply_lost]() mutable {
+        send(request->key, [request, complete_after, reply_delay,
+                            reply_lost](absl::StatusOr<T> result) {
+          if (reply_lost) return;
+          request->result = std::move(result);
+          complete_after(reply_delay, absl::OkStatus());
+        });
+      });
 }
 
 void FaultyLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
@@ -90,12 +91,12 @@ void FaultyLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
   Call<std::optional<LeaseGrant>>(
       key, std::move(done),
       [backend = backend_, ttl, deadline](
-          const LeaseKey& k, Done<std::optional<LeaseGrant>> answer) {
-        backend->Acquire(k, ttl, deadline, std::move(answer));
+          const LeaseKey& k, Done<std::optional<LeaseGrant>> reply) {
+        backend->Acquire(k, ttl, deadline, std::move(reply));
       });
 }
 
-// What a store has ended before its time it does not renew.
+// Simulates a lost lease by releasing it just before the renewal.
 void FaultyLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                               MonotonicTime deadline,
                               Done<std::optional<LeaseGrant>> done) {
@@ -104,13 +105,13 @@ void FaultyLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
   Call<std::optional<LeaseGrant>>(
       key, std::move(done),
       [backend = backend_, ttl, deadline, is_lost](
-          const LeaseKey& k, Done<std::optional<LeaseGrant>> answer) {
+          const LeaseKey& k, Done<std::optional<LeaseGrant>> reply) {
         if (is_lost) {
-          const auto kept = std::make_shared<LeaseKey>(k);
-          backend->Release(*kept, MonotonicTime::InfiniteFuture(),
-                           [kept](const absl::StatusOr<bool>&) {});
+          const auto key_copy = std::make_shared<LeaseKey>(k);
+          backend->Release(*key_copy, MonotonicTime::InfiniteFuture(),
+                           [key_copy](const absl::StatusOr<bool>&) {});
         }
-        backend->Renew(k, ttl, deadline, std::move(answer));
+        backend->Renew(k, ttl, deadline, std::move(reply));
       });
 }
 
@@ -118,8 +119,8 @@ void FaultyLockBackend::Release(const LeaseKey& key, MonotonicTime deadline,
                                 Done<bool> done) {
   Call<bool>(
       key, std::move(done),
-      [backend = backend_, deadline](const LeaseKey& k, Done<bool> answer) {
-        backend->Release(k, deadline, std::move(answer));
+      [backend = backend_, deadline](const LeaseKey& k, Done<bool> reply) {
+        backend->Release(k, deadline, std::move(reply));
       });
 }
 
@@ -128,26 +129,27 @@ void FaultyLockBackend::Inspect(const LeaseKey& key, MonotonicTime deadline,
   Call<std::optional<LeaseHolder>>(
       key, std::move(done),
       [backend = backend_, deadline](const LeaseKey& k,
-                                     Done<std::optional<LeaseHolder>> answer) {
-        backend->Inspect(k, deadline, std::move(answer));
+                                     Done<std::optional<LeaseHolder>> reply) {
+        backend->Inspect(k, deadline, std::move(reply));
       });
 }
 
-// A hint: it may be late, and it may be lost.
+// The notification is only a hint, so it may be delayed or lost.
 void FaultyLockBackend::AwaitRelease(const LeaseKey& key,
                                      absl::AnyInvocable<void() &&> done) {
   if (!host_->PassCrashPoint()) return;
-  const absl::Duration late =
+  const absl::Duration delay =
       internal::DrawDelay(host_, "backend hint delay", name_);
   if (host_->Strikes("backend hint loss", host_->faults().request_loss,
                      name_)) {
     return;
   }
-  // A Release may be lost here, and the caller's key go, while it still waits.
-  const auto kept = std::make_shared<LeaseKey>(key);
-  backend_->AwaitRelease(*kept, [kept, executor = executor_, late,
-                                 done = std::move(done)]() mutable {
-    executor->PostAt(executor->Now() + late, std::move(done));
+  // Copy the key: if a Release is lost, the caller may destroy its key while
+  // the backend is still waiting.
+  const auto key_copy = std::make_shared<LeaseKey>(key);
+  backend_->AwaitRelease(*key_copy, [key_copy, executor = executor_, delay,
+                                     done = std::move(done)]() mutable {
+    executor->PostAt(executor->Now() + delay, std::move(done));
   });
 }
 

@@ -24,53 +24,53 @@ namespace trivet {
 inline namespace v0_1 {
 namespace testing {
 
-// Gives the answers to appends in the order in which these were issued, however
-// long each of them takes.
-class FaultyLogStore::InOrder : public std::enable_shared_from_this<InOrder> {
+// Completes appends in the order they were issued, regardless of their delays.
+class FaultyLogStore::CompletionQueue
+    : public std::enable_shared_from_this<CompletionQueue> {
  public:
-  struct Answer {
+  struct Entry {
     AppendDone done;
-    std::optional<absl::StatusOr<LogIndex>> result;  // Not yet.
+    std::optional<absl::StatusOr<LogIndex>> result;  // Empty while pending.
   };
 
-  explicit InOrder(Executor* executor) : executor_(executor) {}
+  explicit CompletionQueue(Executor* executor) : executor_(executor) {}
 
-  std::shared_ptr<Answer> Expect(AppendDone done) {
-    answers_.push_back(
-        std::make_shared<Answer>(Answer{std::move(done), std::nullopt}));
-    return answers_.back();
+  std::shared_ptr<Entry> Enqueue(AppendDone done) {
+    completions_.push_back(
+        std::make_shared<Entry>(Entry{std::move(done), std::nullopt}));
+    return completions_.back();
   }
 
-  void GiveAfter(absl::Duration span, const std::shared_ptr<Answer>& answer,
-                 absl::StatusOr<LogIndex> result) {
+  void CompleteAfter(absl::Duration span, const std::shared_ptr<Entry>& entry,
+                     absl::StatusOr<LogIndex> result) {
     executor_->PostAt(
         executor_->Now() + span,
-        [self = shared_from_this(), answer, result = std::move(result)] {
-          answer->result = result;
-          self->GiveThoseThatAreDue();
+        [self = shared_from_this(), entry, result = std::move(result)] {
+          entry->result = result;
+          self->CompleteReady();
         });
   }
 
  private:
-  void GiveThoseThatAreDue() {
-    while (!answers_.empty()) {
-      const std::shared_ptr<Answer> first = answers_.front();
+  void CompleteReady() {
+    while (!completions_.empty()) {
+      const std::shared_ptr<Entry> first = completions_.front();
       std::optional<absl::StatusOr<LogIndex>>& result = first->result;
       if (!result.has_value()) return;
-      answers_.pop_front();
+      completions_.pop_front();
       std::move(first->done)(*std::move(result));
     }
   }
 
   Executor* const executor_;
-  std::deque<std::shared_ptr<Answer>> answers_;
+  std::deque<std::shared_ptr<Entry>> completions_;
 };
 
 FaultyLogStore::FaultyLogStore(SimHost* host, std::string name, LogStore* log)
     : host_(host),
       name_(std::move(name)),
       log_(log),
-      answers_(std::make_shared<InOrder>(host->executor())) {}
+      completions_(std::make_shared<CompletionQueue>(host->executor())) {}
 
 FaultyLogStore::~FaultyLogStore() = default;
 
@@ -89,7 +89,7 @@ absl::StatusOr<Epoch> FaultyLogStore::Claim(Epoch wanted, Visitor visit) {
   const bool is_unreadable =
       host_->Strikes("store read error", host_->faults().read_error, name_);
   const auto unreadable = [] {
-    return absl::UnavailableError("the store cannot read what it has");
+    return absl::UnavailableError("the store could not read its records");
   };
   uint64_t read = 0;
   absl::StatusOr<Epoch> epoch = log_->Claim(
@@ -110,21 +110,22 @@ void FaultyLogStore::Append(Epoch epoch, std::vector<std::string> records,
                             Durability durability, AppendDone done) {
   if (!host_->PassCrashPoint(/*in_append=*/true)) return;
   const FaultOptions& faults = host_->faults();
-  const std::shared_ptr<InOrder::Answer> answer =
-      answers_->Expect(std::move(done));
+  const std::shared_ptr<CompletionQueue::Entry> entry =
+      completions_->Enqueue(std::move(done));
   const bool is_slow =
       host_->Strikes("store slow sync", faults.slow_sync, name_);
-  const absl::Duration slow =
+  const absl::Duration delay =
       internal::DrawDuration(host_, "store sync", name_,
                              is_slow ? faults.slow_sync_max : faults.sync_max);
   const uint64_t part = host_->Draw("store disk full", name_);
   const bool is_written = host_->Draw("store sync error", name_) % 2 == 0;
-  // One of an epoch that is fenced leaves nothing unknown, and is refused.
+  // Inject no failure under a fenced epoch. The store must refuse such an
+  // append, so its outcome is never unknown.
   const bool may_fail = !failed_ && epoch == claimed_;
   absl::Status failure;
   if (failed_) {
     failure = absl::UnavailableError("an earlier append to the store failed");
-    records.clear();  // Or there would be a hole.
+    records.clear();  // Writing them could leave a gap in the log.
   } else if (may_fail &&
              host_->Strikes("store disk full", faults.disk_full, name_)) {
     failure = absl::ResourceExhaustedError("the store is full");
@@ -140,13 +141,13 @@ void FaultyLogStore::Append(Epoch epoch, std::vector<std::string> records,
       log_->Append(epoch, std::move(records), durability,
                    [](const absl::StatusOr<LogIndex>&) {});
     }
-    answers_->GiveAfter(slow, answer, std::move(failure));
+    completions_->CompleteAfter(delay, entry, std::move(failure));
   } else {
-    log_->Append(
-        epoch, std::move(records), durability,
-        [answers = answers_, answer, slow](absl::StatusOr<LogIndex> last) {
-          answers->GiveAfter(slow, answer, std::move(last));
-        });
+    log_->Append(epoch, std::move(records), durability,
+                 [completions = completions_, entry,
+                  delay](absl::StatusOr<LogIndex> last) {
+                   completions->CompleteAfter(delay, entry, std::move(last));
+                 });
   }
   host_->PassCrashPoint(/*in_append=*/true);
 }

@@ -39,19 +39,19 @@ FaultyResource::FaultyResource(SimHost* host, std::string name,
   TRIVET_INVARIANT(error >= 0 && error <= 1, "FaultyResource: error in 0..1");
 }
 
-// Called later, in a task of its own, at whose begin the process may crash:
-// your resource has done it, and nobody has heard of it.
+// Wraps `done` to run later in a separate task. The process may crash before
+// that task, when the resource has acted but the caller has no result yet.
 template <typename T>
-absl::AnyInvocable<void(T) &&> FaultyResource::Slowly(
+absl::AnyInvocable<void(T) &&> FaultyResource::Delayed(
     absl::AnyInvocable<void(T) &&> done) {
-  const absl::Duration slow = internal::DrawDuration(
+  const absl::Duration delay = internal::DrawDuration(
       host_, "resource answer", name_, host_->faults().sync_max);
   return
-      [executor = executor_, slow, done = std::move(done)](T answer) mutable {
+      [executor = executor_, delay, done = std::move(done)](T reply) mutable {
         executor->PostAt(
-            executor->Now() + slow,
-            [done = std::move(done), answer = std::move(answer)]() mutable {
-              std::move(done)(std::move(answer));
+            executor->Now() + delay,
+            [done = std::move(done), reply = std::move(reply)]() mutable {
+              std::move(done)(std::move(reply));
             });
       };
 }
@@ -59,59 +59,58 @@ absl::AnyInvocable<void(T) &&> FaultyResource::Slowly(
 void FaultyResource::ListPrepared(
     absl::AnyInvocable<void(absl::StatusOr<std::vector<TxnId>>) &&> done) {
   if (!host_->PassCrashPoint()) return;
-  auto answer = Slowly(std::move(done));
+  auto reply = Delayed(std::move(done));
   if (host_->Strikes("resource list error", error_, name_)) {
-    std::move(answer)(Failed());
+    std::move(reply)(Failed());
     return;
   }
-  resource_->ListPrepared(std::move(answer));
+  resource_->ListPrepared(std::move(reply));
 }
 
 void FaultyResource::Prepare(const TxnId& id, std::string work,
                              absl::AnyInvocable<void(Vote) &&> done) {
   if (!host_->PassCrashPoint()) return;
-  auto answer = Slowly(std::move(done));
+  auto reply = Delayed(std::move(done));
   if (!host_->Strikes("resource refusal", error_, name_)) {
-    resource_->Prepare(id, std::move(work), std::move(answer));
+    resource_->Prepare(id, std::move(work), std::move(reply));
     return;
   }
-  // A no says that nothing stays prepared, also not from before a crash. Where
-  // that fails, it is asked after all: in a task of its own, because a resource
-  // that is destroyed may be who answers.
+  // A no vote means that nothing stays prepared, even from before a crash, so
+  // abort first. If the abort fails, forward the Prepare instead. That needs a
+  // separate task, because this callback may run in the resource's destructor.
   resource_->Apply(
       id, Decision::kAbort, /*work=*/"",
       [resource = resource_, executor = executor_, id = id,
        work = std::move(work),
-       answer = std::move(answer)](const absl::Status& aborted) mutable {
+       reply = std::move(reply)](const absl::Status& aborted) mutable {
         if (aborted.ok()) {
-          std::move(answer)(Vote{Vote::kNo, "the resource has failed"});
+          std::move(reply)(Vote{Vote::kNo, "the resource has failed"});
           return;
         }
-        executor->PostAt(executor->Now(),
-                         [resource, id = std::move(id), work = std::move(work),
-                          answer = std::move(answer)]() mutable {
-                           resource->Prepare(id, std::move(work),
-                                             std::move(answer));
-                         });
+        executor->PostAt(executor->Now(), [resource, id = std::move(id),
+                                           work = std::move(work),
+                                           reply = std::move(reply)]() mutable {
+          resource->Prepare(id, std::move(work), std::move(reply));
+        });
       });
 }
 
 void FaultyResource::Apply(const TxnId& id, Decision decision, std::string work,
                            absl::AnyInvocable<void(absl::Status) &&> done) {
   if (!host_->PassCrashPoint()) return;
-  auto answer = Slowly(std::move(done));
+  auto reply = Delayed(std::move(done));
   const bool is_done = host_->Draw("resource apply error", name_) % 2 != 0;
   if (!host_->Strikes("resource apply error", error_, name_)) {
-    resource_->Apply(id, decision, std::move(work), std::move(answer));
+    resource_->Apply(id, decision, std::move(work), std::move(reply));
     return;
   }
   if (!is_done) {
-    std::move(answer)(Failed());  // And was not done.
+    std::move(reply)(Failed());
     return;
   }
   resource_->Apply(id, decision, std::move(work),
-                   [answer = std::move(answer)](const absl::Status&) mutable {
-                     std::move(answer)(Failed());
+                   [reply = std::move(reply)](const absl::Status&) mutable {
+                     std::move(reply)(Failed());
                    });
 }
 

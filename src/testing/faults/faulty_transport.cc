@@ -19,14 +19,14 @@ namespace testing {
 FaultyTransport::FaultyTransport(SimHost* host, Transport* transport)
     : host_(host), executor_(host->executor()), transport_(transport) {}
 
-// Every class is asked of every envelope, also of one that is lost, and of its
-// double: a fault that is muted moves no other.
+// Makes every draw for every envelope, even a lost one, so that muting a fault
+// shifts no other.
 void FaultyTransport::Send(Envelope envelope) {
   if (!host_->PassCrashPoint()) return;
   const FaultOptions& faults = host_->faults();
   const bool is_lost =
       host_->Strikes("transport loss", faults.envelope_loss, envelope.to);
-  const bool is_doubled = host_->Strikes(
+  const bool is_duplicated = host_->Strikes(
       "transport duplication", faults.envelope_duplication, envelope.to);
   const uint64_t bit = host_->Draw("transport corruption", envelope.to);
   const bool is_corrupt =
@@ -35,18 +35,18 @@ void FaultyTransport::Send(Envelope envelope) {
       !envelope.payload.empty();
   absl::Duration delay =
       internal::DrawDelay(host_, "transport delay", envelope.to);
-  const absl::Duration behind = internal::DrawDuration(
+  const absl::Duration reorder_delay = internal::DrawDuration(
       host_, "transport reordering", envelope.to, 8 * faults.delay_max);
   if (host_->Strikes("transport reordering", faults.envelope_reordering,
                      envelope.to)) {
-    delay += behind;
+    delay += reorder_delay;
   }
-  const absl::Duration delay_of_double =
+  const absl::Duration duplicate_delay =
       faults.delay_min +
       internal::DrawDuration(host_, "transport delay of a double", envelope.to,
                              faults.delay_max - faults.delay_min);
   if (is_lost) return;
-  if (is_doubled) SendAfter(delay_of_double, envelope);
+  if (is_duplicated) SendAfter(duplicate_delay, envelope);
   if (is_corrupt) {
     char& byte = envelope.payload[bit / 8 % envelope.payload.size()];
     byte = static_cast<char>(byte ^ (1 << (bit % 8)));

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the wrappers around a user's own ports share. Their classes of faults
-// have names of their own, so that they can be told from those of the simulated
-// ports below.
+// Helpers for the Faulty* wrappers. The wrappers use their own fault names, to
+// distinguish their faults from those of the simulated interfaces beneath them.
 
 #ifndef TRIVET_SRC_TESTING_FAULTS_OWN_FAULTS_H_
 #define TRIVET_SRC_TESTING_FAULTS_OWN_FAULTS_H_
@@ -21,7 +20,7 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// Evenly in 0..most.
+// Returns a uniformly distributed duration in 0..most.
 inline absl::Duration DrawDuration(testing::SimHost* host,
                                    std::string_view kind,
                                    std::string_view place,
@@ -30,15 +29,15 @@ inline absl::Duration DrawDuration(testing::SimHost* host,
   return absl::Nanoseconds(host->Draw(kind, place) % (limit + 1));
 }
 
-// How long one leg over a network takes.
+// Returns the delay of one network hop.
 inline absl::Duration DrawDelay(testing::SimHost* host, const std::string& leg,
                                 std::string_view place) {
   const testing::FaultOptions& faults = host->faults();
   absl::Duration delay =
       faults.delay_min +
       DrawDuration(host, leg, place, faults.delay_max - faults.delay_min);
-  // Drawn before it is known whether it strikes, here and everywhere: a fault
-  // that is muted moves no draw after it.
+  // Draw the tail even if it is unused, so that muting the fault does not shift
+  // later draws.
   const absl::Duration tail =
       DrawDuration(host, "long " + leg, place, faults.delay_tail_max);
   if (host->Strikes("long " + leg, faults.delay_tail, place)) delay += tail;

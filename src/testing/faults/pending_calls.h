@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PendingCalls: the calls of a lock backend that wait for an answer. They are
-// kept here, not in what is under way, so that the backend can answer them all
-// before it goes; each gets one answer, whatever else comes.
+// PendingCalls: the callbacks of a lock backend's outstanding calls. Keeping
+// them here, outside the messages in flight, lets the backend's destructor
+// complete them all. Each call completes once; later answers are ignored.
 
 #ifndef TRIVET_SRC_TESTING_FAULTS_PENDING_CALLS_H_
 #define TRIVET_SRC_TESTING_FAULTS_PENDING_CALLS_H_
@@ -23,11 +23,12 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// What a call works on for as long as anybody does: the caller's key may go.
+// The shared state of one call. It copies the key because the request may
+// outlive the caller's key.
 template <typename T>
 struct LockRequest {
   LeaseKey key;
-  std::optional<absl::StatusOr<T>> result;  // Set before it is answered OK.
+  std::optional<absl::StatusOr<T>> result;  // Set before an OK Answer().
 };
 
 class PendingCalls {
