@@ -97,7 +97,7 @@ TEST(ExpectedFailures, AreOfPromisesThatThereAre) {
   EXPECT_EQ(JudgeExpectations({"A", "B"}, {{"B", "?"}}).kind, Finding::kKept);
   const Finding unknown = JudgeExpectations({"A", "B"}, {{"C", "?"}});
   EXPECT_EQ(unknown.kind, Finding::kBroken);
-  EXPECT_EQ(unknown.text, "no promise is called C");
+  EXPECT_EQ(unknown.text, "an expected failure names the unknown promise C");
 }
 
 TEST(VirtualPace, WaitsNoLongerThanPatience) {

@@ -25,23 +25,23 @@ using internal::Trial;
 
 constexpr size_t kTasks = 50;
 
-// What tasks have done. Tasks hold it with the promise, since those of a bad
-// executor may outlive that.
+// Records which tasks ran. Tasks share ownership because a faulty executor may
+// run them after the promise has returned.
 struct Runs {
   explicit Runs(Pace p) : pace(std::move(p)) {}
 
   const Pace pace;
   std::vector<size_t> counts = std::vector<size_t>(kTasks);
   std::vector<size_t> order;
-  std::thread::id caller;  // Who is inside Post now.
-  bool inside = false;     // A task ran inside it.
-  bool wrong = false;      // As the promise sees it.
+  std::thread::id caller;   // The thread that is currently inside Post.
+  bool ran_inline = false;  // A task ran inside Post.
+  bool failed = false;      // The promise's own check failed.
 
   void Ran(size_t task) {
     pace.Update([&] {
       ++counts[task];
       order.push_back(task);
-      inside = inside || caller == std::this_thread::get_id();
+      ran_inline = ran_inline || caller == std::this_thread::get_id();
     });
   }
   bool AllRan() const {
@@ -58,7 +58,8 @@ std::shared_ptr<Runs> NewRuns(const ExecutorSubject& subject) {
   return std::make_shared<Runs>(subject.pace());
 }
 
-// Waits until tasks have run that were posted later, and some time after that.
+// Waits for a new batch of delayed tasks, which gives duplicate runs of earlier
+// tasks time to appear.
 void Settle(ExecutorSubject& subject, Trial* trial) {
   const auto later = NewRuns(subject);
   Executor* const executor = subject.executor();
@@ -73,24 +74,24 @@ Finding NowNeverDecreases(ExecutorSubject& subject) {
   Trial trial(subject.pace());
   const auto runs = NewRuns(subject);
   const auto last = std::make_shared<MonotonicTime>(subject.executor()->Now());
-  const auto look = [=, executor = subject.executor()] {
+  const auto check_clock = [=, executor = subject.executor()] {
     runs->pace.Update([&] {
       const MonotonicTime now = executor->Now();
-      if (now < *last) runs->wrong = true;
+      if (now < *last) runs->failed = true;
       *last = now;
     });
   };
   for (size_t i = 0; i < kTasks; ++i) {
-    for (size_t j = 0; j < kTasks; ++j) look();
+    for (size_t j = 0; j < kTasks; ++j) check_clock();
     const absl::Duration after = absl::Microseconds(100 * (i % 10));
     subject.executor()->PostAt(subject.executor()->Now() + after, [=] {
-      look();
+      check_clock();
       runs->Ran(i);
     });
   }
   trial.Await([&] { return runs->AllRan(); }, "a timer was never run");
-  look();
-  runs->pace.Update([&] { trial.Expect(!runs->wrong, "Now() decreased"); });
+  check_clock();
+  runs->pace.Update([&] { trial.Expect(!runs->failed, "Now() decreased"); });
   return trial.Result();
 }
 
@@ -107,7 +108,7 @@ Finding PostRunsATaskOnce(ExecutorSubject& subject) {
   return trial.Result();
 }
 
-// Calls Post, and notes whether the task runs inside that.
+// Calls Post and records whether the task runs inside the call.
 void PostAndWatch(Executor* executor, const std::shared_ptr<Runs>& runs,
                   size_t task) {
   runs->pace.Update([&] { runs->caller = std::this_thread::get_id(); });
@@ -126,13 +127,13 @@ Finding PostNeverRunsInsideTheCall(ExecutorSubject& subject) {
       } else {
         PostAndWatch(executor, runs, i);
       }
-      // One at a time: there is one `caller`.
+      // Post one task at a time, because `caller` tracks a single thread.
       trial.Await([&] { return runs->counts[i] > 0; }, "a task never ran");
     }
     runs->pace.Update([&] {
-      trial.Expect(!runs->inside, from_a_task
-                                      ? "a task ran inside a task's Post"
-                                      : "a task ran inside Post");
+      trial.Expect(!runs->ran_inline, from_a_task
+                                          ? "a task ran inside a task's Post"
+                                          : "a task ran inside Post");
     });
   }
   return trial.Result();
@@ -145,8 +146,8 @@ Finding PostStartsTheTasksOfOneThreadInOrder(ExecutorSubject& subject) {
     subject.executor()->Post([=] { runs->Ran(i); });
   }
   trial.Await([&] { return runs->AllRan(); }, "a posted task never ran");
-  // Of the tasks before the one that has noted itself, each that has not done
-  // so has started, and keeps a thread.
+  // An overtaken task must have started without recording itself yet, so it
+  // occupies one of the other threads.
   const size_t others = static_cast<size_t>(subject.threads()) - 1;
   runs->pace.Update([&] {
     for (size_t at = 0; at < runs->order.size(); ++at) {
@@ -183,19 +184,19 @@ Finding PostAtIsNeverEarly(ExecutorSubject& subject) {
   executor->PostAt(MonotonicTime::InfiniteFuture(), [=] { never->Ran(0); });
   executor->PostAt(executor->Now() + absl::Hours(1), [=] { never->Ran(0); });
   for (size_t i = 0; i < kTasks; ++i) {
-    // No order in time, and odd numbers of nanoseconds.
+    // The deadlines are unsorted and not round, to expose rounding errors.
     const MonotonicTime when =
         executor->Now() + absl::Nanoseconds(3'333'337 * (i * 7 % 5) + i);
     executor->PostAt(when, [=] {
       const MonotonicTime now = executor->Now();
-      runs->pace.Update([&] { runs->wrong = runs->wrong || now < when; });
+      runs->pace.Update([&] { runs->failed = runs->failed || now < when; });
       runs->Ran(i);
     });
   }
   trial.Await([&] { return runs->AllRan(); }, "a timer never ran");
   runs->pace.Update([&] {
-    trial.Expect(!runs->wrong, "a timer ran before its time");
-    trial.Expect(never->order.empty(), "a timer of the far future ran");
+    trial.Expect(!runs->failed, "a timer ran early");
+    trial.Expect(never->order.empty(), "a timer set for the far future ran");
   });
   return trial.Result();
 }
@@ -210,8 +211,7 @@ Finding PostAtRunsWhatIsOverdue(ExecutorSubject& subject) {
   for (size_t i = 0; i < kTasks; ++i) {
     executor->PostAt(overdue[i % 4], [=] { runs->Ran(i); });
   }
-  trial.Await([&] { return runs->AllRan(); },
-              "a timer whose time had passed never ran");
+  trial.Await([&] { return runs->AllRan(); }, "an overdue timer never ran");
   return trial.Result();
 }
 
@@ -224,12 +224,12 @@ Finding WhatNeverRunsIsDestroyed(ExecutorSubject& subject) {
     executor->PostAt(when, [=] { pace.Update([&] { *held = true; }); });
   }
   if (!subject.Destroy()) {
-    return Finding::NotChecked("the executor cannot be ended here");
+    return Finding::NotChecked("the subject does not support Destroy()");
   }
-  if (*held) return Finding::Broken("a timer of the far future ran");
+  if (*held) return Finding::Broken("a timer set for the far future ran");
   return held.use_count() == 1
              ? Finding::Kept()
-             : Finding::Broken("a task that will never run was kept");
+             : Finding::Broken("a pending task outlived its executor");
 }
 
 Finding MayBlockIsFalseInsideATask(ExecutorSubject& subject) {
@@ -239,7 +239,7 @@ Finding MayBlockIsFalseInsideATask(ExecutorSubject& subject) {
   for (size_t i = 0; i < kTasks; ++i) {
     auto task = [=] {
       const bool may_block = executor->MayBlock();
-      runs->pace.Update([&] { runs->wrong = runs->wrong || may_block; });
+      runs->pace.Update([&] { runs->failed = runs->failed || may_block; });
       runs->Ran(i);
     };
     if (i % 2 == 0) {
@@ -250,7 +250,7 @@ Finding MayBlockIsFalseInsideATask(ExecutorSubject& subject) {
   }
   trial.Await([&] { return runs->AllRan(); }, "a task never ran");
   runs->pace.Update(
-      [&] { trial.Expect(!runs->wrong, "MayBlock() is true inside a task"); });
+      [&] { trial.Expect(!runs->failed, "MayBlock() is true inside a task"); });
   return trial.Result();
 }
 
@@ -272,7 +272,7 @@ Finding EveryMethodMayBeCalledInsideATask(ExecutorSubject& subject) {
 
 Finding EveryMethodMayBeCalledFromAnyThread(ExecutorSubject& subject) {
   if (subject.pace().is_virtual()) {
-    return Finding::NotChecked("virtual time belongs to one thread");
+    return Finding::NotChecked("testing with threads needs a real-time Pace");
   }
   Trial trial(subject.pace());
   constexpr size_t kThreads = 4;

@@ -24,61 +24,68 @@ inline namespace v0_1 {
 namespace testing {
 namespace {
 
-using Clients = internal::LockTrial;
-using Grant = Clients::Grant;
+using internal::LockTrial;
+using Grant = LockTrial::Grant;
 
-Finding KeptIf(bool kept, const std::string& otherwise) {
-  return kept ? Finding::Kept() : Finding::Broken(otherwise);
+Finding KeptIf(bool kept, const std::string& failure) {
+  return kept ? Finding::Kept() : Finding::Broken(failure);
 }
 
-Finding Exclusive(Clients& world) {
-  if (!world.Gets("lock", "a")) {
+Finding Exclusive(LockTrial& trial) {
+  if (!trial.TryAcquire("lock", "a")) {
     return Finding::Broken("a free lock is refused");
   }
-  if (world.Gets("lock", "b")) return Finding::Broken("granted twice");
-  return KeptIf(world.Gets("other", "b"), "another lock is refused");
+  if (trial.TryAcquire("lock", "b"))
+    return Finding::Broken("a held lock was granted to a second client");
+  return KeptIf(trial.TryAcquire("other", "b"),
+                "a free lock is refused while a different lock is held");
 }
 
-Finding ExclusiveAfterRelease(Clients& world) {
-  world.Acquire("lock", "a").IgnoreError();
-  if (world.Release("lock", "a") != absl::StatusOr<bool>(true)) {
+Finding ExclusiveAfterRelease(LockTrial& trial) {
+  trial.Acquire("lock", "a").IgnoreError();
+  if (trial.Release("lock", "a") != absl::StatusOr<bool>(true)) {
     return Finding::Broken("the holder cannot release");
   }
-  if (!world.Gets("lock", "b")) {
+  if (!trial.TryAcquire("lock", "b")) {
     return Finding::Broken("a released lock is refused");
   }
-  return KeptIf(!world.Gets("lock", "a"), "granted twice");
+  return KeptIf(!trial.TryAcquire("lock", "a"),
+                "a held lock was granted to a second client");
 }
 
-Finding NoFence() {
-  return Finding::NotChecked("the backend's tokens promise no order");
+Finding SkipUnfenced() {
+  return Finding::NotChecked("the backend's Traits().fence is kNone");
 }
 
-Finding FencedAcrossRelease(Clients& world) {
-  if (world.backend().Traits().fence == FenceStrength::kNone) return NoFence();
+Finding FencedAcrossRelease(LockTrial& trial) {
+  if (trial.backend().Traits().fence == FenceStrength::kNone)
+    return SkipUnfenced();
   FencingGate gate;
   for (int i = 0; i < 5; ++i) {
     const std::string id = "id" + std::to_string(i);
-    const auto grant = world.GetsWithin("lock", id, world.Long());
-    if (!grant.has_value()) return Finding::Broken("not granted");
+    const auto grant = trial.AcquireWithin("lock", id, trial.ExpiryTimeout());
+    if (!grant.has_value())
+      return Finding::Broken("the lock was not granted within five ttls");
     if (gate.highest() == grant->token) {
       return Finding::Broken("a token was repeated");
     }
     const absl::Status admitted = gate.Admit(grant->token);
     if (!admitted.ok()) return Finding::Broken(std::string(admitted.message()));
-    world.Release("lock", id).IgnoreError();
+    trial.Release("lock", id).IgnoreError();
   }
   return Finding::Kept();
 }
 
-Finding FencedAcrossExpiry(Clients& world) {
-  if (world.backend().Traits().fence == FenceStrength::kNone) return NoFence();
+Finding FencedAcrossExpiry(LockTrial& trial) {
+  if (trial.backend().Traits().fence == FenceStrength::kNone)
+    return SkipUnfenced();
   FencingGate gate;
   for (int i = 0; i < 5; ++i) {
-    const auto grant =
-        world.GetsWithin("lock", "id" + std::to_string(i), world.Long());
+    const auto grant = trial.AcquireWithin("lock", "id" + std::to_string(i),
+                                           trial.ExpiryTimeout());
     if (!grant.has_value()) {
-      return Finding::Broken("a silent holder keeps the lock for ever");
+      return Finding::Broken(
+          "an unrenewed lease did not expire within five ttls");
     }
     if (gate.highest() == grant->token) {
       return Finding::Broken("a token was repeated");
@@ -89,118 +96,128 @@ Finding FencedAcrossExpiry(Clients& world) {
   return Finding::Kept();
 }
 
-Finding FencedWithinALease(Clients& world) {
-  const auto first = world.GetsWithin("lock", "a", world.Long());
-  if (!first.has_value()) return Finding::Broken("not granted");
-  const auto answer = world.Renew("lock", "a");
-  const auto renewed = answer.ok() ? *answer : std::nullopt;
-  if (!renewed.has_value()) return Finding::Broken("not renewed");
+Finding FencedWithinALease(LockTrial& trial) {
+  const auto first = trial.AcquireWithin("lock", "a", trial.ExpiryTimeout());
+  if (!first.has_value())
+    return Finding::Broken("the lock was not granted within five ttls");
+  const auto result = trial.Renew("lock", "a");
+  const auto renewed = result.ok() ? *result : std::nullopt;
+  if (!renewed.has_value())
+    return Finding::Broken("the holder could not renew its lease");
   return KeptIf(renewed->token == first->token, "renewing changed the token");
 }
 
-Finding Idempotent(Clients& world) {
-  const auto first = world.GetsWithin("lock", "a", world.Long());
-  if (!first.has_value()) return Finding::Broken("not granted");
-  const auto answer = world.Acquire("lock", "a");
-  const auto again = answer.ok() ? *answer : std::nullopt;
-  if (!again.has_value()) return Finding::Broken("the holder is refused");
+Finding Idempotent(LockTrial& trial) {
+  const auto first = trial.AcquireWithin("lock", "a", trial.ExpiryTimeout());
+  if (!first.has_value())
+    return Finding::Broken("the lock was not granted within five ttls");
+  const auto result = trial.Acquire("lock", "a");
+  const auto again = result.ok() ? *result : std::nullopt;
+  if (!again.has_value())
+    return Finding::Broken("the holder's repeated Acquire was not granted");
   return KeptIf(first->token == again->token,
-                "a repeated request was granted anew");
+                "a repeated Acquire returned a different token");
 }
 
-// Read strictly: what the answer to a repeat says counts from the repeat.
-Finding IdempotentRepeatKeepsItsWord(Clients& world) {
-  world.Acquire("lock", "a").IgnoreError();
-  world.Pass(world.ttl() / 2);
-  const auto answer = world.Acquire("lock", "a");
-  const auto again = answer.ok() ? *answer : std::nullopt;
-  if (!again.has_value()) return Finding::Broken("the holder is refused");
+// The granted_ttl of a repeated Acquire counts from the repeated request.
+Finding IdempotentRepeatKeepsItsWord(LockTrial& trial) {
+  trial.Acquire("lock", "a").IgnoreError();
+  trial.Pass(trial.ttl() / 2);
+  const auto result = trial.Acquire("lock", "a");
+  const auto again = result.ok() ? *result : std::nullopt;
+  if (!again.has_value())
+    return Finding::Broken("the holder's repeated Acquire was not granted");
   const absl::Duration more =
-      std::min(again->granted_ttl, world.Long()) - world.ttl();
-  return KeptIf(!world.GetsBefore("lock", "b", world.LivesUntil() + more),
-                "ended earlier than the repeat said");
+      std::min(again->granted_ttl, trial.ExpiryTimeout()) - trial.ttl();
+  return KeptIf(
+      !trial.AcquiresBefore("lock", "b", trial.EarliestExpiry() + more),
+      "the lease expired before the granted_ttl of a repeated Acquire");
 }
 
-Finding OwnedRenewal(Clients& world) {
-  world.Acquire("lock", "a").IgnoreError();
-  const auto renewed = world.Renew("lock", "b");
+Finding OwnedRenewal(LockTrial& trial) {
+  trial.Acquire("lock", "a").IgnoreError();
+  const auto renewed = trial.Renew("lock", "b");
   if (!renewed.ok() || renewed->has_value()) {
-    return Finding::Broken("renewed for a stranger");
+    return Finding::Broken("Renew by a non-holder did not return a refusal");
   }
-  const auto free = world.Renew("free", "b");
+  const auto free = trial.Renew("free", "b");
   if (!free.ok() || free->has_value()) {
-    return Finding::Broken("renewed a free lock");
+    return Finding::Broken("Renew of a free lock did not return a refusal");
   }
-  return KeptIf(world.Gets("free", "c"), "renewing a free lock took it");
+  return KeptIf(trial.TryAcquire("free", "c"), "Renew acquired a free lock");
 }
 
-Finding OwnedRelease(Clients& world) {
-  world.Acquire("lock", "a").IgnoreError();
-  world.Release("lock", "b").IgnoreError();
-  return KeptIf(!world.Gets("lock", "c"), "released for a stranger");
+Finding OwnedRelease(LockTrial& trial) {
+  trial.Acquire("lock", "a").IgnoreError();
+  trial.Release("lock", "b").IgnoreError();
+  return KeptIf(!trial.TryAcquire("lock", "c"),
+                "Release by a non-holder freed the lock");
 }
 
-Finding OwnedAfterLoss(Clients& world) {
-  world.Acquire("lock", "a").IgnoreError();
-  if (!world.GetsWithin("lock", "b", world.Long()).has_value()) {
-    return Finding::Broken("not granted");
+Finding OwnedAfterLoss(LockTrial& trial) {
+  trial.Acquire("lock", "a").IgnoreError();
+  if (!trial.AcquireWithin("lock", "b", trial.ExpiryTimeout()).has_value()) {
+    return Finding::Broken("the lock was not granted within five ttls");
   }
-  const auto renewed = world.Renew("lock", "a");
+  const auto renewed = trial.Renew("lock", "a");
   if (!renewed.ok() || renewed->has_value()) {
-    return Finding::Broken("renewed after loss");
+    return Finding::Broken("Renew of a lost lease did not return a refusal");
   }
-  world.Release("lock", "a").IgnoreError();
-  return KeptIf(!world.Gets("lock", "c"),
+  trial.Release("lock", "a").IgnoreError();
+  return KeptIf(!trial.TryAcquire("lock", "c"),
                 "a late release ended the next holder's lease");
 }
 
-Finding ReleaseOfWhatHasEnded(Clients& world) {
-  world.Acquire("lock", "a").IgnoreError();
-  world.Release("lock", "a").IgnoreError();
-  const auto again = world.Release("lock", "a");
+Finding ReleaseOfWhatHasEnded(LockTrial& trial) {
+  trial.Acquire("lock", "a").IgnoreError();
+  trial.Release("lock", "a").IgnoreError();
+  const auto again = trial.Release("lock", "a");
   if (!again.ok() || !*again) {
-    return Finding::Broken("releasing twice is not fine");
+    return Finding::Broken("a repeated Release did not return true");
   }
-  const auto never = world.Release("free", "a");
-  return KeptIf(never.ok() && *never, "releasing a free lock is not fine");
+  const auto never = trial.Release("free", "a");
+  return KeptIf(never.ok() && *never,
+                "Release of a free lock did not return true");
 }
 
-Finding NotBefore(Clients& world) {
-  const auto grant = world.GetsWithin("lock", "a", world.Long());
-  if (!grant.has_value()) return Finding::Broken("not granted");
-  if (grant->granted_ttl < world.ttl()) {
-    return Finding::Broken("granted less than was asked for");
+Finding NotBefore(LockTrial& trial) {
+  const auto grant = trial.AcquireWithin("lock", "a", trial.ExpiryTimeout());
+  if (!grant.has_value())
+    return Finding::Broken("the lock was not granted within five ttls");
+  if (grant->granted_ttl < trial.ttl()) {
+    return Finding::Broken("granted_ttl is less than the requested ttl");
   }
-  return KeptIf(!world.GetsBefore("lock", "b", world.LivesUntil()),
-                "ended before its time");
+  return KeptIf(!trial.AcquiresBefore("lock", "b", trial.EarliestExpiry()),
+                "the lease expired before its ttl had passed");
 }
 
-Finding NotBeforeAfterRenewal(Clients& world) {
-  world.Acquire("lock", "a").IgnoreError();
-  world.Pass(world.ttl() / 2);
-  world.Renew("lock", "a").IgnoreError();
-  return KeptIf(!world.GetsBefore("lock", "b", world.LivesUntil()),
-                "a renewal did not extend");
+Finding NotBeforeAfterRenewal(LockTrial& trial) {
+  trial.Acquire("lock", "a").IgnoreError();
+  trial.Pass(trial.ttl() / 2);
+  trial.Renew("lock", "a").IgnoreError();
+  return KeptIf(!trial.AcquiresBefore("lock", "b", trial.EarliestExpiry()),
+                "a renewal did not extend the lease");
 }
 
-Finding NotBeforeAfterShorterRenewal(Clients& world) {
-  world.Acquire("lock", "a", world.ttl()).IgnoreError();
-  const MonotonicTime end = world.LivesUntil();
-  world.Renew("lock", "a", world.ttl() / 10).IgnoreError();
-  return KeptIf(!world.GetsBefore("lock", "b", end),
+Finding NotBeforeAfterShorterRenewal(LockTrial& trial) {
+  trial.Acquire("lock", "a", trial.ttl()).IgnoreError();
+  const MonotonicTime end = trial.EarliestExpiry();
+  trial.Renew("lock", "a", trial.ttl() / 10).IgnoreError();
+  return KeptIf(!trial.AcquiresBefore("lock", "b", end),
                 "renewing shortened the lease");
 }
 
-Finding Ends(Clients& world) {
-  world.Acquire("lock", "a").IgnoreError();
-  return KeptIf(world.GetsWithin("lock", "b", world.Long()).has_value(),
-                "a silent holder keeps the lock for ever");
+Finding Ends(LockTrial& trial) {
+  trial.Acquire("lock", "a").IgnoreError();
+  return KeptIf(
+      trial.AcquireWithin("lock", "b", trial.ExpiryTimeout()).has_value(),
+      "an unrenewed lease did not expire within five ttls");
 }
 
-// As long as the backend takes them.
-Finding AnyName(Clients& world) {
-  const size_t most =
-      std::min<size_t>(world.backend().Traits().lock_name_max, 65536);
+// Skips names that exceed the backend's length limit.
+Finding AnyName(LockTrial& trial) {
+  const size_t max_size =
+      std::min<size_t>(trial.backend().Traits().lock_name_max, 65536);
   const std::string names[] = {std::string(1, '\0'),
                                std::string("a\0b", 3),
                                "a",
@@ -210,70 +227,81 @@ Finding AnyName(Clients& world) {
                                "\xff\xfe",
                                " ",
                                "..",
-                               std::string(most, 'x'),
-                               std::string(most - 1, 'x')};
+                               std::string(max_size, 'x'),
+                               std::string(max_size - 1, 'x')};
   int holder = 0;
   for (const std::string& name : names) {
-    if (name.size() > most || name.empty()) continue;
-    // Refused, if an earlier name is the same lock.
-    if (!world.Gets(name, "id" + std::to_string(holder++))) {
-      return Finding::Broken("refused: " + name);
+    if (name.size() > max_size || name.empty()) continue;
+    // Fails if the backend maps an earlier name to the same lock.
+    if (!trial.TryAcquire(name, "id" + std::to_string(holder++))) {
+      return Finding::Broken("a free lock was not granted; its name is: " +
+                             name);
     }
   }
-  return KeptIf(!world.Gets("a", "b"), "granted twice");
+  return KeptIf(!trial.TryAcquire("a", "b"),
+                "a held lock was granted to a second client");
 }
 
-Finding NoLine() { return Finding::NotChecked("the backend is not fair"); }
+Finding SkipUnfair() { return Finding::NotChecked("the backend is not fair"); }
 
-Finding InLine(Clients& world) {
-  if (!world.backend().Traits().fair) return NoLine();
-  world.Acquire("lock", "a").IgnoreError();
-  world.Acquire("lock", "b").IgnoreError();
-  world.Acquire("lock", "c").IgnoreError();
-  world.Release("lock", "a").IgnoreError();
-  if (world.Gets("lock", "c")) return Finding::Broken("c was granted before b");
-  if (world.Gets("lock", "d")) return Finding::Broken("d was granted before b");
-  if (!world.Gets("lock", "b")) {
-    return Finding::Broken("the first in line is refused");
+Finding InLine(LockTrial& trial) {
+  if (!trial.backend().Traits().fair) return SkipUnfair();
+  trial.Acquire("lock", "a").IgnoreError();
+  trial.Acquire("lock", "b").IgnoreError();
+  trial.Acquire("lock", "c").IgnoreError();
+  trial.Release("lock", "a").IgnoreError();
+  if (trial.TryAcquire("lock", "c"))
+    return Finding::Broken("c was granted before b");
+  if (trial.TryAcquire("lock", "d"))
+    return Finding::Broken("d was granted before b");
+  if (!trial.TryAcquire("lock", "b")) {
+    return Finding::Broken("the first waiter was refused a free lock");
   }
-  world.Release("lock", "c").IgnoreError();  // Gives up its place.
-  world.Release("lock", "b").IgnoreError();
-  return KeptIf(world.Gets("lock", "d"), "who gave up still stands in line");
+  trial.Release("lock", "c").IgnoreError();  // Leaves the queue.
+  trial.Release("lock", "b").IgnoreError();
+  return KeptIf(trial.TryAcquire("lock", "d"),
+                "a waiter still blocks the queue after its Release");
 }
 
-Finding InLineOnlyForATtl(Clients& world) {
-  if (world.Allowed(world.Long()) < world.Long()) {
-    return Finding::NotChecked("no lease outlasts a place in line here");
+Finding InLineOnlyForATtl(LockTrial& trial) {
+  if (trial.ClampTtl(trial.ExpiryTimeout()) < trial.ExpiryTimeout()) {
+    return Finding::NotChecked(
+        "Traits().ttl_max is too short for a lease to outlast a queue entry");
   }
-  world.Acquire("lock", "a", world.Long()).IgnoreError();
-  world.Acquire("lock", "vanishes").IgnoreError();
-  world.Pass(world.ttl() + world.ttl() / 10);
-  world.Release("lock", "a").IgnoreError();
-  return KeptIf(world.GetsWithin("lock", "b", world.Long()).has_value(),
-                "a vanished waiter blocks the line");
+  trial.Acquire("lock", "a", trial.ExpiryTimeout()).IgnoreError();
+  trial.Acquire("lock", "vanishes").IgnoreError();
+  trial.Pass(trial.ttl() + trial.ttl() / 10);
+  trial.Release("lock", "a").IgnoreError();
+  return KeptIf(
+      trial.AcquireWithin("lock", "b", trial.ExpiryTimeout()).has_value(),
+      "an expired waiter blocks the queue");
 }
 
-Finding NoHints() { return Finding::NotChecked("the backend gives no hints"); }
-
-Finding Notifies(Clients& world) {
-  if (!world.backend().Traits().notifies) return NoHints();
-  world.Acquire("lock", "a").IgnoreError();
-  world.Acquire("lock", "b").IgnoreError();
-  const auto hints = world.Hints("lock", "b");
-  world.Release("lock", "a").IgnoreError();
-  // Later than the lease would have run out it is no use.
-  const bool told =
-      world.pace().AwaitFor(world.ttl() / 2, [&] { return *hints > 0; });
-  return KeptIf(told, "a release is not told");
+Finding SkipWithoutNotifications() {
+  return Finding::NotChecked("the backend's Traits().notifies is false");
 }
 
-Finding FencedAcrossRestart(Clients& world) {
-  if (world.backend().Traits().fence == FenceStrength::kNone) return NoFence();
+Finding Notifies(LockTrial& trial) {
+  if (!trial.backend().Traits().notifies) return SkipWithoutNotifications();
+  trial.Acquire("lock", "a").IgnoreError();
+  trial.Acquire("lock", "b").IgnoreError();
+  const auto notifications = trial.WatchRelease("lock", "b");
+  trial.Release("lock", "a").IgnoreError();
+  // A notification is useful only if it arrives before the lease would expire.
+  const bool notified = trial.pace().AwaitFor(
+      trial.ttl() / 2, [&] { return *notifications > 0; });
+  return KeptIf(notified, "the waiter was not notified of a release");
+}
+
+Finding FencedAcrossRestart(LockTrial& trial) {
+  if (trial.backend().Traits().fence == FenceStrength::kNone)
+    return SkipUnfenced();
   FencingGate gate;
-  for (int life = 0; life < 3; ++life) {
-    const std::string id = "id" + std::to_string(life);
-    const auto grant = world.GetsWithin("lock", id, world.Long());
-    if (!grant.has_value()) return Finding::Broken("not granted");
+  for (int round = 0; round < 3; ++round) {
+    const std::string id = "id" + std::to_string(round);
+    const auto grant = trial.AcquireWithin("lock", id, trial.ExpiryTimeout());
+    if (!grant.has_value())
+      return Finding::Broken("the lock was not granted within five ttls");
     if (gate.highest() == grant->token) {
       return Finding::Broken("a token was repeated");
     }
@@ -281,84 +309,88 @@ Finding FencedAcrossRestart(Clients& world) {
     if (!admitted.ok()) {
       return Finding::Broken(std::string(admitted.message()));
     }
-    if (life % 2 == 0) world.Release("lock", id).IgnoreError();
-    if (!world.subject().Restart()) {
-      return Finding::NotChecked("the backend cannot be restarted here");
+    if (round % 2 == 0) trial.Release("lock", id).IgnoreError();
+    if (!trial.subject().Restart()) {
+      return Finding::NotChecked("the subject does not support Restart()");
     }
   }
   return Finding::Kept();
 }
 
-Finding AnsweredOnce(Clients& world) {
-  const auto first = world.StartAcquire("lock", "a", world.ttl());
-  const auto refused = world.StartAcquire("lock", "b", world.ttl());
-  world.Wait(first).IgnoreError();
-  const auto renewed = world.StartRenew("lock", "a", world.ttl());
-  world.Wait(renewed).IgnoreError();
-  const auto released = world.StartRelease("lock", "a");
-  world.Wait(released).IgnoreError();
-  world.Wait(refused).IgnoreError();
-  world.Pass(world.ttl() / 10);
+Finding AnsweredOnce(LockTrial& trial) {
+  const auto first = trial.StartAcquire("lock", "a", trial.ttl());
+  const auto refused = trial.StartAcquire("lock", "b", trial.ttl());
+  trial.Wait(first).IgnoreError();
+  const auto renewed = trial.StartRenew("lock", "a", trial.ttl());
+  trial.Wait(renewed).IgnoreError();
+  const auto released = trial.StartRelease("lock", "a");
+  trial.Wait(released).IgnoreError();
+  trial.Wait(refused).IgnoreError();
+  trial.Pass(trial.ttl() / 10);
   bool once = true;
-  world.pace().Update([&] {
-    once = first->answers == 1 && refused->answers == 1 &&
-           renewed->answers == 1 && released->answers == 1;
+  trial.pace().Update([&] {
+    once = first->completions == 1 && refused->completions == 1 &&
+           renewed->completions == 1 && released->completions == 1;
   });
   return KeptIf(once, "a request was answered twice");
 }
 
-Finding AnsweredBeforeTheDestructorReturns(Clients& world) {
-  std::vector<Clients::Pending<std::optional<LeaseGrant>>> requests;
+Finding AnsweredBeforeTheDestructorReturns(LockTrial& trial) {
+  std::vector<LockTrial::Pending<std::optional<LeaseGrant>>> requests;
   requests.reserve(10);
   for (int i = 0; i < 10; ++i) {
     requests.push_back(
-        world.StartAcquire("lock", std::to_string(i), world.ttl()));
+        trial.StartAcquire("lock", std::to_string(i), trial.ttl()));
   }
-  if (!world.subject().Destroy()) {
-    return Finding::NotChecked("the backend cannot be destroyed here");
+  if (!trial.subject().Destroy()) {
+    return Finding::NotChecked("the subject does not support Destroy()");
   }
   bool all = true;
-  world.pace().Update([&] {
-    for (const auto& request : requests) all = all && request->answers == 1;
+  trial.pace().Update([&] {
+    for (const auto& request : requests) all = all && request->completions == 1;
   });
-  return KeptIf(all, "a request was not answered before the backend was gone");
+  return KeptIf(all,
+                "a request was not answered before the destructor returned");
 }
 
-Finding ShowsTheHolder(Clients& world) {
-  const auto before = world.Inspect("lock");
+Finding ShowsTheHolder(LockTrial& trial) {
+  const auto before = trial.Inspect("lock");
   if (absl::IsUnimplemented(before.status())) {
-    return Finding::NotChecked("the backend does not tell who holds a lock");
+    return Finding::NotChecked("the backend does not implement Inspect");
   }
   if (!before.ok() || before->has_value()) {
-    return Finding::Broken("a free lock has a holder");
+    return Finding::Broken(
+        "Inspect of a free lock failed or returned a holder");
   }
-  const auto grant = world.GetsWithin("lock", "a", world.Long());
-  if (!grant.has_value()) return Finding::Broken("not granted");
+  const auto grant = trial.AcquireWithin("lock", "a", trial.ExpiryTimeout());
+  if (!grant.has_value())
+    return Finding::Broken("the lock was not granted within five ttls");
   const LeaseHolder holder =
-      world.Inspect("lock").value_or(std::nullopt).value_or(LeaseHolder());
-  if (holder.token != grant->token || holder.owner != Clients::kOwner) {
-    return Finding::Broken("the holder is not shown as it is");
+      trial.Inspect("lock").value_or(std::nullopt).value_or(LeaseHolder());
+  if (holder.token != grant->token || holder.owner != LockTrial::kOwner) {
+    return Finding::Broken(
+        "Inspect did not return the holder's owner and token");
   }
-  world.Release("lock", "a").IgnoreError();
-  const auto after = world.Inspect("lock");
+  trial.Release("lock", "a").IgnoreError();
+  const auto after = trial.Inspect("lock");
   return KeptIf(after.ok() && !after->has_value(),
-                "who has released is still shown");
+                "Inspect after Release failed or returned a holder");
 }
 
-// A lock of the backend's would be waited for by its own holder.
-Finding EveryMethodMayBeCalledInsideDone(Clients& world) {
+// Deadlocks if the backend holds a mutex while it calls `done`.
+Finding EveryMethodMayBeCalledInsideDone(LockTrial& trial) {
   struct State {
     LeaseKey key{"lock", "a", "owner"};
     LeaseKey other{"lock", "b", "owner"};
     bool released = false;
   };
   const auto state = std::make_shared<State>();
-  LockBackend* const backend = &world.backend();
-  const MonotonicTime deadline = world.subject().Now() + absl::Minutes(1);
-  const absl::Duration ttl = world.ttl();
+  LockBackend* const backend = &trial.backend();
+  const MonotonicTime deadline = trial.subject().Now() + absl::Minutes(1);
+  const absl::Duration ttl = trial.ttl();
   const bool notifies = backend->Traits().notifies;
   backend->Acquire(
-      state->key, ttl, deadline, [=, pace = world.pace()](const Grant&) {
+      state->key, ttl, deadline, [=, pace = trial.pace()](const Grant&) {
         backend->Acquire(state->other, ttl, deadline, [=](const Grant&) {
           if (notifies) backend->AwaitRelease(state->other, [state] {});
           backend->Renew(state->key, ttl, deadline, [=](const Grant&) {
@@ -369,49 +401,51 @@ Finding EveryMethodMayBeCalledInsideDone(Clients& world) {
           });
         });
       });
-  return KeptIf(world.pace().Await([&] { return state->released; }),
+  return KeptIf(trial.pace().Await([&] { return state->released; }),
                 "a call inside `done` was never answered");
 }
 
-Finding NotifiesAtMostOnce(Clients& world) {
-  if (!world.backend().Traits().notifies) return NoHints();
-  world.Acquire("lock", "a").IgnoreError();
-  world.Acquire("lock", "b").IgnoreError();
-  const auto hints = world.Hints("lock", "b");
+Finding NotifiesAtMostOnce(LockTrial& trial) {
+  if (!trial.backend().Traits().notifies) return SkipWithoutNotifications();
+  trial.Acquire("lock", "a").IgnoreError();
+  trial.Acquire("lock", "b").IgnoreError();
+  const auto notifications = trial.WatchRelease("lock", "b");
   for (const char* const id : {"a", "b", "c"}) {
-    world.Release("lock", id).IgnoreError();
-    world.Pass(world.ttl() / 10);
-    world.Acquire("lock", "c").IgnoreError();
+    trial.Release("lock", id).IgnoreError();
+    trial.Pass(trial.ttl() / 10);
+    trial.Acquire("lock", "c").IgnoreError();
   }
-  return KeptIf(world.Told(hints) <= 1, "a hint was given twice");
+  return KeptIf(trial.NotificationCount(notifications) <= 1,
+                "an AwaitRelease callback ran twice");
 }
 
-Finding NotifiesNobodyWhoReleased(Clients& world) {
-  if (!world.backend().Traits().notifies) return NoHints();
-  world.Acquire("lock", "a").IgnoreError();
-  world.Acquire("lock", "b").IgnoreError();
-  const auto hints = world.Hints("lock", "b");
-  world.Release("lock", "b").IgnoreError();
-  const int before = world.Told(hints);
-  world.Release("lock", "a").IgnoreError();
-  world.Pass(2 * world.ttl());
-  return KeptIf(world.Told(hints) == before,
-                "a hint was given after Release ended it");
+Finding NotifiesNobodyWhoReleased(LockTrial& trial) {
+  if (!trial.backend().Traits().notifies) return SkipWithoutNotifications();
+  trial.Acquire("lock", "a").IgnoreError();
+  trial.Acquire("lock", "b").IgnoreError();
+  const auto notifications = trial.WatchRelease("lock", "b");
+  trial.Release("lock", "b").IgnoreError();
+  const int before = trial.NotificationCount(notifications);
+  trial.Release("lock", "a").IgnoreError();
+  trial.Pass(2 * trial.ttl());
+  return KeptIf(trial.NotificationCount(notifications) == before,
+                "an AwaitRelease callback ran after Release cancelled it");
 }
 
-// A promise over clients: what a call must do in any case comes first.
-template <Finding (*Check)(Clients&)>
+// Adapts `Check` to a Promise. A request that never completed takes precedence
+// over the finding of `Check`.
+template <Finding (*Check)(LockTrial&)>
 Finding On(LockBackendSubject& subject) {
-  Clients clients(&subject);
-  Finding finding = Check(clients);
-  Finding calls = clients.Result();
+  LockTrial trial(&subject);
+  Finding finding = Check(trial);
+  Finding calls = trial.Result();
   if (calls.kind == Finding::kBroken) return calls;
-  const std::optional<absl::Duration> delay = clients.Delay();
-  if (finding.kind != Finding::kBroken || !delay.has_value()) return finding;
+  const std::optional<absl::Duration> stall = trial.ExcessiveStall();
+  if (finding.kind != Finding::kBroken || !stall.has_value()) return finding;
   return Finding::NotChecked(absl::StrCat(
-      "something took ", absl::FormatDuration(*delay),
-      " too long, which is no time to judge leases of ",
-      absl::FormatDuration(clients.ttl()), ": choose a longer ttl()"));
+      "a step was delayed by ", absl::FormatDuration(*stall),
+      ", too much to test leases of ", absl::FormatDuration(trial.ttl()),
+      ": choose a longer ttl()"));
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LockTrial: what the promises of LockBackendSuite share.
+// LockTrial: shared helpers for the promises of LockBackendSuite.
 
 #ifndef TRIVET_SRC_TESTING_CONFORMANCE_LOCK_TRIAL_H_
 #define TRIVET_SRC_TESTING_CONFORMANCE_LOCK_TRIAL_H_
@@ -24,34 +24,34 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// The calls of a backend's clients, as if they were blocking. It is a Trial for
-// what every call must do.
+// Offers blocking versions of a backend's calls. The Trial fails if a call
+// never completes.
 //
-// In real time the machine may stop for a while at any moment, and a lease may
-// run out meanwhile. So it measures whether everything took about as long as it
-// should: if not, what came of it tells nothing.
+// In real time, the machine may stall long enough for a lease to expire. The
+// trial therefore times each step, so that the suite can discard a failure that
+// a stall may have caused.
 class LockTrial : public Trial {
  public:
   using Grant = absl::StatusOr<std::optional<LeaseGrant>>;
   static constexpr char kOwner[] = "owner";
 
-  // A request that was made. The callback shares it, with the key, which must
-  // live until then.
+  // The state of one request. The callback shares ownership because the key
+  // must stay valid until it runs.
   template <typename T>
   struct Request {
     LeaseKey key;
-    std::optional<absl::StatusOr<T>> answer;
-    int answers = 0;
+    std::optional<absl::StatusOr<T>> result;
+    int completions = 0;
   };
 
   explicit LockTrial(testing::LockBackendSubject* subject)
       : Trial(subject->pace()),
         subject_(subject),
-        ttl_(Allowed(subject->ttl())),
+        ttl_(ClampTtl(subject->ttl())),
         checked_at_(subject->Now()) {}
 
-  // As near to `ttl` as the backend can go.
-  absl::Duration Allowed(absl::Duration ttl) const {
+  // Clamps `ttl` to the backend's limits.
+  absl::Duration ClampTtl(absl::Duration ttl) const {
     const LockBackendTraits traits = subject_->backend()->Traits();
     return std::clamp(ttl, traits.ttl_min,
                       std::max(traits.ttl_min, traits.ttl_max));
@@ -64,40 +64,42 @@ class LockTrial : public Trial {
                                                   const std::string& id,
                                                   absl::Duration ttl) {
     auto request = New<std::optional<LeaseGrant>>(lock, id);
-    CheckPace(absl::ZeroDuration());
+    RecordStall(absl::ZeroDuration());
     sent_at_ = subject_->Now();
-    backend().Acquire(request->key, Allowed(ttl), Deadline(), Answer(request));
+    backend().Acquire(request->key, ClampTtl(ttl), Deadline(),
+                      MakeCallback(request));
     return request;
   }
   Pending<std::optional<LeaseGrant>> StartRenew(const std::string& lock,
                                                 const std::string& id,
                                                 absl::Duration ttl) {
     auto request = New<std::optional<LeaseGrant>>(lock, id);
-    CheckPace(absl::ZeroDuration());
+    RecordStall(absl::ZeroDuration());
     sent_at_ = subject_->Now();
-    backend().Renew(request->key, Allowed(ttl), Deadline(), Answer(request));
+    backend().Renew(request->key, ClampTtl(ttl), Deadline(),
+                    MakeCallback(request));
     return request;
   }
   Pending<bool> StartRelease(const std::string& lock, const std::string& id) {
     auto request = New<bool>(lock, id);
-    backend().Release(request->key, Deadline(), Answer(request));
+    backend().Release(request->key, Deadline(), MakeCallback(request));
     return request;
   }
   template <typename T>
   absl::StatusOr<T> Wait(const Pending<T>& request) {
-    absl::StatusOr<T> answer = absl::DeadlineExceededError("no answer");
-    Await([&] { return request->answer.has_value(); },
+    absl::StatusOr<T> result = absl::DeadlineExceededError("no answer");
+    Await([&] { return request->result.has_value(); },
           "a request was never answered");
     pace().Update([&] {
-      if (request->answer.has_value()) answer = *request->answer;
+      if (request->result.has_value()) result = *request->result;
     });
-    CheckPace(absl::ZeroDuration());
-    return answer;
+    RecordStall(absl::ZeroDuration());
+    return result;
   }
 
   void Pass(absl::Duration span) {
     pace().Pass(span);
-    CheckPace(span);
+    RecordStall(span);
   }
 
   Grant Acquire(const std::string& lock, const std::string& id) {
@@ -120,19 +122,19 @@ class LockTrial : public Trial {
 
   absl::StatusOr<std::optional<LeaseHolder>> Inspect(const std::string& lock) {
     auto request = New<std::optional<LeaseHolder>>(lock, "");
-    backend().Inspect(request->key, Deadline(), Answer(request));
+    backend().Inspect(request->key, Deadline(), MakeCallback(request));
     return Wait(request);
   }
 
-  // Whether the call answered with a grant.
-  bool Gets(const std::string& lock, const std::string& id) {
+  // Makes one attempt and returns whether the lock was granted.
+  bool TryAcquire(const std::string& lock, const std::string& id) {
     const Grant grant = Acquire(lock, id);
     return grant.ok() && grant->has_value();
   }
 
-  // Whether the lock is granted before `end`: asks again and again until then.
-  bool GetsBefore(const std::string& lock, const std::string& id,
-                  MonotonicTime end) {
+  // Retries until `end` and returns whether the lock was granted before then.
+  bool AcquiresBefore(const std::string& lock, const std::string& id,
+                      MonotonicTime end) {
     while (ok() && subject_->Now() < end) {
       const Grant grant = Acquire(lock, id);
       if (grant.ok() && grant->has_value()) return subject_->Now() < end;
@@ -141,10 +143,10 @@ class LockTrial : public Trial {
     return false;
   }
 
-  // Asks again and again, at most for `limit`.
-  std::optional<LeaseGrant> GetsWithin(const std::string& lock,
-                                       const std::string& id,
-                                       absl::Duration limit) {
+  // Retries for up to `limit`.
+  std::optional<LeaseGrant> AcquireWithin(const std::string& lock,
+                                          const std::string& id,
+                                          absl::Duration limit) {
     const MonotonicTime end = subject_->Now() + limit;
     while (ok()) {
       const Grant grant = Acquire(lock, id);
@@ -155,21 +157,22 @@ class LockTrial : public Trial {
     return std::nullopt;
   }
 
-  // Asks for a hint; the result counts how often it was given.
-  std::shared_ptr<int> Hints(const std::string& lock, const std::string& id) {
-    const auto told = std::make_shared<int>(0);
+  // Calls AwaitRelease and returns a counter of its notifications.
+  std::shared_ptr<int> WatchRelease(const std::string& lock,
+                                    const std::string& id) {
+    const auto count = std::make_shared<int>(0);
     const auto request = New<bool>(lock, id);
-    backend().AwaitRelease(request->key, [told, request, pace = pace()] {
-      pace.Update([&] { ++*told; });
+    backend().AwaitRelease(request->key, [count, request, pace = pace()] {
+      pace.Update([&] { ++*count; });
     });
     Pass(ttl_ / 20);
-    return told;
+    return count;
   }
 
-  int Told(const std::shared_ptr<int>& hints) const {
-    int told = 0;
-    pace().Update([&] { told = *hints; });
-    return told;
+  int NotificationCount(const std::shared_ptr<int>& notifications) const {
+    int count = 0;
+    pace().Update([&] { count = *notifications; });
+    return count;
   }
 
   LockBackend& backend() { return *subject_->backend(); }
@@ -177,16 +180,16 @@ class LockTrial : public Trial {
   absl::Duration ttl() const { return ttl_; }
 
   // Long enough for any backend to notice that a silent holder is gone.
-  absl::Duration Long() const { return 5 * ttl_; }
-  // Until when a lease surely lives that was asked for last: it counts from
-  // when that reached the backend, whose clock may be a little faster.
-  MonotonicTime LivesUntil() const { return sent_at_ + ttl_ - ttl_ / 50; }
+  absl::Duration ExpiryTimeout() const { return 5 * ttl_; }
+  // The earliest time at which the most recently requested lease may expire.
+  // Allows for a backend clock that runs 2% fast.
+  MonotonicTime EarliestExpiry() const { return sent_at_ + ttl_ - ttl_ / 50; }
 
-  // How much longer than it should something has taken, if that was too long
-  // for a lease.
-  std::optional<absl::Duration> Delay() const {
-    if (pace().is_virtual() || delay_ <= ttl_ / 10) return std::nullopt;
-    return delay_;
+  // Returns the longest stall, if it was long enough to make a result
+  // unreliable.
+  std::optional<absl::Duration> ExcessiveStall() const {
+    if (pace().is_virtual() || max_stall_ <= ttl_ / 10) return std::nullopt;
+    return max_stall_;
   }
 
  private:
@@ -197,27 +200,27 @@ class LockTrial : public Trial {
     return request;
   }
   template <typename T>
-  LockBackend::Done<T> Answer(const Pending<T>& request) {
-    return [request, pace = pace()](absl::StatusOr<T> answer) {
+  LockBackend::Done<T> MakeCallback(const Pending<T>& request) {
+    return [request, pace = pace()](absl::StatusOr<T> result) {
       pace.Update([&] {
-        request->answer = std::move(answer);
-        ++request->answers;
+        request->result = std::move(result);
+        ++request->completions;
       });
     };
   }
-  // Called after what should have taken `span`.
-  void CheckPace(absl::Duration span) {
+  // Call after a step that should have taken `span`.
+  void RecordStall(absl::Duration span) {
     const MonotonicTime now = subject_->Now();
-    delay_ = std::max(delay_, now - checked_at_ - span);
+    max_stall_ = std::max(max_stall_, now - checked_at_ - span);
     checked_at_ = now;
   }
   MonotonicTime Deadline() const { return subject_->Now() + absl::Minutes(1); }
 
   testing::LockBackendSubject* const subject_;
   const absl::Duration ttl_;
-  MonotonicTime sent_at_;     // The latest request for a grant.
-  MonotonicTime checked_at_;  // How long things take,
-  absl::Duration delay_;      // and by how much the slowest was too slow.
+  MonotonicTime sent_at_;     // Time of the latest Acquire or Renew.
+  MonotonicTime checked_at_;  // Time of the latest RecordStall.
+  absl::Duration max_stall_;  // The longest stall so far.
 };
 
 }  // namespace internal

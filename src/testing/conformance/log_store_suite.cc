@@ -37,12 +37,14 @@ Finding ClaimOfANewLogVisitsNothing(LogStoreSubject& subject) {
 Finding ClaimOfZeroIsOneMoreThanTheLast(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   const Epoch first = trial.Claim();
-  trial.Expect(trial.Claim() == first + 1, "0 is not one more than the last");
+  trial.Expect(trial.Claim() == first + 1,
+               "Claim(0) did not return the last epoch + 1");
   trial.Claim(first + 10);
-  trial.Expect(trial.Claim() == first + 11, "0 is not one more than the last");
+  trial.Expect(trial.Claim() == first + 11,
+               "Claim(0) did not return the last epoch + 1");
   trial.Reopen();
   trial.Expect(trial.Claim() == first + 12,
-               "0 is not one more than the last, once the log was closed");
+               "Claim(0) did not return the last epoch + 1 after reopening");
   return trial.Result();
 }
 
@@ -61,8 +63,9 @@ Finding ClaimRefusesAnEpochClaimedBefore(LogStoreSubject& subject) {
   for (const bool reopened : {false, true}) {
     for (const Epoch wanted : {Epoch{7}, Epoch{6}, Epoch{1}}) {
       const absl::Status status = trial.TryClaim(wanted).status();
-      trial.Expect(absl::IsAborted(status),
-                   "an epoch was claimed that was not above the last");
+      trial.Expect(
+          absl::IsAborted(status),
+          "a claim at or below the last epoch did not return kAborted");
       trial.Expect(trial.visited().empty(), "a refused claim visits records");
     }
     if (!reopened) {
@@ -81,7 +84,7 @@ Finding ClaimStopsAtTheFirstError(LogStoreSubject& subject) {
     return ++visits == 2 ? absl::DataLossError("mine") : absl::OkStatus();
   });
   trial.Expect(claimed.status() == absl::DataLossError("mine"),
-               "the visitor's error is not what Claim returns");
+               "Claim did not return the visitor's error");
   trial.Expect(visits == 2, "the visit went on after the first error");
   return trial.Result();
 }
@@ -99,7 +102,7 @@ Finding ClaimStaysIfTheVisitFails(LogStoreSubject& subject) {
       .IgnoreError();
   trial.ExpectFenced(first);
   trial.Expect(absl::IsAborted(trial.TryClaim(first + 5).status()),
-               "the epoch of a claim whose visit failed was claimed again");
+               "an epoch was claimed again after its visitor had failed");
   return trial.Result();
 }
 
@@ -108,14 +111,16 @@ Finding ClaimStaysIfTheVisitFails(LogStoreSubject& subject) {
 Finding AppendCountsFromOne(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   Epoch epoch = trial.Claim();
-  trial.Expect(trial.Force(epoch, {"a"}) == 1, "the first record is not 1");
+  trial.Expect(trial.Force(epoch, {"a"}) == 1,
+               "the index of the first record is not 1");
   trial.Expect(trial.Lazy(epoch, {"b", "c"}) == 3,
-               "the last of three records is not 3");
+               "the index of the third record is not 3");
   trial.Reopen();
   epoch = trial.Claim();
   trial.Expect(trial.Visited(1, "a") && trial.Visited(3, "c"),
-               "a record is visited with another index than was reported");
-  trial.Expect(trial.Force(epoch, {"d"}) == 4, "the fourth record is not 4");
+               "Claim and Append report different indexes for a record");
+  trial.Expect(trial.Force(epoch, {"d"}) == 4,
+               "the index of the fourth record is not 4");
   return trial.Result();
 }
 
@@ -136,17 +141,17 @@ Finding AppendCompletesOnceAndInOrder(LogStoreSubject& subject) {
     for (size_t i = 0; i < appends.size(); ++i) {
       trial.Expect(appends[i]->completions == 1,
                    "an append was completed twice");
-      trial.Expect(appends[i]->turn == i + 1,
+      trial.Expect(appends[i]->sequence == i + 1,
                    "appends were completed out of order");
       trial.Expect(appends[i]->last.has_value() && appends[i]->last->ok() &&
                        **appends[i]->last == i + 1,
-                   "an append reports another index than its last record's");
+                   "an append did not return the index of its last record");
     }
   });
   return trial.Result();
 }
 
-// A lock of the store's would be waited for by its own holder.
+// Deadlocks if the store holds a mutex while it calls `done`.
 Finding AppendHoldsNoLockWhenItIsDone(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   const Epoch epoch = trial.Claim();
@@ -170,7 +175,7 @@ Finding AppendTakesAnyNumberOfRecords(LogStoreSubject& subject) {
   records.reserve(5000);
   for (int i = 0; i < 5000; ++i) records.push_back(std::to_string(i));
   trial.Expect(trial.Force(epoch, records) == 5000,
-               "the last of 5000 records is not 5000");
+               "an append of 5000 records did not return index 5000");
   trial.Claim();
   trial.ExpectRecords(records);
   return trial.Result();
@@ -178,7 +183,7 @@ Finding AppendTakesAnyNumberOfRecords(LogStoreSubject& subject) {
 
 Finding AppendMayBeCalledFromAnyThread(LogStoreSubject& subject) {
   if (subject.pace().is_virtual()) {
-    return Finding::NotChecked("virtual time belongs to one thread");
+    return Finding::NotChecked("testing with threads needs a real-time Pace");
   }
   LogTrial trial(&subject);
   const Epoch epoch = trial.Claim();
@@ -205,11 +210,11 @@ Finding AppendMayBeCalledFromAnyThread(LogStoreSubject& subject) {
   }
   trial.Claim();
   trial.Expect(trial.visited().size() == appends.size(),
-               "several threads' appends are not all there");
+               "the record count is wrong after concurrent appends");
   for (size_t i = 0; i < lasts.size(); ++i) {
     trial.Expect(trial.Visited(lasts[i], std::to_string(i / kAppends) + "." +
                                              std::to_string(i % kAppends)),
-                 "a record is not where its append says");
+                 "a record is not at the index that its append returned");
   }
   return trial.Result();
 }
@@ -244,8 +249,8 @@ Finding FencedBelowTheLatestClaim(LogStoreSubject& subject) {
   return trial.Result();
 }
 
-// Of appends that are under way when the next owner claims, those that succeed
-// are before what it reads.
+// An append that is in flight during the next claim may succeed only if that
+// claim visits its records.
 Finding FencedWhileUnderWay(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   for (int round = 0; round < 5 && trial.ok(); ++round) {
@@ -266,7 +271,7 @@ Finding FencedWhileUnderWay(LogStoreSubject& subject) {
     }
     trial.Claim();
     trial.Expect(trial.visited_last() == seen,
-                 "a fenced owner's record came after the claim");
+                 "a fenced owner's record was written after the claim");
   }
   return trial.Result();
 }
@@ -280,7 +285,8 @@ Finding FencedAfterReopening(LogStoreSubject& subject) {
   trial.ExpectFenced(5);
   trial.Expect(absl::IsAborted(trial.TryClaim(9).status()),
                "an epoch was claimed twice");
-  trial.Expect(trial.Claim() == 10, "0 is not one more than the last");
+  trial.Expect(trial.Claim() == 10,
+               "Claim(0) did not return the last epoch + 1");
   trial.ExpectFenced(5);
   trial.ExpectRecords({"a"});
   return trial.Result();
@@ -291,20 +297,21 @@ Finding FencedAfterPowerLoss(LogStoreSubject& subject) {
   trial.Claim(5);
   trial.Claim(9);
   if (!trial.Stop(End::kPowerLoss)) {
-    return Finding::NotChecked("power cannot be cut here");
+    return Finding::NotChecked("the subject does not support Stop(kPowerLoss)");
   }
   trial.Start();
   trial.ExpectFenced(5);
   trial.Expect(absl::IsAborted(trial.TryClaim(9).status()),
                "an epoch was claimed twice");
-  trial.Expect(trial.Claim() == 10, "0 is not one more than the last");
+  trial.Expect(trial.Claim() == 10,
+               "Claim(0) did not return the last epoch + 1");
   return trial.Result();
 }
 
 Finding FencedWhereverItComesFrom(LogStoreSubject& subject) {
   LogStore* const rival = subject.rival();
   if (rival == nullptr) {
-    return Finding::NotChecked("the log is open in one place at a time");
+    return Finding::NotChecked("the subject does not support rival()");
   }
   LogTrial trial(&subject);
   for (int round = 0; round < 3 && trial.ok(); ++round) {
@@ -314,9 +321,10 @@ Finding FencedWhereverItComesFrom(LogStoreSubject& subject) {
     trial.Use(rival);
     const Epoch theirs = trial.Claim();
     const LogIndex last = trial.visited_last();
-    trial.Expect(theirs == mine + 1, "0 is not one more than the last");
+    trial.Expect(theirs == mine + 1,
+                 "Claim(0) did not return the last epoch + 1");
     trial.Expect(trial.Visited(last, "mine"),
-                 "another host does not see what was appended");
+                 "an appended record is not visible to another host");
     trial.Use(nullptr);
     trial.ExpectFenced(mine);
     trial.Use(rival);
@@ -331,19 +339,18 @@ Finding UnknownUntilTheNextClaim(LogStoreSubject& subject) {
   const Epoch epoch = trial.Claim();
   trial.Force(epoch, {"a"});
   if (!subject.FailNextAppend()) {
-    return Finding::NotChecked("no append can be made to fail here");
+    return Finding::NotChecked("the subject does not support FailNextAppend()");
   }
   const absl::Status failed =
       trial.Wait(trial.Start(epoch, {"failed"}, Durability::kForced)).status();
   trial.Expect(!failed.ok() && !absl::IsAborted(failed),
-               "the append that should fail did not");
+               "the append after FailNextAppend() succeeded or got kAborted");
   for (const Durability durability : {Durability::kLazy, Durability::kForced}) {
     const absl::Status later =
         trial.Wait(trial.Start(epoch, {"later"}, durability)).status();
     trial.Expect(!later.ok(), "an append succeeded after one that had failed");
     trial.Expect(!absl::IsAborted(later),
-                 "an owner that nobody has fenced is "
-                 "told that it was");
+                 "an append under the live epoch failed with kAborted");
   }
   const Epoch next = trial.Claim();
   trial.ExpectPrefix({"a"}, {"failed"}, 0);

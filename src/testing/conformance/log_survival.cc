@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The part of LogStoreSuite about what outlives an owner.
+// The promises of LogStoreSuite about records that survive a restart or a new
+// claim.
 
 #include <algorithm>
 #include <cstddef>
@@ -25,19 +26,19 @@ using testing::Promise;
 using End = LogStoreSubject::End;
 
 Finding NoPowerLoss() {
-  return Finding::NotChecked("power cannot be cut here");
+  return Finding::NotChecked("the subject does not support Stop(kPowerLoss)");
 }
 
 // --- Prefix, Whole -----------------------------------------------------------
 
-// Power goes inside the very `done` that promises.
+// Cuts the power inside the `done` callback that reports the record as durable.
 Finding PrefixKeepsWhatWasForced(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   std::vector<std::string> all;
-  for (int life = 0; life < 5 && trial.ok(); ++life) {
+  for (int round = 0; round < 5 && trial.ok(); ++round) {
     const Epoch epoch = trial.Claim();
     trial.ExpectRecords(all);
-    all.push_back("forced in life " + std::to_string(life));
+    all.push_back("forced in life " + std::to_string(round));
     const auto cut = std::make_shared<bool>(false);
     trial
         .Wait(trial.Start(epoch, {all.back()}, Durability::kForced,
@@ -71,35 +72,38 @@ Finding PrefixKeepsWhatCameBeforeAForcedOne(LogStoreSubject& subject) {
   return trial.Result();
 }
 
-// Lives that end with appends under way, of records of `size` bytes.
+// Repeatedly cuts the power with appends in flight. Each record has `size`
+// bytes of padding.
 Finding CutWhileAppending(LogStoreSubject& subject, size_t size) {
   LogTrial trial(&subject);
   std::vector<std::string> kept;
-  for (int life = 0; life < 10 && trial.ok(); ++life) {
+  for (int round = 0; round < 10 && trial.ok(); ++round) {
     const Epoch epoch = trial.Claim();
     std::vector<std::string> attempted;
     std::vector<LogTrial::Append> appends;
     for (int i = 0; i < 6; ++i) {
       std::vector<std::string> records;
       for (int j = 0; j <= i % 3; ++j) {
-        records.push_back(std::to_string(life) + "." + std::to_string(i) + "." +
-                          std::to_string(j) + std::string(size, 'x'));
+        records.push_back(std::to_string(round) + "." + std::to_string(i) +
+                          "." + std::to_string(j) + std::string(size, 'x'));
       }
       attempted.insert(attempted.end(), records.begin(), records.end());
-      const bool forced = i % 3 == life % 3;
+      const bool forced = i % 3 == round % 3;
       appends.push_back(
           trial.Start(epoch, std::move(records),
                       forced ? Durability::kForced : Durability::kLazy));
     }
-    // Some lives end at once, and some a moment later.
-    if (life % 2 == 1) {
-      trial.Wait(appends[static_cast<size_t>(life % 6)]).status().IgnoreError();
+    // Vary how far the appends get before the power loss.
+    if (round % 2 == 1) {
+      trial.Wait(appends[static_cast<size_t>(round % 6)])
+          .status()
+          .IgnoreError();
     }
     size_t durable = 0;
     size_t issued = 0;
     for (size_t i = 0; i < appends.size(); ++i) {
       issued += 1 + i % 3;
-      const bool forced = i % 3 == static_cast<size_t>(life % 3);
+      const bool forced = i % 3 == static_cast<size_t>(round % 3);
       if (forced && trial.IsComplete(appends[i])) durable = issued;
     }
     if (!trial.Stop(End::kPowerLoss)) return NoPowerLoss();
@@ -151,8 +155,9 @@ Finding VisitedAgainUntilTrimmed(LogStoreSubject& subject) {
   return trial.Result();
 }
 
-// What a claim finds that was never forced is what somebody acts on next: in
-// the same process, or in the one after.
+// A new owner acts on the records that its claim visits, so they must be
+// durable even if they were never forced. This holds with and without a restart
+// before the claim.
 Finding VisitedIsDurable(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   std::vector<std::string> all;
@@ -174,15 +179,16 @@ Finding ContiguousThroughTrims(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   const std::string big(500, 'b');
   LogIndex last = 0;
-  for (int life = 0; life < 5 && trial.ok(); ++life) {
-    const Epoch epoch = trial.Claim();  // Which looks for holes.
-    trial.Expect(trial.visited_last() == last, "the end of the log is gone");
+  for (int round = 0; round < 5 && trial.ok(); ++round) {
+    const Epoch epoch = trial.Claim();  // Also checks for gaps.
+    trial.Expect(trial.visited_last() == last,
+                 "a claim did not end at the last appended record");
     for (int i = 0; i < 20; ++i) last = trial.Force(epoch, {big, big});
     subject.log()->Trim(epoch, last - 10);
     last = trial.Force(epoch, {"x"});
-    subject.log()->Trim(epoch, last - 20);  // Less than before.
+    subject.log()->Trim(epoch, last - 20);  // Below the previous trim.
     last = trial.Force(epoch, {"y"});
-    if (life % 2 == 0) trial.Reopen();
+    if (round % 2 == 0) trial.Reopen();
   }
   return trial.Result();
 }
@@ -198,12 +204,13 @@ Finding ContiguousTrimKeepsWhatIsNeeded(LogStoreSubject& subject) {
   const LogIndex last = trial.Force(epoch, {"last"});
   trial.Claim();
   trial.Expect(trial.Visited(needed, "needed"),
-               "a trim took the record that it said is needed");
-  trial.Expect(trial.Visited(last, "last"), "the last record is gone");
+               "Trim discarded the record at first_needed");
+  trial.Expect(trial.Visited(last, "last"),
+               "the last record is missing after Trim");
   return trial.Result();
 }
 
-// Who was deposed counts in indexes that mean other records by now.
+// A fenced writer's indexes may now refer to the next owner's records.
 Finding ContiguousDeposedTrimIsIgnored(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   const std::string big(500, 'b');
@@ -217,15 +224,15 @@ Finding ContiguousDeposedTrimIsIgnored(LogStoreSubject& subject) {
   last = trial.Force(epoch, {"last"});
   trial.Claim();
   trial.Expect(trial.Visited(first, "first") && trial.Visited(last, "last"),
-               "a trim of an epoch that was deposed took records of the next");
+               "Trim under a fenced epoch discarded the next epoch's records");
   return trial.Result();
 }
 
-// What a trim left is there after a loss of power too.
+// Records that a trim keeps must survive a power loss.
 Finding ContiguousThroughPowerLoss(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   const std::string big(500, 'b');
-  for (int life = 0; life < 3 && trial.ok(); ++life) {
+  for (int round = 0; round < 3 && trial.ok(); ++round) {
     const Epoch epoch = trial.Claim();
     for (int i = 0; i < 20; ++i) trial.Lazy(epoch, {big});
     const LogIndex live = trial.Force(epoch, {"live"});
@@ -237,7 +244,7 @@ Finding ContiguousThroughPowerLoss(LogStoreSubject& subject) {
     trial.Start();
     trial.Claim();
     trial.Expect(trial.Visited(live, "live") && trial.Visited(last, "last"),
-                 "a record is gone that was forced and not trimmed");
+                 "a forced, untrimmed record is missing after a power loss");
   }
   return trial.Result();
 }

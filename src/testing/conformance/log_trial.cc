@@ -24,8 +24,8 @@ absl::StatusOr<Epoch> LogTrial::TryClaim(Epoch wanted) {
   absl::StatusOr<Epoch> claimed =
       log()->Claim(wanted, [this](LogIndex index, std::string_view text) {
         Expect(visited_.empty() || index == visited_.back().index + 1,
-               "what is visited is not contiguous");
-        Expect(index > 0, "an index is 0");
+               "Claim visited indexes that are not contiguous");
+        Expect(index > 0, "Claim visited index 0; indexes start at 1");
         visited_.push_back({index, std::string(text)});
         return absl::OkStatus();
       });
@@ -39,7 +39,7 @@ Epoch LogTrial::Claim(Epoch wanted) {
     return 0;
   }
   Expect(*claimed > 0 && (wanted == 0 || *claimed == wanted),
-         "another epoch was claimed than was wanted");
+         "Claim did not return the requested epoch");
   return *claimed;
 }
 
@@ -51,11 +51,11 @@ bool LogTrial::Visited(LogIndex index, std::string_view text) const {
 
 void LogTrial::ExpectRecords(const std::vector<std::string>& records) {
   Expect(visited_.size() >= records.size(), "a record is missing");
-  Expect(visited_.size() <= records.size(),
-         "a record is there that should not be");
+  Expect(visited_.size() <= records.size(), "the log has an unexpected record");
   if (visited_.size() != records.size()) return;
   for (size_t i = 0; i < records.size(); ++i) {
-    Expect(visited_[i].text == records[i], "a record is not as it was");
+    Expect(visited_[i].text == records[i],
+           "the content of a record has changed");
   }
 }
 
@@ -65,15 +65,14 @@ void LogTrial::ExpectPrefix(const std::vector<std::string>& before,
   std::vector<std::string> all = before;
   all.insert(all.end(), attempted.begin(), attempted.end());
   Expect(visited_.size() >= before.size() + least,
-         "a record is gone that was durable");
+         "a durable record is missing");
   if (!Expect(visited_.size() <= all.size(),
-              "a record is there that nobody appended")) {
+              "the log has a record that was never appended")) {
     return;
   }
   for (size_t i = 0; i < visited_.size(); ++i) {
     Expect(visited_[i].text == all[i],
-           "what is left is not a prefix of what was appended, record by "
-           "record");
+           "the surviving records are not a prefix of the appended records");
   }
 }
 
@@ -82,7 +81,7 @@ LogTrial::Append LogTrial::Start(Epoch epoch, std::vector<std::string> records,
                                  std::function<void()> then) {
   auto append = std::make_shared<Pending>();
   log()->Append(epoch, std::move(records), durability,
-                [append, alive = alive_, turns = turns_, pace = pace(),
+                [append, alive = alive_, completed = completed_, pace = pace(),
                  then = std::move(then)](absl::StatusOr<LogIndex> last) {
                   bool is_alive = false;
                   pace.Update([&] { is_alive = *alive; });
@@ -90,7 +89,7 @@ LogTrial::Append LogTrial::Start(Epoch epoch, std::vector<std::string> records,
                   pace.Update([&] {
                     append->last = std::move(last);
                     ++append->completions;
-                    append->turn = ++*turns;
+                    append->sequence = ++*completed;
                   });
                 });
   return append;
@@ -132,14 +131,13 @@ void LogTrial::ExpectFenced(Epoch epoch) {
         Wait(Start(epoch, {"of a fenced writer"}, durability)).status();
     Expect(!status.ok(), "an append under a smaller epoch succeeded");
     Expect(absl::IsAborted(status),
-           "an append under a smaller epoch is not "
-           "kAborted, but: " +
+           "an append under a smaller epoch must fail with kAborted; got: " +
                std::string(status.message()));
   }
 }
 
 void LogTrial::Reopen() {
-  Expect(Stop(End::kClose), "the log cannot be closed");
+  Expect(Stop(End::kClose), "the subject must support Stop(kClose)");
   Start();
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LogTrial: a Trial whose steps are what an owner of a log does.
+// LogTrial: a Trial with helpers that claim, append to and reopen a log.
 //
 //   LogTrial trial(&subject);
 //   const Epoch epoch = trial.Claim();
@@ -38,12 +38,12 @@ class LogTrial : public Trial {
  public:
   using End = testing::LogStoreSubject::End;
 
-  // An append that was issued. The completion shares it, since it may come
-  // late.
+  // The state of one append. The callback shares ownership because it may
+  // outlive the trial.
   struct Pending {
     std::optional<absl::StatusOr<LogIndex>> last;
     int completions = 0;
-    size_t turn = 0;  // Which completion of this trial it was, from 1.
+    size_t sequence = 0;  // Position in the trial's completion order, from 1.
   };
   using Append = std::shared_ptr<Pending>;
 
@@ -53,8 +53,8 @@ class LogTrial : public Trial {
     pace().Update([this] { *alive_ = false; });
   }
 
-  // Claims, and notes what is visited: always from scratch. It must be
-  // contiguous, whatever else.
+  // Claims the log and replaces visited() with the records of this claim. Fails
+  // the trial if their indexes are not contiguous.
   absl::StatusOr<Epoch> TryClaim(Epoch wanted);
   Epoch Claim(Epoch wanted = 0);  // Must succeed.
 
@@ -68,7 +68,8 @@ class LogTrial : public Trial {
   }
   bool Visited(LogIndex index, std::string_view text) const;
   void ExpectRecords(const std::vector<std::string>& records);
-  // Of `before` all, and then a prefix of `attempted`: at least `least`.
+  // Expects all of `before`, followed by a prefix of `attempted` with at least
+  // `least` records.
   void ExpectPrefix(const std::vector<std::string>& before,
                     const std::vector<std::string>& attempted, size_t least);
 
@@ -78,12 +79,12 @@ class LogTrial : public Trial {
   absl::StatusOr<LogIndex> Wait(const Append& append);
   bool IsComplete(const Append& append) const;
 
-  // Appends, and waits until that is done, which must be a success.
+  // Appends and waits for the completion. An error fails the trial.
   LogIndex Force(Epoch epoch, std::vector<std::string> records);
   LogIndex Lazy(Epoch epoch, std::vector<std::string> records);
   void ExpectFenced(Epoch epoch);
 
-  // All further calls go through `log`, the subject's own if nullptr.
+  // Sends later calls to `log`, or to the subject's log if `log` is nullptr.
   void Use(LogStore* log) { other_ = log; }
 
   bool Stop(End how) { return subject_->Stop(how); }
@@ -97,10 +98,10 @@ class LogTrial : public Trial {
   LogStore* other_ = nullptr;
   std::vector<Record> visited_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  const std::shared_ptr<size_t> turns_ = std::make_shared<size_t>(0);
+  const std::shared_ptr<size_t> completed_ = std::make_shared<size_t>(0);
 };
 
-// The promises about what outlives an owner: a part of LogStoreSuite.
+// The promises of LogStoreSuite that log_survival.cc defines.
 const std::vector<testing::Promise<testing::LogStoreSubject>>&
 LogSurvivalPromises();
 

@@ -53,8 +53,8 @@ bool Pace::AwaitFor(absl::Duration patience,
             +[](absl::FunctionRef<bool()>* g) { return (*g)(); }, &goal),
         patience);
   }
-  // In growing steps: what comes soon is not waited for longer than it takes
-  // once more, and what never comes does not take long to find out.
+  // Double the step: an early goal is overshot by at most about a factor of
+  // two, and a timeout takes few steps.
   absl::Duration step = absl::Microseconds(100);
   for (absl::Duration passed; passed < patience; passed += step) {
     if (goal()) return true;

@@ -26,8 +26,9 @@ Finding JudgeFinding(std::string_view promise, Finding finding,
     case Finding::kKept:
       break;
   }
-  return Finding::Broken("expected to fail, because " + found->reason +
-                         ", but it is kept: take it off the list");
+  return Finding::Broken(
+      "expected to fail, because " + found->reason +
+      ", but it passed: remove it from the expected failures");
 }
 
 Finding JudgeExpectations(const std::vector<std::string_view>& promises,
@@ -35,7 +36,8 @@ Finding JudgeExpectations(const std::vector<std::string_view>& promises,
   for (const ExpectedFailure& one : expected) {
     if (std::find(promises.begin(), promises.end(), one.promise) ==
         promises.end()) {
-      return Finding::Broken("no promise is called " + one.promise);
+      return Finding::Broken("an expected failure names the unknown promise " +
+                             one.promise);
     }
   }
   return Finding::Kept();

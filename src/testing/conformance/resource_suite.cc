@@ -34,13 +34,13 @@ namespace {
 using internal::Trial;
 using Ids = std::vector<TxnId>;
 
-constexpr char kNoRestart[] = "it cannot be restarted here";
+constexpr char kNoRestart[] = "the subject does not support Restart()";
 
-// A call that was made. The callback shares it, since it may come late.
+// The state of one call. The callback shares ownership because it may run late.
 template <typename T>
 struct ResourceCall {
-  std::optional<T> answer;
-  int answers = 0;
+  std::optional<T> result;
+  int completions = 0;
 };
 template <typename T>
 using Pending = std::shared_ptr<ResourceCall<T>>;
@@ -51,8 +51,9 @@ struct Part {
   std::string work;
 };
 
-// A participant of the resource, whose calls wait, or do not. Those that wait
-// for success ask for nothing any more once something was wrong.
+// Calls the resource as a participant would. The Start methods return at once.
+// The methods that retry until success make no calls after the trial has
+// failed.
 class ResourceClient {
  public:
   explicit ResourceClient(ResourceSubject* subject)
@@ -63,69 +64,72 @@ class ResourceClient {
 
   Pending<Vote> StartPrepare(const Part& part) {
     auto call = std::make_shared<ResourceCall<Vote>>();
-    subject_->resource()->Prepare(part.id, part.work, Answer(call));
+    subject_->resource()->Prepare(part.id, part.work, MakeCallback(call));
     return call;
   }
   Pending<absl::Status> StartApply(const Part& part, Decision decision) {
     auto call = std::make_shared<ResourceCall<absl::Status>>();
-    subject_->resource()->Apply(part.id, decision, part.work, Answer(call));
+    subject_->resource()->Apply(part.id, decision, part.work,
+                                MakeCallback(call));
     return call;
   }
   Pending<absl::StatusOr<Ids>> StartList() {
     auto call = std::make_shared<ResourceCall<absl::StatusOr<Ids>>>();
-    subject_->resource()->ListPrepared(Answer(call));
+    subject_->resource()->ListPrepared(MakeCallback(call));
     return call;
   }
 
   template <typename T>
   T Wait(const Pending<T>& call) {
-    T answer;
-    trial_.Await([&] { return call->answer.has_value(); },
+    T result;
+    trial_.Await([&] { return call->result.has_value(); },
                  "a call was never answered");
     trial_.pace().Update([&] {
-      if (call->answer.has_value()) answer = *call->answer;
+      if (call->result.has_value()) result = *call->result;
     });
-    return answer;
+    return result;
   }
 
-  // Has new work prepared.
+  // Prepares a new transaction, retrying until the vote is yes.
   Part Prepare() {
     Part part;
-    const bool prepared = Insist([&] {
+    const bool prepared = Retry([&] {
       part = NewPart();
       return Wait(StartPrepare(part)).kind == Vote::kYes;
     });
-    trial_.Expect(prepared, "it votes no to work that it has room for");
+    trial_.Expect(prepared, "Prepare never voted yes despite free capacity");
     return part;
   }
 
   void Apply(const Part& part, Decision decision) {
     absl::Status status;
-    Insist([&] {
+    Retry([&] {
       status = Wait(StartApply(part, decision));
       return status.ok();
     });
-    trial_.Expect(status.ok(), "Apply fails for ever: " + status.ToString());
+    trial_.Expect(status.ok(),
+                  "Apply failed on every retry: " + status.ToString());
   }
 
   void ExpectPrepared(const std::vector<Part>& parts) {
     absl::StatusOr<Ids> listed;
-    Insist([&] {
+    Retry([&] {
       listed = Wait(StartList());
       return listed.ok();
     });
-    if (!trial_.Expect(listed.ok(), "ListPrepared fails for ever")) return;
+    if (!trial_.Expect(listed.ok(), "ListPrepared failed on every retry"))
+      return;
     Ids expected;
     expected.reserve(parts.size());
     for (const Part& part : parts) expected.push_back(part.id);
     std::sort(listed->begin(), listed->end());
     trial_.Expect(*listed == expected,
-                  "it lists " + std::to_string(listed->size()) +
-                      " as prepared, not the " +
-                      std::to_string(expected.size()) + " that are");
+                  "ListPrepared returned the wrong ids: " +
+                      std::to_string(listed->size()) + " listed, " +
+                      std::to_string(expected.size()) + " prepared");
   }
 
-  // And that nothing is prepared.
+  // Also expects that no transaction is prepared.
   void ExpectDone(int times, std::string_view after) {
     ExpectPrepared({});
     if (!trial_.ok()) return;
@@ -135,11 +139,12 @@ class ResourceClient {
                                      ", after " + std::string(after));
   }
 
-  // Of all that is prepared.
+  // Commits `parts`, which must be exactly the prepared transactions.
   void Commit(const std::vector<Part>& parts) {
     ExpectPrepared(parts);
     for (const Part& part : parts) Apply(part, Decision::kCommit);
-    ExpectDone(static_cast<int>(parts.size()), "as many commits");
+    ExpectDone(static_cast<int>(parts.size()),
+               "committing all prepared transactions");
   }
 
   Trial& trial() { return trial_; }
@@ -148,17 +153,17 @@ class ResourceClient {
   TxnId NewId() { return {coordinator_, {1, ++last_}}; }
 
   template <typename T>
-  absl::AnyInvocable<void(T) &&> Answer(const Pending<T>& call) {
-    return [call, pace = trial_.pace()](T answer) {
+  absl::AnyInvocable<void(T) &&> MakeCallback(const Pending<T>& call) {
+    return [call, pace = trial_.pace()](T result) {
       pace.Update([&] {
-        call->answer = std::move(answer);
-        ++call->answers;
+        call->result = std::move(result);
+        ++call->completions;
       });
     };
   }
 
-  // Asks again until it succeeds: the resource may have to connect first.
-  bool Insist(absl::FunctionRef<bool()> succeeds) {
+  // Retries because the resource may need time to connect.
+  bool Retry(absl::FunctionRef<bool()> succeeds) {
     constexpr absl::Duration kPause = absl::Milliseconds(100);
     for (absl::Duration paused;
          trial_.ok() && paused < trial_.pace().patience(); paused += kPause) {
@@ -169,7 +174,7 @@ class ResourceClient {
   }
 
   ResourceSubject* const subject_;
-  // A server may have seen other runs, and be in others now.
+  // Unique, because earlier or concurrent test runs may use the same server.
   const std::string coordinator_ = "coordinator#" + internal::UniqueId();
   std::atomic<uint64_t> last_ = 0;
   Trial trial_;
@@ -185,14 +190,15 @@ Finding EveryCallIsAnsweredOnce(ResourceSubject& subject) {
   client.Wait(applied).IgnoreError();
   client.trial().pace().Pass(absl::Milliseconds(5));
   client.trial().pace().Update([&] {
-    for (const int answers : {vote->answers, list->answers, applied->answers}) {
-      client.trial().Expect(answers <= 1, "a call was answered twice");
+    for (const int completions :
+         {vote->completions, list->completions, applied->completions}) {
+      client.trial().Expect(completions <= 1, "a call was answered twice");
     }
   });
   return client.trial().Result();
 }
 
-// A lock of the resource's would be waited for by its own holder.
+// Deadlocks if the resource holds a mutex while it calls `done`.
 Finding DoneMayCallTheResource(ResourceSubject& subject) {
   ResourceClient client(&subject);
   const Part a = client.Prepare();
@@ -225,7 +231,7 @@ Finding NothingIsOwedAfterItsEnd(ResourceSubject& subject) {
   if (!subject.Restart()) return Finding::NotChecked(kNoRestart);
   for (const auto& call : calls) {
     const Pending<Vote> left = call.lock();
-    client.trial().Expect(left == nullptr || left->answers > 0,
+    client.trial().Expect(left == nullptr || left->completions > 0,
                           "a `done` was neither called nor destroyed");
   }
   return client.trial().Result();
@@ -233,10 +239,10 @@ Finding NothingIsOwedAfterItsEnd(ResourceSubject& subject) {
 
 Finding CallsMayOverlapOnAnyThread(ResourceSubject& subject) {
   if (subject.pace().is_virtual()) {
-    return Finding::NotChecked("virtual time belongs to one thread");
+    return Finding::NotChecked("testing with threads needs a real-time Pace");
   }
   ResourceClient client(&subject);
-  client.Apply(client.Prepare(), Decision::kAbort);  // Now it is connected.
+  client.Apply(client.Prepare(), Decision::kAbort);  // Waits until connected.
   std::vector<Part> parts(ResourceSubject::kRoom);
   for (Part& part : parts) part = client.NewPart();
   std::vector<Pending<Vote>> votes(parts.size());
@@ -254,7 +260,7 @@ Finding CallsMayOverlapOnAnyThread(ResourceSubject& subject) {
   for (size_t i = 0; i < parts.size(); ++i) {
     if (client.Wait(votes[i]).kind == Vote::kYes) prepared.push_back(parts[i]);
   }
-  client.trial().Expect(!prepared.empty(), "it votes no on other threads");
+  client.trial().Expect(!prepared.empty(), "no concurrent Prepare voted yes");
   client.Commit(prepared);
   return client.trial().Result();
 }
@@ -279,7 +285,7 @@ Finding AYesOutlivesARestart(ResourceSubject& subject) {
   client.ExpectPrepared({a, b});
   client.Apply(a, Decision::kCommit);
   client.Apply(b, Decision::kAbort);
-  client.ExpectDone(1, "a commit of what was prepared before a restart");
+  client.ExpectDone(1, "committing a transaction prepared before a restart");
   return client.trial().Result();
 }
 
@@ -287,11 +293,12 @@ Finding ANoKeepsNothing(ResourceSubject& subject) {
   ResourceClient client(&subject);
   Part part = client.Unknown();
   part.work = subject.refused_work();
-  if (part.work.empty()) return Finding::NotChecked("it refuses no work");
+  if (part.work.empty())
+    return Finding::NotChecked("the subject does not support refused_work()");
   client.trial().Expect(
       client.Wait(client.StartPrepare(part)).kind == Vote::kNo,
-      "it does not vote no to `refused_work`");
-  client.ExpectDone(0, "a no");
+      "Prepare did not vote no on refused_work()");
+  client.ExpectDone(0, "a no vote");
   return client.trial().Result();
 }
 

@@ -25,12 +25,12 @@ namespace {
 
 using internal::Trial;
 
-// What has arrived. Receivers hold it, since late envelopes may outlive the
-// promise.
+// The received envelopes. Receivers share ownership because an envelope may
+// arrive after the promise has returned.
 struct Inbox {
   std::map<std::string, std::vector<Envelope>> by_role;
-  std::thread::id sender;  // Who is inside Send now.
-  bool inside = false;     // A receiver ran inside it.
+  std::thread::id sender;   // The thread that is currently inside Send.
+  bool ran_inline = false;  // A receiver ran inside Send.
 
   size_t Count(const std::string& role, const std::string& payload) {
     const std::vector<Envelope>& got = by_role[role];
@@ -40,17 +40,18 @@ struct Inbox {
   }
 };
 
-// A subject with some roles served, and a sender that does not give up.
-class Mail {
+// Serves `roles` on a subject, sends envelopes and records their arrival.
+class TransportHarness {
  public:
-  Mail(TransportSubject* subject, const std::vector<std::string>& roles)
+  TransportHarness(TransportSubject* subject,
+                   const std::vector<std::string>& roles)
       : subject_(subject), trial_(subject->pace()) {
     for (const std::string& role : roles) {
       subject->Serve(role, [inbox = inbox_, pace = subject->pace(),
                             role](Envelope envelope) {
         pace.Update([&] {
           if (inbox->sender == std::this_thread::get_id()) {
-            inbox->inside = true;
+            inbox->ran_inline = true;
           }
           inbox->by_role[role].push_back(std::move(envelope));
         });
@@ -64,8 +65,8 @@ class Mail {
     trial_.pace().Update([&] { inbox_->sender = std::thread::id(); });
   }
 
-  // Sends it until it has arrived where it should.
-  void Carry(const Envelope& envelope) {
+  // Resends `envelope` until it reaches its role.
+  void Deliver(const Envelope& envelope) {
     constexpr int kAttempts = 20;
     for (int i = 0; i < kAttempts && trial_.ok(); ++i) {
       Send(envelope);
@@ -80,10 +81,10 @@ class Mail {
                              " bytes never arrived");
   }
 
-  // What arrived, under the lock.
+  // Calls `visit` on the inbox with the mutex held.
   template <typename F>
-  void Look(F look) {
-    trial_.pace().Update([&] { look(*inbox_); });
+  void WithInbox(F visit) {
+    trial_.pace().Update([&] { visit(*inbox_); });
   }
 
   Trial& trial() { return trial_; }
@@ -95,54 +96,54 @@ class Mail {
 };
 
 Finding CarriesToTheRole(TransportSubject& subject) {
-  Mail mail(&subject, {"b"});
+  TransportHarness harness(&subject, {"b"});
   for (const char* const payload : {"1", "2", "3"}) {
-    mail.Carry({"a", "b", payload});
+    harness.Deliver({"a", "b", payload});
   }
-  return mail.trial().Result();
+  return harness.trial().Result();
 }
 
 Finding CarriesManyAtOnce(TransportSubject& subject) {
-  Mail mail(&subject, {"b", "c"});
+  TransportHarness harness(&subject, {"b", "c"});
   for (int i = 0; i < 500; ++i) {
-    mail.Send({"a", i % 2 == 0 ? "b" : "c", std::to_string(i)});
+    harness.Send({"a", i % 2 == 0 ? "b" : "c", std::to_string(i)});
   }
-  mail.Carry({"a", "b", "the last"});
-  mail.Carry({"a", "c", "the last"});
-  return mail.trial().Result();
+  harness.Deliver({"a", "b", "the last"});
+  harness.Deliver({"a", "c", "the last"});
+  return harness.trial().Result();
 }
 
 Finding SendNeverRunsAReceiver(TransportSubject& subject) {
-  Mail mail(&subject, {"b"});
-  for (int i = 0; i < 20; ++i) mail.Carry({"a", "b", std::to_string(i)});
-  mail.Look([&](const Inbox& inbox) {
-    mail.trial().Expect(!inbox.inside, "a receiver ran inside Send");
+  TransportHarness harness(&subject, {"b"});
+  for (int i = 0; i < 20; ++i) harness.Deliver({"a", "b", std::to_string(i)});
+  harness.WithInbox([&](const Inbox& inbox) {
+    harness.trial().Expect(!inbox.ran_inline, "a receiver ran inside Send");
   });
-  return mail.trial().Result();
+  return harness.trial().Result();
 }
 
-// The receiver waits until the sender is through.
+// The receiver blocks until the sender has finished.
 Finding SendDoesNotWaitForAReceiver(TransportSubject& subject) {
   if (subject.pace().is_virtual()) {
-    return Finding::NotChecked("in virtual time no receiver can wait");
+    return Finding::NotChecked("a blocking receiver needs a real-time Pace");
   }
   Trial trial(subject.pace());
   struct State {
-    bool through = false;
+    bool all_sent = false;
     bool released = false;
     bool received = false;
   };
   const auto state = std::make_shared<State>();
   subject.Serve("b", [state, pace = subject.pace()](const Envelope&) {
-    pace.Await([&] { return state->through || state->released; });
+    pace.Await([&] { return state->all_sent || state->released; });
     pace.Update([&] { state->received = true; });
   });
   Transport* const transport = subject.transport();
   std::thread sender([&, pace = subject.pace()] {
     for (int i = 0; i < 200; ++i) transport->Send({"a", "b", "1"});
-    pace.Update([&] { state->through = true; });
+    pace.Update([&] { state->all_sent = true; });
   });
-  trial.Await([&] { return state->through; }, "Send waited for a receiver");
+  trial.Await([&] { return state->all_sent; }, "Send waited for a receiver");
   trial.pace().Update([&] { state->released = true; });
   sender.join();
   trial.Await([&] { return state->received; }, "nothing was received");
@@ -150,95 +151,98 @@ Finding SendDoesNotWaitForAReceiver(TransportSubject& subject) {
 }
 
 Finding SendToNobodyIsHarmless(TransportSubject& subject) {
-  Mail mail(&subject, {"b"});
-  mail.Send({"a", "nobody", "1"});
-  mail.Send({"nobody", "no one", ""});
-  mail.Carry({"a", "b", "2"});
-  mail.Look([&](Inbox& inbox) {
-    mail.trial().Expect(inbox.Count("b", "1") == 0,
-                        "an envelope to nobody was delivered to 'b'");
+  TransportHarness harness(&subject, {"b"});
+  harness.Send({"a", "nobody", "1"});
+  harness.Send({"nobody", "no one", ""});
+  harness.Deliver({"a", "b", "2"});
+  harness.WithInbox([&](Inbox& inbox) {
+    harness.trial().Expect(
+        inbox.Count("b", "1") == 0,
+        "an envelope to an unknown role was delivered to 'b'");
   });
-  return mail.trial().Result();
+  return harness.trial().Result();
 }
 
 Finding NeverAltersAnEnvelope(TransportSubject& subject) {
-  Mail mail(&subject, {"b"});
+  TransportHarness harness(&subject, {"b"});
   std::string all_bytes;
   for (int i = 0; i < 256; ++i) all_bytes.push_back(static_cast<char>(i));
   const std::vector<std::string> payloads = {
       "", std::string(1, '\0'), "\r\n", all_bytes,
       std::string(subject.payload_max(), 'x')};
   for (const std::string& payload : payloads) {
-    mail.Carry({"a", "b", payload});
+    harness.Deliver({"a", "b", payload});
   }
-  mail.Look([&](const Inbox& inbox) {
+  harness.WithInbox([&](const Inbox& inbox) {
     for (const Envelope& got : inbox.by_role.at("b")) {
-      mail.trial().Expect(std::find(payloads.begin(), payloads.end(),
-                                    got.payload) != payloads.end(),
-                          "a payload was altered");
-      mail.trial().Expect(got.from == "a", "the sender's name was altered");
-      mail.trial().Expect(got.to == "b", "the address was altered");
+      harness.trial().Expect(std::find(payloads.begin(), payloads.end(),
+                                       got.payload) != payloads.end(),
+                             "a payload was altered");
+      harness.trial().Expect(got.from == "a", "the sender's name was altered");
+      harness.trial().Expect(got.to == "b", "the address was altered");
     }
   });
-  return mail.trial().Result();
+  return harness.trial().Result();
 }
 
 Finding NeverInventsAnEnvelope(TransportSubject& subject) {
-  Mail mail(&subject, {"b"});
+  TransportHarness harness(&subject, {"b"});
   std::vector<std::string> sent;
   for (int i = 0; i < 100; ++i) {
     sent.push_back("payload " + std::to_string(i));
-    mail.Carry({"a", "b", sent.back()});
+    harness.Deliver({"a", "b", sent.back()});
   }
-  mail.trial().pace().Pass(absl::Milliseconds(5));
-  mail.Look([&](const Inbox& inbox) {
+  harness.trial().pace().Pass(absl::Milliseconds(5));
+  harness.WithInbox([&](const Inbox& inbox) {
     for (const Envelope& got : inbox.by_role.at("b")) {
-      mail.trial().Expect(
+      harness.trial().Expect(
           std::find(sent.begin(), sent.end(), got.payload) != sent.end(),
-          "an envelope arrived that nobody sent");
+          "a received envelope was never sent");
     }
   });
-  return mail.trial().Result();
+  return harness.trial().Result();
 }
 
 Finding NeverDeliversToAnotherRole(TransportSubject& subject) {
   const std::vector<std::string> roles = {"b", "b2", "bb", "B", "shop/b"};
-  Mail mail(&subject, roles);
+  TransportHarness harness(&subject, roles);
   for (int i = 0; i < 10; ++i) {
     for (const std::string& role : roles) {
-      mail.Carry({"a", role, "to " + role + " " + std::to_string(i)});
+      harness.Deliver({"a", role, "to " + role + " " + std::to_string(i)});
     }
   }
-  mail.Look([&](const Inbox& inbox) {
+  harness.WithInbox([&](const Inbox& inbox) {
     for (const auto& [role, envelopes] : inbox.by_role) {
       for (const Envelope& got : envelopes) {
         const bool is_ours = got.payload.substr(0, 3) == "to ";
-        mail.trial().Expect(
+        harness.trial().Expect(
             !is_ours ||
                 got.payload.substr(0, role.size() + 4) == "to " + role + " ",
-            "'" + role + "' was given what was sent '" + got.payload + "'");
+            "'" + role + "' received another role's payload '" + got.payload +
+                "'");
       }
     }
   });
-  return mail.trial().Result();
+  return harness.trial().Result();
 }
 
 Finding NeverDeliversOnceTold(TransportSubject& subject) {
-  Mail mail(&subject, {"b"});
-  mail.Carry({"a", "b", "1"});
-  for (int i = 0; i < 100; ++i) mail.Send({"a", "b", "under way"});
+  TransportHarness harness(&subject, {"b"});
+  harness.Deliver({"a", "b", "1"});
+  for (int i = 0; i < 100; ++i) harness.Send({"a", "b", "under way"});
   if (!subject.StopServing("b")) {
-    return Finding::NotChecked("a role cannot be given up here");
+    return Finding::NotChecked("the subject does not support StopServing()");
   }
   size_t before = 0;
-  mail.Look([&](const Inbox& inbox) { before = inbox.by_role.at("b").size(); });
-  for (int i = 0; i < 100; ++i) mail.Send({"a", "b", "too late"});
-  mail.trial().pace().Pass(absl::Milliseconds(20));
-  mail.Look([&](const Inbox& inbox) {
-    mail.trial().Expect(inbox.by_role.at("b").size() == before,
-                        "a role that was given up received an envelope");
+  harness.WithInbox(
+      [&](const Inbox& inbox) { before = inbox.by_role.at("b").size(); });
+  for (int i = 0; i < 100; ++i) harness.Send({"a", "b", "too late"});
+  harness.trial().pace().Pass(absl::Milliseconds(20));
+  harness.WithInbox([&](const Inbox& inbox) {
+    harness.trial().Expect(inbox.by_role.at("b").size() == before,
+                           "a role received an envelope after StopServing()");
   });
-  return mail.trial().Result();
+  return harness.trial().Result();
 }
 
 Finding SendMayBeCalledInsideAReceiver(TransportSubject& subject) {
@@ -259,16 +263,16 @@ Finding SendMayBeCalledInsideAReceiver(TransportSubject& subject) {
       return Finding::Kept();
     }
   }
-  return Finding::Broken("what a receiver sent never arrived");
+  return Finding::Broken("an envelope sent inside a receiver never arrived");
 }
 
 Finding SendMayBeCalledFromAnyThread(TransportSubject& subject) {
   if (subject.pace().is_virtual()) {
-    return Finding::NotChecked("virtual time belongs to one thread");
+    return Finding::NotChecked("testing with threads needs a real-time Pace");
   }
-  Mail mail(&subject, {"b"});
-  mail.Carry({"a", "b", "ready"});
-  Transport* const transport = subject.transport();  // Asked for once.
+  TransportHarness harness(&subject, {"b"});
+  harness.Deliver({"a", "b", "ready"});
+  Transport* const transport = subject.transport();  // Only on this thread.
   std::vector<std::thread> threads;
   threads.reserve(4);
   for (int t = 0; t < 4; ++t) {
@@ -280,16 +284,16 @@ Finding SendMayBeCalledFromAnyThread(TransportSubject& subject) {
   }
   for (std::thread& thread : threads) thread.join();
   for (int t = 0; t < 4; ++t) {
-    mail.Carry(
+    harness.Deliver(
         {"thread " + std::to_string(t), "b", "thread " + std::to_string(t)});
   }
-  mail.Look([&](const Inbox& inbox) {
+  harness.WithInbox([&](const Inbox& inbox) {
     for (const Envelope& got : inbox.by_role.at("b")) {
-      mail.trial().Expect(got.payload == "ready" || got.payload == got.from,
-                          "two threads' envelopes were mixed");
+      harness.trial().Expect(got.payload == "ready" || got.payload == got.from,
+                             "two threads' envelopes were mixed");
     }
   });
-  return mail.trial().Result();
+  return harness.trial().Result();
 }
 
 }  // namespace

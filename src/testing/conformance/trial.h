@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Trial: what the bodies of all suites share. It notes the first thing that was
-// wrong; a body goes on as if nothing were, and returns Result().
+// Trial: records the first failed expectation of a promise. The promise
+// continues after a failure and returns Result() at the end.
 //
 //   Trial trial(subject.pace());
 //   trial.Expect(version == 1, "the first version is not 1");
@@ -28,27 +28,27 @@ class Trial {
  public:
   explicit Trial(testing::Pace pace) : pace_(std::move(pace)) {}
 
-  bool Expect(bool holds, std::string_view otherwise) {
-    if (!holds && wrong_.empty()) wrong_ = otherwise;
+  bool Expect(bool holds, std::string_view failure) {
+    if (!holds && failure_.empty()) failure_ = failure;
     return holds;
   }
 
-  // Waits for nothing any more once something was wrong.
-  bool Await(absl::FunctionRef<bool()> goal, std::string_view otherwise) {
-    return wrong_.empty() && Expect(pace_.Await(goal), otherwise);
+  // Returns false without waiting if the trial has already failed.
+  bool Await(absl::FunctionRef<bool()> goal, std::string_view failure) {
+    return failure_.empty() && Expect(pace_.Await(goal), failure);
   }
 
   testing::Finding Result() const {
-    return wrong_.empty() ? testing::Finding::Kept()
-                          : testing::Finding::Broken(wrong_);
+    return failure_.empty() ? testing::Finding::Kept()
+                            : testing::Finding::Broken(failure_);
   }
 
-  bool ok() const { return wrong_.empty(); }
+  bool ok() const { return failure_.empty(); }
   const testing::Pace& pace() const { return pace_; }
 
  private:
   const testing::Pace pace_;
-  std::string wrong_;
+  std::string failure_;
 };
 
 }  // namespace internal

@@ -26,14 +26,14 @@ namespace {
 
 using internal::Trial;
 
-// A call that was made. The callback shares it, since it may come late.
+// The state of one call. The callback shares ownership because it may run late.
 template <typename T>
 struct Call {
-  std::optional<absl::StatusOr<T>> answer;
-  int answers = 0;
+  std::optional<absl::StatusOr<T>> result;
+  int completions = 0;
 };
 
-// A client of the store, whose calls wait, or do not.
+// A client of the store. The Start methods return at once; the others wait.
 class Client {
  public:
   explicit Client(VersionedStoreSubject* subject)
@@ -44,28 +44,28 @@ class Client {
 
   Pending<VersionedValue> StartGet(const std::string& key) {
     auto call = std::make_shared<Call<VersionedValue>>();
-    store().Get(key, Answer(call));
+    store().Get(key, MakeCallback(call));
     return call;
   }
   Pending<uint64_t> StartSet(const std::string& key, uint64_t expected,
                              const std::string& value) {
     auto call = std::make_shared<Call<uint64_t>>();
-    store().CompareAndSet(key, expected, value, Answer(call));
+    store().CompareAndSet(key, expected, value, MakeCallback(call));
     return call;
   }
 
   template <typename T>
   absl::StatusOr<T> Wait(const Pending<T>& call) {
-    absl::StatusOr<T> answer = absl::DeadlineExceededError("no answer");
-    trial_.Await([&] { return call->answer.has_value(); },
+    absl::StatusOr<T> result = absl::DeadlineExceededError("no answer");
+    trial_.Await([&] { return call->result.has_value(); },
                  "a call was never answered");
     trial_.pace().Update([&] {
-      if (call->answer.has_value()) answer = *call->answer;
+      if (call->result.has_value()) result = *call->result;
     });
-    return answer;
+    return result;
   }
 
-  // Reads, which must succeed.
+  // An error fails the trial.
   VersionedValue Get(const std::string& key) {
     const auto got = Wait(StartGet(key));
     trial_.Expect(got.ok(), "reading failed: " + got.status().ToString());
@@ -75,7 +75,7 @@ class Client {
                                const std::string& value) {
     return Wait(StartSet(key, expected, value));
   }
-  // Writes, which must succeed.
+  // Like Set, but an error fails the trial.
   uint64_t Write(const std::string& key, uint64_t expected,
                  const std::string& value) {
     const auto set = Set(key, expected, value);
@@ -84,16 +84,17 @@ class Client {
     return set.value_or(0);
   }
   void ExpectRefused(const absl::Status& status) {
-    trial_.Expect(!status.ok(), "a write at another version succeeded");
+    trial_.Expect(!status.ok(),
+                  "a write with the wrong expected version succeeded");
     trial_.Expect(absl::IsAborted(status),
                   "a conflict is not kAborted: " + status.ToString());
   }
   void ExpectHolds(const std::string& key, const std::string& value,
                    uint64_t version) {
     const VersionedValue held = Get(key);
-    trial_.Expect(held.value == value, "another value is read than written");
+    trial_.Expect(held.value == value, "Get did not return the latest value");
     trial_.Expect(held.version == version,
-                  "another version is read than was reported");
+                  "Get did not return the latest version");
   }
 
   void UseRival(VersionedStore* rival) { rival_ = rival; }
@@ -105,11 +106,11 @@ class Client {
   }
 
   template <typename T>
-  VersionedStore::Done<T> Answer(const Pending<T>& call) {
-    return [call, pace = trial_.pace()](absl::StatusOr<T> answer) {
+  VersionedStore::Done<T> MakeCallback(const Pending<T>& call) {
+    return [call, pace = trial_.pace()](absl::StatusOr<T> result) {
       pace.Update([&] {
-        call->answer = std::move(answer);
-        ++call->answers;
+        call->result = std::move(result);
+        ++call->completions;
       });
     };
   }
@@ -138,7 +139,7 @@ Finding AWriteIsReadByWhoeverAsksAfterIt(VersionedStoreSubject& subject) {
   return client.trial().Result();
 }
 
-// All are under way together, and all expect the same.
+// Issues concurrent writes that all expect the same version.
 Finding ARaceHasOneWinner(VersionedStoreSubject& subject) {
   Client client(&subject);
   uint64_t version = 0;
@@ -168,8 +169,8 @@ Finding ARaceHasOneWinner(VersionedStoreSubject& subject) {
   return client.trial().Result();
 }
 
-// Reads that are under way while a writer writes: what was seen or reported
-// before one was asked for is the least that it may show.
+// Reads race with a write. A read must return at least the version that was
+// reported before the read started.
 Finding ReadsNeverGoBack(VersionedStoreSubject& subject) {
   Client client(&subject);
   uint64_t version = 0;
@@ -184,10 +185,12 @@ Finding ReadsNeverGoBack(VersionedStoreSubject& subject) {
       client.trial().Expect(false, "a call without a conflict failed");
       break;
     }
-    client.trial().Expect(seen_early->version >= version,
-                          "a read shows less than was reported before it");
-    client.trial().Expect(seen_late->version >= *written,
-                          "a read shows less than was reported before it");
+    client.trial().Expect(
+        seen_early->version >= version,
+        "Get returned a version older than a completed write");
+    client.trial().Expect(
+        seen_late->version >= *written,
+        "Get returned a version older than a completed write");
     version = *written;
   }
   return client.trial().Result();
@@ -196,7 +199,7 @@ Finding ReadsNeverGoBack(VersionedStoreSubject& subject) {
 Finding AnotherClientReadsWhatWasWritten(VersionedStoreSubject& subject) {
   VersionedStore* const rival = subject.rival();
   if (rival == nullptr) {
-    return Finding::NotChecked("the store has one client at a time");
+    return Finding::NotChecked("the subject does not support rival()");
   }
   Client client(&subject);
   uint64_t version = 0;
@@ -217,7 +220,7 @@ Finding VersionsIncrease(VersionedStoreSubject& subject) {
   Client client(&subject);
   uint64_t version = 0;
   for (int i = 0; i < 100; ++i) {
-    // The same value again is a write like any other, and so is an empty one.
+    // Writing an earlier value or an empty one must also increase the version.
     const uint64_t next = client.Write("a", version, i % 2 == 0 ? "" : "x");
     client.trial().Expect(next > version, "a version did not increase");
     version = next;
@@ -228,14 +231,15 @@ Finding VersionsIncrease(VersionedStoreSubject& subject) {
 Finding VersionsIncreaseForEver(VersionedStoreSubject& subject) {
   Client client(&subject);
   uint64_t version = 0;
-  for (int life = 0; life < 5; ++life) {
+  for (int round = 0; round < 5; ++round) {
     for (int i = 0; i < 3; ++i) {
       const uint64_t next = client.Write("a", version, std::to_string(i));
-      client.trial().Expect(next > version, "a version came again");
+      client.trial().Expect(next > version,
+                            "a version was reused or decreased");
       version = next;
     }
     if (!subject.Restart()) {
-      return Finding::NotChecked("the store cannot be ended here");
+      return Finding::NotChecked("the subject does not support Restart()");
     }
     client.ExpectHolds("a", "2", version);
   }
@@ -317,7 +321,7 @@ Finding EveryCallIsAnsweredOnce(VersionedStoreSubject& subject) {
   client.Get("a");
   client.trial().pace().Pass(absl::Milliseconds(5));
   client.trial().pace().Update([&] {
-    const auto once = [](const auto& call) { return call->answers == 1; };
+    const auto once = [](const auto& call) { return call->completions == 1; };
     client.trial().Expect(std::all_of(reads.begin(), reads.end(), once) &&
                               std::all_of(writes.begin(), writes.end(), once),
                           "a call was answered twice");

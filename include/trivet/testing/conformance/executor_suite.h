@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ExecutorSuite: the contract of host/executor.h, line by line.
+// ExecutorSuite: tests each clause of the contract in host/executor.h.
 //
 //   Now       NowNeverDecreases
 //   Post      PostRunsATaskOnce, PostNeverRunsInsideTheCall,
@@ -11,9 +11,8 @@
 //   Threads   EveryMethodMayBeCalledInsideATask,
 //             EveryMethodMayBeCalledFromAnyThread (real time only)
 //
-// Not testable from outside: that time counts while the machine is suspended,
-// and that other threads than the executor's own may block when MayBlock says
-// so.
+// The suite cannot test that the clock advances while the machine is suspended,
+// or that threads outside the executor can safely block when MayBlock is true.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_EXECUTOR_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_EXECUTOR_SUITE_H_
@@ -29,7 +28,7 @@ namespace trivet {
 inline namespace v0_1 {
 namespace testing {
 
-// An executor, and what can be done to it.
+// The executor under test and its test hooks.
 class TRIVET_EXPORT ExecutorSubject {
  public:
   virtual ~ExecutorSubject() = default;
@@ -37,11 +36,11 @@ class TRIVET_EXPORT ExecutorSubject {
   virtual Executor* executor() = 0;
   virtual Pace pace() const = 0;
 
-  // How many tasks it runs at the same time, at most: as many may overtake one
-  // another between their start and the first thing they do.
+  // The maximum number of tasks that run concurrently. The ordering check
+  // allows for that many started tasks overtaking one another.
   virtual int threads() const { return 1; }
 
-  // Hook: ends the executor. False: that is not possible here.
+  // Optional hook: destroys the executor. Returns false if unsupported.
   virtual bool Destroy() { return false; }
 };
 

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Each promise of a conformance suite as a test of GoogleTest. The only header
-// of trivet that needs GoogleTest, which you link yourself.
+// Registers each promise of a conformance suite as a GoogleTest test. This is
+// the only trivet header that needs GoogleTest, which you link yourself.
 //
 //   TRIVET_TEST_CONFORMANCE(MyExecutor, ExecutorSuite,
 //                           [] { return std::make_unique<MySubject>(); });
 //
-// defines the tests MyExecutor_ExecutorSuite.NowNeverDecreases and so on. What
-// is not checked is skipped, with the reason; so is what is expected to fail:
+// This defines MyExecutor_ExecutorSuite.NowNeverDecreases and so on. A promise
+// that cannot be checked is skipped with its reason, and so is an expected
+// failure:
 //
 //   TRIVET_TEST_CONFORMANCE(MyRedis, LockBackendSuite, MakeRedis,
 //                           {{"FencedAcrossRestart", "it has no disk"}});
 //
-// Thread safety: none; for namespace scope.
+// Thread safety: none. Use the macro at namespace scope.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_GTEST_H_
 #define TRIVET_TESTING_CONFORMANCE_GTEST_H_
@@ -51,7 +52,7 @@ class ConformanceTest : public ::testing::Test {
   const Check check_;
 };
 
-// What the macro calls.
+// Implements TRIVET_TEST_CONFORMANCE.
 template <typename Suite>
 bool RegisterConformance(const char* name, const char* file, int line,
                          const SubjectFactory<Suite>& make,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LockBackendSuite: the contract of lock/lock_backend.h, line by line.
+// LockBackendSuite: tests each clause of the contract in lock/lock_backend.h.
 //
 //   Exclusive    Exclusive, ExclusiveAfterRelease, Ends
 //   Fenced       FencedAcrossRelease, FencedAcrossExpiry, FencedWithinALease
@@ -18,8 +18,8 @@
 //                (where Traits().notifies)
 //   Inspect      ShowsTheHolder                (where it is implemented)
 //
-// Not testable from outside: that a backend has no timers or retries of its
-// own, and what an error leaves behind.
+// The suite cannot test that a backend has no timers or retries of its own, or
+// the state of a lock after an error.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_LOCK_BACKEND_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_LOCK_BACKEND_SUITE_H_
@@ -37,7 +37,8 @@ namespace trivet {
 inline namespace v0_1 {
 namespace testing {
 
-// A backend on which no lock was ever taken, and what can be done to it.
+// The backend under test and its test hooks. The backend must be fresh: no lock
+// has ever been acquired on it.
 class TRIVET_EXPORT LockBackendSubject {
  public:
   virtual ~LockBackendSubject() = default;
@@ -45,20 +46,21 @@ class TRIVET_EXPORT LockBackendSubject {
   virtual LockBackend* backend() = 0;
   virtual Pace pace() const = 0;
 
-  // On the clock that deadlines are measured by.
+  // Returns the current time on the clock that deadlines use.
   virtual MonotonicTime Now() const = 0;
 
-  // Of the leases that are taken, within what Traits() allow. Promises wait for
-  // a few of these to pass, so a real-time subject chooses one as short as its
-  // store allows, but at least ten times as long as a request may take: if
-  // something took longer, a promise that seems broken is not checked.
+  // The ttl of the suite's leases, which it clamps to the limits in Traits().
+  // Promises wait for several ttls, so a real-time subject should return a
+  // short one, but at least ten times the longest request latency. If a step is
+  // delayed by more than a tenth of the ttl, a promise that appears broken is
+  // reported as not checked.
   virtual absl::Duration ttl() const { return absl::Seconds(10); }
 
-  // Hook: ends the backend and its store, with nothing under way, and opens
-  // them again. False: not possible here.
+  // Optional hook: shuts down the backend and its store, then reopens them. No
+  // request is in flight. Returns false if unsupported.
   virtual bool Restart() { return false; }
 
-  // Hook: destroys the backend. False: not possible here.
+  // Optional hook: destroys the backend. Returns false if unsupported.
   virtual bool Destroy() { return false; }
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LogStoreSuite: the contract of host/log_store.h, line by line.
+// LogStoreSuite: tests each clause of the contract in host/log_store.h.
 //
 //   Prefix      PrefixKeepsWhatWasForced, PrefixKeepsWhatCameBeforeAForcedOne,
 //               PrefixOfWhatWasAppended*
@@ -20,12 +20,12 @@
 //               AppendMayBeCalledFromAnyThread (real time only)
 //   RecordSizeMax  RecordSizeMaxIsTaken
 //
-// In brackets what a subject has to be able to do, or the promise is not
-// checked; *: a loss of power.
+// Parentheses name the hook or condition that a promise needs, and * means that
+// it needs Stop(kPowerLoss). Without it, the promise is not checked.
 //
-// Not testable from outside: that no append is ever retried, that checksums
-// find damage (kDataLoss), and what else may have failed. Trim being a hint,
-// nothing is asked of what it forgets.
+// The suite cannot test that appends are never retried, that checksums detect
+// corruption (kDataLoss), or other failure modes. Trim is only a hint, so the
+// suite does not require it to discard anything.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_LOG_STORE_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_LOG_STORE_SUITE_H_
@@ -41,35 +41,38 @@ namespace trivet {
 inline namespace v0_1 {
 namespace testing {
 
-// One log, and what can be done to whoever writes it.
+// The log under test, and hooks that stop and restart its writer.
 class TRIVET_EXPORT LogStoreSubject {
  public:
-  // How the writer ends.
+  // How the writer stops.
   enum class End {
-    kClose,      // In order: nothing is under way.
-    kPowerLoss,  // What need not survive is lost, the more the better.
+    kClose,      // A clean shutdown with no append in flight.
+    kPowerLoss,  // Discards as much non-durable data as possible.
   };
 
   virtual ~LogStoreSubject() = default;
 
-  // An open log, empty and never claimed at first; nullptr while it is ended.
+  // Returns the open log, or nullptr between Stop and Start. Initially the log
+  // must be empty and never claimed.
   virtual LogStore* log() = 0;
   virtual Pace pace() const = 0;
 
-  // Ends the writer. False: not possible here; kClose must be. With kPowerLoss
-  // it may be called inside a `done`, and takes effect at once: nothing becomes
-  // durable after it. What is under way may never be called back.
+  // Stops the writer. Returns false if `how` is unsupported; kClose must be
+  // supported. Stop(kPowerLoss) may be called inside a `done` callback and must
+  // take effect immediately: no data becomes durable afterwards. Appends in
+  // flight need not complete.
   virtual bool Stop(End how) = 0;
 
-  // Opens the log again after Stop. Not called inside a `done`.
+  // Reopens the log after Stop. Never called inside a `done` callback.
   virtual void Start() = 0;
 
-  // Hook: a port to the same log as a second host has it, open together with
-  // the first. nullptr: there is one port at a time.
+  // Optional hook: returns a second LogStore for the same log, as another host
+  // would open it while log() is open. Returns nullptr if only one can be open
+  // at a time.
   virtual LogStore* rival() { return nullptr; }
 
-  // Hook: the next append fails, with anything but kAborted. False: not
-  // possible here.
+  // Optional hook: makes the next append fail with any code except kAborted.
+  // Returns false if unsupported.
   virtual bool FailNextAppend() { return false; }
 };
 

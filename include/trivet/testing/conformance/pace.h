@@ -1,20 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pace: how time passes where a conformance suite's subject lives, in reality
-// or in a simulation, so that one suite does for both and none sleeps.
+// Pace: waits in either real or simulated time, so that the same conformance
+// suite runs in both.
 //
 //   Pace pace;  // Real time.
 //   Pace simulated([&sim](absl::Duration span) { sim.RunFor(span); });
 //
-//   auto answered = std::make_shared<bool>(false);
-//   executor.Post([=] { pace.Update([&] { *answered = true; }); });
-//   const bool in_time = pace.Await([&] { return *answered; });
+// Copies share their state, so a callback that may run late can keep a copy.
 //
-// Copies are one and the same, so that a callback which comes late may keep
-// one.
-//
-// Thread safety: thread-safe in real time; a virtual one belongs to the thread
-// of its simulation.
+// Thread safety: thread-safe in real time. In virtual time, use it only on the
+// simulation's thread.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_PACE_H_
 #define TRIVET_TESTING_CONFORMANCE_PACE_H_
@@ -32,24 +27,26 @@ namespace testing {
 
 class TRIVET_EXPORT Pace {
  public:
-  // Real time. `patience` is how long Await waits for what should happen at
-  // once: all of it passes only if that never happens.
+  // Uses real time. `patience` is the timeout of Await. It can be generous,
+  // because Await returns as soon as its goal holds.
   explicit Pace(absl::Duration patience = absl::Seconds(60));
 
-  // Virtual time, of which `run` lets a span pass, with all that happens in it.
+  // Uses virtual time, with a patience of 60 seconds. `run` must advance the
+  // simulation by `span` and run the events in that interval.
   explicit Pace(absl::AnyInvocable<void(absl::Duration span)> run);
 
   bool is_virtual() const;
   absl::Duration patience() const;
 
-  // Changes state that a goal is about. `change` must not wait for anything.
+  // Runs `change` under the Pace's mutex. Use it for all changes to state that
+  // a goal reads. `change` must not block.
   void Update(absl::FunctionRef<void()> change) const;
 
-  // Lets time pass until `goal` holds; false: it does not.
+  // Waits until `goal` returns true. Returns false on timeout.
   bool Await(absl::FunctionRef<bool()> goal) const;
   bool AwaitFor(absl::Duration patience, absl::FunctionRef<bool()> goal) const;
 
-  // Lets all of `span` pass.
+  // Waits for the whole of `span`.
   void Pass(absl::Duration span) const;
 
  private:

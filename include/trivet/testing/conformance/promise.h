@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Promise: one line of a host interface's contract, as a function that tries it
-// and says what was wrong. A suite is a list of promises about one interface.
+// Promise: a function that tests one clause of a host interface's contract and
+// describes any failure. A suite is the list of promises for one interface.
 //
 //   for (const TriedPromise& tried : TryAll<ExecutorSuite>(MakeMine)) {
 //     if (tried.finding.kind == Finding::kBroken) {
@@ -12,14 +12,14 @@
 //   factory --> subject --> promise 1 --> kept | broken: why | not checked: why
 //   factory --> subject --> promise 2 --> ...
 //
-// The factory makes a new subject, with a new implementation in it, for each
-// promise. Nothing here needs a test framework; gtest.h beside this makes each
-// promise a test of GoogleTest.
+// A subject wraps the implementation under test. The factory creates a new
+// subject and implementation for each promise. This header needs no test
+// framework; conformance/gtest.h registers promises with GoogleTest.
 //
-// Where an implementation cannot keep a line, that is said by name, as an
-// ExpectedFailure: then it must fail, so that the list stays true.
+// If an implementation cannot keep a promise, name it in an ExpectedFailure.
+// The promise must then fail, which keeps the list of exceptions up to date.
 //
-// Thread safety: none; promises start the threads that they need.
+// Thread safety: none. Promises start the threads that they need.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_PROMISE_H_
 #define TRIVET_TESTING_CONFORMANCE_PROMISE_H_
@@ -37,12 +37,12 @@ namespace trivet {
 inline namespace v0_1 {
 namespace testing {
 
-// What came of trying a promise.
+// The result of testing one promise.
 struct TRIVET_EXPORT Finding {
   enum Kind {
     kKept,
-    kBroken,      // `text` says what was wrong.
-    kNotChecked,  // `text` says what the subject lacks to try it.
+    kBroken,      // `text` describes the failure.
+    kNotChecked,  // `text` explains why the test could not run.
   };
   Kind kind = kKept;
   std::string text;
@@ -69,13 +69,14 @@ template <typename Suite>
 using SubjectFactory =
     std::function<std::unique_ptr<typename Suite::Subject>()>;
 
-// Tries one promise on a subject of its own. A factory that returns nullptr
-// breaks it.
+// Tests one promise on a new subject. Returns kBroken if `make` returns
+// nullptr.
 template <typename Subject>
 Finding TryPromise(const Promise<Subject>& promise,
                    const std::function<std::unique_ptr<Subject>()>& make) {
   const std::unique_ptr<Subject> subject = make();
-  if (subject == nullptr) return Finding::Broken("the factory made nothing");
+  if (subject == nullptr)
+    return Finding::Broken("the subject factory returned nullptr");
   return promise.check(*subject);
 }
 
@@ -93,14 +94,14 @@ std::vector<TriedPromise> TryAll(const SubjectFactory<Suite>& make) {
   return tried;
 }
 
-// What a finding comes to for whom these failures are expected: an expected one
-// counts as not checked, for the reason given, and one that does not happen as
-// broken.
+// Applies `expected` to a finding. If `promise` is listed, kBroken becomes
+// kNotChecked with the listed reason, and any other result becomes kBroken.
+// Otherwise returns `finding` unchanged.
 TRIVET_EXPORT Finding
 JudgeFinding(std::string_view promise, Finding finding,
              const std::vector<ExpectedFailure>& expected);
 
-// Broken: a failure is expected of a promise that is none of `promises`.
+// Returns kBroken if `expected` names a promise that is not in `promises`.
 TRIVET_EXPORT Finding
 JudgeExpectations(const std::vector<std::string_view>& promises,
                   const std::vector<ExpectedFailure>& expected);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ResourceSuite: the contract of txn/resource.h, line by line.
+// ResourceSuite: tests each clause of the contract in txn/resource.h.
 //
 //   Done          EveryCallIsAnsweredOnce, DoneMayCallTheResource,
 //                 NothingIsOwedAfterItsEnd*
@@ -12,12 +12,12 @@
 //                 AppliedAgainChangesNothing, AnUnknownIdMayBeAborted,
 //                 ACommitOutlivesARestart*, AnAbortOutlivesARestart*
 //
-// In brackets what a subject has to be able to do, or the promise is not
-// checked; *: a restart.
+// Parentheses name the hook or condition that a promise needs, and * means that
+// it needs Restart. Without it, the promise is not checked.
 //
-// A resource may vote no at any time and fail to apply for a while, so the
-// suite asks again, until the pace's patience is over. Not testable from
-// outside: that no call blocks.
+// A resource may vote no at any time, and Apply may fail temporarily, so the
+// suite retries for up to Pace::patience(). The suite cannot test that calls
+// never block.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_RESOURCE_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_RESOURCE_SUITE_H_
@@ -34,12 +34,13 @@ namespace trivet {
 inline namespace v0_1 {
 namespace testing {
 
-// A resource that no transaction has touched, and what can be done to it.
+// The resource under test and its test hooks. The resource must be fresh: no
+// transaction has used it.
 class TRIVET_EXPORT ResourceSubject {
  public:
-  // How many transactions it must have room for: committed and prepared ones
-  // together. Let it have no more, or an abort that gives nothing back is not
-  // noticed.
+  // The capacity that the resource must have, in committed plus prepared
+  // transactions. Give it no more, or the suite cannot detect an abort that
+  // leaks its reservation.
   static constexpr int kRoom = 10;
 
   virtual ~ResourceSubject() = default;
@@ -47,21 +48,22 @@ class TRIVET_EXPORT ResourceSubject {
   virtual Resource* resource() = 0;
   virtual Pace pace() const = 0;
 
-  // Work for one more transaction, which takes up one room. Asked for more than
-  // kRoom times, and kRoom of them must fit beside each other while they are
-  // prepared: let no two lock the same row.
+  // Returns the work for a new transaction that uses one unit of capacity. May
+  // be called more than kRoom times. kRoom transactions must be able to stay
+  // prepared at once, so no two may lock the same row.
   virtual std::string NewWork() = 0;
 
-  // How often such work has been done, counted in the data that it changes.
-  // Called while nothing is prepared.
+  // Returns how many times such work has taken effect, judging by the data that
+  // it changes. Called only while no transaction is prepared.
   virtual int CountDone() = 0;
 
-  // Hook: work to which it votes no. Empty: there is none.
+  // Optional hook: returns work that gets a no vote, or "" if there is none.
   virtual std::string refused_work() { return ""; }
 
-  // Hook: ends the resource and its process as badly as it must be able to end,
-  // also with calls under way, and opens it again. The executor that it answers
-  // through ends too, or a `done` may be left. False: not possible here.
+  // Optional hook: simulates the worst crash that the resource must survive,
+  // then reopens it. Calls may be in flight. Also destroy the executor that
+  // runs the resource's callbacks, since it may still hold a `done`. Returns
+  // false if unsupported.
   virtual bool Restart() { return false; }
 };
 

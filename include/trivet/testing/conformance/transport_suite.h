@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TransportSuite: the contract of host/transport.h, line by line.
+// TransportSuite: tests each clause of the contract in host/transport.h.
 //
 //   Send: one attempt    CarriesToTheRole, CarriesManyAtOnce
 //   Returns at once      SendNeverRunsAReceiver,
@@ -13,10 +13,10 @@
 //   Threads              SendMayBeCalledInsideAReceiver,
 //                        SendMayBeCalledFromAnyThread (real time only)
 //
-// A transport may lose, delay, double and reorder, so the suite sends again
-// until something arrives, and takes any number of copies. A transport that
-// never brings an envelope of kPayloadMax bytes is not for these roles: the
-// subject may say less.
+// A transport may lose, delay, duplicate and reorder envelopes, so the suite
+// resends until one arrives and accepts any number of copies. The transport
+// must deliver a payload of kPayloadMax bytes, unless the subject declares a
+// lower payload_max().
 
 #ifndef TRIVET_TESTING_CONFORMANCE_TRANSPORT_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_TRANSPORT_SUITE_H_
@@ -36,8 +36,8 @@ namespace trivet {
 inline namespace v0_1 {
 namespace testing {
 
-// A network of two nodes: one that sends, and one where roles are served. They
-// may be the same.
+// The network under test: one node that sends and one that serves roles. They
+// may be the same node.
 class TRIVET_EXPORT TransportSubject {
  public:
   static constexpr size_t kPayloadMax = size_t{1} << 20;
@@ -46,20 +46,20 @@ class TRIVET_EXPORT TransportSubject {
 
   virtual ~TransportSubject() = default;
 
-  // Has what arrives for `role` brought to `receiver`, which may still be
-  // called until StopServing or the end of the subject. Called for all roles
-  // before the first call of transport().
+  // Routes envelopes for `role` to `receiver`, which may be called until
+  // StopServing or the subject's destruction. The suite serves all roles before
+  // it first calls transport().
   virtual void Serve(std::string role, Receiver receiver) = 0;
 
-  // The sending node's.
+  // Returns the transport of the sending node.
   virtual Transport* transport() = 0;
   virtual Pace pace() const = 0;
 
-  // Hook: has no more brought to `role`. When it returns, its receiver neither
-  // runs nor will. False: that is not possible here.
+  // Optional hook: stops delivery to `role`. On return, its receiver is not
+  // running and will not be called again. Returns false if unsupported.
   virtual bool StopServing(std::string_view /*role*/) { return false; }
 
-  // The largest payload that it carries.
+  // The largest payload that the transport delivers, in bytes.
   virtual size_t payload_max() const { return kPayloadMax; }
 };
 

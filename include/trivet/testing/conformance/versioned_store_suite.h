@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// VersionedStoreSuite: the contract of host/versioned_store.h, line by line.
+// VersionedStoreSuite: tests each clause of the contract in
+// host/versioned_store.h.
 //
 //   Version 0       NeverWrittenIsVersionZeroAndEmpty
 //   Linearizable    AWriteIsReadByWhoeverAsksAfterIt, ARaceHasOneWinner,
@@ -12,8 +13,8 @@
 //   Each key        RegistersAreIndependent, KeysAndValuesAreAnyBytes
 //   Done            EveryCallIsAnsweredOnce
 //
-// Not testable from outside: what an error other than kAborted leaves behind,
-// since that is unknown by contract.
+// The suite does not test the state after an error other than kAborted, which
+// the contract leaves unknown.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_VERSIONED_STORE_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_VERSIONED_STORE_SUITE_H_
@@ -29,7 +30,7 @@ namespace trivet {
 inline namespace v0_1 {
 namespace testing {
 
-// A store, new and empty, and what can be done to it.
+// The store under test and its test hooks. The store must be new and empty.
 class TRIVET_EXPORT VersionedStoreSubject {
  public:
   virtual ~VersionedStoreSubject() = default;
@@ -37,12 +38,12 @@ class TRIVET_EXPORT VersionedStoreSubject {
   virtual VersionedStore* store() = 0;
   virtual Pace pace() const = 0;
 
-  // Hook: ends the store and its process as badly as it must be able to end,
-  // with nothing under way, and opens it again. False: not possible here.
+  // Optional hook: simulates the worst crash that the store must survive, then
+  // reopens it. No call is in flight. Returns false if unsupported.
   virtual bool Restart() { return false; }
 
-  // Hook: a port to the same store as a second host has it. nullptr: there is
-  // one port at a time.
+  // Optional hook: returns a second client of the same store, as another host
+  // would open it. Returns nullptr if only one can be open at a time.
   virtual VersionedStore* rival() { return nullptr; }
 };
 
