@@ -2,12 +2,12 @@
 trivet_library(
   NAME redis
   SOURCES ${net_sources}
-          redis_channels.cc
           redis_client.cc
           redis_connection.cc
           redis_fence.cc
           redis_info.cc
           redis_lock_backend.cc
+          redis_notifications.cc
           redis_reply.cc
           redis_scripts.cc
   HEADERS adapters/redis

@@ -29,9 +29,9 @@ namespace internal {
 
 namespace {
 
-template <typename Told>
-void Tell(std::vector<Told> told) {
-  for (Told& one : told) {
+template <typename Completion>
+void RunCompletions(std::vector<Completion> completions) {
+  for (Completion& one : completions) {
     if (one.done != nullptr) std::move(one.done)(std::move(one.reply));
   }
 }
@@ -39,72 +39,72 @@ void Tell(std::vector<Told> told) {
 }  // namespace
 
 RedisClient::RedisClient(const RedisOptions* options, PollLoop* loop)
-    : loop_(loop), connection_(*options, RedisConnection::Kind::kAsks) {}
+    : loop_(loop), connection_(*options, RedisConnection::Kind::kCommands) {}
 
 void RedisClient::Close() {
-  std::vector<Told> told;
+  std::vector<Completion> completions;
   {
     const MutexLock lock(&mu_);
     closed_ = absl::UnavailableError("the backend is being destroyed");
-    Fail(&sent_, closed_, &told);
-    Fail(&early_, closed_, &told);
+    Fail(&sent_, closed_, &completions);
+    Fail(&unsent_, closed_, &completions);
   }
-  Tell(std::move(told));
+  RunCompletions(std::move(completions));
 }
 
 void RedisClient::Run(const RedisScript& script, std::vector<std::string> keys,
                       std::vector<std::string> arguments, Done done) {
-  Question question{&script,
-                    {absl::StrCat(keys.size())},
-                    std::move(done),
-                    /*lease_id_at=*/1 + keys.size()};
-  question.words.reserve(1 + keys.size() + arguments.size());
+  Request request{&script,
+                  {absl::StrCat(keys.size())},
+                  std::move(done),
+                  /*lease_id_at=*/1 + keys.size()};
+  request.words.reserve(1 + keys.size() + arguments.size());
   for (auto* const words : {&keys, &arguments}) {
-    std::move(words->begin(), words->end(), std::back_inserter(question.words));
+    std::move(words->begin(), words->end(), std::back_inserter(request.words));
   }
-  std::vector<Told> told;
+  std::vector<Completion> completions;
   bool wake = false;
   {
     const MutexLock lock(&mu_);
     const absl::Status& status = closed_.ok() ? connection_.status() : closed_;
     if (!status.ok()) {
-      told.push_back({std::move(question.done), status});
+      completions.push_back({std::move(request.done), status});
     } else if (!connection_.is_up()) {
-      early_.push_back(std::move(question));
+      unsent_.push_back(std::move(request));
     } else {
-      Send(std::move(question), &told);
-      if (!loop_->OnOwnThread()) {  // There Next sends all that is asked now.
+      Send(std::move(request), &completions);
+      if (!loop_->OnOwnThread()) {  // On that thread, Next flushes.
         connection_.Flush();
-        // The loop waits for answers anyway.
+        // The loop already polls for replies.
         wake = connection_.Next(sent_.size()).events != POLLIN;
       }
     }
   }
   if (wake) loop_->Wake();
-  Tell(std::move(told));
+  RunCompletions(std::move(completions));
 }
 
-void RedisClient::Send(Question question, std::vector<Told>* told) {
-  const RedisScript& script = *question.script;
+void RedisClient::Send(Request request, std::vector<Completion>* completions) {
+  const RedisScript& script = *request.script;
   std::vector<std::string_view> words = {
-      question.in_full ? "EVAL" : "EVALSHA",
-      question.in_full ? script.text : script.sha1};
-  words.insert(words.end(), question.words.begin(), question.words.end());
+      request.send_text ? "EVAL" : "EVALSHA",
+      request.send_text ? script.text : script.sha1};
+  words.insert(words.end(), request.words.begin(), request.words.end());
   words.push_back(connection_.run_id());
   absl::StatusOr<std::string> command = RedisCommand(words);
   if (!command.ok()) {
-    return told->push_back({std::move(question.done), command.status()});
+    return completions->push_back({std::move(request.done), command.status()});
   }
   connection_.Send(*command, sent_.size(), PollLoop::Now());
-  sent_.push_back(std::move(question));
+  sent_.push_back(std::move(request));
 }
 
-void RedisClient::Fail(std::deque<Question>* questions, const absl::Status& why,
-                       std::vector<Told>* told) {
-  for (Question& question : *questions) {
-    told->push_back({std::move(question.done), why});
+void RedisClient::Fail(std::deque<Request>* requests, const absl::Status& why,
+                       std::vector<Completion>* completions) {
+  for (Request& request : *requests) {
+    completions->push_back({std::move(request.done), why});
   }
-  questions->clear();
+  requests->clear();
 }
 
 std::vector<std::string> RedisClient::warnings() {
@@ -119,53 +119,53 @@ PollLoop::Wait RedisClient::Next() {
 }
 
 void RedisClient::Ready(int events) {
-  std::vector<Told> told;
+  std::vector<Completion> completions;
   {
     const MutexLock lock(&mu_);
-    told = Advance(events);
+    completions = Advance(events);
   }
-  Tell(std::move(told));
+  RunCompletions(std::move(completions));
 }
 
-std::vector<RedisClient::Told> RedisClient::Advance(int events) {
-  std::vector<Told> told;
+std::vector<RedisClient::Completion> RedisClient::Advance(int events) {
+  std::vector<Completion> completions;
   const MonotonicTime now = PollLoop::Now();
   RedisConnection::Progress progress =
       connection_.Advance(events, sent_.size(), now);
-  bool demoted = false;  // The master is another one now, perhaps elsewhere.
+  bool demoted = false;  // Another server has become the master.
   for (RedisReply& reply : progress.replies) {
-    Question question = std::move(sent_.front());
+    Request request = std::move(sent_.front());
     sent_.pop_front();
-    if (question.script == nullptr) continue;
-    if (IsError(*reply, "NOSCRIPT") && !question.in_full &&
+    if (request.script == nullptr) continue;
+    if (IsError(*reply, "NOSCRIPT") && !request.send_text &&
         progress.lost.ok()) {
-      question.in_full = true;  // Nothing has happened yet.
-      Send(std::move(question), &told);
+      request.send_text = true;  // The script did not run.
+      Send(std::move(request), &completions);
       continue;
     }
-    absl::Status status =
-        StatusOf(*reply, question.words[question.lease_id_at]);
+    absl::Status status = StatusOf(*reply, request.words[request.lease_id_at]);
     demoted = demoted || IsError(*reply, "READONLY");
     if (status.ok()) {
-      told.push_back({std::move(question.done), std::move(reply)});
+      completions.push_back({std::move(request.done), std::move(reply)});
     } else {
-      told.push_back({std::move(question.done), std::move(status)});
+      completions.push_back({std::move(request.done), std::move(status)});
     }
   }
   if (demoted && progress.lost.ok()) {
-    progress.lost =
-        connection_.Lose(absl::UnavailableError("it is a replica now"), now);
+    progress.lost = connection_.Disconnect(
+        absl::UnavailableError("the server is a replica now"), now);
   }
   if (!progress.lost.ok()) {
-    Fail(&sent_, progress.lost, &told);
+    Fail(&sent_, progress.lost, &completions);
   } else if (progress.came_up) {
-    for (Question& question : early_) Send(std::move(question), &told);
-    early_.clear();
+    for (Request& request : unsent_) Send(std::move(request), &completions);
+    unsent_.clear();
   }
-  if (!connection_.status().ok()) Fail(&early_, connection_.status(), &told);
+  if (!connection_.status().ok())
+    Fail(&unsent_, connection_.status(), &completions);
   if (connection_.KeepAlive(sent_.size(), now)) sent_.emplace_back();
   connection_.Flush();
-  return told;
+  return completions;
 }
 
 }  // namespace internal

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisClient: has scripts run from any thread, over one connection, and does
-// not wait for the answer to one before it asks for the next.
+// RedisClient: runs scripts for any thread, pipelined on one connection.
 //
-//   any thread --Run--> RedisConnection --> Redis
-//                           |  first in, first out: who waits for an answer
-//   loop's thread <--done-- answers, in the order of the questions
+//   any thread ----Run---> RedisConnection --> Redis
+//                                                |
+//   loop's thread <-done-- replies, in order <---+
 //
-// What is asked while there is no connection, and no hope of one right now,
-// fails at once; what was asked when a connection is lost fails with it, its
-// outcome unknown. Nothing that may have happened is asked for twice.
+// Requests wait while a connection is being made, and fail at once during the
+// backoff after a failed attempt. If the connection breaks, the requests in
+// flight fail and their outcome is unknown. A request that may have run is
+// never sent again.
 //
 // Thread safety: thread-safe.
 
@@ -41,16 +41,16 @@ class RedisClient final : public PollLoop::Client {
  public:
   using Done = absl::AnyInvocable<void(absl::StatusOr<RedisReply>) &&>;
 
-  // Both must outlive it.
+  // `options` and `loop` must outlive the client.
   RedisClient(const RedisOptions* options, PollLoop* loop);
 
-  // Answers all that wait, and all that is asked from then on, with
-  // kUnavailable. REQUIRES: the loop has stopped.
+  // Fails all pending and future requests with kUnavailable.
+  // REQUIRES: the loop has stopped.
   void Close();
 
-  // Runs `script`, with the run of the server as its last argument. `done` is
-  // called once, on the loop's thread or inside the call, with no lock held: an
-  // error of the server is a Status, as is a question that was not answered.
+  // Runs `script`, appending the server's run_id to `arguments`. Calls `done`
+  // once, on the loop's thread or inside the call, with no mutex held. Error
+  // replies and connection failures arrive as a Status.
   void Run(const RedisScript& script, std::vector<std::string> keys,
            std::vector<std::string> arguments, Done done);
 
@@ -60,30 +60,31 @@ class RedisClient final : public PollLoop::Client {
   void Ready(int events) override;
 
  private:
-  struct Question {
+  struct Request {
     const RedisScript* script = nullptr;  // Null for a PING.
-    std::vector<std::string> words;       // That follow it.
+    std::vector<std::string> words;       // Key count, keys, arguments.
     Done done;
     size_t lease_id_at = 0;  // In `words`.
-    bool in_full = false;    // The script's text, not its name.
+    bool send_text = false;  // EVAL instead of EVALSHA.
   };
-  struct Told {
+  struct Completion {
     Done done;
     absl::StatusOr<RedisReply> reply;
   };
 
-  std::vector<Told> Advance(int events) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void Send(Question question, std::vector<Told>* told)
+  std::vector<Completion> Advance(int events)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  static void Fail(std::deque<Question>* questions, const absl::Status& why,
-                   std::vector<Told>* told);
+  void Send(Request request, std::vector<Completion>* completions)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  static void Fail(std::deque<Request>* requests, const absl::Status& why,
+                   std::vector<Completion>* completions);
 
   PollLoop* const loop_;
   absl::Mutex mu_;
   absl::Status closed_ ABSL_GUARDED_BY(mu_);
   RedisConnection connection_ ABSL_GUARDED_BY(mu_);
-  std::deque<Question> sent_ ABSL_GUARDED_BY(mu_);
-  std::deque<Question> early_ ABSL_GUARDED_BY(mu_);  // Until it is up.
+  std::deque<Request> sent_ ABSL_GUARDED_BY(mu_);
+  std::deque<Request> unsent_ ABSL_GUARDED_BY(mu_);  // Until connected.
 };
 
 }  // namespace internal

@@ -54,37 +54,38 @@ std::vector<std::string> RedisConnection::warnings() const {
   return {absl::StrCat(NameOf(options_), ": ", info_.eviction_warning)};
 }
 
-bool RedisConnection::KeepAlive(size_t asked, MonotonicTime now) {
-  if (!is_up() || asked > 0 ||
-      now < heard_at_ + KeepAliveInterval(options_.answer_timeout)) {
+bool RedisConnection::KeepAlive(size_t pending, MonotonicTime now) {
+  if (!is_up() || pending > 0 ||
+      now < last_activity_ + KeepAliveInterval(options_.answer_timeout)) {
     return false;
   }
-  Send("*1\r\n$4\r\nPING\r\n", asked, now);
+  Send("*1\r\n$4\r\nPING\r\n", pending, now);
   Flush();
   return true;
 }
 
-void RedisConnection::Send(std::string_view command, size_t asked,
+void RedisConnection::Send(std::string_view command, size_t pending,
                            MonotonicTime now) {
-  if (asked == 0) heard_at_ = now;
+  if (pending == 0) last_activity_ = now;
   output_.Add(command);
 }
 
 absl::Status RedisConnection::WriteOut() {
-  absl::Status status = greeting_.WriteTo(&socket_);
-  if (!status.ok() || !greeting_.empty() || state_ != State::kUp) return status;
+  absl::Status status = handshake_.WriteTo(&socket_);
+  if (!status.ok() || !handshake_.empty() || state_ != State::kUp)
+    return status;
   return output_.WriteTo(&socket_);
 }
 
 bool RedisConnection::Flush() {
   if (state_ != State::kUp) return true;
-  write_failed_ = WriteOut();
-  return write_failed_.ok();
+  write_error_ = WriteOut();
+  return write_error_.ok();
 }
 
-PollLoop::Wait RedisConnection::Next(size_t asked) const {
+PollLoop::Wait RedisConnection::Next(size_t pending) const {
   PollLoop::Wait wait;
-  if (!write_failed_.ok()) {
+  if (!write_error_.ok()) {
     wait.until = MonotonicTime::InfinitePast();
     return wait;
   }
@@ -92,60 +93,63 @@ PollLoop::Wait RedisConnection::Next(size_t asked) const {
   switch (state_) {
     case State::kDown:
       return dialer_.Next();
-    case State::kGreeting:
-      wait.events = greeting_.empty() ? POLLIN : POLLIN | POLLOUT;
+    case State::kHandshake:
+      wait.events = handshake_.empty() ? POLLIN : POLLIN | POLLOUT;
       break;
     case State::kUp:
       wait.events = output_.empty() ? POLLIN : POLLIN | POLLOUT;
-      // Whoever asks next does not wake the loop: it looks by itself.
-      if (asked == 0) {
-        wait.until =
-            std::min(PollLoop::Now() + options_.answer_timeout,
-                     heard_at_ + KeepAliveInterval(options_.answer_timeout));
+      // A new request does not wake the loop, so wake in time to notice its
+      // timeout.
+      if (pending == 0) {
+        wait.until = std::min(
+            PollLoop::Now() + options_.answer_timeout,
+            last_activity_ + KeepAliveInterval(options_.answer_timeout));
         return wait;
       }
       break;
   }
-  wait.until = heard_at_ + options_.answer_timeout;
+  wait.until = last_activity_ + options_.answer_timeout;
   return wait;
 }
 
-RedisConnection::Progress RedisConnection::Advance(int events, size_t asked,
+RedisConnection::Progress RedisConnection::Advance(int events, size_t pending,
                                                    MonotonicTime now) {
   Progress progress;
   const bool was_up = state_ == State::kUp;
-  absl::Status status = write_failed_;
+  absl::Status status = write_error_;
   if (state_ == State::kDown) {
     auto winner = dialer_.Advance(now, options_.answer_timeout);
     if (!winner.has_value()) return progress;
     socket_ = std::move(winner->socket);
-    heard_at_ = now;
-    events = 0;  // They were the dialer's.
-    status = Greet();
+    last_activity_ = now;
+    events = 0;  // They belong to the dialer's descriptor.
+    status = StartHandshake();
   }
   if (status.ok() && (events & POLLIN) != 0) status = Receive(now, &progress);
-  const size_t answers = kind_ == Kind::kAsks ? progress.replies.size() : 0;
-  if (answers > asked) {
-    progress.replies.resize(asked);
-    status.Update(absl::UnavailableError("it answers what was not asked"));
+  const size_t replies = kind_ == Kind::kCommands ? progress.replies.size() : 0;
+  if (replies > pending) {
+    progress.replies.resize(pending);
+    status.Update(
+        absl::UnavailableError("the server sent more replies than expected"));
   }
   if (status.ok() && (events & (POLLERR | POLLHUP | POLLNVAL)) != 0 &&
       (events & POLLIN) == 0) {
     status = absl::UnavailableError("the connection was cut");
   }
   if (status.ok()) status = WriteOut();
-  const bool waits = asked > answers || state_ != State::kUp;
-  if (status.ok() && waits && now >= heard_at_ + options_.answer_timeout) {
+  const bool waits = pending > replies || state_ != State::kUp;
+  if (status.ok() && waits && now >= last_activity_ + options_.answer_timeout) {
     status = absl::UnavailableError(absl::StrCat(
         "no answer for ", absl::FormatDuration(options_.answer_timeout)));
   }
   progress.came_up = !was_up && state_ == State::kUp;
-  if (!status.ok()) progress.lost = Lose(status, now);
+  if (!status.ok()) progress.lost = Disconnect(status, now);
   return progress;
 }
 
-// INFO comes before SELECT, which a Sentinel or a cluster refuses obscurely.
-absl::Status RedisConnection::Greet() {
+// INFO precedes SELECT, which a Sentinel or a cluster rejects with an unclear
+// error.
+absl::Status RedisConnection::StartHandshake() {
   std::vector<std::vector<std::string_view>> commands;
   if (!options_.password.empty()) {
     commands.push_back({"AUTH"});
@@ -155,32 +159,31 @@ absl::Status RedisConnection::Greet() {
   commands.push_back({"INFO"});
   const std::string database = absl::StrCat(options_.database);
   if (options_.database != 0) commands.push_back({"SELECT", database});
-  greeting_ = Output();
+  handshake_ = Output();
   for (const std::vector<std::string_view>& command : commands) {
     absl::StatusOr<std::string> bytes = RedisCommand(command);
     if (!bytes.ok()) return bytes.status();
-    greeting_.Add(*bytes);
+    handshake_.Add(*bytes);
   }
-  greetings_due_ = commands.size();
+  handshake_replies_due_ = commands.size();
   auth_due_ = !options_.password.empty();
   info_due_ = true;
-  state_ = State::kGreeting;
+  state_ = State::kHandshake;
   return absl::OkStatus();
 }
 
-// An answer to the greeting.
-absl::Status RedisConnection::Hear(const redisReply& reply) {
+absl::Status RedisConnection::HandleHandshakeReply(const redisReply& reply) {
   absl::Status status = StatusOf(reply, options_.password);
   const bool is_auth = std::exchange(auth_due_, false);
   if (!status.ok() && is_auth && !absl::IsUnavailable(status) &&
       !IsError(reply, "DENIED")) {
-    // What it says may quote the password.
+    // The server's message may quote the password.
     return absl::UnauthenticatedError("Redis refuses the user or the password");
   }
   if (status.ok() && !is_auth && std::exchange(info_due_, false)) {
     status = CheckServer(TextOf(reply).value_or(""));
   }
-  if (status.ok() && --greetings_due_ == 0) state_ = State::kUp;
+  if (status.ok() && --handshake_replies_due_ == 0) state_ = State::kUp;
   return status;
 }
 
@@ -189,7 +192,7 @@ absl::Status RedisConnection::CheckServer(std::string_view info) {
   if (!parsed.ok()) return parsed.status();
   // A replica still answers Inspect, so it is better than nothing.
   if (parsed->is_replica && dialer_.HasAlternative()) {
-    return absl::UnavailableError("it is a replica");
+    return absl::UnavailableError("the server is a replica");
   }
   if (options_.strict && !parsed->eviction_warning.empty()) {
     return absl::InvalidArgumentError(parsed->eviction_warning);
@@ -203,7 +206,7 @@ absl::Status RedisConnection::Receive(MonotonicTime now, Progress* progress) {
   absl::StatusOr<size_t> got = socket_.Read(buffer, sizeof buffer);
   if (!got.ok()) return got.status();
   if (*got == 0) return absl::OkStatus();
-  heard_at_ = now;
+  last_activity_ = now;
   absl::Status status = reader_.Feed({buffer, *got});
   while (status.ok()) {
     absl::StatusOr<RedisReply> reply = reader_.Next();
@@ -213,13 +216,14 @@ absl::Status RedisConnection::Receive(MonotonicTime now, Progress* progress) {
       if ((*reply)->type != REDIS_REPLY_ERROR) dialer_.Confirm();
       progress->replies.push_back(*std::move(reply));
     } else {
-      status = Hear(**reply);
+      status = HandleHandshakeReply(**reply);
     }
   }
   return status;
 }
 
-absl::Status RedisConnection::Lose(const absl::Status& why, MonotonicTime now) {
+absl::Status RedisConnection::Disconnect(const absl::Status& why,
+                                         MonotonicTime now) {
   if (is_up()) {
     dialer_.Lost(why, now);
   } else {
@@ -227,9 +231,9 @@ absl::Status RedisConnection::Lose(const absl::Status& why, MonotonicTime now) {
   }
   socket_.Close();
   reader_ = RedisReader();
-  greeting_ = Output();
+  handshake_ = Output();
   output_ = Output();
-  write_failed_ = absl::OkStatus();
+  write_error_ = absl::OkStatus();
   state_ = State::kDown;
   return dialer_.Named(why);
 }

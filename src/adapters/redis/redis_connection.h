@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisConnection: a connection to Redis that is made anew whenever it is lost.
+// RedisConnection: a connection to Redis that reconnects automatically.
 //
-//           the Dialer connects              greeted
-//   kDown ----------------------> kGreeting ---------> kUp
+//           the Dialer connects                done
+//   kDown ----------------------> kHandshake --------> kUp
 //     ^                               |                 |
 //     +-------------------------------+-----------------+
 //
-// The greeting says who we are (AUTH, SELECT) and asks which run of the server
-// this is. What is lost with a connection is not sent again.
+// The handshake sends AUTH, INFO and SELECT. Commands lost with a connection
+// are not sent again.
 //
-// Whoever owns it moves it on: it calls nobody. Thread-compatible.
+// The owner drives it through Next and Advance; it has no callbacks. In each
+// method, `pending` is the number of commands that await a reply.
+//
+// Thread safety: thread-compatible.
 
 #ifndef TRIVET_SRC_ADAPTERS_REDIS_REDIS_CONNECTION_H_
 #define TRIVET_SRC_ADAPTERS_REDIS_REDIS_CONNECTION_H_
@@ -37,54 +40,52 @@ namespace internal {
 class RedisConnection {
  public:
   enum class Kind {
-    kAsks,     // Redis says nothing but answers.
-    kListens,  // It also says what was not asked for.
+    kCommands,    // Receives one reply per command.
+    kSubscriber,  // Also receives pub/sub messages.
   };
 
   // `options` must outlive it.
   RedisConnection(const RedisOptions& options, Kind kind);
 
   // Closes the connection. Returns `why` with the server's name.
-  absl::Status Lose(const absl::Status& why, MonotonicTime now);
+  absl::Status Disconnect(const absl::Status& why, MonotonicTime now);
 
-  // Whether what is sent now has a chance to arrive; otherwise why not.
+  // See Dialer::status.
   const absl::Status& status() const { return dialer_.status(); }
   bool is_up() const { return state_ == State::kUp; }
   bool is_down() const { return state_ == State::kDown; }
 
-  // Of the server, while it is up: another after each of its starts.
+  // Changes with every start of the server. Valid while is_up().
   const std::string& run_id() const { return info_.run_id; }
 
-  // See LockBackend::SafetyWarnings. As of the latest greeting.
+  // See LockBackend::SafetyWarnings. Updated by each handshake.
   std::vector<std::string> warnings() const;
 
   // Sends PING if the connection has been idle too long. Returns whether it
   // did.
-  bool KeepAlive(size_t asked, MonotonicTime now);
+  bool KeepAlive(size_t pending, MonotonicTime now);
 
-  // Puts a command after those before it, of which `asked` have no answer yet.
-  // REQUIRES: is_up().
-  void Send(std::string_view command, size_t asked, MonotonicTime now);
+  // Appends `command` to the output buffer. REQUIRES: is_up().
+  void Send(std::string_view command, size_t pending, MonotonicTime now);
 
-  // Writes what the system takes. False: the connection is lost, which Advance
-  // tells.
+  // Writes as much as the socket accepts. Returns false if the connection is
+  // broken; the next Advance reports the error.
   bool Flush();
 
-  // What to wait for, while `asked` answers are outstanding.
-  PollLoop::Wait Next(size_t asked) const;
+  PollLoop::Wait Next(size_t pending) const;
 
   struct Progress {
     std::vector<RedisReply> replies;  // In order.
     bool came_up = false;
     absl::Status lost;  // Not OK: the connection is gone, with all requests.
   };
-  Progress Advance(int events, size_t asked, MonotonicTime now);
+  Progress Advance(int events, size_t pending, MonotonicTime now);
 
  private:
-  enum class State { kDown, kGreeting, kUp };
+  enum class State { kDown, kHandshake, kUp };
 
-  absl::Status Greet();
-  absl::Status Hear(const redisReply& reply);
+  absl::Status StartHandshake();
+  absl::Status HandleHandshakeReply(const redisReply& reply);
   absl::Status CheckServer(std::string_view info);
   absl::Status Receive(MonotonicTime now, Progress* progress);
   absl::Status WriteOut();
@@ -96,14 +97,14 @@ class RedisConnection {
 
   Socket socket_;
   RedisReader reader_;
-  Output greeting_;
-  size_t greetings_due_ = 0;  // Answers to it.
-  bool auth_due_ = false;     // The next one is that to AUTH.
-  bool info_due_ = false;     // That to INFO is still to come.
-  Output output_;             // After that.
-  absl::Status write_failed_;
+  Output handshake_;
+  size_t handshake_replies_due_ = 0;
+  bool auth_due_ = false;  // The next reply is for AUTH.
+  bool info_due_ = false;  // INFO has no reply yet.
+  Output output_;          // Written after the handshake.
+  absl::Status write_error_;
   RedisInfo info_;
-  MonotonicTime heard_at_;  // Or had no reason to hear.
+  MonotonicTime last_activity_;  // Timeouts count from here.
 };
 
 }  // namespace internal

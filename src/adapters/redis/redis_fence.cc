@@ -8,8 +8,8 @@ namespace trivet {
 inline namespace v0_1 {
 namespace {
 
-// Numbers are compared as two halves: Lua's are exact up to 2^53 only, and
-// strings compare as the server's language has it.
+// Numbers are compared in two halves, because Lua's numbers are exact only up
+// to 2^53 and string comparison depends on the server's locale.
 constexpr std::string_view kFence = R"lua(
 local function trivet_admit(key, generation, token)
   local function parts(number)

@@ -17,7 +17,7 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// The value of a line "name:value" of what INFO says.
+// Returns the value of the line "name:value" in an INFO reply, or "".
 std::string FieldOf(std::string_view info, std::string_view name) {
   const std::string start = absl::StrCat("\n", std::string(name), ":");
   const size_t at = info.find(start);
@@ -33,7 +33,8 @@ absl::StatusOr<RedisInfo> RedisInfo::Parse(std::string_view text) {
   RedisInfo info;
   info.run_id = FieldOf(text, "run_id");
   if (info.run_id.empty()) {
-    return absl::UnavailableError("it does not tell its run_id: is it Redis?");
+    return absl::UnavailableError(
+        "the INFO reply has no run_id; check that the server is Redis");
   }
   std::string mode = FieldOf(text, "redis_mode");
   if (mode.empty()) mode = FieldOf(text, "server_mode");  // Valkey.

@@ -21,8 +21,8 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/adapters/redis/redis_channels.h"
 #include "src/adapters/redis/redis_client.h"
+#include "src/adapters/redis/redis_notifications.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/internal/argument_checks.h"
@@ -40,18 +40,18 @@ inline namespace v0_1 {
 namespace {
 
 using internal::PollLoop;
-using internal::RedisChannels;
 using internal::RedisClient;
+using internal::RedisNotifications;
 using internal::RedisReply;
 using internal::RedisScript;
 using Grant = std::optional<LeaseGrant>;
 
-constexpr char kOwnKeys[] = "trivet:";
+constexpr char kReservedPrefix[] = "trivet:";
 
 absl::Status Check(const RedisOptions& options) {
   if (options.tls) {
     return absl::UnimplementedError(
-        "RedisOptions.tls: this trivet has no TLS for Redis");
+        "RedisOptions.tls: TLS is not supported for Redis; use a tunnel");
   }
   if (options.unix_socket.empty() &&
       (options.port < 1 || options.port > 65535)) {
@@ -85,46 +85,47 @@ int64_t InMilliseconds(absl::Duration ttl) {
   return absl::ToInt64Milliseconds(absl::Ceil(ttl, absl::Milliseconds(1)));
 }
 
-absl::Status Damaged() {
-  return absl::DataLossError("Redis: a script answered what is no lease");
+absl::Status InvalidReplyError() {
+  return absl::DataLossError("Redis: a lock script returned an invalid reply");
 }
 
-// How long the lease lives that an Acquire found or made; the longest if it
-// does not end.
-absl::Duration LeftIn(const redisReply& reply, absl::Duration ttl) {
+// Returns the remaining time of the lease that Acquire found or created, or the
+// maximum ttl if it never expires.
+absl::Duration RemainingTtl(const redisReply& reply, absl::Duration ttl) {
   const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
   if (parts.size() != 2) return ttl;
   const int64_t left = internal::IntOf(*parts[1]).value_or(-1);
   return left < 0 ? internal::kStoreTtlMax : absl::Milliseconds(left);
 }
 
-// Of the scripts that grant.
-absl::StatusOr<Grant> GrantIn(const redisReply& reply, absl::Duration ttl) {
+// Parses a reply of the Acquire or Renew script.
+absl::StatusOr<Grant> ParseGrant(const redisReply& reply, absl::Duration ttl) {
   const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
   const std::optional<int64_t> granted =
       parts.empty() ? std::nullopt : internal::IntOf(*parts[0]);
   if (granted == 0) return std::nullopt;
-  if (granted != 1 || parts.size() != 3) return Damaged();
+  if (granted != 1 || parts.size() != 3) return InvalidReplyError();
   const std::optional<uint64_t> token = internal::NumberIn(*parts[1]);
   const std::optional<uint64_t> generation = internal::NumberIn(*parts[2]);
   if (!token.has_value() || *token == 0 || !generation.has_value()) {
-    return Damaged();
+    return InvalidReplyError();
   }
   return LeaseGrant{{*generation, *token}, ttl};
 }
 
-absl::StatusOr<std::optional<LeaseHolder>> HolderIn(const redisReply& reply) {
+absl::StatusOr<std::optional<LeaseHolder>> ParseHolder(
+    const redisReply& reply) {
   const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
-  if (parts.empty()) return Damaged();
+  if (parts.empty()) return InvalidReplyError();
   const int64_t held = internal::IntOf(*parts[0]).value_or(-1);
   if (held == 0) return std::nullopt;
-  if (held == 1 && parts.size() == 1) return LeaseHolder();  // A foreign one.
-  if (held != 1 || parts.size() != 4) return Damaged();
+  if (held == 1 && parts.size() == 1) return LeaseHolder();  // Foreign client.
+  if (held != 1 || parts.size() != 4) return InvalidReplyError();
   const std::optional<uint64_t> token = internal::NumberIn(*parts[1]);
   const std::optional<uint64_t> generation = internal::NumberIn(*parts[2]);
   const std::optional<std::string_view> owner = internal::TextOf(*parts[3]);
   if (!token.has_value() || !generation.has_value() || !owner.has_value()) {
-    return Damaged();
+    return InvalidReplyError();
   }
   return LeaseHolder{std::string(*owner), {*generation, *token}};
 }
@@ -136,7 +137,7 @@ class RedisLockBackend::Impl : public internal::ForkGuard {
   explicit Impl(const RedisOptions& options)
       : options_(options),
         client_(&options_, &loop_),
-        channels_(&options_, &loop_, Own("released:")) {}
+        notifications_(&options_, &loop_, KeyPrefix("released:")) {}
   ~Impl() {
     loop_.Stop();
     client_.Close();
@@ -151,37 +152,38 @@ class RedisLockBackend::Impl : public internal::ForkGuard {
     return traits;
   }
 
-  absl::Status Start() { return loop_.Start({&client_, &channels_}); }
+  absl::Status Start() { return loop_.Start({&client_, &notifications_}); }
 
   RedisClient& client() { return client_; }
-  RedisChannels& channels() { return channels_; }
+  RedisNotifications& notifications() { return notifications_; }
 
   bool IsPlain() const { return options_.layout == RedisLayout::kPlain; }
 
-  // For a Redis that has none: another one each time, as good as random, and of
-  // 63 bits, which is as much as SQL's integers hold.
+  // Returns a random-looking generation, which Redis uses if it has none. It
+  // has 63 bits so that it fits a signed SQL integer.
   uint64_t NewGeneration() {
-    constexpr uint64_t kStep = 0x9e3779b97f4a7c15;  // Odd: goes through all.
+    constexpr uint64_t kStep = 0x9e3779b97f4a7c15;  // Odd, for a full period.
     return (generations_ += kStep) >> 1;
   }
 
-  // The name of something of ours that is about the lock's lease.
-  std::string Own(const char* what) const {
-    return absl::StrCat(kOwnKeys, IsPlain() ? "plain-" : "", what);
+  // Returns the prefix of a per-lock key or channel in this layout.
+  std::string KeyPrefix(const char* what) const {
+    return absl::StrCat(kReservedPrefix, IsPlain() ? "plain-" : "", what);
   }
 
-  // With `more` after the lease id. T is what the scripts's reply is made into
-  // by `read`.
+  // Runs `script` with the lease id and `more` as arguments. `read` converts
+  // the reply to a T.
   template <typename T, typename Read>
   void Run(const RedisScript& script, const LeaseKey& key, absl::Duration ttl,
            std::vector<std::string> more, Read read, Done<T> done) {
-    absl::Status sound = Check(key, ttl);
-    if (!sound.ok()) return std::move(done)(std::move(sound));
+    absl::Status status = Check(key, ttl);
+    if (!status.ok()) return std::move(done)(std::move(status));
     std::vector<std::string> keys(script.keys);
-    keys[0] = IsPlain() ? key.lock : absl::StrCat(Own("lease:"), key.lock);
-    keys[1] = absl::StrCat(Own("fence:"), key.lock);
-    if (keys.size() > 2) keys[2] = absl::StrCat(kOwnKeys, "generation");
-    if (keys.size() > 3) keys[3] = absl::StrCat(kOwnKeys, "high-water");
+    keys[0] =
+        IsPlain() ? key.lock : absl::StrCat(KeyPrefix("lease:"), key.lock);
+    keys[1] = absl::StrCat(KeyPrefix("fence:"), key.lock);
+    if (keys.size() > 2) keys[2] = absl::StrCat(kReservedPrefix, "generation");
+    if (keys.size() > 3) keys[3] = absl::StrCat(kReservedPrefix, "high-water");
     more.insert(more.begin(), key.lease_id);
     more.push_back(retention_);
     client_.Run(script, std::move(keys), std::move(more),
@@ -195,14 +197,14 @@ class RedisLockBackend::Impl : public internal::ForkGuard {
  private:
   absl::Status Check(const LeaseKey& key, absl::Duration ttl) const {
     if (IsForked()) return CheckNotForked();
-    absl::Status sound = internal::CheckLease(Traits(), key, ttl);
-    if (IsPlain() && absl::StartsWith(key.lock, kOwnKeys)) {
-      sound.Update(absl::InvalidArgumentError(
+    absl::Status status = internal::CheckLease(Traits(), key, ttl);
+    if (IsPlain() && absl::StartsWith(key.lock, kReservedPrefix)) {
+      status.Update(absl::InvalidArgumentError(
           absl::StrCat("LeaseKey.lock is ", internal::Quoted(key.lock),
                        "; in the plain layout names that begin with \"",
-                       kOwnKeys, "\" are trivet's own")));
+                       kReservedPrefix, "\" are reserved")));
     }
-    return sound;
+    return status;
   }
 
   const RedisOptions options_;
@@ -213,13 +215,13 @@ class RedisLockBackend::Impl : public internal::ForkGuard {
   std::atomic<uint64_t> generations_{internal::RandomSeed()};
   PollLoop loop_;
   RedisClient client_;
-  RedisChannels channels_;
+  RedisNotifications notifications_;
 };
 
 absl::StatusOr<std::unique_ptr<RedisLockBackend>> RedisLockBackend::Open(
     const RedisOptions& options) {
-  absl::Status sound = Check(options);
-  if (!sound.ok()) return sound;
+  absl::Status status = Check(options);
+  if (!status.ok()) return status;
   auto impl = std::make_unique<Impl>(options);
   absl::Status started = impl->Start();
   if (!started.ok()) return started;
@@ -246,11 +248,11 @@ void RedisLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
       internal::AcquireScript(), key, ttl,
       {absl::StrCat(InMilliseconds(ttl)), key.owner,
        absl::StrCat(impl_->NewGeneration())},
-      [ttl, key = &key, asked_at = PollLoop::Now(),
-       channels = &impl_->channels()](const redisReply& reply) {
-        channels->Answered(key->lock, key->lease_id, asked_at,
-                           LeftIn(reply, ttl));
-        return GrantIn(reply, ttl);
+      [ttl, key = &key, sent_at = PollLoop::Now(),
+       notifications = &impl_->notifications()](const redisReply& reply) {
+        notifications->OnAcquireReply(key->lock, key->lease_id, sent_at,
+                                      RemainingTtl(reply, ttl));
+        return ParseGrant(reply, ttl);
       },
       std::move(done));
 }
@@ -259,20 +261,20 @@ void RedisLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                              MonotonicTime, Done<Grant> done) {
   impl_->Run<Grant>(
       internal::RenewScript(), key, ttl, {absl::StrCat(InMilliseconds(ttl))},
-      [ttl](const redisReply& reply) { return GrantIn(reply, ttl); },
+      [ttl](const redisReply& reply) { return ParseGrant(reply, ttl); },
       std::move(done));
 }
 
 void RedisLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                Done<bool> done) {
-  if (!impl_->IsForked()) impl_->channels().GiveUp(key.lock, key.lease_id);
+  if (!impl_->IsForked()) impl_->notifications().GiveUp(key.lock, key.lease_id);
   impl_->Run<bool>(
       internal::ReleaseScript(), key, internal::kStoreTtlMax,
-      {absl::StrCat(impl_->Own("released:"), key.lock)},
+      {absl::StrCat(impl_->KeyPrefix("released:"), key.lock)},
       [](const redisReply& reply) -> absl::StatusOr<bool> {
         const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
         if (parts.size() == 1 && internal::IntOf(*parts[0]) == 1) return true;
-        return Damaged();
+        return InvalidReplyError();
       },
       std::move(done));
 }
@@ -280,14 +282,14 @@ void RedisLockBackend::Release(const LeaseKey& key, MonotonicTime,
 void RedisLockBackend::AwaitRelease(const LeaseKey& key,
                                     absl::AnyInvocable<void() &&> done) {
   if (impl_->IsForked()) return;
-  impl_->channels().Await(key.lock, key.lease_id, std::move(done));
+  impl_->notifications().Await(key.lock, key.lease_id, std::move(done));
 }
 
 void RedisLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                Done<std::optional<LeaseHolder>> done) {
   impl_->Run<std::optional<LeaseHolder>>(
       internal::InspectScript(), {key.lock, "nobody", ""},
-      internal::kStoreTtlMax, {}, HolderIn, std::move(done));
+      internal::kStoreTtlMax, {}, ParseHolder, std::move(done));
 }
 
 }  // namespace v0_1

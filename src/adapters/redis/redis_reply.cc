@@ -27,12 +27,12 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// No answer to a question of ours is longer.
+// No valid reply to this client's commands exceeds these limits.
 constexpr size_t kReplyMax = size_t{1} << 20;
 constexpr int kElementsMax = 64;
 
-// The first word of an error is its code, or ERR. Others than these last until
-// somebody mends the server, its settings or its data.
+// Maps the start of an error reply to a status code. An unlisted error is
+// kInternal: it is assumed to last until an operator repairs the server.
 struct ErrorWord {
   std::string_view word;
   absl::StatusCode code;
@@ -70,21 +70,22 @@ bool BeginsWith(std::string_view text, std::string_view word) {
          (text.size() == word.size() || text[word.size()] == ' ');
 }
 
-// hiredis's own, but for the limit. How it counts depends on its version.
+// Wraps hiredis's createArray to enforce kElementsMax. The type of the count
+// depends on the hiredis version.
 template <typename Count>
 class BoundedArrays {
  public:
   using Create = void* (*)(const redisReadTask*, Count);
 
-  static void PutInto(Create* create) {
-    Own() = *create;
+  static void Install(Create* create) {
+    Original() = *create;
     *create = [](const redisReadTask* task, Count elements) -> void* {
-      return elements > kElementsMax ? nullptr : Own()(task, elements);
+      return elements > kElementsMax ? nullptr : Original()(task, elements);
     };
   }
 
  private:
-  static Create& Own() {
+  static Create& Original() {
     static Create create = nullptr;
     return create;
   }
@@ -92,12 +93,12 @@ class BoundedArrays {
 
 template <typename Count>
 void BoundArrays(void* (**create)(const redisReadTask*, Count)) {
-  BoundedArrays<Count>::PutInto(create);
+  BoundedArrays<Count>::Install(create);
 }
 
-redisReplyObjectFunctions* Bounded(const redisReplyObjectFunctions& own) {
-  static redisReplyObjectFunctions functions = [&own] {
-    redisReplyObjectFunctions bounded = own;
+redisReplyObjectFunctions* Bounded(const redisReplyObjectFunctions& original) {
+  static redisReplyObjectFunctions functions = [&original] {
+    redisReplyObjectFunctions bounded = original;
     BoundArrays(&bounded.createArray);
     return bounded;
   }();
@@ -155,16 +156,16 @@ bool IsError(const redisReply& reply, std::string_view word) {
 absl::Status RedisReader::Feed(std::string_view bytes) {
   if (reader_ == nullptr) {
     reader_.reset(redisReaderCreate());
-    if (reader_ == nullptr) return absl::UnavailableError("no memory");
+    if (reader_ == nullptr) return absl::UnavailableError("out of memory");
     reader_->fn = Bounded(*reader_->fn);
   }
   size_ += bytes.size();
   if (size_ > kReplyMax) {
-    return absl::UnavailableError(absl::StrCat(
-        "its answer is no Redis's: it has more than ", kReplyMax, " bytes"));
+    return absl::UnavailableError(
+        absl::StrCat("invalid Redis reply: more than ", kReplyMax, " bytes"));
   }
   if (redisReaderFeed(reader_.get(), bytes.data(), bytes.size()) != REDIS_OK) {
-    return absl::UnavailableError("its answer does not fit into memory");
+    return absl::UnavailableError("out of memory for a reply");
   }
   return absl::OkStatus();
 }
@@ -174,7 +175,7 @@ absl::StatusOr<RedisReply> RedisReader::Next() {
   void* reply = nullptr;
   if (redisReaderGetReply(reader_.get(), &reply) != REDIS_OK) {
     return absl::UnavailableError(
-        absl::StrCat("its answer is no Redis's: ", reader_->errstr));
+        absl::StrCat("invalid Redis reply: ", reader_->errstr));
   }
   if (reply != nullptr) size_ = reader_->len - reader_->pos;
   return RedisReply(static_cast<redisReply*>(reply));

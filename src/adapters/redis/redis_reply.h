@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What Redis answers, by hiredis's reader, within bounds; and its errors as
-// Status.
+// Parses Redis replies with hiredis, within size limits, and converts error
+// replies to a Status.
 
 #ifndef TRIVET_SRC_ADAPTERS_REDIS_REDIS_REPLY_H_
 #define TRIVET_SRC_ADAPTERS_REDIS_REDIS_REPLY_H_
@@ -29,26 +29,27 @@ struct FreeRedisReply {
 };
 using RedisReply = std::unique_ptr<redisReply, FreeRedisReply>;
 
-// Of a reply or of an element of one: nullopt where it is something else.
+// Accessors for a reply or an array element. Each returns nullopt, or an empty
+// span, if it has another type.
 std::optional<int64_t> IntOf(const redisReply& reply);
 std::optional<std::string_view> TextOf(const redisReply& reply);  // A string.
 std::optional<uint64_t> NumberIn(const redisReply& reply);  // In a string.
 absl::Span<redisReply* const> ElementsOf(const redisReply& reply);
 
-// Not OK: the reply is an error, or its own error is one. The message shows
-// neither `secret` nor the arguments of a command.
+// Converts an error reply to a Status; any other reply is OK. The message shows
+// neither `secret` nor a command's arguments.
 absl::Status StatusOf(const redisReply& reply, std::string_view secret = {});
 
 // Whether the reply is an error that begins with this word.
 bool IsError(const redisReply& reply, std::string_view word);
 
-// Cuts a stream of bytes into replies. Thread-compatible.
+// Splits a byte stream into replies. Thread-compatible.
 class TRIVET_EXPORT RedisReader {
  public:
-  // kUnavailable: what came is no reply of a Redis to any question of ours.
+  // kUnavailable: the input is malformed or too large, or memory ran out.
   absl::Status Feed(std::string_view bytes);
 
-  // nullptr: what came last has not come whole yet. Errors as Feed.
+  // Returns the next reply, or null if it is incomplete. Fails like Feed.
   absl::StatusOr<RedisReply> Next();
 
  private:
@@ -56,11 +57,11 @@ class TRIVET_EXPORT RedisReader {
     void operator()(redisReader* reader) const { redisReaderFree(reader); }
   };
   std::unique_ptr<redisReader, Free> reader_;
-  size_t size_ = 0;  // Of what has come since the last whole reply.
+  size_t size_ = 0;  // Bytes received since the last complete reply.
 };
 
-// A command as Redis reads it. All arguments are bytes.
-// kResourceExhausted: no memory.
+// Encodes a command in RESP. Arguments may contain any bytes.
+// kResourceExhausted: out of memory.
 absl::StatusOr<std::string> RedisCommand(
     absl::Span<const std::string_view> arguments);
 

@@ -7,23 +7,24 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Each begins with what Redis is to refuse it for before it begins: writing to
-// a replica, no memory; less for what frees.
+// The "#!lua" line makes Redis reject a script before it starts if the server
+// is a replica or out of memory. The other scripts relax that with flags.
 //
-// A lease whose own fence is gone, or is of data that was lost, has a new
-// token: its holder learns that way that it cannot be told from a later one any
-// more.
+// If a held lease's fence is missing or has an old generation, the lease gets a
+// new token. The change tells its holder that the old token is no longer safe.
 //
-// A token is the server's time in microseconds, or the last one + 1 if that is
-// larger: a server that was started anew, or is the master again, may have
-// forgotten its last grants, which a step of one would repeat. If its clock is
-// behind as well it jumps. Numbers in Lua are exact up to 2^53, the year 2255.
+// A token is the server's time in microseconds, or the last token + 1 if that
+// is larger. A plain counter would repeat tokens, because a server may forget
+// its last grants when it restarts or becomes the master again. If the clock is
+// behind after a restart, the token jumps by 2^32. Lua's numbers are exact up
+// to 2^53, which lasts until the year 2255.
 //
 // A fence that expires leaves its token in the high-water mark, and every new
 // token is above that mark too. DEL clears a fence's expiry, because the
 // documented ACL does not allow PERSIST.
 //
-// What is written comes last, and the lease after its fence.
+// Redis does not roll back a failed script, so the writes follow the checks,
+// and the lease is written after its fence.
 constexpr RedisScript kAcquireScript = {
     "44f9dbf3b951d88a737db6b7faa927d74f606616",
     R"lua(#!lua
@@ -75,7 +76,7 @@ return {1, token, generation}
 )lua",
     /*keys=*/4};
 
-// Never shortens.
+// Never shortens a lease.
 constexpr RedisScript kRenewScript = {
     "ee4f4f12bbbecfb4b188a14b083cf5a799c4a356",
     R"lua(#!lua flags=allow-oom
@@ -94,8 +95,8 @@ return {1, fence[1], fence[2]}
 )lua",
     /*keys=*/3};
 
-// Whoever has lost it releases nothing. A user who may not publish releases all
-// the same.
+// Deletes only the caller's own lease. pcall lets the release succeed for a
+// user without permission to publish.
 constexpr RedisScript kReleaseScript = {
     "48c73b984a11260319c8816501aaf5c391019dae",
     R"lua(#!lua flags=allow-oom

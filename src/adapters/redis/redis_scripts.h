@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisScript: what Redis does for us in one step, in its own Lua.
+// RedisScript: the Lua scripts that make each lock operation atomic.
 //
-//   KEYS[1]  the lease: a string, the lease id; it expires when the lease does
-//   KEYS[2]  the fence: a hash of the last grant
+//   KEYS[1]  the lease: a string with the lease id; expires with the lease
+//   KEYS[2]  the fence: a hash that describes the last grant
 //   KEYS[3]  the generation of all tokens: a string
-//   KEYS[4]  the high-water mark: a hash of the last grant whose fence expires
-//   ARGV[1]  the lease id, then what each script says; last the run of the
-//            server
+//   KEYS[4]  the high-water mark: a hash, the last grant with a retention
+//   ARGV     the lease id, the script's own arguments, the server's run_id
 //
-// All answer an array: 0 if refused, and by an Acquire how many ms the holder
-// has left, -1 for no end; otherwise 1, and of a grant the token and its
-// generation. Redis, 7.0, "Scripting with Lua".
+// See "Scripting with Lua" in the Redis 7.0 manual.
 
 #ifndef TRIVET_SRC_ADAPTERS_REDIS_REDIS_SCRIPTS_H_
 #define TRIVET_SRC_ADAPTERS_REDIS_REDIS_SCRIPTS_H_
@@ -25,24 +22,27 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// Redis knows a script that it has seen by its SHA-1.
+// Redis caches a script under its SHA-1, so `sha1` must match `text`.
 struct RedisScript {
   std::string_view sha1;
   std::string_view text;
   size_t keys;  // How many of the keys above it takes.
 };
 
-// ttl in ms, owner, a new generation, fence retention in ms ("": for ever)
+// Arguments: ttl in ms, owner, a new generation, fence retention in ms ("" for
+// unlimited). Returns {1, token, generation} if granted. Otherwise returns {0,
+// the holder's remaining ms}, where -1 means no expiry.
 TRIVET_EXPORT const RedisScript& AcquireScript();
 
-// ttl in ms, fence retention
+// Arguments: ttl in ms, fence retention. Returns {1, token, generation}, or {0}
+// if the lease is lost.
 TRIVET_EXPORT const RedisScript& RenewScript();
 
-// channel to tell it on, fence retention
+// Arguments: the channel to publish on, fence retention. Returns {1}.
 TRIVET_EXPORT const RedisScript& ReleaseScript();
 
-// Answers of the holder also its token, the generation and its owner; of a
-// foreign one nothing more. Changes nothing.
+// Read-only. Returns {1, token, generation, owner}, {1} if a foreign client
+// holds the lock, or {0} if it is free.
 TRIVET_EXPORT const RedisScript& InspectScript();
 
 }  // namespace internal

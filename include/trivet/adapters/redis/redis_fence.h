@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisFenceLua: the resource's side of fencing, for what is protected by a
-// lock and kept in Redis. FencingGate in Lua: the highest token stands in
-// Redis, at a key of yours, and changes in the same script as what it guards.
+// RedisFenceLua: checks fencing tokens for data stored in Redis. It is
+// FencingGate in Lua. The highest token is stored at a key that you choose, and
+// is updated in the same script as the data it protects.
 //
 //   const std::string script = std::string(RedisFenceLua()) + R"lua(
 //     local refused = trivet_admit(KEYS[1], ARGV[1], ARGV[2])
@@ -12,13 +12,13 @@
 //
 //   EVAL script 2 report:fence report GENERATION TOKEN text
 //
-// Any lock backend's tokens will do: GENERATION and TOKEN are the two fields of
-// FencingToken in decimal. The whole of them counts, not the 53 bits that Lua's
-// numbers have. The key holds a hash, `generation` and `token`; to adopt a new
-// generation write it by hand.
+// Tokens from any lock backend work. GENERATION and TOKEN are the two fields of
+// FencingToken in decimal. All 64 bits are compared, although Lua's numbers
+// have only 53. The key holds a hash with the fields `generation` and `token`.
+// To adopt a new generation, write those fields by hand.
 //
-// A Redis that forgets its last moments forgets what it admitted in them too,
-// together with what was written.
+// If Redis loses its most recent writes, it loses the tokens admitted for those
+// writes too.
 
 #ifndef TRIVET_ADAPTERS_REDIS_REDIS_FENCE_H_
 #define TRIVET_ADAPTERS_REDIS_REDIS_FENCE_H_
@@ -30,12 +30,15 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// Defines trivet_admit(key, generation, token), to stand before a script's own
-// text. It answers nil and remembers the token; or an error reply, and has
-// written nothing: "STALE ..." where a later holder has written, "GENERATION
-// ..." for a token of another generation, "INVALID ..." for what is no token,
-// "DAMAGED ..." where the key holds what it never wrote. It raises an error if
-// the key holds no hash. The text lives as long as the program.
+// Returns Lua code to prepend to your script. The text is valid for the life of
+// the program. It defines trivet_admit(key, generation, token), which either
+// records the token and returns nil, or writes nothing and returns an error
+// reply:
+//   "STALE ..."       A later holder has written.
+//   "GENERATION ..."  The token belongs to another generation.
+//   "INVALID ..."     The arguments are not a valid token.
+//   "DAMAGED ..."     The hash at `key` does not hold a valid token.
+// It raises a Lua error if `key` holds a type other than a hash.
 TRIVET_EXPORT std::string_view RedisFenceLua();
 
 }  // namespace v0_1

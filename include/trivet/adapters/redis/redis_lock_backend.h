@@ -9,36 +9,43 @@
 //   if (!backend.ok()) return backend.status();
 //   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
-// Each operation is one script and one round trip; one connection carries all
-// of them, and is made anew when it is lost.
+// Each operation is one script and one round trip. All operations share one
+// connection, which is replaced if it breaks.
 //
-// How far its tokens can be trusted: kMonotonicUnlessDataLost. They rise as
-// long as Redis keeps its data, also over its restarts. A Redis that has lost
-// all of it has another FencingToken.generation, which a gate does not compare
-// with the one before. One that has lost the last moments only, as a fail-over
-// or a restart from a snapshot may, can have granted a lock that is still held,
-// with a larger token: what the holder writes is refused from then on.
+// Fence strength: kMonotonicUnlessDataLost. Tokens increase as long as Redis
+// keeps its data, including across restarts. If Redis loses all data, tokens
+// get a new FencingToken.generation, which a gate does not compare with the old
+// one. If it loses only recent writes, as in a fail-over or a restart from a
+// snapshot, it can grant a lock that is still held. The new token is larger, so
+// a gate that has seen it rejects the earlier holder's writes.
 //
-// A lease ends by the wall clock of the server's machine: do not set it forward
-// while leases are held. Redis must evict nothing (maxmemory-policy noeviction,
-// its default): a lease that is evicted is free. SafetyWarnings() reports
-// another policy.
+// Leases expire by the server's wall clock. Do not set that clock forward while
+// leases are held. Evicting a lease frees its lock, so maxmemory-policy must be
+// noeviction, the default. SafetyWarnings() reports a server that may evict
+// keys.
 //
-// Who waits is told of a release by a message, over a second connection, and
-// looks when the lease that was seen last runs out; in no order. A Redis
-// Cluster is refused (kUnimplemented): a lock's keys may be on several of its
+// Waiters are notified of a release through pub/sub, on a second connection.
+// They also retry when the last lease seen is due to expire. They are served in
+// no particular order.
+//
+// Redis Cluster is not supported, because a lock's keys may be on different
 // nodes.
 //
-// Errors: kInvalidArgument (a name or a ttl is out of bounds), kUnavailable (no
-// server, or it did not answer, is loading or is a replica), kUnauthenticated
-// and kPermissionDenied (it wants a password, or the user may not do this),
-// kResourceExhausted (it is out of memory), kDataLoss (something else stands in
-// a key of ours), kUnimplemented (a cluster, a Sentinel, or a Redis
-// before 7.0), kFailedPrecondition (in a forked child).
+// Errors:
+//   kInvalidArgument     A name or ttl is out of range.
+//   kUnavailable         The server is unreachable, did not reply, is loading
+//                        its data or is a replica.
+//   kUnauthenticated     The password is missing or wrong.
+//   kPermissionDenied    The user lacks a permission.
+//   kResourceExhausted   The server is out of memory.
+//   kDataLoss            One of trivet's keys holds invalid data.
+//   kUnimplemented       The server is a cluster node, a Sentinel or older
+//                        than 7.0.
+//   kFailedPrecondition  The call was made in a forked child.
+//   kInternal            Redis returned an error that trivet does not know.
 //
-// Thread safety: thread-safe. Callbacks run on a thread of the backend's own,
-// or inside the call, with no lock held; they must not block and must not
-// destroy the backend.
+// Thread safety: thread-safe. Callbacks run on the backend's thread or inside
+// the call, with no mutex held. They must not block or destroy the backend.
 
 #ifndef TRIVET_ADAPTERS_REDIS_REDIS_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_REDIS_REDIS_LOCK_BACKEND_H_
@@ -61,14 +68,16 @@ inline namespace v0_1 {
 
 class TRIVET_EXPORT RedisLockBackend : public LockBackend {
  public:
-  // Begins to connect and waits for nothing: whether there is a server is told
-  // by what is asked of it. kInvalidArgument: an option is out of bounds.
-  // kUnimplemented: TLS. kResourceExhausted: no thread, no descriptor.
+  // Starts connecting and returns without waiting. The first request reports
+  // connection errors. Open itself fails with:
+  //   kInvalidArgument    An option is out of range.
+  //   kUnimplemented      options.tls is set.
+  //   kResourceExhausted  A thread or file descriptor cannot be created.
   static absl::StatusOr<std::unique_ptr<RedisLockBackend>> Open(
       const RedisOptions& options = {});
 
-  // Answers with kUnavailable what was not answered yet.
-  // REQUIRES: not called by one of its own callbacks.
+  // Fails all pending requests with kUnavailable.
+  // REQUIRES: not called from one of the backend's callbacks.
   ~RedisLockBackend() override;
 
   LockBackendTraits Traits() const override;
@@ -87,7 +96,7 @@ class TRIVET_EXPORT RedisLockBackend : public LockBackend {
  private:
   class Impl;
   explicit RedisLockBackend(Impl* impl);
-  Impl* const impl_;  // In a forked child it is its parent's, and left alone.
+  Impl* const impl_;  // Owned. A forked child does not destroy it.
 };
 
 }  // namespace v0_1

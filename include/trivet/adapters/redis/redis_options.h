@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisOptions: which Redis, as whom, and how long to wait for it.
+// RedisOptions: the address, credentials and settings for a Redis server.
 
 #ifndef TRIVET_ADAPTERS_REDIS_REDIS_OPTIONS_H_
 #define TRIVET_ADAPTERS_REDIS_REDIS_OPTIONS_H_
@@ -12,14 +12,15 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// Where a lease stands. Clients exclude each other only with the same one.
+// The key under which a lease is stored. Clients exclude each other only if
+// they use the same layout.
 enum class RedisLayout {
-  // At "trivet:lease:" and the lock's name.
+  // "trivet:lease:" followed by the lock's name.
   kTrivet,
 
-  // At the lock's name itself, as `SET name id PX ms NX` puts it: shared with
-  // redis-py's Lock, redsync, redis-plus-plus and node-redlock. Their grants
-  // have no tokens: while they hold a lock nothing fences them.
+  // The lock's name itself, as with `SET name id PX ms NX`. This shares locks
+  // with redis-py's Lock, redsync, redis-plus-plus and node-redlock. Those
+  // clients get no tokens, so their writes are not fenced.
   kPlain,
 };
 
@@ -27,24 +28,24 @@ struct RedisOptions {
   // A name or an address. All addresses of a name are tried.
   std::string host = "127.0.0.1";
   int port = 6379;          // 1 to 65535.
-  std::string unix_socket;  // Not empty: instead of host and port.
+  std::string unix_socket;  // If set, replaces host and port.
   std::string username;     // Empty: Redis's "default".
-  std::string password;     // Empty: as whom Redis takes strangers for.
+  std::string password;     // Empty: connects without AUTH.
   int database = 0;
   RedisLayout layout = RedisLayout::kTrivet;
 
-  // TLS. Refused with kUnimplemented: the connection is trivet's own and has
-  // none. Put a tunnel of the system between this host and a Redis elsewhere.
+  // TLS is not supported: if this is set, Open fails with kUnimplemented. Use a
+  // tunnel to encrypt traffic to a remote Redis.
   bool tls = false;
 
-  // How long Redis may say nothing while something was asked, before the
-  // connection is given up: all that was asked of it fails with kUnavailable.
-  // In 1 ms..1 min; leases should last at least three times as long, or one is
-  // lost with the connection.
+  // If Redis is silent this long while a request is pending, the connection is
+  // closed and its pending requests fail with kUnavailable. 1 ms to 1 min. Use
+  // a ttl of at least three times this value, or a dead connection can cost a
+  // lease.
   absl::Duration answer_timeout = absl::Seconds(5);
 
-  // If Redis may evict keys, requests fail with kInvalidArgument instead of
-  // leaving it to SafetyWarnings().
+  // If true, requests fail with kInvalidArgument when Redis may evict keys. If
+  // false, SafetyWarnings() reports the risk.
   bool strict = false;
 
   // How long Redis keeps a lock's last token after its lease has ended: 1 s to
