@@ -6,11 +6,11 @@ trivet_library(
           postgres_connection.cc
           postgres_fence.cc
           postgres_lock_backend.cc
+          postgres_notifications.cc
           postgres_result.cc
           postgres_sql.cc
           postgres_target.cc
           postgres_versioned_store.cc
-          postgres_waiters.cc
   HEADERS adapters/postgres
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::strings PostgreSQL::PostgreSQL)

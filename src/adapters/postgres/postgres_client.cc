@@ -21,40 +21,42 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Of one transaction: others wait for the rows that it has changed.
-constexpr size_t kTogetherMax = 64;
+// Limits the requests per transaction, because its row locks block other
+// clients.
+constexpr size_t kBatchSizeMax = 64;
 
-template <typename Told>
-void Tell(std::vector<Told> told) {
-  for (Told& one : told) std::move(one.done)(std::move(one.result));
+template <typename Completion>
+void RunCompletions(std::vector<Completion> completions) {
+  for (Completion& one : completions)
+    std::move(one.done)(std::move(one.result));
 }
 
 }  // namespace
 
 PostgresClient::PostgresClient(const PostgresTarget* target,
-                               const std::string& greeting, PollLoop* loop)
-    : loop_(loop), connection_(target, greeting) {}
+                               const std::string& setup_sql, PollLoop* loop)
+    : loop_(loop), connection_(target, setup_sql) {}
 
 void PostgresClient::Close() {
-  std::vector<Told> told;
+  std::vector<Completion> completions;
   {
     const MutexLock lock(&mu_);
-    refusal_ = absl::UnavailableError("the backend is being destroyed");
-    FailAll(refusal_, &told);
+    error_ = absl::UnavailableError("the backend is being destroyed");
+    FailAll(error_, &completions);
   }
-  Tell(std::move(told));
+  RunCompletions(std::move(completions));
 }
 
-void PostgresClient::Ask(std::vector<PostgresStatement> statements,
+void PostgresClient::Run(std::vector<PostgresStatement> statements,
                          Durability durability, Done done) {
-  std::vector<Told> told;
+  std::vector<Completion> completions;
   {
     const MutexLock lock(&mu_);
     queue_.push_back({std::move(statements), durability, std::move(done)});
-    if (!refusal_.ok()) FailAll(refusal_, &told);
+    if (!error_.ok()) FailAll(error_, &completions);
   }
-  if (told.empty()) loop_->Wake();
-  Tell(std::move(told));
+  if (completions.empty()) loop_->Wake();
+  RunCompletions(std::move(completions));
 }
 
 PollLoop::Wait PostgresClient::Next() {
@@ -69,73 +71,75 @@ PollLoop::Wait PostgresClient::Next() {
 void PostgresClient::Ready(int events) {
   PostgresConnection::Progress progress =
       connection_.Advance(events, PollLoop::Now());
-  std::vector<Told> told;
+  std::vector<Completion> completions;
   {
     const MutexLock lock(&mu_);
     if (progress.outcome.has_value()) {
-      Conclude(*std::move(progress.outcome), &told);
+      FinishBatch(*std::move(progress.outcome), &completions);
     }
-    if (!progress.lost.ok()) Conclude({progress.lost, false, {}}, &told);
-    refusal_ = connection_.status();
-    if (!refusal_.ok()) FailAll(refusal_, &told);
-    if (connection_.is_idle() && !queue_.empty()) AskNext();
+    if (!progress.lost.ok())
+      FinishBatch({progress.lost, false, {}}, &completions);
+    error_ = connection_.status();
+    if (!error_.ok()) FailAll(error_, &completions);
+    if (connection_.is_idle() && !queue_.empty()) SendBatch();
   }
-  Tell(std::move(told));
+  RunCompletions(std::move(completions));
 }
 
-void PostgresClient::AskNext() {
-  while (!queue_.empty() && asked_.size() < kTogetherMax) {
-    if (queue_.front().alone && !asked_.empty()) break;
-    asked_.push_back(std::move(queue_.front()));
+void PostgresClient::SendBatch() {
+  while (!queue_.empty() && batch_.size() < kBatchSizeMax) {
+    if (queue_.front().alone && !batch_.empty()) break;
+    batch_.push_back(std::move(queue_.front()));
     queue_.pop_front();
-    if (asked_.back().alone) break;
+    if (batch_.back().alone) break;
   }
-  // What is about one key stays in order.
-  std::stable_sort(asked_.begin(), asked_.end(),
-                   [](const Question& a, const Question& b) {
+  // Stable, so that requests for the same key keep their order.
+  std::stable_sort(batch_.begin(), batch_.end(),
+                   [](const Request& a, const Request& b) {
                      return a.statements[0].values[0].bytes() <
                             b.statements[0].values[0].bytes();
                    });
   std::vector<const PostgresStatement*> statements;
-  Durability durability = Durability::kSoon;
-  for (const Question& question : asked_) {
-    for (const PostgresStatement& statement : question.statements) {
+  Durability durability = Durability::kAsync;
+  for (const Request& request : batch_) {
+    for (const PostgresStatement& statement : request.statements) {
       statements.push_back(&statement);
     }
-    durability = std::min(durability, question.durability);
+    durability = std::min(durability, request.durability);
   }
   connection_.Run(statements, durability, PollLoop::Now());
 }
 
-void PostgresClient::Conclude(PostgresConnection::Outcome outcome,
-                              std::vector<Told>* told) {
-  std::vector<Question> asked = std::exchange(asked_, {});
-  if (outcome.undone && asked.size() > 1) {
-    for (auto question = asked.rbegin(); question != asked.rend(); ++question) {
-      question->alone = true;
-      queue_.push_front(std::move(*question));
+void PostgresClient::FinishBatch(PostgresConnection::Outcome outcome,
+                                 std::vector<Completion>* completions) {
+  std::vector<Request> batch = std::exchange(batch_, {});
+  if (outcome.rolled_back && batch.size() > 1) {
+    for (auto request = batch.rbegin(); request != batch.rend(); ++request) {
+      request->alone = true;
+      queue_.push_front(std::move(*request));
     }
     return;
   }
   auto result = outcome.results.begin();
-  for (Question& question : asked) {
+  for (Request& request : batch) {
     if (!outcome.status.ok()) {
-      told->push_back({std::move(question.done), outcome.status});
+      completions->push_back({std::move(request.done), outcome.status});
       continue;
     }
-    result += static_cast<ptrdiff_t>(question.statements.size());
-    told->push_back({std::move(question.done), std::move(result[-1])});
+    result += static_cast<ptrdiff_t>(request.statements.size());
+    completions->push_back({std::move(request.done), std::move(result[-1])});
   }
 }
 
-void PostgresClient::FailAll(const absl::Status& why, std::vector<Told>* told) {
-  for (Question& question : asked_) {
-    told->push_back({std::move(question.done), why});
+void PostgresClient::FailAll(const absl::Status& why,
+                             std::vector<Completion>* completions) {
+  for (Request& request : batch_) {
+    completions->push_back({std::move(request.done), why});
   }
-  for (Question& question : queue_) {
-    told->push_back({std::move(question.done), why});
+  for (Request& request : queue_) {
+    completions->push_back({std::move(request.done), why});
   }
-  asked_.clear();
+  batch_.clear();
   queue_.clear();
 }
 

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PostgresClient: asks PostgreSQL from any thread, over one connection. What is
-// asked while a transaction is under way is all in the next one: many wait for
-// one commit.
+// PostgresClient: runs statements for any thread, on one connection. Requests
+// that arrive during a transaction are batched into the next one and share its
+// commit.
 //
-//   any thread --Ask--> queue --> transaction, sorted by key --> PostgreSQL
-//   loop's thread <--done-- when it has committed <-----------------+
+//   any thread --Run--> queue --> transaction, sorted by key --> PostgreSQL
+//   loop's thread <--done-- after the commit <-----------------------+
 //
-// Sorted, because each transaction waits for the rows that it changes: two that
-// took them in another order would wait for each other. If one question fails,
-// nothing of its transaction has happened, and each is asked again alone.
+// Sorting makes all clients lock rows in the same order, which prevents
+// deadlocks. If one request fails, the batch is rolled back and each request is
+// retried alone.
 //
-// What is asked while there is no connection, and no hope of one right now,
-// fails at once; what was asked when a connection is lost fails with it, its
-// outcome unknown. Nothing that may have happened is asked for twice.
+// Requests wait while a connection is being made, and fail at once during the
+// backoff after a failed attempt. If the connection breaks, the requests in
+// flight fail and their outcome is unknown. A request that may have committed
+// is never sent again.
 //
 // Thread safety: thread-safe.
 
@@ -44,47 +45,49 @@ class PostgresClient final : public PollLoop::Client {
   using Done = absl::AnyInvocable<void(absl::StatusOr<PostgresResult>) &&>;
   using Durability = PostgresConnection::Durability;
 
-  // Both pointers must outlive it. `greeting` as PostgresConnection's.
-  PostgresClient(const PostgresTarget* target, const std::string& greeting,
+  // `target` and `loop` must outlive the client. See PostgresConnection for
+  // `setup_sql`.
+  PostgresClient(const PostgresTarget* target, const std::string& setup_sql,
                  PollLoop* loop);
 
-  // Answers all that wait, and all that is asked from then on, with
-  // kUnavailable. REQUIRES: the loop has stopped.
+  // Fails all pending and future requests with kUnavailable.
+  // REQUIRES: the loop has stopped.
   void Close();
 
-  // Runs `statements`, the first value of which is the key, in one transaction.
-  // `done` is called once, on the loop's thread or inside the call, with no
-  // lock held, and hears what the last one answered.
-  void Ask(std::vector<PostgresStatement> statements, Durability durability,
+  // Runs `statements` in one transaction. The first value of the first
+  // statement is the sort key. Calls `done` once with the last statement's
+  // result, on the loop's thread or inside the call, with no mutex held.
+  void Run(std::vector<PostgresStatement> statements, Durability durability,
            Done done);
 
   PollLoop::Wait Next() override;
   void Ready(int events) override;
 
  private:
-  struct Question {
+  struct Request {
     std::vector<PostgresStatement> statements;
     Durability durability;
     Done done;
-    bool alone = false;  // Has failed in company.
+    bool alone = false;  // Its batch was rolled back.
   };
-  struct Told {
+  struct Completion {
     Done done;
     absl::StatusOr<PostgresResult> result;
   };
 
-  void Conclude(PostgresConnection::Outcome outcome, std::vector<Told>* told)
+  void FinishBatch(PostgresConnection::Outcome outcome,
+                   std::vector<Completion>* completions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void AskNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void FailAll(const absl::Status& why, std::vector<Told>* told)
+  void SendBatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void FailAll(const absl::Status& why, std::vector<Completion>* completions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   PollLoop* const loop_;
-  PostgresConnection connection_;  // Of the loop's thread.
+  PostgresConnection connection_;  // Used only by the loop's thread.
   absl::Mutex mu_;
-  absl::Status refusal_ ABSL_GUARDED_BY(mu_);  // Of all questions just now.
-  std::deque<Question> queue_ ABSL_GUARDED_BY(mu_);
-  std::vector<Question> asked_ ABSL_GUARDED_BY(mu_);  // Under way.
+  absl::Status error_ ABSL_GUARDED_BY(mu_);  // If not OK, fails all requests.
+  std::deque<Request> queue_ ABSL_GUARDED_BY(mu_);
+  std::vector<Request> batch_ ABSL_GUARDED_BY(mu_);  // In flight.
 };
 
 }  // namespace internal

@@ -29,18 +29,20 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Whatever the role, the database or another user of the session prefers. On
-// READ COMMITTED an upsert sees the row that it waited for; above it fails.
+// Overrides the defaults of the role, database and session. At READ COMMITTED
+// an upsert sees the row that it waited for; at stricter levels it fails.
 constexpr char kBegin[] = "BEGIN ISOLATION LEVEL READ COMMITTED, READ WRITE";
 
 constexpr char kCommit[] = "COMMIT";
-constexpr char kCommitSoon[] = "SET LOCAL synchronous_commit TO off";
+constexpr char kAsyncCommit[] = "SET LOCAL synchronous_commit TO off";
 
-// Until the end of the transaction, or of the session if it is {own}; answers
-// which one it is. {row}: how long to wait for a row that somebody keeps
-// locked, in ms, while others wait behind it; {us}: for us, in s. If we vanish
-// in the middle, what we have locked is free soon after that, and not when TCP
-// gives up by itself, which takes two hours.
+// Applies the settings and returns the session's process id. They last for the
+// session if that id is {own}, and otherwise for the transaction.
+//
+// {row} limits the wait for a locked row, in ms, because the whole batch waits
+// with it. {us} limits how long the server waits for this client, in seconds.
+// Without it, a client that vanished mid-transaction would keep its row locks
+// until TCP gives up, after two hours.
 constexpr char kSettings[] = R"sql(
 SELECT pg_catalog.pg_backend_pid(),
   pg_catalog.set_config(name, value, pg_catalog.pg_backend_pid() <> {own})
@@ -65,9 +67,9 @@ std::string Settings(int own_session, absl::Duration answer_timeout) {
 // There is no such prepared statement.
 constexpr std::string_view kUnknownName = "26000";
 
-// Whether what was there when we greeted is not there any more: the table, or,
-// behind a pooler, the primary or the session.
-bool IsAnotherServer(std::string_view sqlstate) {
+// Whether the error shows that something has gone since the handshake: the
+// table or, behind a pooler, the primary or the session.
+bool NeedsReconnect(std::string_view sqlstate) {
   return sqlstate == "42P01" || sqlstate == "3F000" || sqlstate == "25006" ||
          sqlstate == "0A000" || sqlstate == kUnknownName;
 }
@@ -75,9 +77,9 @@ bool IsAnotherServer(std::string_view sqlstate) {
 }  // namespace
 
 PostgresConnection::PostgresConnection(const PostgresTarget* target,
-                                       const std::string& greeting)
+                                       const std::string& setup_sql)
     : target_(*target),
-      greeting_(greeting),
+      setup_sql_(setup_sql),
       settings_(Settings(/*own_session=*/0, target->answer_timeout)),
       client_id_(RandomSeed()) {
   RefreshHosts();
@@ -88,13 +90,13 @@ void PostgresConnection::Close() {
   state_ = State::kDown;
   send_error_ = absl::OkStatus();
   syncs_due_ = 0;
-  due_.clear();
+  pending_.clear();
   results_.clear();
   prepared_.clear();
 }
 
-absl::Status PostgresConnection::Lose(const absl::Status& why,
-                                      MonotonicTime now) {
+absl::Status PostgresConnection::Disconnect(const absl::Status& why,
+                                            MonotonicTime now) {
   if (is_up()) {
     dialer_->Lost(why, now);
   } else {
@@ -118,8 +120,10 @@ void PostgresConnection::RefreshHosts() {
 
 absl::Status PostgresConnection::Dial(const Dialer::Winner& winner) {
   connection_ = target_.Connect(hosts_, winner);
-  if (connection_ == nullptr) return absl::ResourceExhaustedError("no memory");
-  PQsetNoticeReceiver(connection_, HearNotice, this);  // Or it prints.
+  if (connection_ == nullptr) {
+    return absl::ResourceExhaustedError("out of memory");
+  }
+  PQsetNoticeReceiver(connection_, HandleNotice, this);  // The default prints.
   PQsetErrorVerbosity(connection_, PQERRORS_VERBOSE);
   if (PQstatus(connection_) == CONNECTION_BAD) return ConnectError(connection_);
   state_ = State::kDialing;
@@ -130,7 +134,7 @@ absl::Status PostgresConnection::Dial(const Dialer::Winner& winner) {
 absl::Status PostgresConnection::PollDial() {
   switch (PQconnectPoll(connection_)) {
     case PGRES_POLLING_OK:
-      return Greet();
+      return StartHandshake();
     case PGRES_POLLING_READING:
       events_ = POLLIN;
       return absl::OkStatus();
@@ -142,24 +146,25 @@ absl::Status PostgresConnection::PollDial() {
   }
 }
 
-absl::Status PostgresConnection::Greet() {
-  state_ = State::kGreeting;
+absl::Status PostgresConnection::StartHandshake() {
+  state_ = State::kHandshake;
   const int own_session = is_pooled_ ? 0 : PQbackendPID(connection_);
-  const std::string greeting =
-      absl::StrCat(greeting_, Settings(own_session, target_.answer_timeout));
+  const std::string setup_sql =
+      absl::StrCat(setup_sql_, Settings(own_session, target_.answer_timeout));
   if (PQsetnonblocking(connection_, 1) != 0 ||
-      PQsendQuery(connection_, greeting.c_str()) != 1) {
-    return Broken("cannot send");
+      PQsendQuery(connection_, setup_sql.c_str()) != 1) {
+    return LastError("cannot send");
   }
   return Flush();
 }
 
-// And is up when it is over.
-absl::Status PostgresConnection::HearGreeting() {
+absl::Status PostgresConnection::ReadHandshake() {
   while (PQisBusy(connection_) == 0) {
     const PostgresResult result(PQgetResult(connection_));
     if (result.get() == nullptr) {
-      if (PQenterPipelineMode(connection_) != 1) return Broken("cannot begin");
+      if (PQenterPipelineMode(connection_) != 1) {
+        return LastError("cannot enter pipeline mode");
+      }
       state_ = State::kUp;
       events_ = POLLIN;
       return absl::OkStatus();
@@ -168,7 +173,7 @@ absl::Status PostgresConnection::HearGreeting() {
     if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK) {
       return StatusOf(result.get());
     }
-    // The last one counts.
+    // The last result, that of kSettings, decides.
     const bool has_value =
         PQntuples(result.get()) > 0 && PQnfields(result.get()) > 0;
     has_own_session_ = has_value && !is_pooled_ &&
@@ -178,7 +183,7 @@ absl::Status PostgresConnection::HearGreeting() {
   return absl::OkStatus();
 }
 
-// --- Talking -----------------------------------------------------------------
+// --- Transactions ------------------------------------------------------------
 
 void PostgresConnection::Run(
     const std::vector<const PostgresStatement*>& statements,
@@ -186,33 +191,34 @@ void PostgresConnection::Run(
   error_ = absl::OkStatus();
   committed_ = false;
   warning_.clear();
-  heard_at_ = now;
-  bool sent = Send({kBegin, {}}, /*is_own=*/true);
+  last_activity_ = now;
+  bool sent = Send({kBegin, {}}, /*is_internal=*/true);
   if (!has_own_session_) {
-    sent = sent && Send({settings_.c_str(), {}}, /*is_own=*/true);
+    sent = sent && Send({settings_.c_str(), {}}, /*is_internal=*/true);
   }
-  if (durability == Durability::kSoon) {
-    sent = sent && Send({kCommitSoon, {}}, /*is_own=*/true);
+  if (durability == Durability::kAsync) {
+    sent = sent && Send({kAsyncCommit, {}}, /*is_internal=*/true);
   }
   for (const PostgresStatement* const statement : statements) {
-    sent = sent && Send(*statement, /*is_own=*/false);
+    sent = sent && Send(*statement, /*is_internal=*/false);
   }
   sent = sent && PQpipelineSync(connection_) == 1 &&
-         Send({kCommit, {}}, /*is_own=*/true) &&
+         Send({kCommit, {}}, /*is_internal=*/true) &&
          PQpipelineSync(connection_) == 1;
   statements_ = statements.size();
   syncs_due_ = 2;
-  send_error_ = sent ? Flush() : Broken("cannot send");
+  send_error_ = sent ? Flush() : LastError("cannot send");
 }
 
-// What has values, or is our own, is asked often: where the session is ours
-// alone it is prepared there once, which takes most of its time. No other
-// client's statement has the name, should a pooler pass for a server.
-bool PostgresConnection::Send(const PostgresStatement& statement, bool is_own) {
+// Internal statements and those with parameters run often, and planning takes
+// most of their time. They are prepared once unless the session is pooled.
+// Their names are unique to this client, in case a pooler goes undetected.
+bool PostgresConnection::Send(const PostgresStatement& statement,
+                              bool is_internal) {
   const PostgresArguments arguments(statement.values);
   const int count = static_cast<int>(statement.values.size());
-  if (!has_own_session_ || (count == 0 && !is_own)) {
-    due_.push_back({is_own, nullptr});
+  if (!has_own_session_ || (count == 0 && !is_internal)) {
+    pending_.push_back({is_internal, nullptr});
     return PQsendQueryParams(connection_, statement.sql, count,
                              arguments.types.data(), arguments.bytes.data(),
                              arguments.sizes.data(), arguments.formats.data(),
@@ -221,13 +227,13 @@ bool PostgresConnection::Send(const PostgresStatement& statement, bool is_own) {
   const auto [at, is_new] = prepared_.try_emplace(statement.sql);
   if (is_new) {
     at->second = absl::StrCat("trivet_", client_id_, "_", next_name_++);
-    due_.push_back({/*is_own=*/true, statement.sql});
+    pending_.push_back({/*is_internal=*/true, statement.sql});
     if (PQsendPrepare(connection_, at->second.c_str(), statement.sql, count,
                       arguments.types.data()) != 1) {
       return false;
     }
   }
-  due_.push_back({is_own, nullptr});
+  pending_.push_back({is_internal, nullptr});
   return PQsendQueryPrepared(connection_, at->second.c_str(), count,
                              arguments.bytes.data(), arguments.sizes.data(),
                              arguments.formats.data(), /*resultFormat=*/1) == 1;
@@ -235,31 +241,31 @@ bool PostgresConnection::Send(const PostgresStatement& statement, bool is_own) {
 
 absl::Status PostgresConnection::Flush() {
   const int left = PQflush(connection_);
-  if (left < 0) return Broken("cannot send");
+  if (left < 0) return LastError("cannot send");
   events_ = left == 0 ? POLLIN : POLLIN | POLLOUT;
   return absl::OkStatus();
 }
 
-absl::Status PostgresConnection::Broken(const char* otherwise) const {
+absl::Status PostgresConnection::LastError(const char* fallback) const {
   const absl::Status status = ConnectError(connection_);
-  return status.message().empty() ? absl::UnavailableError(otherwise) : status;
+  return status.message().empty() ? absl::UnavailableError(fallback) : status;
 }
 
-// PostgreSQL commits at home and only warns if the wait for its standby was
-// cancelled: that is not what was asked for.
-void PostgresConnection::HearNotice(void* self, const PGresult* notice) {
+// If the wait for a synchronous standby is cancelled, PostgreSQL commits
+// locally and only sends a warning. That must not count as success.
+void PostgresConnection::HandleNotice(void* self, const PGresult* notice) {
   if (SqlStateOf(notice) != "01000") return;
   static_cast<PostgresConnection*>(self)->warning_ =
       std::string(StatusOf(notice).message());
 }
 
-absl::Status PostgresConnection::HearResults(Progress* progress) {
+absl::Status PostgresConnection::ReadResults(Progress* progress) {
   if (syncs_due_ == 0) return absl::OkStatus();
   int ends = 0;
   while (syncs_due_ > 0 && PQisBusy(connection_) == 0) {
     PostgresResult result(PQgetResult(connection_));
     if (result.get() == nullptr) {  // The end of one statement's results.
-      if (++ends > 1) return Broken("it answers less than was asked");
+      if (++ends > 1) return LastError("fewer results than expected");
       continue;
     }
     ends = 0;
@@ -267,55 +273,58 @@ absl::Status PostgresConnection::HearResults(Progress* progress) {
       --syncs_due_;
       continue;
     }
-    if (PQstatus(connection_) == CONNECTION_BAD) return Broken("it is gone");
-    if (due_.empty()) return Broken("it answers more than was asked");
-    absl::Status status = Hear(std::move(result));
+    if (PQstatus(connection_) == CONNECTION_BAD) {
+      return LastError("connection lost");
+    }
+    if (pending_.empty()) return LastError("more results than expected");
+    absl::Status status = HandleResult(std::move(result));
     if (!status.ok()) return status;
   }
-  if (syncs_due_ == 0) progress->outcome = Conclude();
+  if (syncs_due_ == 0) progress->outcome = FinishTransaction();
   return absl::OkStatus();
 }
 
-// The next of the results that are due.
-absl::Status PostgresConnection::Hear(PostgresResult result) {
-  const Due due = due_.front();
-  due_.pop_front();
+absl::Status PostgresConnection::HandleResult(PostgresResult result) {
+  const PendingResult pending = pending_.front();
+  pending_.pop_front();
   const ExecStatusType status = PQresultStatus(result.get());
   if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK) {
-    // COMMIT is the last. Of a transaction that has failed it is "ROLLBACK".
-    if (due_.empty()) {
+    // COMMIT comes last. Its tag is "ROLLBACK" if the transaction failed.
+    if (pending_.empty()) {
       committed_ = std::string_view(PQcmdStatus(result.get())) == "COMMIT";
     }
-    if (!due.is_own) results_.push_back(std::move(result));
+    if (!pending.is_internal) results_.push_back(std::move(result));
     return absl::OkStatus();
   }
-  if (due.prepares != nullptr) prepared_.erase(due.prepares);
+  if (pending.prepares != nullptr) prepared_.erase(pending.prepares);
   if (status == PGRES_PIPELINE_ABORTED) return absl::OkStatus();
   const std::string sqlstate = SqlStateOf(result.get());
   if (sqlstate == kUnknownName) is_pooled_ = true;
-  if (IsAnotherServer(sqlstate)) {
+  if (NeedsReconnect(sqlstate)) {
     return absl::UnavailableError(StatusOf(result.get()).message());
   }
   error_.Update(StatusOf(result.get()));
   return absl::OkStatus();
 }
 
-PostgresConnection::Outcome PostgresConnection::Conclude() {
+PostgresConnection::Outcome PostgresConnection::FinishTransaction() {
   Outcome outcome;
   outcome.results = std::exchange(results_, {});
-  const bool complete = due_.empty() && outcome.results.size() == statements_;
+  const bool complete =
+      pending_.empty() && outcome.results.size() == statements_;
   if (committed_ && complete && error_.ok() && warning_.empty()) {
     dialer_->Confirm();
     return outcome;
   }
-  outcome.undone = !committed_ && !error_.ok();
+  outcome.rolled_back = !committed_ && !error_.ok();
   outcome.status = error_;
   if (!warning_.empty()) outcome.status = absl::UnavailableError(warning_);
-  outcome.status.Update(absl::UnavailableError("it has not said that it did"));
+  outcome.status.Update(
+      absl::UnavailableError("PostgreSQL did not confirm the commit"));
   return outcome;
 }
 
-void PostgresConnection::HearNotifications(Progress* progress) {
+void PostgresConnection::ReadNotifications(Progress* progress) {
   while (true) {
     const std::unique_ptr<PGnotify, void (*)(void*)> notification(
         PQnotifies(connection_), PQfreemem);
@@ -330,8 +339,8 @@ PollLoop::Wait PostgresConnection::Next() const {
   wait.fd = PQsocket(connection_);
   wait.events = static_cast<short>(events_);  // NOLINT(google-runtime-int)
   wait.until =
-      heard_at_ + (is_idle() ? KeepAliveInterval(target_.answer_timeout)
-                             : target_.answer_timeout);
+      last_activity_ + (is_idle() ? KeepAliveInterval(target_.answer_timeout)
+                                  : target_.answer_timeout);
   if (!send_error_.ok()) wait.until = MonotonicTime::InfinitePast();
   return wait;
 }
@@ -341,38 +350,39 @@ PostgresConnection::Progress PostgresConnection::Advance(int events,
   Progress progress;
   absl::Status status = send_error_;
   if (!status.ok()) {
-    // And nothing more.
+    // Reported below.
   } else if (state_ == State::kDown) {
     RefreshHosts();
     const auto winner = dialer_->Advance(now, target_.answer_timeout);
     if (!winner.has_value()) return progress;
-    heard_at_ = now;
+    last_activity_ = now;
     status = Dial(*winner);
   } else if (events != 0) {
-    heard_at_ = now;
+    last_activity_ = now;
     if (state_ == State::kDialing) {
       status = PollDial();
     } else {
-      if (PQconsumeInput(connection_) != 1) status = Broken("it is gone");
+      if (PQconsumeInput(connection_) != 1)
+        status = LastError("connection lost");
       if (status.ok()) status = Flush();
-      if (status.ok() && state_ == State::kGreeting) {
-        status = HearGreeting();
+      if (status.ok() && state_ == State::kHandshake) {
+        status = ReadHandshake();
       } else if (status.ok()) {
-        status = HearResults(&progress);
-        HearNotifications(&progress);
+        status = ReadResults(&progress);
+        ReadNotifications(&progress);
       }
     }
   }
   if (status.ok() && state_ != State::kDown && !is_idle() &&
-      now >= heard_at_ + target_.answer_timeout) {
+      now >= last_activity_ + target_.answer_timeout) {
     status = absl::UnavailableError(absl::StrCat(
         "no answer for ", absl::FormatDuration(target_.answer_timeout)));
   }
   if (!status.ok()) {
-    progress.lost = Lose(status, now);
-  } else if (is_idle() &&
-             now >= heard_at_ + KeepAliveInterval(target_.answer_timeout)) {
-    Run({}, Durability::kSoon, now);  // An empty transaction writes nothing.
+    progress.lost = Disconnect(status, now);
+  } else if (is_idle() && now >= last_activity_ + KeepAliveInterval(
+                                                      target_.answer_timeout)) {
+    Run({}, Durability::kAsync, now);  // An empty transaction writes nothing.
   }
   return progress;
 }

@@ -1,23 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PostgresConnection: a connection to PostgreSQL that is made anew whenever it
-// is lost, and one transaction at a time over it.
+// PostgresConnection: a connection to PostgreSQL that reconnects automatically
+// and runs one transaction at a time.
 //
-//            Dial               connected             greeted
-//   kDown ----------> kDialing ----------> kGreeting ---------> kUp
+//            Dial               connected                done
+//   kDown ----------> kDialing ----------> kHandshake --------> kUp
 //     ^                  |                    |                  |
 //     +--- after a pause +--------------------+------------------+
 //
-//   BEGIN, statements, Sync, COMMIT, Sync  ------> in one go
+//   BEGIN, statements, Sync, COMMIT, Sync  ------> pipelined
 //   results                                <------ one round trip
 //
-// Behind a pooler each transaction may run in another session, so nothing is
-// expected of the one before: settings come, and end, with each; statements
-// have names only in a session of our own. COMMIT stands behind a Sync of its
-// own, because an error makes PostgreSQL skip all up to the next one, and would
-// leave the transaction open.
+// Behind a pooler each transaction may run in a different session. There, each
+// transaction carries its own settings and uses no named statements.
 //
-// Whoever owns it moves it on, on one thread: it calls nobody.
+// After an error PostgreSQL skips everything up to the next Sync. Without the
+// first Sync it would skip COMMIT and leave the transaction open.
+//
+// The owner drives it from one thread, through Next and Advance. It has no
+// callbacks.
 
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_CONNECTION_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_CONNECTION_H_
@@ -47,24 +48,25 @@ namespace internal {
 
 class PostgresConnection {
  public:
-  // Whether a commit is on disk before it is told.
-  enum class Durability { kOnDisk, kSoon };
+  // Whether a commit waits for the disk (synchronous_commit).
+  enum class Durability { kSync, kAsync };
 
-  // What came of a transaction.
+  // The result of a transaction.
   struct Outcome {
     absl::Status status;
-    bool undone = false;                  // Certainly nothing has happened.
-    std::vector<PostgresResult> results;  // Of each statement, if OK.
+    bool rolled_back = false;             // Known to have had no effect.
+    std::vector<PostgresResult> results;  // One per statement, if OK.
   };
 
-  // `target` must outlive it. `greeting`, which may be several statements or
-  // none, is run on each new connection before anything else.
-  PostgresConnection(const PostgresTarget* target, const std::string& greeting);
+  // `target` must outlive the connection. `setup_sql`, zero or more statements,
+  // runs first after each connect.
+  PostgresConnection(const PostgresTarget* target,
+                     const std::string& setup_sql);
   ~PostgresConnection() { Close(); }
   PostgresConnection(const PostgresConnection&) = delete;
   PostgresConnection& operator=(const PostgresConnection&) = delete;
 
-  // Whether what is asked now has a chance to be answered; otherwise why not.
+  // See Dialer::status.
   const absl::Status& status() const { return dialer_->status(); }
   bool is_up() const { return state_ == State::kUp; }
   bool is_idle() const { return is_up() && syncs_due_ == 0; }
@@ -87,30 +89,30 @@ class PostgresConnection {
   Progress Advance(int events, MonotonicTime now);
 
  private:
-  enum class State { kDown, kDialing, kGreeting, kUp };
-  struct Due {
-    bool is_own;           // Nobody asked for it but us.
-    const char* prepares;  // Or nullptr.
+  enum class State { kDown, kDialing, kHandshake, kUp };
+  struct PendingResult {
+    bool is_internal;      // Not one of the caller's statements.
+    const char* prepares;  // The SQL being prepared, or null.
   };
 
   void Close();
-  absl::Status Lose(const absl::Status& why, MonotonicTime now);
+  absl::Status Disconnect(const absl::Status& why, MonotonicTime now);
   void RefreshHosts();
   absl::Status Dial(const Dialer::Winner& winner);
   absl::Status PollDial();
-  absl::Status Greet();
-  absl::Status HearGreeting();
-  absl::Status HearResults(Progress* progress);
-  absl::Status Hear(PostgresResult result);
-  void HearNotifications(Progress* progress);
-  bool Send(const PostgresStatement& statement, bool is_own);
+  absl::Status StartHandshake();
+  absl::Status ReadHandshake();
+  absl::Status ReadResults(Progress* progress);
+  absl::Status HandleResult(PostgresResult result);
+  void ReadNotifications(Progress* progress);
+  bool Send(const PostgresStatement& statement, bool is_internal);
   absl::Status Flush();
-  absl::Status Broken(const char* otherwise) const;
-  Outcome Conclude();
-  static void HearNotice(void* self, const PGresult* notice);
+  absl::Status LastError(const char* fallback) const;
+  Outcome FinishTransaction();
+  static void HandleNotice(void* self, const PGresult* notice);
 
   const PostgresTarget& target_;
-  const std::string greeting_;
+  const std::string setup_sql_;
   const std::string settings_;  // For one transaction.
   const uint64_t client_id_;    // Random; part of our statements' names.
 
@@ -119,18 +121,18 @@ class PostgresConnection {
   std::unique_ptr<Dialer> dialer_;
 
   PGconn* connection_ = nullptr;
-  MonotonicTime heard_at_;  // Or had no reason to hear.
-  int events_ = 0;          // To wait for.
+  MonotonicTime last_activity_;  // Timeouts count from here.
+  int events_ = 0;               // To wait for.
   int next_name_ = 0;
   std::map<const char*, std::string> prepared_;  // Names, by text.
-  bool has_own_session_ = false;  // No pooler gives us another now and then.
-  bool is_pooled_ = false;  // For sure: a name that was given was not known.
+  bool has_own_session_ = false;
+  bool is_pooled_ = false;  // Proven by a missing prepared statement.
 
-  // Of the transaction under way.
+  // State of the current transaction.
   bool committed_ = false;
   int syncs_due_ = 0;
   size_t statements_ = 0;
-  std::deque<Due> due_;  // Results.
+  std::deque<PendingResult> pending_;
   std::vector<PostgresResult> results_;
   absl::Status send_error_;
   absl::Status error_;

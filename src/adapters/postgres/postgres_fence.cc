@@ -25,7 +25,7 @@ using internal::PostgresArguments;
 using internal::PostgresResult;
 using internal::PostgresValue;
 
-constexpr size_t kResourceMax = 2048;  // An index holds little more.
+constexpr size_t kResourceMax = 2048;  // Near the limit of an index entry.
 
 constexpr char kAdmit[] =
     "INSERT INTO trivet_fence AS f (resource, generation, token) "
@@ -46,9 +46,8 @@ absl::StatusOr<PostgresResult> Run(PGconn* connection, const char* sql,
   if (PQresultStatus(result.get()) == PGRES_TUPLES_OK) return result;
   if (internal::SqlStateOf(result.get()) == "42P01") {
     return absl::FailedPreconditionError(
-        "AdmitInPostgres: there is no table trivet_fence; postgres_fence.h "
-        "says "
-        "how to make it");
+        "AdmitInPostgres: there is no table trivet_fence; create it as shown "
+        "in postgres_fence.h");
   }
   return internal::StatusOf(result.get());
 }
@@ -57,8 +56,8 @@ absl::Status Check(const PGconn* connection, std::string_view resource,
                    FencingToken token) {
   if (PQtransactionStatus(connection) != PQTRANS_INTRANS) {
     return absl::FailedPreconditionError(
-        "AdmitInPostgres: no transaction is open, or it has failed, so nothing "
-        "would tie the token to what is written");
+        "AdmitInPostgres: no transaction is open, or it has failed; call it "
+        "inside the transaction that writes the data");
   }
   if (resource.size() > kResourceMax) {
     return absl::InvalidArgumentError(
@@ -68,7 +67,7 @@ absl::Status Check(const PGconn* connection, std::string_view resource,
   if (token.value > INT64_MAX) {
     return absl::InvalidArgumentError(
         absl::StrCat("AdmitInPostgres: the token is ", token.value,
-                     "; PostgreSQL's integers end at ", INT64_MAX));
+                     "; the limit is ", INT64_MAX));
   }
   return CheckFence(std::nullopt, token);
 }
@@ -77,8 +76,8 @@ absl::Status Check(const PGconn* connection, std::string_view resource,
 
 absl::Status AdmitInPostgres(pg_conn* connection, std::string_view resource,
                              FencingToken token) {
-  absl::Status sound = Check(connection, resource, token);
-  if (!sound.ok()) return sound;
+  absl::Status status = Check(connection, resource, token);
+  if (!status.ok()) return status;
   const std::string name(resource);
   const absl::StatusOr<PostgresResult> admitted =
       Run(connection, kAdmit,
@@ -91,10 +90,12 @@ absl::Status AdmitInPostgres(pg_conn* connection, std::string_view resource,
   if (!highest.ok()) return highest.status();
   const FencingToken known{static_cast<uint64_t>(highest->Int(0).value_or(0)),
                            static_cast<uint64_t>(highest->Int(1).value_or(0))};
-  sound = CheckFence(known, token);
-  // The row has changed in between, which its lock forbids.
-  sound.Update(absl::DataLossError("AdmitInPostgres: trivet_fence is damaged"));
-  return sound;
+  status = CheckFence(known, token);
+  // The upsert rejected the token and locked the row, so CheckFence must reject
+  // it too.
+  status.Update(
+      absl::DataLossError("AdmitInPostgres: trivet_fence is damaged"));
+  return status;
 }
 
 }  // namespace v0_1

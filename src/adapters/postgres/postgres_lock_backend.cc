@@ -16,10 +16,10 @@
 #include "absl/time/time.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_client.h"
+#include "src/adapters/postgres/postgres_notifications.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_sql.h"
 #include "src/adapters/postgres/postgres_target.h"
-#include "src/adapters/postgres/postgres_waiters.h"
 #include "src/internal/fork_generation.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/adapters/postgres/postgres_options.h"
@@ -32,11 +32,11 @@ inline namespace v0_1 {
 namespace {
 
 using internal::PostgresClient;
+using internal::PostgresNotifications;
 using internal::PostgresResult;
 using internal::PostgresSql;
 using internal::PostgresStatement;
 using internal::PostgresTarget;
-using internal::PostgresWaiters;
 using Durability = PostgresClient::Durability;
 using Grant = std::optional<LeaseGrant>;
 
@@ -44,24 +44,24 @@ int64_t InMicroseconds(absl::Duration ttl) {
   return absl::ToInt64Microseconds(absl::Ceil(ttl, absl::Microseconds(1)));
 }
 
-absl::Status Damaged() {
-  return absl::DataLossError("trivet_lease holds a row that is no lease");
+absl::Status InvalidRowError() {
+  return absl::DataLossError("trivet_lease has an invalid row");
 }
 
-absl::StatusOr<Grant> GrantIn(const PostgresResult& result,
-                              absl::Duration ttl) {
+absl::StatusOr<Grant> ParseGrant(const PostgresResult& result,
+                                 absl::Duration ttl) {
   if (!result.has_row()) return std::nullopt;
   const std::optional<int64_t> token = result.Int(0);
-  if (!token.has_value() || *token <= 0) return Damaged();
+  if (!token.has_value() || *token <= 0) return InvalidRowError();
   return LeaseGrant{{0, static_cast<uint64_t>(*token)}, ttl};
 }
 
-absl::StatusOr<std::optional<LeaseHolder>> HolderIn(
+absl::StatusOr<std::optional<LeaseHolder>> ParseHolder(
     const PostgresResult& result) {
   if (!result.has_row()) return std::nullopt;
   const std::optional<std::string_view> owner = result.Bytes(0);
   const std::optional<int64_t> token = result.Int(1);
-  if (!owner.has_value() || !token.has_value()) return Damaged();
+  if (!owner.has_value() || !token.has_value()) return InvalidRowError();
   return LeaseHolder{std::string(*owner), {0, static_cast<uint64_t>(*token)}};
 }
 
@@ -72,7 +72,7 @@ class PostgresLockBackend::Impl : public internal::ForkGuard {
   explicit Impl(PostgresTarget target)
       : target_(std::move(target)),
         client_(&target_, sql_.make_leases, &loop_),
-        waiters_(&target_, &sql_.look, &loop_) {}
+        notifications_(&target_, &sql_.poll, &loop_) {}
   ~Impl() {
     loop_.Stop();
     client_.Close();
@@ -87,20 +87,20 @@ class PostgresLockBackend::Impl : public internal::ForkGuard {
     return traits;
   }
 
-  absl::Status Start() { return loop_.Start({&client_, &waiters_}); }
+  absl::Status Start() { return loop_.Start({&client_, &notifications_}); }
 
   const PostgresSql& sql() const { return sql_; }
-  PostgresWaiters& waiters() { return waiters_; }
+  PostgresNotifications& notifications() { return notifications_; }
   const std::string& schema() const { return target_.schema; }
 
-  // T is what the last statement's result is made into by `read`.
+  // `read` converts the last statement's result to a T.
   template <typename T, typename Read>
   void Run(const LeaseKey& key, absl::Duration ttl,
            std::vector<PostgresStatement> statements, Durability durability,
            Read read, Done<T> done) {
-    absl::Status sound = Check(key, ttl);
-    if (!sound.ok()) return std::move(done)(std::move(sound));
-    client_.Ask(std::move(statements), durability,
+    absl::Status status = Check(key, ttl);
+    if (!status.ok()) return std::move(done)(std::move(status));
+    client_.Run(std::move(statements), durability,
                 [read = std::move(read), done = std::move(done)](
                     absl::StatusOr<PostgresResult> result) mutable {
                   if (!result.ok()) return std::move(done)(result.status());
@@ -118,7 +118,7 @@ class PostgresLockBackend::Impl : public internal::ForkGuard {
   const PostgresSql sql_{target_.schema};
   internal::PollLoop loop_;
   PostgresClient client_;
-  PostgresWaiters waiters_;
+  PostgresNotifications notifications_;
 };
 
 absl::StatusOr<std::unique_ptr<PostgresLockBackend>> PostgresLockBackend::Open(
@@ -150,16 +150,16 @@ void PostgresLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
       {{sql.anchor.c_str(), {key.lock}},
        {sql.acquire.c_str(),
         {key.lock, key.lease_id, key.owner, InMicroseconds(ttl)}}},
-      Durability::kOnDisk,
+      Durability::kSync,
       [ttl, key = &key,
-       waiters = &impl_->waiters()](const PostgresResult& result) {
-        waiters->Answered(key->lock, key->lease_id);
-        return GrantIn(result, ttl);
+       notifications = &impl_->notifications()](const PostgresResult& result) {
+        notifications->OnAcquireReply(key->lock, key->lease_id);
+        return ParseGrant(result, ttl);
       },
       std::move(done));
 }
 
-// On disk too: a server that has lost it would end the lease early.
+// A renewal must be durable: a server that lost it would end the lease early.
 void PostgresLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                                 MonotonicTime, Done<Grant> done) {
   const PostgresSql& sql = impl_->sql();
@@ -167,22 +167,22 @@ void PostgresLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
       key, ttl,
       {{sql.anchor.c_str(), {key.lock}},
        {sql.renew.c_str(), {key.lock, key.lease_id, InMicroseconds(ttl)}}},
-      Durability::kOnDisk,
-      [ttl](const PostgresResult& result) { return GrantIn(result, ttl); },
+      Durability::kSync,
+      [ttl](const PostgresResult& result) { return ParseGrant(result, ttl); },
       std::move(done));
 }
 
-// If it is lost the lock is free when the lease runs out; and no later grant
-// can be on disk without it.
+// A release need not be durable. If it is lost, the lease expires instead, and
+// any later grant flushes it to disk.
 void PostgresLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                   Done<bool> done) {
-  if (!impl_->IsForked()) impl_->waiters().GiveUp(key.lock, key.lease_id);
+  if (!impl_->IsForked()) impl_->notifications().GiveUp(key.lock, key.lease_id);
   impl_->Run<bool>(
       key, internal::kStoreTtlMax,
       {{impl_->sql().release.c_str(),
         {key.lock, key.lease_id,
          internal::PostgresChannelOf(impl_->schema(), key.lock)}}},
-      Durability::kSoon,
+      Durability::kAsync,
       [](const PostgresResult&) -> absl::StatusOr<bool> { return true; },
       std::move(done));
 }
@@ -190,15 +190,15 @@ void PostgresLockBackend::Release(const LeaseKey& key, MonotonicTime,
 void PostgresLockBackend::AwaitRelease(const LeaseKey& key,
                                        absl::AnyInvocable<void() &&> done) {
   if (impl_->IsForked()) return;
-  impl_->waiters().Await(key.lock, key.lease_id, std::move(done));
+  impl_->notifications().Await(key.lock, key.lease_id, std::move(done));
 }
 
 void PostgresLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                   Done<std::optional<LeaseHolder>> done) {
   impl_->Run<std::optional<LeaseHolder>>(
       {key.lock, "nobody", ""}, internal::kStoreTtlMax,
-      {{impl_->sql().inspect.c_str(), {key.lock}}}, Durability::kSoon, HolderIn,
-      std::move(done));
+      {{impl_->sql().inspect.c_str(), {key.lock}}}, Durability::kAsync,
+      ParseHolder, std::move(done));
 }
 
 }  // namespace v0_1

@@ -25,7 +25,7 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Of pg_catalog.pg_type, the same in every PostgreSQL.
+// OIDs from pg_catalog.pg_type. They are the same in every version.
 constexpr Oid kBytea = 17;
 constexpr Oid kBigint = 20;
 
@@ -106,15 +106,15 @@ absl::Status PostgresError(std::string_view sqlstate,
   if (StartsWithAny(sqlstate, {"42501"})) {
     return absl::PermissionDeniedError(text);
   }
-  // No room on a disk, in memory, for what waits.
+  // The disk or memory is full, or a server limit is exceeded.
   if (StartsWithAny(sqlstate, {"531", "532", "54"})) {
     return absl::ResourceExhaustedError(text);
   }
-  // A row that holds no lease, or a page that holds no rows.
+  // An invalid row, or a corrupt page.
   if (StartsWithAny(sqlstate, {"22", "23", "XX001", "XX002"})) {
     return absl::DataLossError(text);
   }
-  // A table that is not as this trivet knows it.
+  // The table has an unexpected definition.
   if (StartsWithAny(sqlstate, {"42"})) {
     return absl::UnimplementedError(text);
   }
@@ -130,16 +130,17 @@ absl::Status PostgresError(std::string_view sqlstate,
 absl::Status StatusOf(const PGresult* error) {
   const char* const message =
       PQresultErrorField(error, PG_DIAG_MESSAGE_PRIMARY);
-  return PostgresError(SqlStateOf(error), message == nullptr
-                                              ? "it answers what was not asked"
-                                              : message);
+  return PostgresError(
+      SqlStateOf(error),
+      message == nullptr ? "unexpected reply from PostgreSQL" : message);
 }
 
-// "... failed: FATAL:  28P01: password authentication failed\nLOCATION: ...",
-// in whichever language; or what the system says, without a code.
+// libpq gives the SQLSTATE of a failed connection only in its localized text:
+//   "... failed: FATAL:  28P01: password authentication failed\nLOCATION: ..."
+// System errors have no SQLSTATE.
 absl::Status ConnectError(const PGconn* connection) {
   if (PQconnectionNeedsPassword(connection) != 0) {
-    return absl::UnauthenticatedError("it wants a password");
+    return absl::UnauthenticatedError("the server requires a password");
   }
   const std::string text = PQerrorMessage(connection);
   for (size_t at = text.find(":  "); at != text.npos;

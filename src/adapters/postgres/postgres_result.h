@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What PostgreSQL is asked, and what it answers: statements with their values
-// beside them, rows, and its errors as Status.
+// Wrappers for libpq's statements, parameters and results, and the conversion
+// of its errors to a Status.
 
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_RESULT_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_RESULT_H_
@@ -24,7 +24,7 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// A value as it travels, in PostgreSQL's binary form.
+// A parameter in PostgreSQL's binary format.
 class PostgresValue {
  public:
   PostgresValue(std::string bytes);  // NOLINT: a bytea.
@@ -38,14 +38,14 @@ class PostgresValue {
   std::string bytes_;
 };
 
-// $1 and so on stand in its text for the values. A text with values must
-// outlive all connections.
+// `sql` refers to the values as $1, $2 and so on. If there are values, `sql`
+// must outlive all connections, which cache prepared statements by its address.
 struct PostgresStatement {
   const char* sql;
   std::vector<PostgresValue> values;
 };
 
-// A statement's values, as libpq takes them; they must outlive it.
+// A statement's values as arrays for libpq. `values` must outlive this object.
 struct PostgresArguments {
   explicit PostgresArguments(const std::vector<PostgresValue>& values);
 
@@ -55,7 +55,7 @@ struct PostgresArguments {
   std::vector<int> formats;
 };
 
-// What a statement answered: at most one row is looked at.
+// Owns a statement's result. The accessors read only the first row.
 class PostgresResult {
  public:
   explicit PostgresResult(PGresult* result) : result_(result, PQclear) {}
@@ -63,7 +63,7 @@ class PostgresResult {
   PGresult* get() const { return result_.get(); }
   bool has_row() const { return PQntuples(result_.get()) > 0; }
 
-  // nullopt: there is no such column, or it is something else.
+  // Return nullopt if the column is missing, NULL or in the wrong format.
   std::optional<int64_t> Int(int column) const;
   std::optional<std::string_view> Bytes(int column) const;
 
@@ -71,16 +71,17 @@ class PostgresResult {
   std::unique_ptr<PGresult, void (*)(PGresult*)> result_;
 };
 
-// The SQLSTATE of an error; empty: it has none.
+// Returns the SQLSTATE of an error, or "" if it has none.
 std::string SqlStateOf(const PGresult* error);
 
-// What an error means to whoever asked. PostgreSQL, "Appendix A. Error Codes".
+// Maps a SQLSTATE to a Status. See "Appendix A. Error Codes" in the PostgreSQL
+// manual.
 absl::Status PostgresError(std::string_view sqlstate, std::string_view message);
 
-// Of a result that is an error. Its details are left out: they quote values.
+// Converts an error result. Omits the detail field, which quotes values.
 absl::Status StatusOf(const PGresult* error);
 
-// Of a connection that could not be made, if its errors are verbose.
+// Converts a connection's error. REQUIRES: it is set to PQERRORS_VERBOSE.
 absl::Status ConnectError(const PGconn* connection);
 
 }  // namespace internal

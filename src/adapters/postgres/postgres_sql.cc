@@ -14,8 +14,9 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Many clients may begin at once: CREATE ... IF NOT EXISTS alone fails then. It
-// is not even tried where all is there, because the user may not be allowed to.
+// Concurrent CREATE ... IF NOT EXISTS statements can fail, hence the advisory
+// lock. CREATE is skipped if the table exists, because the user may lack the
+// privilege.
 constexpr char kMake[] = R"sql(
 BEGIN ISOLATION LEVEL READ COMMITTED, READ WRITE;
 SET LOCAL search_path = pg_catalog;
@@ -45,20 +46,22 @@ constexpr char kLeaseColumns[] =
 constexpr char kRegisterColumns[] =
     "key bytea PRIMARY KEY, version bigint NOT NULL, value bytea NOT NULL";
 
-// It may have waited for the row: so the time is asked for anew.
+// {now} is evaluated at each use, because the statement may wait for the row.
 constexpr char kAnchor[] = R"sql(
 UPDATE {lease} SET until = {now} + ttl, clock = {clock}
 WHERE lock = $1 AND lease_id <> ''
   AND (clock <> {clock} OR until > {now} + ttl))sql";
 
-// Who is refused writes nothing, and so waits for no disk and for no row. What
-// the first look does not see, the WHERE at the end does.
+// NOT EXISTS lets a refused request finish without writing, so it waits for
+// neither the disk nor a row lock. The final WHERE catches a concurrent grant
+// that NOT EXISTS missed.
 //
-// A token is the time, or the last one + 1 if that is larger: a server that
-// was promoted or restored may have forgotten its last grants, which a step of
-// one would repeat. If its clock is behind as well, it jumps.
+// A token is the current time, or the last token + 1 if that is larger. A plain
+// counter would repeat tokens, because a promoted or restored server may have
+// lost its last grants. If such a server's clock is behind, the token jumps by
+// 2^32.
 //
-// excluded.token is the time when we asked.
+// excluded.token is the time of the request.
 constexpr char kAcquire[] = R"sql(
 WITH asked AS MATERIALIZED (SELECT {now} AS at)
 INSERT INTO {lease} AS l (lock, token, lease_id, owner, ttl, until, clock)
@@ -83,14 +86,14 @@ ON CONFLICT (lock) DO UPDATE SET
 WHERE l.lease_id IN ('', excluded.lease_id) OR l.until <= excluded.token
 RETURNING token)sql";
 
-// Never shortens.
+// Never shortens a lease.
 constexpr char kRenew[] = R"sql(
 UPDATE {lease}
 SET ttl = greatest(ttl, $3), until = greatest(until, {now} + $3)
 WHERE lock = $1 AND lease_id = $2 AND until > {now}
 RETURNING token)sql";
 
-// The row stays: its token is what makes the next one larger.
+// Keeps the row, because the next token must exceed its token.
 constexpr char kRelease[] = R"sql(
 WITH freed AS (
   UPDATE {lease} SET lease_id = '', owner = '', ttl = 0, until = 0
@@ -101,14 +104,15 @@ constexpr char kInspect[] = R"sql(
 SELECT owner, token FROM {lease}
 WHERE lock = $1 AND lease_id <> '' AND (clock <> {clock} OR until > {now}))sql";
 
-constexpr char kLook[] = R"sql(
+constexpr char kPollLease[] = R"sql(
 SELECT until - {now} FROM {lease}
 WHERE lock = $1 AND lease_id <> '' AND clock = {clock}
   AND until > {now} AND until <= {now} + ttl)sql";
 
 constexpr char kRead[] = "SELECT version, value FROM {register} WHERE key = $1";
 
-// As with tokens: no version comes twice, whatever a server has forgotten.
+// Like tokens, versions follow the clock so that they do not repeat after the
+// server loses writes.
 constexpr char kCreate[] = R"sql(
 INSERT INTO {register} (key, version, value) VALUES ($1, {now}, $2)
 ON CONFLICT (key) DO NOTHING RETURNING version)sql";
@@ -119,7 +123,7 @@ WHERE key = $1 AND version = $3 RETURNING version)sql";
 }  // namespace
 
 PostgresSql::PostgresSql(std::string_view schema) {
-  // It may be a word of SQL's.
+  // The schema's name may be a reserved word.
   const std::string quoted = absl::StrCat("\"", Sv(schema), "\"");
   const std::string lease = absl::StrCat(quoted, ".trivet_lease");
   const std::string registers = absl::StrCat(quoted, ".trivet_register");
@@ -145,7 +149,7 @@ PostgresSql::PostgresSql(std::string_view schema) {
   renew = sql(kRenew);
   release = sql(kRelease);
   inspect = sql(kInspect);
-  look = sql(kLook);
+  poll = sql(kPollLease);
   read = sql(kRead);
   create = sql(kCreate);
   write = sql(kWrite);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PostgresSql: what PostgreSQL does for us, in its own words.
+// PostgresSql: the SQL statements for leases and registers.
 //
-// Times are in us of the server's clock. `clock` says which run of which server
-// wrote `until`: another one's clock may show another time, after a fail-over
-// as after a restart.
+// Times are microseconds on the server's clock. The column `clock` identifies
+// the server run that wrote `until`, because the clock may differ after a
+// fail-over or restart.
 
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_SQL_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_SQL_H_
@@ -19,28 +19,29 @@ inline namespace v0_1 {
 namespace internal {
 
 struct PostgresSql {
-  // `schema` has no quotes in it.
+  // REQUIRES: `schema` contains no quotes.
   explicit PostgresSql(std::string_view schema);
 
-  // Makes the table, unless it is there; an error if it forgets in a crash.
+  // Create the table if it is missing. Fail if it is unlogged.
   std::string make_leases;
   std::string make_registers;
 
-  // $1 is always the lock. Before `acquire` and `renew`: a lease that ends by
-  // another clock, or by this one before it was set back, has its whole ttl
-  // again, by this one.
+  // In the lease statements, $1 is the lock.
+  //
+  // Runs before `acquire` and `renew`. Restarts a lease's full ttl if its
+  // expiry was written under another clock, or before this clock was set back.
   std::string anchor;
 
   std::string acquire;  // $2 lease id, $3 owner, $4 ttl. Token, if granted.
   std::string renew;    // $2 lease id, $3 ttl. Token, if renewed.
-  std::string release;  // $2 lease id, $3 number of the channel to tell it on.
+  std::string release;  // $2 lease id, $3 number of the channel to notify.
   std::string inspect;  // Owner and token of the holder, if any.
-  std::string look;     // How long the holder has left; nothing: ask for it.
+  std::string poll;     // The lease's remaining time. No row: try `acquire`.
 
   // $1 is the key.
   std::string read;    // Version, value.
-  std::string create;  // $2 value. Version, if there was none.
-  std::string write;   // $2 value, $3 expected version. Version, if it was.
+  std::string create;  // $2 value. Version, if the key is new.
+  std::string write;   // $2 value, $3 expected version. Version, if written.
 };
 
 }  // namespace internal

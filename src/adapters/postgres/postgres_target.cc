@@ -35,12 +35,12 @@ using Parameters = std::map<std::string, std::string>;
 
 constexpr size_t kIdentifierMax = 63;
 
-absl::Status Wrong(const char* why) {
+absl::Status ConnectionStringError(const char* why) {
   return absl::InvalidArgumentError(
       absl::StrCat("PostgresOptions.connection ", why));
 }
 
-Parameters Take(PQconninfoOption* options) {
+Parameters TakeParameters(PQconninfoOption* options) {
   const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> owner(
       options, PQconninfoFree);
   Parameters parameters;
@@ -51,17 +51,16 @@ Parameters Take(PQconninfoOption* options) {
   return parameters;
 }
 
-std::string In(const Parameters& parameters, const char* keyword) {
+std::string GetParameter(const Parameters& parameters, const char* keyword) {
   const auto found = parameters.find(keyword);
   return found == parameters.end() ? "" : found->second;
 }
 
-// Whether nothing but this machine's own wires lead there.
+// Whether `host` is a Unix socket or a loopback address.
 bool IsLocal(const std::string& host) {
   in_addr v4{};
   in6_addr v6{};
-  if (host.empty() || host[0] == '/' || host[0] == '@')
-    return true;  // Sockets.
+  if (host.empty() || host[0] == '/' || host[0] == '@') return true;
   if (host == "localhost") return true;
   if (inet_pton(AF_INET, host.c_str(), &v4) == 1) {
     return (ntohl(v4.s_addr) >> 24) == 127;
@@ -70,12 +69,12 @@ bool IsLocal(const std::string& host) {
          IN6_IS_ADDR_LOOPBACK(&v6);
 }
 
-// What libpq will connect to: an address counts before a host's name, though it
-// be the environment's; otherwise what is given counts first.
+// Returns the hosts that libpq will connect to. hostaddr overrides host, even
+// if it comes from the environment. Otherwise parameters override defaults.
 std::string HostsOf(const Parameters& parameters, const Parameters& defaults) {
   for (const char* const keyword : {"hostaddr", "host"}) {
     for (const Parameters* const from : {&parameters, &defaults}) {
-      const std::string hosts = In(*from, keyword);
+      const std::string hosts = GetParameter(*from, keyword);
       if (!hosts.empty()) return hosts;
     }
   }
@@ -83,16 +82,16 @@ std::string HostsOf(const Parameters& parameters, const Parameters& defaults) {
 }
 
 absl::Status CheckSchema(const std::string& schema) {
-  const bool sound =
+  const bool valid =
       !schema.empty() && schema.size() <= kIdentifierMax &&
       !absl::ascii_isdigit(static_cast<unsigned char>(schema[0])) &&
       std::all_of(schema.begin(), schema.end(), [](unsigned char c) {
         return absl::ascii_islower(c) || absl::ascii_isdigit(c) || c == '_';
       });
-  if (sound) return absl::OkStatus();
+  if (valid) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "PostgresOptions.schema must be 1 to 63 of a to z, 0 to 9 and '_', with "
-      "no digit first");
+      "PostgresOptions.schema must be 1 to 63 characters from a-z, 0-9 and "
+      "'_', and must not start with a digit");
 }
 
 PGconn* StartConnection(const Parameters& parameters) {
@@ -113,14 +112,14 @@ PGconn* StartConnection(const Parameters& parameters) {
 Parameters EffectiveParameters(Parameters parameters) {
   parameters["sslmode"] = "none";
   PGconn* const connection = StartConnection(parameters);
-  parameters = Take(PQconninfo(connection));
+  parameters = TakeParameters(PQconninfo(connection));
   PQfinish(connection);
   return parameters;
 }
 
-std::vector<std::string> ListIn(const Parameters& parameters,
-                                const char* keyword) {
-  const std::string list = In(parameters, keyword);
+std::vector<std::string> GetParameterList(const Parameters& parameters,
+                                          const char* keyword) {
+  const std::string list = GetParameter(parameters, keyword);
   if (list.empty()) return {};
   return absl::StrSplit(list, ',');
 }
@@ -129,13 +128,13 @@ std::vector<std::string> ListIn(const Parameters& parameters,
 
 PostgresTarget::Hosts PostgresTarget::ListHosts() const {
   const Parameters effective = EffectiveParameters(parameters);
-  Hosts hosts{{}, ListIn(effective, "host")};
-  std::vector<std::string> addresses = ListIn(effective, "hostaddr");
-  std::vector<std::string> ports = ListIn(effective, "port");
+  Hosts hosts{{}, GetParameterList(effective, "host")};
+  std::vector<std::string> addresses = GetParameterList(effective, "hostaddr");
+  std::vector<std::string> ports = GetParameterList(effective, "port");
   const size_t count = std::max(hosts.names.size(), addresses.size());
   if (hosts.names.empty()) hosts.names.resize(count);
   if (addresses.empty()) addresses.resize(count);
-  if (ports.size() <= 1) ports.assign(count, In(effective, "port"));
+  if (ports.size() <= 1) ports.assign(count, GetParameter(effective, "port"));
   bool usable = count > 0 && hosts.names.size() == addresses.size() &&
                 ports.size() == count;
   for (size_t i = 0; usable && i < count; ++i) {
@@ -165,39 +164,43 @@ PGconn* PostgresTarget::Connect(const Hosts& hosts,
 
 absl::StatusOr<PostgresTarget> PostgresTargetOf(
     const PostgresOptions& options) {
-  absl::Status sound = CheckSchema(options.schema);
-  sound.Update(CheckDuration("PostgresOptions.answer_timeout",
-                             options.answer_timeout, absl::Milliseconds(10),
-                             absl::Minutes(1)));
-  if (!sound.ok()) return sound;
+  absl::Status status = CheckSchema(options.schema);
+  status.Update(CheckDuration("PostgresOptions.answer_timeout",
+                              options.answer_timeout, absl::Milliseconds(10),
+                              absl::Minutes(1)));
+  if (!status.ok()) return status;
   char* error = nullptr;
   PQconninfoOption* const parsed =
       PQconninfoParse(options.connection.c_str(), &error);
-  PQfreemem(error);  // It quotes.
-  if (parsed == nullptr) return Wrong("is nothing that libpq understands");
+  PQfreemem(error);  // Not reported: it may quote the password.
+  if (parsed == nullptr) {
+    return ConnectionStringError(
+        "is not a valid libpq connection string or URI");
+  }
   PostgresTarget target;
   target.schema = options.schema;
   target.answer_timeout = options.answer_timeout;
-  target.parameters = Take(parsed);
+  target.parameters = TakeParameters(parsed);
   const Parameters& given = target.parameters;
-  const std::string port = In(given, "port");
+  const std::string port = GetParameter(given, "port");
   if (port.find_first_not_of("0123456789,") != port.npos) {
-    return Wrong(
-        "has a port that is no number: in a URI '/', ':', '@' and '?' "
-        "of a password are written as %XX");
+    return ConnectionStringError(
+        "has a port that is not a number; in a URI, write a password's '/', "
+        "':', '@' and '?' as %XX");
   }
   const bool is_uri = absl::StartsWith(options.connection, "postgres://") ||
                       absl::StartsWith(options.connection, "postgresql://");
-  if (is_uri && (absl::StrContains(In(given, "host"), '@') ||
-                 absl::StrContains(In(given, "dbname"), '@'))) {
-    return Wrong("has an '@' too many: in a URI that of a password is %40");
+  if (is_uri && (absl::StrContains(GetParameter(given, "host"), '@') ||
+                 absl::StrContains(GetParameter(given, "dbname"), '@'))) {
+    return ConnectionStringError(
+        "has an extra '@'; in a URI, write a password's '@' as %40");
   }
-  const std::string hosts = HostsOf(given, Take(PQconndefaults()));
+  const std::string hosts = HostsOf(given, TakeParameters(PQconndefaults()));
   const std::vector<std::string> each = absl::StrSplit(hosts, ',');
-  // A service's host stands in a file.
+  // A service file may name any host, so treat it as remote.
   const bool is_local = given.count("service") == 0 &&
                         std::all_of(each.begin(), each.end(), IsLocal);
-  if (!is_local && In(given, "sslmode").empty()) {
+  if (!is_local && GetParameter(given, "sslmode").empty()) {
     target.parameters["sslmode"] = "verify-full";
   }
   target.parameters["target_session_attrs"] = "primary";

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PostgresTarget: whom to connect to, as libpq takes it.
+// PostgresTarget: validated PostgresOptions, as connection parameters for
+// libpq.
 
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_TARGET_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_TARGET_H_
@@ -24,7 +25,7 @@ namespace internal {
 
 struct PostgresTarget {
   std::map<std::string, std::string> parameters;  // By libpq's keywords.
-  std::string name;                               // For people.
+  std::string name;                               // For error messages.
   std::string schema;
   absl::Duration answer_timeout;
 
@@ -32,7 +33,7 @@ struct PostgresTarget {
   // the environment or a service file. Looks up no name.
   struct Hosts {
     std::vector<Endpoint> endpoints;
-    std::vector<std::string> names;  // What each certificate must be for.
+    std::vector<std::string> names;  // For certificate verification.
   };
   TRIVET_EXPORT Hosts ListHosts() const;
 
@@ -40,9 +41,9 @@ struct PostgresTarget {
   PGconn* Connect(const Hosts& hosts, const Dialer::Winner& winner) const;
 };
 
-// kInvalidArgument: an option is out of bounds, or `connection` is none. Says
-// nothing of what stands in `connection`: a password with an '@' or a '/' in it
-// may be anywhere.
+// kInvalidArgument: an option is out of range, or `connection` is malformed.
+// Errors quote no part of `connection`, because a password with an unescaped
+// '@' or '/' can end up in any field.
 TRIVET_EXPORT absl::StatusOr<PostgresTarget> PostgresTargetOf(
     const PostgresOptions& options);
 

@@ -35,7 +35,7 @@ using Durability = PostgresClient::Durability;
 absl::StatusOr<uint64_t> VersionIn(const PostgresResult& result) {
   const std::optional<int64_t> version = result.Int(0);
   if (!version.has_value() || *version <= 0) {
-    return absl::DataLossError("trivet_register holds what is no register");
+    return absl::DataLossError("trivet_register has an invalid row");
   }
   return static_cast<uint64_t>(*version);
 }
@@ -67,7 +67,7 @@ class PostgresVersionedStore::Impl : public internal::ForkGuard {
   void Run(PostgresStatement statement, Durability durability, Read read,
            Done<T> done) {
     if (IsForked()) return std::move(done)(CheckNotForked());
-    client_.Ask({std::move(statement)}, durability,
+    client_.Run({std::move(statement)}, durability,
                 [read = std::move(read), done = std::move(done)](
                     absl::StatusOr<PostgresResult> result) mutable {
                   if (!result.ok()) return std::move(done)(result.status());
@@ -103,7 +103,7 @@ void PostgresVersionedStore::Get(std::string key, Done<VersionedValue> done) {
   absl::Status checked = internal::CheckRegister<PostgresVersionedStore>(key);
   if (!checked.ok()) return std::move(done)(std::move(checked));
   impl_->Run<VersionedValue>({impl_->sql().read.c_str(), {std::move(key)}},
-                             Durability::kSoon, ValueIn, std::move(done));
+                             Durability::kAsync, ValueIn, std::move(done));
 }
 
 void PostgresVersionedStore::CompareAndSet(std::string key,
@@ -116,7 +116,7 @@ void PostgresVersionedStore::CompareAndSet(std::string key,
   PostgresStatement statement{impl_->sql().create.c_str(),
                               {std::move(key), std::move(value)}};
   if (expected_version > 0) {
-    // Above what a bigint holds it is none that a register has: nor is -1.
+    // A version too large for a bigint matches no register. Neither does -1.
     const int64_t expected = expected_version > INT64_MAX
                                  ? -1
                                  : static_cast<int64_t>(expected_version);
@@ -124,7 +124,7 @@ void PostgresVersionedStore::CompareAndSet(std::string key,
     statement.values.emplace_back(expected);
   }
   impl_->Run<uint64_t>(
-      std::move(statement), Durability::kOnDisk,
+      std::move(statement), Durability::kSync,
       [expected_version](
           const PostgresResult& result) -> absl::StatusOr<uint64_t> {
         if (result.has_row()) return VersionIn(result);

@@ -1,34 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AdmitInPostgres: the resource's side of fencing, for what is protected by a
-// lock and kept in PostgreSQL. FencingGate in SQL: the highest token stands in
-// the database that it guards and changes in the same transaction.
+// AdmitInPostgres: checks fencing tokens for data stored in PostgreSQL. It is
+// FencingGate in SQL. The highest token is stored in the same database as the
+// data it protects, and is updated in the same transaction.
 //
 //   BEGIN;                                         -- your connection
 //   AdmitInPostgres(connection, "report", token)   -- refused: ROLLBACK
 //   UPDATE report SET ...;
 //   COMMIT;
 //
-// Any lock backend's tokens will do. The table is made once, where your other
-// tables are made; whoever writes needs SELECT, INSERT and UPDATE on it:
+// Tokens from any lock backend work. Create this table once, next to your other
+// tables. Writers need SELECT, INSERT and UPDATE on it:
 //
 //   CREATE TABLE trivet_fence (resource bytea PRIMARY KEY,
 //     generation bigint NOT NULL, token bigint NOT NULL);
 //
-// Programs in other languages do the same by this statement; they are admitted
-// if it changes a row:
+// Programs in other languages can run this statement instead. The token is
+// admitted if the statement changes a row:
 //
 //   INSERT INTO trivet_fence AS f (resource, generation, token)
 //     SELECT $1::bytea, $2::bigint, $3::bigint WHERE $3 > 0
 //     ON CONFLICT (resource) DO UPDATE SET token = excluded.token
 //     WHERE f.generation = excluded.generation AND f.token <= excluded.token;
 //
-// Writers of one resource wait for each other's commit from there on, so the
-// order of their tokens is the order of what they write. Above READ COMMITTED
-// who has waited may fail with a serialization error: begin the transaction
-// anew, as always there.
+// The statement locks the resource's row until the commit, so writes commit in
+// token order. At levels stricter than READ COMMITTED, a transaction that
+// waited for the row may fail with a serialization error. Retry it as usual.
 //
-// Thread safety: that of the connection.
+// Thread safety: the same as for the connection.
 
 #ifndef TRIVET_ADAPTERS_POSTGRES_POSTGRES_FENCE_H_
 #define TRIVET_ADAPTERS_POSTGRES_POSTGRES_FENCE_H_
@@ -44,12 +43,14 @@ struct pg_conn;  // libpq's own name for a PGconn.
 namespace trivet {
 inline namespace v0_1 {
 
-// Admits `token` to `resource`, any name of at most 2,048 bytes, if the
-// transaction that `connection` has open is committed. Blocks for a round trip.
-// Errors as CheckFence; kInvalidArgument also for a name or a number that
-// PostgreSQL has no room for; kFailedPrecondition also where no transaction is
-// open or there is no table; and what PostgreSQL says. After any error: roll
-// back.
+// Admits `token` to `resource`, which is any name of at most 2,048 bytes. Takes
+// effect when the open transaction on `connection` commits. Blocks for one
+// round trip, or two if the token is rejected.
+//
+// Returns the errors of CheckFence, errors from PostgreSQL, and:
+//   kInvalidArgument     The name is too long, or the token exceeds 2^63 - 1.
+//   kFailedPrecondition  No transaction is open, or the table is missing.
+// Roll back after any error.
 TRIVET_EXPORT absl::Status AdmitInPostgres(pg_conn* connection,
                                            std::string_view resource,
                                            FencingToken token);

@@ -9,37 +9,42 @@
 //   if (!backend.ok()) return backend.status();
 //   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
-// A row for each lock, in the table trivet_lease, which is made when it is
-// missing; src/adapters/postgres/README.md has it for who may not make tables.
-// Each operation is one transaction and one round trip, and what is asked at
-// the same time shares them. No session keeps anything: a pooler may stand in
-// between, one that pools transactions too.
+// Each lock is a row in the table trivet_lease, which is created if it is
+// missing. If the user may not create tables, see
+// src/adapters/postgres/README.md for the definition. Each operation takes one
+// transaction and one round trip, which concurrent requests share. The backend
+// needs no session state, so it works behind a pooler, even in transaction
+// mode.
 //
-// How far its tokens can be trusted: kMonotonic. A grant is on disk, and on the
-// standbys that synchronous_standby_names asks for, before it is told. A
-// fail-over to a standby that lagged can have forgotten a grant, and then two
-// hold the lock; tokens still rise, as long as the clocks of the two servers
-// are less apart than the fail-over took.
+// Fence strength: kMonotonic. A grant is reported only after it is on disk, and
+// on the standbys that synchronous_standby_names requires. A fail-over to a
+// lagging standby can lose a grant, so that two clients hold the lock. Tokens
+// still increase, provided that the two servers' clocks differ by less than the
+// duration of the fail-over.
 //
-// A lease ends by the wall clock of the server's machine: do not set it forward
-// while leases are held. Set back, or another server's after a fail-over, it
-// only makes leases last longer, by their ttl at most.
+// Leases expire by the server's wall clock. Do not set that clock forward while
+// leases are held. Setting it back, or failing over to a server with another
+// clock, only extends a lease, by at most its ttl.
 //
-// Who waits is told of a release by NOTIFY, over a second connection, and looks
-// from time to time; in no order. Behind a pooler trivet does not LISTEN, and a
-// release is seen within answer_timeout.
+// Waiters learn of a release through NOTIFY, on a second connection, and also
+// poll. They are served in no particular order. Behind a pooler trivet does not
+// LISTEN, and notices a release within answer_timeout.
 //
-// Errors: kInvalidArgument (a name or a ttl is out of bounds), kUnavailable (no
-// server, it did not answer, or is a standby), kUnauthenticated and
-// kPermissionDenied (it does not know the user, or the user may not do this),
-// kNotFound (no such database), kResourceExhausted (its disk or memory is
-// full), kDataLoss (a row holds no lease), kUnimplemented (the table is not as
-// this trivet knows it), kFailedPrecondition (in a forked child; the table is
-// unlogged).
+// Errors:
+//   kInvalidArgument     A name or ttl is out of range.
+//   kUnavailable         The server is unreachable, did not reply or is a
+//                        standby.
+//   kUnauthenticated     The server rejects the user or the password.
+//   kPermissionDenied    The user lacks a privilege.
+//   kNotFound            The database does not exist.
+//   kResourceExhausted   The server's disk or memory is full.
+//   kDataLoss            A row is invalid.
+//   kUnimplemented       The table has an unexpected definition.
+//   kFailedPrecondition  The table is unlogged, or the call was made in a
+//                        forked child.
 //
-// Thread safety: thread-safe. Callbacks run on a thread of the backend's own,
-// or inside the call, with no lock held; they must not block and must not
-// destroy the backend.
+// Thread safety: thread-safe. Callbacks run on the backend's thread or inside
+// the call, with no mutex held. They must not block or destroy the backend.
 
 #ifndef TRIVET_ADAPTERS_POSTGRES_POSTGRES_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_POSTGRES_POSTGRES_LOCK_BACKEND_H_
@@ -60,14 +65,15 @@ inline namespace v0_1 {
 
 class TRIVET_EXPORT PostgresLockBackend : public LockBackend {
  public:
-  // Begins to connect and waits for nothing: whether there is a server is told
-  // by what is asked of it. kInvalidArgument: an option is out of bounds.
-  // kResourceExhausted: no thread, no descriptor.
+  // Starts connecting and returns without waiting. The first request reports
+  // connection errors. Open itself fails with:
+  //   kInvalidArgument    An option is malformed or out of range.
+  //   kResourceExhausted  A thread or file descriptor cannot be created.
   static absl::StatusOr<std::unique_ptr<PostgresLockBackend>> Open(
       const PostgresOptions& options = {});
 
-  // Answers with kUnavailable what was not answered yet.
-  // REQUIRES: not called by one of its own callbacks.
+  // Fails all pending requests with kUnavailable.
+  // REQUIRES: not called from one of the backend's callbacks.
   ~PostgresLockBackend() override;
 
   LockBackendTraits Traits() const override;
@@ -85,7 +91,7 @@ class TRIVET_EXPORT PostgresLockBackend : public LockBackend {
  private:
   class Impl;
   explicit PostgresLockBackend(Impl* impl);
-  Impl* const impl_;  // In a forked child it is its parent's, and left alone.
+  Impl* const impl_;  // Owned. A forked child does not destroy it.
 };
 
 }  // namespace v0_1

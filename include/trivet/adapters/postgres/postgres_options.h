@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PostgresOptions: which PostgreSQL, as whom, and how long to wait for it.
+// PostgresOptions: the connection, schema and timeout for a PostgreSQL server.
 
 #ifndef TRIVET_ADAPTERS_POSTGRES_POSTGRES_OPTIONS_H_
 #define TRIVET_ADAPTERS_POSTGRES_POSTGRES_OPTIONS_H_
@@ -13,25 +13,25 @@ namespace trivet {
 inline namespace v0_1 {
 
 struct PostgresOptions {
-  // What psql takes: "host=db.internal dbname=shop user=locks", or a URI,
-  // "postgresql://locks@db.internal/shop". What it does not say is as libpq has
-  // it: from PGHOST, PGPASSWORD, ~/.pgpass and so on. Of several hosts the one
-  // is taken that is no standby. All addresses of a name are tried.
+  // A libpq connection string, "host=db.internal dbname=shop user=locks", or a
+  // URI, "postgresql://locks@db.internal/shop". libpq takes missing parameters
+  // from PGHOST, PGPASSWORD, ~/.pgpass and so on. If several hosts are listed,
+  // the primary is used. All addresses of a name are tried.
   //
-  // The server has to prove by a certificate that it is the host it was asked
-  // to be (sslmode=verify-full), unless it is at a loopback address or a unix
-  // socket, or this names another sslmode. PGSSLMODE cannot weaken that.
+  // The server's certificate and host name are verified (sslmode=verify-full),
+  // unless it is at a loopback address or a Unix socket, or this string sets
+  // another sslmode. PGSSLMODE cannot weaken that.
   std::string connection;
 
-  // Where trivet's tables stand. Clients exclude each other only with the same
-  // one. Of the letters a to z, digits and '_', with no digit first; at most 63
-  // bytes.
+  // The schema of trivet's tables. Clients exclude each other only if they use
+  // the same schema. 1 to 63 characters from a-z, 0-9 and '_', not starting
+  // with a digit.
   std::string schema = "public";
 
-  // How long PostgreSQL may say nothing while something was asked, before the
-  // connection is given up: all that was asked of it fails with kUnavailable.
-  // In 10 ms..1 min; leases should last at least three times as long, or one is
-  // lost with the connection.
+  // If PostgreSQL is silent this long while a request is pending, the
+  // connection is closed and the requests sent on it fail with kUnavailable. 10
+  // ms to 1 min. Use a ttl of at least three times this value, or a dead
+  // connection can cost a lease.
   absl::Duration answer_timeout = absl::Seconds(5);
 };
 

@@ -8,10 +8,12 @@
 //       PostgresVersionedStore::Open(options);
 //   CasLockBackend backend(&executor, store->get());
 //
-// For locks alone take PostgresLockBackend, which goes by the server's clock
-// and so takes over at once what has run out. A row for each register, in the
-// table trivet_register. What was written is on disk before it is told.
-// Options, errors and threads as postgres_lock_backend.h says.
+// If you only need locks, prefer PostgresLockBackend. It uses the server's
+// clock, so it can take over an expired lease immediately.
+//
+// Each register is a row in the table trivet_register. A write is reported only
+// after it is on disk. See postgres_lock_backend.h for options, errors and
+// thread safety.
 
 #ifndef TRIVET_ADAPTERS_POSTGRES_POSTGRES_VERSIONED_STORE_H_
 #define TRIVET_ADAPTERS_POSTGRES_POSTGRES_VERSIONED_STORE_H_
@@ -31,15 +33,16 @@ inline namespace v0_1 {
 
 class TRIVET_EXPORT PostgresVersionedStore : public VersionedStore {
  public:
-  // In bytes. More is kInvalidArgument, and nothing is written.
+  // In bytes. A larger key or value fails with kInvalidArgument, and nothing is
+  // written.
   static constexpr size_t kKeySizeMax = size_t{2} << 10;
   static constexpr size_t kValueSizeMax = size_t{256} << 10;
 
-  // As PostgresLockBackend::Open.
+  // Behaves like PostgresLockBackend::Open.
   static absl::StatusOr<std::unique_ptr<PostgresVersionedStore>> Open(
       const PostgresOptions& options = {});
 
-  // As ~PostgresLockBackend.
+  // Behaves like ~PostgresLockBackend.
   ~PostgresVersionedStore() override;
 
   void Get(std::string key, Done<VersionedValue> done) override;
@@ -49,7 +52,7 @@ class TRIVET_EXPORT PostgresVersionedStore : public VersionedStore {
  private:
   class Impl;
   explicit PostgresVersionedStore(Impl* impl);
-  Impl* const impl_;  // In a forked child it is its parent's, and left alone.
+  Impl* const impl_;  // Owned. A forked child does not destroy it.
 };
 
 }  // namespace v0_1
