@@ -13,9 +13,9 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Without a mutex, which a forked child might find locked for ever.
+// Atomics, because a forked child could inherit a mutex in the locked state.
 std::atomic<int64_t> users = 0;
-std::atomic<uint64_t> generation_of_users = 0;  // Of forks.
+std::atomic<uint64_t> generation_of_users = 0;  // A ForkGeneration().
 
 }  // namespace
 
@@ -24,7 +24,7 @@ absl::Status ConnectionCount::Enter() {
     if (users != 0) {
       return absl::FailedPreconditionError(
           "a database was open when this process was forked, and SQLite would "
-          "take the parent's locks for its own; start the child by exec, or "
+          "treat the parent's locks as its own; call exec in the child, or "
           "fork before a database is opened");
     }
     generation_of_users = ForkGeneration();

@@ -3,10 +3,10 @@
 // ConnectionCount: counts this process's connections, so that a child forked
 // while one was open is kept from using SQLite.
 //
-// SQLite remembers for a whole process which locks it has on a file. A forked
-// child inherits what is remembered and not the locks: what it opens then it
-// writes without any, and destroys what others write. And it inherits SQLite's
-// mutexes as another thread of the parent held them, for ever.
+// SQLite keeps a process-wide record of its file locks. A forked child inherits
+// the record but not the locks, so it would write without locking and corrupt
+// the file. Also, a SQLite mutex that another thread held at the fork stays
+// locked in the child.
 //
 // Thread safety: thread-safe, also in a forked child.
 
@@ -27,8 +27,9 @@ class ConnectionCount {
   ConnectionCount(const ConnectionCount&) = delete;
   ConnectionCount& operator=(const ConnectionCount&) = delete;
 
-  // Before SQLite is used; until this is destroyed. kFailedPrecondition: this
-  // process was forked while its parent used it. REQUIRES: called once.
+  // Counts one connection until this object is destroyed. Call once, before
+  // using SQLite. kFailedPrecondition: this process was forked while a
+  // connection was open.
   absl::Status Enter();
 
  private:

@@ -43,7 +43,7 @@ absl::StatusCode CodeOf(int code) {
     case SQLITE_INTERRUPT:
     case SQLITE_CANTOPEN:
       return absl::StatusCode::kUnavailable;
-    default:  // Damage, or tables that are not as trivet made them.
+    default:  // Corruption, or an unexpected table definition.
       return absl::StatusCode::kDataLoss;
   }
 }
@@ -102,7 +102,7 @@ absl::StatusOr<SqlStatement> SqlStatement::Prepare(sqlite3* connection,
   return SqlStatement(statement);
 }
 
-// Blobs are bound where they are: Run has ended before they go.
+// Blobs are not copied. Run clears the bindings before it returns.
 int SqlStatement::Bind(std::initializer_list<SqlValue> values) {
   int index = 0;
   for (const SqlValue& value : values) {
@@ -112,7 +112,7 @@ int SqlStatement::Bind(std::initializer_list<SqlValue> values) {
       code = sqlite3_bind_int64(statement_.get(), index, *number);
     } else if (const auto* const bytes =
                    std::get_if<std::string_view>(&value)) {
-      // An empty view may have no address, which would be NULL.
+      // An empty view may have a null pointer, which would bind NULL.
       code = sqlite3_bind_blob64(statement_.get(), index,
                                  bytes->empty() ? "" : bytes->data(),
                                  bytes->size(), SQLITE_STATIC);
@@ -135,7 +135,7 @@ SqlRow SqlStatement::ReadRow() {
         column = int64_t{sqlite3_column_int64(statement_.get(), i)};
         break;
       case SQLITE_BLOB: {
-        // In this order: the size is that of what was asked for last.
+        // SQLite requires this order: fetching the value can change its size.
         const void* const bytes = sqlite3_column_blob(statement_.get(), i);
         const int size = sqlite3_column_bytes(statement_.get(), i);
         column = size == 0 ? std::string()
@@ -171,12 +171,13 @@ absl::StatusOr<SqlRow> SqlStatement::Run(
 
 // --- Database ----------------------------------------------------------------
 
-Database::Database(std::string path, Patience patience)
-    : path_(std::move(path)), patience_(std::move(patience)) {}
+Database::Database(std::string path, BusyHandler busy_handler)
+    : path_(std::move(path)), busy_handler_(std::move(busy_handler)) {}
 
 absl::StatusOr<std::unique_ptr<Database>> Database::Open(
-    const std::string& path, Patience patience) {
-  std::unique_ptr<Database> database(new Database(path, std::move(patience)));
+    const std::string& path, BusyHandler busy_handler) {
+  std::unique_ptr<Database> database(
+      new Database(path, std::move(busy_handler)));
   const absl::Status entered = database->guard_.Enter();
   if (!entered.ok()) return database->Named(entered);
   database->vfs_ = std::make_unique<LockingVfs>();
@@ -198,7 +199,7 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(
   sqlite3_busy_handler(
       database->connection_,
       [](void* self, int times) {
-        return static_cast<Database*>(self)->patience_(times) ? 1 : 0;
+        return static_cast<Database*>(self)->busy_handler_(times) ? 1 : 0;
       },
       database.get());
   const absl::Status wal = database->UseWal();
@@ -206,8 +207,8 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(
   return database;
 }
 
-// Whoever makes a file at the same time keeps this one out, and for that SQLite
-// does not ask how patient we are.
+// If another process is creating the file, SQLite returns SQLITE_BUSY without
+// calling the busy handler, so retry here.
 absl::Status Database::UseWal() {
   std::string mode;
   const auto read = [](void* to, int, char** values, char**) {
@@ -219,11 +220,11 @@ absl::Status Database::UseWal() {
   do {
     code = sqlite3_exec(connection_, "PRAGMA journal_mode = WAL", read, &mode,
                         nullptr);
-  } while ((code & 0xff) == SQLITE_BUSY && patience_(times++));
+  } while ((code & 0xff) == SQLITE_BUSY && busy_handler_(times++));
   if (code != SQLITE_OK) return ErrorOf(connection_, "cannot use WAL mode");
   if (mode == "wal") return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "it cannot be in WAL mode: it must be a file on a disk of this machine");
+      "cannot use WAL mode; the database must be a file on a local disk");
 }
 
 Database::~Database() {
@@ -232,7 +233,7 @@ Database::~Database() {
   // Empty the log instead of letting SQLite delete it. A process that has lost
   // its POSIX locks may still be using it, unnoticed.
   sqlite3_busy_handler(connection_, nullptr, nullptr);
-  if (CheckPlace().ok()) {
+  if (CheckNotMoved().ok()) {
     sqlite3_wal_checkpoint_v2(connection_, nullptr, SQLITE_CHECKPOINT_TRUNCATE,
                               nullptr, nullptr);
   }
@@ -264,27 +265,28 @@ absl::StatusOr<SqlRow> Database::Run(std::string_view sql,
   return status;
 }
 
-// In WAL mode a commit with synchronous = NORMAL is there for every process at
-// once, and survives their deaths; with FULL also a loss of power, together
-// with all that was committed before it.
+// In WAL mode, a commit with synchronous = NORMAL is visible to all processes
+// at once and survives their crashes. With FULL, it and all earlier commits
+// also survive a power loss.
 absl::Status Database::Begin(bool durable) {
-  Rollback();  // What could not be ended before.
+  Rollback();  // In case the previous rollback failed.
   if (durable_ != durable) {
     durable_.reset();
-    // Not by Run: it takes effect when it is prepared, each time anew.
+    // This pragma takes effect when it is prepared, so it must bypass Run's
+    // statement cache.
     const int code = sqlite3_exec(
         connection_,
         durable ? "PRAGMA synchronous = FULL" : "PRAGMA synchronous = NORMAL",
         nullptr, nullptr, nullptr);
     if (code != SQLITE_OK) {
-      return Named(ErrorOf(connection_, "cannot set what is synced"));
+      return Named(ErrorOf(connection_, "cannot set PRAGMA synchronous"));
     }
     durable_ = durable;
   }
   error_ = absl::OkStatus();
   absl::Status status = Run("BEGIN IMMEDIATE").status();
   if (!status.ok()) return status;
-  status = CheckPlace();
+  status = CheckNotMoved();
   if (!status.ok()) Rollback();
   return status;
 }
@@ -292,22 +294,21 @@ absl::Status Database::Begin(bool durable) {
 absl::Status Database::Commit() { return Run("COMMIT").status(); }
 
 void Database::Rollback() {
-  if (sqlite3_get_autocommit(connection_) != 0) return;  // It did it itself.
+  if (sqlite3_get_autocommit(connection_) != 0) return;  // No open transaction.
   Run("ROLLBACK").IgnoreError();
 }
 
-absl::Status Database::CheckPlace() {
+absl::Status Database::CheckNotMoved() {
   int moved = 0;
   const int code = sqlite3_file_control(connection_, nullptr,
                                         SQLITE_FCNTL_HAS_MOVED, &moved);
   if (code != SQLITE_OK) {
-    return Named(SqliteError("cannot see whether it was moved", code,
+    return Named(SqliteError("cannot check whether the file was moved", code,
                              sqlite3_errstr(code)));
   }
   if (moved == 0) return absl::OkStatus();
   return Named(absl::DataLossError(
-      "it was moved or deleted while it was open; whoever opens it now has "
-      "another one"));
+      "the file was moved or deleted while it was open; reopen it"));
 }
 
 }  // namespace internal

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Database: a connection to SQLite, with owners and error texts. Every error
-// names the file.
+// Database: an RAII wrapper for a SQLite connection. Every error names the
+// file.
 //
 //   absl::StatusOr<SqlRow> row =
 //       database->Run("SELECT token FROM lease WHERE lock = ?1", {name});
@@ -36,15 +36,17 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// What SQLite calls `code`, and `what` with its words for it, as a Status.
+// Converts a SQLite result code to a Status with the message "what:
+// explanation".
 absl::Status SqliteError(std::string_view what, int code,
                          const char* explanation);
 
 // NULL, INTEGER or BLOB.
 using SqlValue = std::variant<std::monostate, int64_t, std::string_view>;
 
-// The first row that a statement came to. What is no integer, or no blob but a
-// text, is damage, which damaged() tells after all columns were asked for.
+// The first row of a statement's result. Reading a column of the wrong type,
+// such as a text in place of a blob, sets damaged(). Check it after reading all
+// columns.
 class SqlRow {
  public:
   bool found() const { return !columns_.empty(); }
@@ -61,13 +63,13 @@ class SqlRow {
   bool damaged_ = false;
 };
 
-// One statement of a connection that somebody else owns.
+// A prepared statement. Does not own its connection.
 class SqlStatement {
  public:
   static absl::StatusOr<SqlStatement> Prepare(sqlite3* connection,
                                               std::string_view sql);
 
-  // Runs to the end.
+  // Runs the statement to completion and returns its first row.
   absl::StatusOr<SqlRow> Run(std::initializer_list<SqlValue> values);
 
  private:
@@ -85,23 +87,23 @@ class SqlStatement {
 
 class Database {
  public:
-  // Asked while another connection keeps this one from writing, with how often
-  // it was asked: false gives up.
-  using Patience = std::function<bool(int times)>;
+  // Called while another connection holds the write lock. `times` counts the
+  // earlier calls for this wait. Returns false to give up.
+  using BusyHandler = std::function<bool(int times)>;
 
-  // Makes the file if there is none. It is in WAL mode.
-  static absl::StatusOr<std::unique_ptr<Database>> Open(const std::string& path,
-                                                        Patience patience);
+  // Opens the file in WAL mode, creating it if it is missing.
+  static absl::StatusOr<std::unique_ptr<Database>> Open(
+      const std::string& path, BusyHandler busy_handler);
   ~Database();
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
 
-  // The statement is kept, prepared, for the next time.
+  // Runs `sql` and caches the prepared statement.
   absl::StatusOr<SqlRow> Run(std::string_view sql,
                              std::initializer_list<SqlValue> values = {});
 
-  // Begins to write. `durable`: what is committed is on disk by then.
-  // kDataLoss: another file, or none, is at the path now.
+  // Begins a write transaction. If `durable`, Commit waits for the disk.
+  // kDataLoss: the file was moved, replaced or deleted.
   absl::Status Begin(bool durable);
   absl::Status Commit();
   void Rollback();
@@ -111,21 +113,21 @@ class Database {
     return sqlite3_db_filename(connection_, "main");
   }
 
-  // What SQLite itself failed with first since it began to write.
+  // The first error from running a statement since Begin.
   const absl::Status& error() const { return error_; }
 
  private:
-  Database(std::string path, Patience patience);
+  Database(std::string path, BusyHandler busy_handler);
   absl::Status Named(const absl::Status& status) const;
   absl::Status UseWal();
-  absl::Status CheckPlace();
+  absl::Status CheckNotMoved();
 
   const std::string path_;
-  const Patience patience_;
+  const BusyHandler busy_handler_;
   ConnectionCount guard_;
   std::unique_ptr<LockingVfs> vfs_;
   sqlite3* connection_ = nullptr;
-  std::optional<bool> durable_;  // As it is set.
+  std::optional<bool> durable_;  // The current PRAGMA synchronous, if known.
   absl::Status error_;
   std::map<std::string, SqlStatement, std::less<>> statements_;
 };

@@ -99,7 +99,7 @@ class DescriptorPool {
     const int error =
         pthread_atfork([] { Get().mu_.lock(); }, [] { Get().mu_.unlock(); },
                        [] { Get().CloseInChild(); });
-    TRIVET_INVARIANT(error == 0, "pthread_atfork(3) finds room");
+    TRIVET_INVARIANT(error == 0, "pthread_atfork(3) succeeds");
   }
 
   // While the write lock is held, there is no POSIX lock for close() to drop.
@@ -162,7 +162,7 @@ std::unique_ptr<LockDescriptor> LockDescriptor::OpenSideFile(
 }
 
 LockDescriptor::~LockDescriptor() {
-  const int error = errno;  // Of the failure that led here, if any.
+  const int error = errno;  // The caller may still report it.
   DescriptorPool::Get().Return(fd_);
   errno = error;
 }

@@ -27,14 +27,14 @@ std::string WordsOf(const char* path) {
   return words;
 }
 
-// The inode alone does not do: it is given to another namespace when this one
-// is gone. Empty: unknown.
+// Returns "" if unknown. The name includes the offsets, because the kernel
+// reuses the inode of a deleted namespace.
 std::string NameOfTimeNamespace() {
   struct stat own {};
   if (stat("/proc/self/ns/time", &own) != 0) {
-    return errno == ENOENT ? "0" : "";  // A kernel that has none.
+    return errno == ENOENT ? "0" : "";  // ENOENT: no time namespaces.
   }
-  // The offsets that it shows are those of the children to come.
+  // timens_offsets describes the namespace of future children.
   struct stat next {};
   if (stat("/proc/self/ns/time_for_children", &next) != 0 ||
       own.st_ino != next.st_ino) {
@@ -45,8 +45,7 @@ std::string NameOfTimeNamespace() {
   return std::to_string(own.st_ino) + " " + offsets;
 }
 
-// A machine started anew has another boot id; a process in another time
-// namespace may read another time.
+// The clock changes with a reboot and may differ between time namespaces.
 std::string NameOfBootClock() {
   const std::string boot = WordsOf("/proc/sys/kernel/random/boot_id");
   const std::string space = NameOfTimeNamespace();

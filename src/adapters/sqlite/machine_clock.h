@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// MachineClock: a clock that all processes of a machine share, and what tells
-// it from all others.
+// MachineClock: a clock shared by all processes of a machine, with a name that
+// identifies it.
 //
 // Thread safety: thread-safe.
 
@@ -22,14 +22,14 @@ class TRIVET_EXPORT MachineClock {
  public:
   virtual ~MachineClock() = default;
 
-  // Times with the same name may be compared, whoever read them.
+  // Times from clocks with the same name are comparable, even across processes.
   virtual std::string name() const = 0;
 
-  // Since this clock began; also counts while the machine is suspended.
+  // Time since the clock's origin, including time spent suspended.
   virtual absl::Duration Now() const = 0;
 
-  // The machine's: since it was started, as this process's time namespace has
-  // it. Where that cannot be found out the name is one that nobody else has.
+  // Returns the boot clock of this process's time namespace. If that cannot be
+  // identified, the clock gets a unique name.
   static std::unique_ptr<MachineClock> New();
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SqliteFactory: opens a SqliteLockBackend with a clock of the tests' own.
+// SqliteFactory: lets tests open a SqliteLockBackend with their own clock.
 
 #ifndef TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_FACTORY_H_
 #define TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_FACTORY_H_

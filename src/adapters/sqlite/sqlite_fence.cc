@@ -36,13 +36,13 @@ absl::Status AdmitInSqlite(sqlite3* db, std::string_view resource,
                            FencingToken token) {
   if (sqlite3_get_autocommit(db) != 0) {
     return absl::FailedPreconditionError(
-        "AdmitInSqlite: no transaction is open, so nothing would tie the token "
-        "to what is written");
+        "AdmitInSqlite: no transaction is open; call it inside the transaction "
+        "that writes the data");
   }
   if (token.value > INT64_MAX) {
     return absl::InvalidArgumentError(
         absl::StrCat("AdmitInSqlite: the token is ", token.value,
-                     "; SQLite's integers end at ", INT64_MAX));
+                     "; the limit is ", INT64_MAX));
   }
   absl::Status made =
       Run(db,
@@ -60,7 +60,8 @@ absl::Status AdmitInSqlite(sqlite3* db, std::string_view resource,
     highest = FencingToken{static_cast<uint64_t>(row->Int(0)),
                            static_cast<uint64_t>(row->Int(1))};
     if (row->damaged()) {
-      return absl::DataLossError("AdmitInSqlite: trivet_fence holds no number");
+      return absl::DataLossError(
+          "AdmitInSqlite: trivet_fence has an invalid row");
     }
   }
   absl::Status checked = CheckFence(highest, token);

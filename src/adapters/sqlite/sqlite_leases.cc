@@ -22,8 +22,8 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Of locks whose rows another clock wrote, that somebody waits for.
-constexpr size_t kSightingsMax = 16384;
+// Limits how many rows from other clocks are watched at once.
+constexpr size_t kObservationsMax = 16384;
 
 int64_t ToInt(absl::Duration time) { return absl::ToInt64Nanoseconds(time); }
 
@@ -41,10 +41,11 @@ absl::StatusOr<LeaseRow> Read(Database* database, const std::string& lock) {
          columns.Int(4), columns.Bytes(5), columns.Int(6) != 0};
   if (columns.damaged() || row.token < 0 || row.version < 1 || row.ttl < 0 ||
       row.ttl > ToInt(kStoreTtlMax)) {
-    return absl::DataLossError("trivet_lease holds a row that is no lease");
+    return absl::DataLossError("trivet_lease has an invalid row");
   }
   if (row.token == INT64_MAX || row.version == INT64_MAX) {
-    return absl::DataLossError("a lock in trivet_lease has had its last token");
+    return absl::DataLossError(
+        "a lock in trivet_lease has reached the maximum token or version");
   }
   return row;
 }
@@ -71,42 +72,43 @@ absl::Status SqliteLeases::Open(Database* database) {
       /*format=*/1);
 }
 
-// What our clock wrote ends within its ttl. Whatever says otherwise was written
-// by another clock that had the same name.
-bool SqliteLeases::IsOfOurClock(const LeaseRow& row) const {
+// A row from this clock expires within its ttl. A later expiry must come from
+// another clock with the same name.
+bool SqliteLeases::UsesLocalClock(const LeaseRow& row) const {
   return row.clock == clock_name_ &&
          row.until <= ToInt(clock_->Now()) + row.ttl;
 }
 
 bool SqliteLeases::IsHeldBy(const LeaseRow& row,
                             const std::string& lease_id) const {
-  return row.lease_id == lease_id && IsOfOurClock(row) &&
+  return row.lease_id == lease_id && UsesLocalClock(row) &&
          ToInt(clock_->Now()) < row.until;
 }
 
-// Whether nobody holds the lock. The ttl of a row of another clock counts from
-// after the reading that first showed it: its holder's last request was there
-// before that.
+// Whether the lock is free. For a row from another clock, the ttl counts from
+// after the first read of this version. That is safe because the holder's last
+// request preceded the read.
 bool SqliteLeases::HasEnded(const std::string& lock, const LeaseRow& row) {
   const absl::Duration now = clock_->Now();
   if (row.lease_id.empty()) return true;
-  if (IsOfOurClock(row)) return row.until <= ToInt(now);
-  const auto seen = sightings_.find(lock);
-  if (seen != sightings_.end() && seen->second.version == row.version) {
+  if (UsesLocalClock(row)) return row.until <= ToInt(now);
+  const auto seen = observations_.find(lock);
+  if (seen != observations_.end() && seen->second.version == row.version) {
     return now - seen->second.since >= absl::Nanoseconds(row.ttl);
   }
-  if (seen == sightings_.end() && sightings_.size() >= kSightingsMax) {
-    // Has to be watched anew, if anybody still wants it.
-    sightings_.erase(std::min_element(sightings_.begin(), sightings_.end(),
-                                      [](const auto& a, const auto& b) {
-                                        return a.second.since < b.second.since;
-                                      }));
+  if (seen == observations_.end() && observations_.size() >= kObservationsMax) {
+    // Evict the oldest. Its ttl restarts if the lock is requested again.
+    observations_.erase(
+        std::min_element(observations_.begin(), observations_.end(),
+                         [](const auto& a, const auto& b) {
+                           return a.second.since < b.second.since;
+                         }));
   }
-  sightings_[lock] = {row.version, now};
+  observations_[lock] = {row.version, now};
   return false;
 }
 
-// Never shortens: what was promised is not taken back.
+// Never shortens a lease, because the holder relies on the earlier grant.
 absl::StatusOr<SqliteLeases::Grant> SqliteLeases::Extend(const LeaseKey& key,
                                                          LeaseRow row,
                                                          absl::Duration ttl) {
@@ -126,7 +128,7 @@ absl::StatusOr<SqliteLeases::Grant> SqliteLeases::Acquire(const LeaseKey& key,
   if (!IsHeldBy(*row, key.lease_id)) {
     if (!HasEnded(key.lock, *row)) return std::nullopt;
     if (row->has_waiters) {
-      const auto next = waiters_->NextInLine(
+      const auto next = waiters_->NextWaiter(
           key.lock, [&](const std::string& id) { return id == key.lease_id; });
       if (!next.ok()) return next.status();
       if (!next->empty() && *next != key.lease_id) return std::nullopt;
@@ -159,7 +161,7 @@ absl::StatusOr<bool> SqliteLeases::Release(const LeaseKey& key) {
     status = waiters_->Leave(key);
     if (status.ok() && (held || HasEnded(key.lock, *row))) {
       const auto none = [](const std::string&) { return false; };
-      status = waiters_->NextInLine(key.lock, none).status();
+      status = waiters_->NextWaiter(key.lock, none).status();
     }
   }
   if (!status.ok()) return status;
@@ -170,8 +172,8 @@ absl::StatusOr<std::optional<LeaseHolder>> SqliteLeases::Inspect(
     const LeaseKey& key) {
   const absl::StatusOr<LeaseRow> row = Read(database_, key.lock);
   if (!row.ok()) return row.status();
-  // Of another clock's nobody knows; here it may have ended.
-  const bool ended = IsOfOurClock(*row) && row->until <= ToInt(clock_->Now());
+  // The expiry of a row from another clock is unknown, so it counts as held.
+  const bool ended = UsesLocalClock(*row) && row->until <= ToInt(clock_->Now());
   if (row->lease_id.empty() || ended) return std::nullopt;
   auto found = database_->Run("SELECT owner FROM trivet_lease WHERE lock = ?1",
                               {key.lock});

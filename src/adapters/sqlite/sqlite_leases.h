@@ -25,14 +25,14 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// A lock's row. Whoever writes it raises `version`: a row with an equal version
-// has not been written since.
+// A lock's row. Every write increments `version`, so an equal version means an
+// unchanged row.
 struct LeaseRow {
   int64_t token = 0;  // Of the last grant.
   int64_t version = 0;
   std::string lease_id;  // Empty: free.
-  int64_t ttl = 0;       // In ns, as `until`, which is by the clock `clock`.
-  int64_t until = 0;
+  int64_t ttl = 0;       // In ns.
+  int64_t until = 0;     // In ns, on the clock named by `clock`.
   std::string clock;
   bool has_waiters = false;  // In trivet_waiter.
 };
@@ -41,7 +41,7 @@ class SqliteLeases {
  public:
   using Grant = std::optional<LeaseGrant>;
 
-  // Both must outlive it.
+  // `clock` and `waiters` must outlive this object.
   SqliteLeases(const MachineClock* clock, WaiterTable* waiters)
       : clock_(clock), waiters_(waiters) {}
 
@@ -58,14 +58,13 @@ class SqliteLeases {
   bool IsFree(const std::string& lock);
 
  private:
-  // A row of another clock, as it was first seen. Who writes one raises its
-  // version, so what was seen of an older one says nothing any more.
-  struct Sighting {
+  // When this process first read a given version of a row from another clock.
+  struct Observation {
     int64_t version;
     absl::Duration since;
   };
 
-  bool IsOfOurClock(const LeaseRow& row) const;
+  bool UsesLocalClock(const LeaseRow& row) const;
   bool IsHeldBy(const LeaseRow& row, const std::string& lease_id) const;
   bool HasEnded(const std::string& lock, const LeaseRow& row);
   absl::StatusOr<Grant> Extend(const LeaseKey& key, LeaseRow row,
@@ -75,7 +74,7 @@ class SqliteLeases {
   const std::string clock_name_ = clock_->name();
   WaiterTable* const waiters_;
   Database* database_ = nullptr;
-  std::map<std::string, Sighting> sightings_;
+  std::map<std::string, Observation> observations_;
 };
 
 }  // namespace internal

@@ -137,7 +137,7 @@ class SqliteLockBackend::Impl : public internal::ForkGuard {
   internal::SqliteWorker::Owner worker_;
   std::unique_ptr<internal::SqliteNotifications> notifications_;
 
-  // Of the worker's thread.
+  // Used only by the worker's thread.
   internal::WaiterTable waiters_{clock_.get()};
   internal::SqliteLeases leases_{clock_.get(), &waiters_};
   std::set<std::pair<std::string, std::string>> joining_;  // Lock, lease id.

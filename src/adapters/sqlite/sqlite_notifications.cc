@@ -74,11 +74,11 @@ bool SqliteNotifications::CheckLocks() {
   for (auto at = queues_.begin(); at != queues_.end();) {
     WaiterQueue& queue = at->second;
     if (leases_->IsFree(at->first)) {
-      const auto next = waiters_->NextInLine(
+      const auto next = waiters_->NextWaiter(
           at->first, [&](const std::string& id) { return queue.Contains(id); });
       if (!next.ok()) return false;
       if (next->empty()) {
-        queue.WakeFirst(&due_);  // Its place has expired.
+        queue.WakeFirst(&due_);  // Its queue entry has expired.
       } else if (queue.Contains(*next)) {
         due_.push_back(queue.Remove(*next));
       }

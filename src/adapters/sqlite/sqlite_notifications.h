@@ -51,7 +51,7 @@ class SqliteNotifications {
   SqliteWorker* const worker_;
   SqliteLeases* const leases_;
   WaiterTable* const waiters_;
-  ReleaseHints due_;  // Of the worker's thread; run after the commit.
+  ReleaseHints due_;  // For the worker's thread; run after the commit.
 
   absl::Mutex mu_;
   std::map<std::string, WaiterQueue> queues_ ABSL_GUARDED_BY(mu_);  // By lock.

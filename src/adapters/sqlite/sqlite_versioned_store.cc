@@ -36,7 +36,7 @@ absl::StatusOr<VersionedValue> ReadRegister(Database* database,
   value.version = static_cast<uint64_t>(row->Int(0));
   value.value = row->Bytes(1);
   if (row->damaged() || value.version == 0 || value.version > INT64_MAX) {
-    return absl::DataLossError("trivet_register holds what is no register");
+    return absl::DataLossError("trivet_register has an invalid row");
   }
   return value;
 }
@@ -52,7 +52,8 @@ absl::StatusOr<uint64_t> Write(Database* database, const std::string& key,
                                            held->version));
   }
   if (held->version == INT64_MAX) {
-    return absl::OutOfRangeError("the register has had its last version");
+    return absl::OutOfRangeError(
+        "the register has reached the maximum version");
   }
   const uint64_t version = held->version + 1;
   absl::Status written =

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The tables of trivet in a database, which may hold others too.
+// Creates and versions trivet's tables. The database may hold other tables too.
 
 #ifndef TRIVET_SRC_ADAPTERS_SQLITE_TABLES_H_
 #define TRIVET_SRC_ADAPTERS_SQLITE_TABLES_H_
@@ -16,8 +16,8 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// Makes the table `name` as `columns` says, unless it is there in this format.
-// kUnimplemented: it is there in another, which a newer trivet knows.
+// Creates the table `name` with `columns`, unless it exists in this `format`.
+// kUnimplemented: it exists in another format, from a newer version of trivet.
 absl::Status MakeTable(Database* database, std::string_view name,
                        std::string_view columns, int64_t format);
 

@@ -80,8 +80,8 @@ void WaitFile::Wait(absl::Duration timeout) {
   if (syscall(SYS_futex, counters_ + CounterOffset(slot_), FUTEX_WAIT, seen_,
               &span, nullptr, 0) != 0 &&
       errno != EAGAIN && errno != ETIMEDOUT) {
-    ppoll(nullptr, 0, &span,
-          nullptr);  // A truncated file must not cause a spin.
+    // A truncated file must not cause a spin.
+    ppoll(nullptr, 0, &span, nullptr);
   }
   seen_ = Counter(slot_);
 }

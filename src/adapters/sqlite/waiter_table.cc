@@ -58,7 +58,7 @@ absl::Status WaiterTable::Leave(const LeaseKey& key) {
       .status();
 }
 
-absl::StatusOr<std::string> WaiterTable::NextInLine(
+absl::StatusOr<std::string> WaiterTable::NextWaiter(
     const std::string& lock,
     absl::FunctionRef<bool(const std::string&)> is_present) {
   const int64_t now = absl::ToInt64Nanoseconds(clock_.Now());

@@ -44,11 +44,11 @@ class WaiterTable {
 
   // Returns the lease id that may take the free `lock`; "" if any may. A waiter
   // for which `is_present` holds is neither passed over nor woken.
-  absl::StatusOr<std::string> NextInLine(
+  absl::StatusOr<std::string> NextWaiter(
       const std::string& lock,
       absl::FunctionRef<bool(const std::string&)> is_present);
 
-  // Wakes the processes whose turn NextInLine has begun. Call after the commit.
+  // Wakes the processes that NextWaiter gave a turn. Call after the commit.
   void WakeProcesses();
 
   WaitFile& file() { return *file_; }

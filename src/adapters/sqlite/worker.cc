@@ -28,8 +28,8 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// So that a transaction keeps others waiting for a moment only.
-constexpr size_t kAsksMax = 256;
+// Keeps transactions short, because they block other processes.
+constexpr size_t kRequestsPerBatchMax = 256;
 
 absl::Status Check(const std::string& path, const SqliteOptions& options) {
   if (path.empty() || path == ":memory:" || absl::StartsWith(path, "file:") ||
@@ -50,15 +50,15 @@ SqliteWorker::SqliteWorker(absl::Duration busy_timeout)
 absl::StatusOr<SqliteWorker::Owner> SqliteWorker::Open(
     const std::string& path, const SqliteOptions& options,
     absl::FunctionRef<absl::Status(Database* database)> prepare) {
-  absl::Status sound = Check(path, options);
-  if (!sound.ok()) return sound;
+  absl::Status status = Check(path, options);
+  if (!status.ok()) return status;
   Owner worker(new SqliteWorker(options.busy_timeout));
   if (const auto warning = NetworkFileSystemWarning(path)) {
     if (options.strict) return absl::InvalidArgumentError(*warning);
     worker->warnings_.push_back(*warning);
   }
   auto database = Database::Open(path, [self = worker.get()](int times) {
-    return self->WaitForOthers(times);
+    return self->HandleBusy(times);
   });
   if (!database.ok()) return database.status();
   worker->database_ = *std::move(database);
@@ -85,16 +85,16 @@ void SqliteWorker::Stop() {
   thread_.Join();
 }
 
-void SqliteWorker::Push(Ask ask) {
-  if (IsForked()) return std::move(ask.tell)(CheckNotForked());
+void SqliteWorker::Push(Request request) {
+  if (IsForked()) return std::move(request.done)(CheckNotForked());
   const MutexLock lock(&mu_);
-  queue_.push_back(std::move(ask));
+  queue_.push_back(std::move(request));
   wake_.Signal();
 }
 
-// Called by SQLite, again and again, while another process writes. SQLite tells
-// nobody when that is over.
-bool SqliteWorker::WaitForOthers(int times) {
+// The busy handler. It polls, because SQLite does not signal when another
+// process releases the write lock.
+bool SqliteWorker::HandleBusy(int times) {
   if (times == 0) waited_ = absl::ZeroDuration();
   const absl::Duration wait = std::min(
       absl::Milliseconds(1 << std::min(times, 3)), busy_timeout_ - waited_);
@@ -107,59 +107,60 @@ bool SqliteWorker::WaitForOthers(int times) {
 
 void SqliteWorker::Work() {
   while (true) {
-    std::vector<Ask> asks;
+    std::vector<Request> batch;
     {
       const MutexLock lock(&mu_);
       while (queue_.empty() && !closing_) wake_.Wait(&mu_);
       if (queue_.empty()) return;
-      if (queue_.size() <= kAsksMax) {
-        asks.swap(queue_);
+      if (queue_.size() <= kRequestsPerBatchMax) {
+        batch.swap(queue_);
       } else {
-        const auto end = queue_.begin() + kAsksMax;
-        asks.assign(std::make_move_iterator(queue_.begin()),
-                    std::make_move_iterator(end));
+        const auto end = queue_.begin() + kRequestsPerBatchMax;
+        batch.assign(std::make_move_iterator(queue_.begin()),
+                     std::make_move_iterator(end));
         queue_.erase(queue_.begin(), end);
       }
     }
-    Do(&asks);
+    RunBatch(&batch);
   }
 }
 
-// Together, if SQLite does all that is asked of it. Otherwise nothing has
-// happened, and each is tried alone, until it fails to begin or to end: where
-// the end fails nobody knows what has happened.
-void SqliteWorker::Do(std::vector<Ask>* asks) {
+// Runs all requests in one transaction. If a statement fails, the batch is
+// rolled back and each request is retried alone. If BEGIN or COMMIT fails, the
+// remaining requests fail with that error. A failed COMMIT is not retried,
+// because its outcome is unknown.
+void SqliteWorker::RunBatch(std::vector<Request>* batch) {
   bool durable = false;
-  for (const Ask& ask : *asks) durable = durable || ask.durable;
-  bool acted = true;
-  const auto act = [&](Ask& ask) {
-    ask.act(database_.get());
-    acted = database_->error().ok();
+  for (const Request& request : *batch) durable = durable || request.durable;
+  bool statements_ok = true;
+  const auto operation = [&](Request& request) {
+    request.operation(database_.get());
+    statements_ok = database_->error().ok();
     return database_->error();
   };
   absl::Status status = Transact(durable, [&] {
-    for (Ask& ask : *asks) {
-      absl::Status done = act(ask);
-      if (!done.ok()) return done;
+    for (Request& request : *batch) {
+      absl::Status result = operation(request);
+      if (!result.ok()) return result;
     }
     return absl::OkStatus();
   });
-  bool alone = !acted && asks->size() > 1;
-  for (Ask& ask : *asks) {
+  bool alone = !statements_ok && batch->size() > 1;
+  for (Request& request : *batch) {
     if (alone) {
-      acted = true;
-      status = Transact(ask.durable, [&] { return act(ask); });
-      alone = status.ok() || !acted;
+      statements_ok = true;
+      status = Transact(request.durable, [&] { return operation(request); });
+      alone = status.ok() || !statements_ok;
     }
-    std::move(ask.tell)(status);
+    std::move(request.done)(status);
   }
 }
 
-absl::Status SqliteWorker::Transact(bool durable,
-                                    absl::FunctionRef<absl::Status()> act) {
+absl::Status SqliteWorker::Transact(
+    bool durable, absl::FunctionRef<absl::Status()> operation) {
   absl::Status status = database_->Begin(durable);
   if (!status.ok()) return status;
-  status = act();
+  status = operation();
   if (status.ok()) status = database_->Commit();
   if (!status.ok()) database_->Rollback();
   return status;

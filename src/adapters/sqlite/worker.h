@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SqliteWorker: the thread that has a database to itself. Whatever was asked
-// while it wrote becomes one transaction, so a hundred who ask at once wait for
-// the disk once.
+// SqliteWorker: the thread that owns a database connection. Requests that
+// arrive during a transaction are batched into the next one and share its sync.
 //
-//   any thread --Add--> queue --all of it--> BEGIN, each act, COMMIT --> tell
+//   any thread --Add--> queue --> BEGIN, each operation, COMMIT --> callbacks
 //
 // Thread safety: thread-safe.
 
@@ -35,68 +34,69 @@ namespace internal {
 
 class SqliteWorker : public ForkGuard {
  public:
-  // In a forked child the worker is its parent's, and left alone.
+  // Leaks the worker in a forked child, where its thread does not exist.
   struct Delete {
     void operator()(SqliteWorker* worker) const;
   };
   using Owner = std::unique_ptr<SqliteWorker, Delete>;
 
-  // `prepare` makes the tables, inside a transaction.
+  // `prepare` creates the tables, inside a transaction.
   static absl::StatusOr<Owner> Open(
       const std::string& path, const SqliteOptions& options,
       absl::FunctionRef<absl::Status(Database* database)> prepare);
 
-  // Does what was asked; waits for no other process any more.
-  // REQUIRES: not called by `tell`.
+  // Completes the queued requests without waiting for other processes, and
+  // joins the thread. REQUIRES: not called from a callback.
   void Stop();
   ~SqliteWorker() { Stop(); }
 
   // See LockBackend::SafetyWarnings.
   const std::vector<std::string>& warnings() const { return warnings_; }
 
-  // Asks for what `act` answers, a StatusOr<T>(Database*), inside a
-  // transaction; again, if that came to nothing. An error of SQLite's own ends
-  // the transaction; any other is an answer as good as a value. `done` is
-  // called when what was done is committed; `durable`: when it survives a loss
-  // of power.
-  template <typename T, typename Act>
-  void Add(bool durable, Act act,
+  // Runs `operation`, a StatusOr<T>(Database*), inside a transaction. It may
+  // run again if its batch is rolled back. A SQLite error aborts the
+  // transaction; any other error is just the operation's result. `done` gets
+  // the result after the commit. If `durable`, that commit survives a power
+  // loss.
+  template <typename T, typename Operation>
+  void Add(bool durable, Operation operation,
            absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
-    auto answer = std::make_shared<absl::StatusOr<T>>();
+    auto result = std::make_shared<absl::StatusOr<T>>();
     Push({durable,
-          [answer, act = std::move(act)](Database* database) {
-            *answer = act(database);
+          [result, operation = std::move(operation)](Database* database) {
+            *result = operation(database);
           },
-          [answer, done = std::move(done)](absl::Status status) mutable {
-            if (!status.ok()) *answer = std::move(status);
-            std::move(done)(std::move(*answer));
+          [result, done = std::move(done)](absl::Status status) mutable {
+            if (!status.ok()) *result = std::move(status);
+            std::move(done)(std::move(*result));
           }});
   }
 
  private:
-  struct Ask {
+  struct Request {
     bool durable;
-    absl::AnyInvocable<void(Database* database)> act;
-    absl::AnyInvocable<void(absl::Status) &&> tell;
+    absl::AnyInvocable<void(Database* database)> operation;
+    absl::AnyInvocable<void(absl::Status) &&> done;
   };
 
   explicit SqliteWorker(absl::Duration busy_timeout);
-  void Push(Ask ask);
-  bool WaitForOthers(int times);
+  void Push(Request request);
+  bool HandleBusy(int times);
   void Work();
-  void Do(std::vector<Ask>* asks);
-  absl::Status Transact(bool durable, absl::FunctionRef<absl::Status()> act);
+  void RunBatch(std::vector<Request>* batch);
+  absl::Status Transact(bool durable,
+                        absl::FunctionRef<absl::Status()> operation);
 
   const absl::Duration busy_timeout_;
-  absl::Duration waited_;  // For another process, so far.
+  absl::Duration waited_;  // In the current busy wait.
   std::unique_ptr<Database> database_;
   std::vector<std::string> warnings_;
   BackgroundThread thread_;
 
   absl::Mutex mu_;
-  absl::CondVar wake_;    // There is something to do, or no more.
-  absl::CondVar closed_;  // closing_ is true now.
-  std::vector<Ask> queue_ ABSL_GUARDED_BY(mu_);
+  absl::CondVar wake_;    // A request was queued, or closing_ was set.
+  absl::CondVar closed_;  // closing_ was set.
+  std::vector<Request> queue_ ABSL_GUARDED_BY(mu_);
   bool closing_ ABSL_GUARDED_BY(mu_) = false;
 };
 

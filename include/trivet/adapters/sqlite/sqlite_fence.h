@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AdmitInSqlite: the resource's side of fencing, for what is protected by a
-// lock and kept in a SQLite database. FencingGate in SQL: the highest token
-// stands in the database that it guards and changes in the same transaction.
+// AdmitInSqlite: checks fencing tokens for data stored in SQLite. It is
+// FencingGate in SQL. The highest token is stored in the same database as the
+// data it protects, and is updated in the same transaction.
 //
 //   BEGIN IMMEDIATE;                         -- your connection
 //   AdmitInSqlite(db, "report", token)       -- refused: ROLLBACK
 //   UPDATE report SET ...;
 //   COMMIT;
 //
-// Any lock backend's tokens will do. Programs in other languages do the same by
-// these statements; they are admitted if the second one changes a row. The CAST
-// is needed: to SQLite a resource bound as text is another one than the same
-// bytes bound as a blob:
+// Tokens from any lock backend work. Programs in other languages can run the
+// statements below instead. The token is admitted if the second one changes a
+// row. The CAST is needed because SQLite treats a text and a blob with the same
+// bytes as different keys.
 //
 //   CREATE TABLE IF NOT EXISTS trivet_fence (resource BLOB PRIMARY KEY,
 //     generation INTEGER NOT NULL, token INTEGER NOT NULL) WITHOUT ROWID;
@@ -21,7 +21,7 @@
 //     ON CONFLICT (resource) DO UPDATE SET token = excluded.token
 //     WHERE generation = excluded.generation AND token <= excluded.token;
 //
-// Thread safety: that of the connection.
+// Thread safety: the same as for the connection.
 
 #ifndef TRIVET_ADAPTERS_SQLITE_SQLITE_FENCE_H_
 #define TRIVET_ADAPTERS_SQLITE_SQLITE_FENCE_H_
@@ -37,10 +37,13 @@ struct sqlite3;  // SQLite's own name for a connection.
 namespace trivet {
 inline namespace v0_1 {
 
-// Admits `token` to `resource`, any name, if the transaction that `db` has open
-// is committed. Errors as CheckFence; kInvalidArgument also for a token above
-// 2^63 - 1; kFailedPrecondition also where no transaction is open; and what
-// SQLite says. After any error: roll back.
+// Admits `token` to `resource`, which may be any name. Takes effect when the
+// open transaction on `db` commits. Creates the table if it is missing.
+//
+// Returns the errors of CheckFence, errors from SQLite, and:
+//   kInvalidArgument     The token exceeds 2^63 - 1.
+//   kFailedPrecondition  No transaction is open.
+// Roll back after any error.
 TRIVET_EXPORT absl::Status AdmitInSqlite(sqlite3* db, std::string_view resource,
                                          FencingToken token);
 

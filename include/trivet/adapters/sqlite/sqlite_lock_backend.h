@@ -12,41 +12,46 @@
 //               +--> locks.db: a row for each lock (holder, token, end)
 //   process B --+
 //
-// A lease ends by the machine's clock since it started, which no one can set
-// and which counts while the machine is suspended. Each row names the clock it
-// was written by: this start of this machine, and its time namespace. Where
-// that is another, because the machine was started anew or the file is shared
-// between containers with clocks of their own, no times are compared: the lock
-// is taken over after its row was seen unchanged for the whole ttl in it.
+// Leases expire by the time since boot, which cannot be set and keeps counting
+// while the machine is suspended. Each row identifies the clock that wrote it
+// by boot id and time namespace. The clock differs after a reboot, or between
+// containers with their own time namespaces. In that case times are not
+// compared: a contender takes over after it has seen the row unchanged for the
+// row's full ttl.
 //
-// A grant is on disk before it is told, and a lock's row is never deleted, so
-// tokens rise through crashes and losses of power: kMonotonic. They begin anew
-// in a new file: do not delete the file while one of its tokens may be in use.
+// Fence strength: kMonotonic. A grant is reported only after it is on disk, and
+// a lock's row is never deleted, so tokens keep increasing across crashes and
+// power losses. A new file restarts the tokens, so do not delete the file while
+// one of its tokens may be in use.
 //
-// The file is a SQLite database in WAL mode. It must be on a disk of this
-// machine, not on a network file system, where WAL does not work, and have one
-// name only: no hard links, and containers share its folder, never the file
-// alone. Other tables may be in it. Whoever may write the file may take any
-// lease in it.
+// The file is a SQLite database in WAL mode and may contain other tables. It
+// must be on a local disk, because WAL does not work on a network file system.
+// It must have only one name: create no hard links, and give containers its
+// folder, never the file alone. Any process that can write the file can take
+// any lease in it.
 //
 // Waiters are served in order and notified of a release. A waiter that leaves a
 // free lock untaken for 500 ms is passed over until it asks again. Concurrent
 // requests share one transaction.
 //
-// Errors: kInvalidArgument (a name or a ttl is out of bounds), kUnavailable
-// (another process wrote for longer than busy_timeout; the disk did not
-// answer), kResourceExhausted (the disk is full), kPermissionDenied (the file
-// may not be written), kDataLoss (it is damaged, or was moved or deleted while
-// it was open: open it anew), kFailedPrecondition (in a forked child).
+// Errors:
+//   kInvalidArgument     A name or ttl is out of range.
+//   kUnavailable         Another process held the write lock for longer than
+//                        busy_timeout, or an I/O error occurred.
+//   kResourceExhausted   The disk is full.
+//   kPermissionDenied    The file is not writable.
+//   kDataLoss            The file is corrupt, or it was moved or deleted while
+//                        open and must be reopened.
+//   kFailedPrecondition  The call was made in a forked child.
 //
-// A database that is open must not be opened in a forked child, by nobody and
-// not by SQLite alone either, which would there take its parent's locks for its
-// own and destroy the file. Open refuses that, for any file, as far as trivet's
-// own connections are concerned. Start the child by exec, or fork first.
+// A forked child must not open a database that was open at the fork, either
+// through trivet or through SQLite directly. SQLite would treat the parent's
+// file locks as the child's and corrupt the file. Open fails for every file if
+// trivet had a database open at the fork, but it cannot detect other
+// connections. Call exec in the child, or fork before opening.
 //
-// Thread safety: thread-safe. Callbacks run on a thread of the backend's own,
-// or inside the call, with no lock held; they must not block and must not
-// destroy the backend.
+// Thread safety: thread-safe. Callbacks run on the backend's thread or inside
+// the call, with no mutex held. They must not block or destroy the backend.
 
 #ifndef TRIVET_ADAPTERS_SQLITE_SQLITE_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_SQLITE_SQLITE_LOCK_BACKEND_H_
@@ -73,17 +78,19 @@ class SqliteFactory;
 
 class TRIVET_EXPORT SqliteLockBackend : public LockBackend {
  public:
-  // Opens the database at `path`, or makes it; its folder must be there.
-  // kInvalidArgument: the path is empty or names a database in memory, or an
-  // option is out of bounds. kUnimplemented: a newer trivet has written it.
-  // kNotFound: the folder is missing. kPermissionDenied: the file or its folder
-  // is not writable. Others as above.
+  // Opens the database at `path`, creating it if it is missing. Fails with the
+  // errors above, and:
+  //   kInvalidArgument   The path is empty, a "file:" URI or ":memory:", or an
+  //                      option is out of range.
+  //   kUnimplemented     A newer version of trivet wrote the file.
+  //   kNotFound          The folder does not exist.
+  //   kPermissionDenied  The file or its folder is not writable.
   static absl::StatusOr<std::unique_ptr<SqliteLockBackend>> Open(
       const std::string& path, SqliteOptions options = {});
 
-  // Does what was asked for, but waits for no other process: such an operation
-  // is answered with kUnavailable.
-  // REQUIRES: not called by one of its own callbacks.
+  // Completes the pending requests. A request that would have to wait for
+  // another process fails with kUnavailable.
+  // REQUIRES: not called from one of the backend's callbacks.
   ~SqliteLockBackend() override;
 
   LockBackendTraits Traits() const override;

@@ -11,13 +11,13 @@ namespace trivet {
 inline namespace v0_1 {
 
 struct SqliteOptions {
-  // How long to wait for another process that writes, before an operation fails
-  // with kUnavailable. In 1 ms..1 min. Leases should last several times as
-  // long.
+  // How long an operation waits for another process's write lock before it
+  // fails with kUnavailable. 1 ms to 1 min. Use a ttl of several times this
+  // value.
   absl::Duration busy_timeout = absl::Seconds(1);
 
-  // If the file is on a network file system, Open fails with kInvalidArgument
-  // instead of leaving it to SafetyWarnings().
+  // If true, Open fails with kInvalidArgument when the file is on a network
+  // file system. If false, SafetyWarnings() reports the risk.
   bool strict = false;
 };
 

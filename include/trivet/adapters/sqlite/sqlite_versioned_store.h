@@ -7,9 +7,11 @@
 //       SqliteVersionedStore::Open("/var/lib/shop/registers.db");
 //   CasLockBackend backend(&executor, store->get());
 //
-// For locks alone take SqliteLockBackend, which knows the machine's clock and
-// so takes over at once what has run out. What was written is on disk before it
-// is told. File, errors and threads as sqlite_lock_backend.h says.
+// If you only need locks, prefer SqliteLockBackend. It uses the machine's
+// clock, so it can take over an expired lease immediately.
+//
+// A write is reported only after it is on disk. See sqlite_lock_backend.h for
+// the file's requirements, errors and thread safety.
 
 #ifndef TRIVET_ADAPTERS_SQLITE_SQLITE_VERSIONED_STORE_H_
 #define TRIVET_ADAPTERS_SQLITE_SQLITE_VERSIONED_STORE_H_
@@ -30,15 +32,16 @@ inline namespace v0_1 {
 
 class TRIVET_EXPORT SqliteVersionedStore : public VersionedStore {
  public:
-  // In bytes. More is kInvalidArgument, and nothing is written.
+  // In bytes. A larger key or value fails with kInvalidArgument, and nothing is
+  // written.
   static constexpr size_t kKeySizeMax = size_t{4} << 10;
   static constexpr size_t kValueSizeMax = size_t{256} << 10;
 
-  // As SqliteLockBackend::Open.
+  // Behaves like SqliteLockBackend::Open.
   static absl::StatusOr<std::unique_ptr<SqliteVersionedStore>> Open(
       const std::string& path, SqliteOptions options = {});
 
-  // As ~SqliteLockBackend.
+  // Behaves like ~SqliteLockBackend.
   ~SqliteVersionedStore() override;
 
   void Get(std::string key, Done<VersionedValue> done) override;
