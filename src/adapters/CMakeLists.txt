@@ -16,8 +16,8 @@ set(net_sources ../net/dialer.cc ../net/endpoint.cc ../net/name_lookup.cc
                 ../net/poll_loop.cc ../net/socket.cc)
 
 # trivet_client_adapter(NAME TARGETS DEBIAN)
-# An adapter of the lock module that stands on a client library: TARGETS, which
-# Debian's package DEBIAN has.
+# Adds a lock adapter if its client library is available. TARGETS are the
+# library's CMake targets; DEBIAN lists the packages that provide them.
 function(trivet_client_adapter name targets debian)
   string(TOUPPER ${name} NAME)
   set(with ${TRIVET_WITH_${NAME}})
@@ -34,7 +34,7 @@ function(trivet_client_adapter name targets debian)
     set(reason "configure trivet with -DTRIVET_WITH_${NAME}=ON")
   elseif(missing)
     set(reason "install its client library (Debian: ${debian}) and configure "
-               "trivet anew")
+               "trivet again")
     list(JOIN reason "" reason)
   endif()
   if(NOT reason)
@@ -55,7 +55,7 @@ endfunction()
 
 trivet_client_adapter(sqlite SQLite3::SQLite3 libsqlite3-dev)
 trivet_client_adapter(redis hiredis::hiredis libhiredis-dev)
-trivet_client_adapter(zookeeper "" "")  # It speaks for itself.
+trivet_client_adapter(zookeeper "" "")  # Needs no client library.
 trivet_client_adapter(etcd "gRPC::grpc++;protobuf::protoc"
                       "libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc")
 trivet_client_adapter(postgres PostgreSQL::PostgreSQL libpq-dev)
@@ -65,7 +65,7 @@ else()
   trivet_not_built(backends adapters/backends
                    "configure trivet with lock in -DTRIVET_MODULES")
 endif()
-# Nobody compiles all of it in.
+# Without a network store, no target compiles net/.
 if(NOT TARGET trivet_redis AND NOT TARGET trivet_zookeeper
    AND NOT TARGET trivet_etcd AND NOT TARGET trivet_postgres)
   set_property(GLOBAL APPEND PROPERTY TRIVET_ROOMS_LEFT_OUT

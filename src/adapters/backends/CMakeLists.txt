@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Stands on every other backend that is built.
+# Links every store adapter that is built.
 set(stores memory)
 set(definitions "")
 foreach(store sqlite redis zookeeper etcd postgres)

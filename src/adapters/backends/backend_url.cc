@@ -23,8 +23,8 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Takes what stands before the first of `ends` off `text`; if there is none,
-// all of it.
+// Removes and returns the prefix of `text` before the first of `ends`, or all
+// of `text` if it contains none of them.
 std::string_view TakeUntil(std::string_view* text, std::string_view ends) {
   const std::string_view taken = text->substr(0, text->find_first_of(ends));
   text->remove_prefix(taken.size());
@@ -39,12 +39,13 @@ absl::StatusOr<std::string> Decoded(std::string_view text) {
       continue;
     }
     const std::string_view digits = text.substr(i + 1, 2);
-    const bool sound =
+    const bool valid =
         digits.size() == 2 &&
         std::all_of(digits.begin(), digits.end(),
                     [](unsigned char c) { return absl::ascii_isxdigit(c); });
-    if (!sound) {
-      return WrongUrl("has a % without two hexadecimal digits behind it");
+    if (!valid) {
+      return UrlError(
+          "has a % without two hexadecimal digits; write a literal % as %25");
     }
     bytes += static_cast<char>(std::stoi(std::string(digits), nullptr, 16));
     i += 2;
@@ -68,11 +69,11 @@ bool IsScheme(std::string_view text) {
          });
 }
 
-// Does not show them: who has forgotten the host has written a password there.
+// The error does not show the port. If the host was left out, it is a password.
 absl::Status CheckPorts(std::string_view servers) {
   const std::vector<std::string> all = absl::StrSplit(Sv(servers), ',');
   for (const std::string& server : all) {
-    // Of "[::1]:80" what stands behind the address.
+    // Skip the colons of an IPv6 address, as in "[::1]:80".
     const size_t address_end = server[0] == '[' ? server.find(']') : 0;
     const size_t colon = server.find(':', address_end);
     const std::string port =
@@ -81,46 +82,46 @@ absl::Status CheckPorts(std::string_view servers) {
     if (port.empty()) continue;
     if (port.find_first_not_of("0123456789") != std::string::npos ||
         !absl::SimpleAtoi(port, &number) || number < 1 || number > 65535) {
-      return WrongUrl("has a port that is no number in 1..65535");
+      return UrlError("has an invalid port; use a number in 1..65535");
     }
   }
   return absl::OkStatus();
 }
 
-// "USER:PASSWORD@HOST:PORT", and "[::1]" for a host.
+// Parses "USER:PASSWORD@HOST:PORT". HOST may be in brackets, as in "[::1]".
 absl::Status ParseAuthority(std::string_view text, BackendUrl* url) {
-  absl::Status sound;
+  absl::Status status;
   const size_t at = text.rfind('@');
   if (at != std::string_view::npos) {
     std::string_view user = text.substr(0, at);
     text.remove_prefix(at + 1);
-    sound.Update(DecodeInto(TakeUntil(&user, ":"), &url->user));
+    status.Update(DecodeInto(TakeUntil(&user, ":"), &url->user));
     if (!user.empty()) {
-      sound.Update(DecodeInto(user.substr(1), &url->password));
+      status.Update(DecodeInto(user.substr(1), &url->password));
     }
   }
   url->servers = std::string(text);
-  sound.Update(CheckPorts(text));
+  status.Update(CheckPorts(text));
   size_t colon = text.rfind(':');
   if (!text.empty() && text[0] == '[') {
     const size_t end = text.find(']');
     if (end == std::string_view::npos)
-      return WrongUrl("has a '[' without a ']'");
-    sound.Update(DecodeInto(text.substr(1, end - 1), &url->host));
+      return UrlError("has a '[' without a ']'");
+    status.Update(DecodeInto(text.substr(1, end - 1), &url->host));
     text.remove_prefix(end + 1);
     if (!text.empty() && text[0] != ':' && text[0] != ',') {
-      return WrongUrl("has something behind its ']' that is no port");
+      return UrlError("has text after ']' that is not a port");
     }
     colon = text.empty() ? std::string_view::npos : 0;
   } else {
     const std::string_view first = text.substr(0, text.find(','));
     if (std::count(first.begin(), first.end(), ':') > 1) {
-      return WrongUrl("has an address with ':' that does not stand in '[]'");
+      return UrlError("has a ':' in its host; put an IPv6 address in '[]'");
     }
-    sound.Update(DecodeInto(text.substr(0, colon), &url->host));
+    status.Update(DecodeInto(text.substr(0, colon), &url->host));
   }
   if (colon != std::string_view::npos) url->port = text.substr(colon + 1);
-  return sound;
+  return status;
 }
 
 absl::Status ParseOptions(std::string_view text, BackendUrl* url) {
@@ -129,16 +130,16 @@ absl::Status ParseOptions(std::string_view text, BackendUrl* url) {
     std::string_view option = TakeUntil(&text, "&");
     std::string name;
     std::string value;
-    absl::Status sound = DecodeInto(TakeUntil(&option, "="), &name);
-    if (option.empty()) return WrongUrl("has an option without '='");
-    sound.Update(DecodeInto(option.substr(1), &value));
-    if (!sound.ok()) return sound;
+    absl::Status status = DecodeInto(TakeUntil(&option, "="), &name);
+    if (option.empty()) return UrlError("has an option without '='");
+    status.Update(DecodeInto(option.substr(1), &value));
+    if (!status.ok()) return status;
     if (value.empty()) {
-      return WrongUrl(
+      return UrlError(
           absl::StrCat("has the option ", Quoted(name), " without a value"));
     }
     if (!url->options.emplace(name, value).second) {
-      return WrongUrl(absl::StrCat("has the option ", Quoted(name), " twice"));
+      return UrlError(absl::StrCat("has the option ", Quoted(name), " twice"));
     }
   }
   return absl::OkStatus();
@@ -146,7 +147,7 @@ absl::Status ParseOptions(std::string_view text, BackendUrl* url) {
 
 }  // namespace
 
-absl::Status WrongUrl(std::string_view what) {
+absl::Status UrlError(std::string_view what) {
   return absl::InvalidArgumentError(
       absl::StrCat("the backend's URL ", Sv(what)));
 }
@@ -155,28 +156,30 @@ absl::StatusOr<BackendUrl> ParseBackendUrl(std::string_view text) {
   BackendUrl url;
   const std::string_view scheme = TakeUntil(&text, ":");
   if (!IsScheme(scheme) || text.empty()) {
-    return WrongUrl("does not begin with the name of a store and ':'");
+    return UrlError("does not begin with the name of a store and ':'");
   }
   url.scheme = absl::AsciiStrToLower(Sv(scheme));
   text.remove_prefix(1);
-  absl::Status sound;
+  absl::Status status;
   if (text.substr(0, 2) == "//") {
     text.remove_prefix(2);
     const std::string_view authority = TakeUntil(&text, "/?");
-    // Then what was taken for a host or an option is a part of a password.
+    // The apparent host or options may be part of an unescaped password, which
+    // later errors would show.
     if (!authority.empty() && text.find('@') != text.npos) {
-      return WrongUrl(
-          "has an '@' behind its server: there it is %40, and in a password a "
-          "'/' is %2F and a '?' is %3F");
+      return UrlError(
+          "has an '@' after its server; write it as %40, or in a password "
+          "write "
+          "'/' as %2F and '?' as %3F");
     }
-    sound.Update(ParseAuthority(authority, &url));
+    status.Update(ParseAuthority(authority, &url));
   }
   if (!text.empty() && text[0] != '/' && text[0] != '?') {
-    return WrongUrl("has neither '//' nor a path from the root behind its ':'");
+    return UrlError("needs '//' or an absolute path after its ':'");
   }
-  sound.Update(DecodeInto(TakeUntil(&text, "?"), &url.path));
-  sound.Update(ParseOptions(text, &url));
-  if (!sound.ok()) return sound;
+  status.Update(DecodeInto(TakeUntil(&text, "?"), &url.path));
+  status.Update(ParseOptions(text, &url));
+  if (!status.ok()) return status;
   return url;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The URL of a lock backend, taken apart.
+// BackendUrl: the parsed URL of a lock backend.
 
 #ifndef TRIVET_SRC_ADAPTERS_BACKENDS_BACKEND_URL_H_
 #define TRIVET_SRC_ADAPTERS_BACKENDS_BACKEND_URL_H_
@@ -17,15 +17,15 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// The parts of a URL, decoded; what is not there is empty. RFC 3986.
+// The percent-decoded parts of a URL (RFC 3986). A missing part is empty.
 struct BackendUrl {
   std::string scheme;
   std::string user;
   std::string password;
   std::string host;
   std::string port;
-  std::string servers;  // Both as they stand there: it may be several.
-  std::string path;     // With its first '/'.
+  std::string servers;  // All hosts and ports, not decoded.
+  std::string path;     // Includes the leading '/'.
   std::map<std::string, std::string> options;
 
   std::string Option(const std::string& name) const {  // Or empty.
@@ -34,14 +34,14 @@ struct BackendUrl {
   }
 };
 
-// kInvalidArgument: it is no URL.
+// kInvalidArgument: `text` is malformed.
 TRIVET_EXPORT absl::StatusOr<BackendUrl> ParseBackendUrl(std::string_view text);
 
 // The syntax of every store's URL, for --help.
 TRIVET_EXPORT std::string BackendUrlHelp();
 
-// "the backend's URL ..."
-absl::Status WrongUrl(std::string_view what);
+// Returns kInvalidArgument with the message "the backend's URL " + `what`.
+absl::Status UrlError(std::string_view what);
 
 }  // namespace internal
 }  // namespace v0_1

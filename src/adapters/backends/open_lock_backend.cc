@@ -53,30 +53,31 @@ namespace {
 using internal::BackendUrl;
 using internal::Quoted;
 using internal::Sv;
-using internal::WrongUrl;
+using internal::UrlError;
 using Backend = absl::StatusOr<std::unique_ptr<LockBackend>>;
 
 // Which parts a store's URL may have, besides a path and options.
 enum class Has { kNoServer, kOneServer, kServers };
 
-// Whether nothing but these parts stands in `url`.
-absl::Status HasOnly(const BackendUrl& url, Has has,
-                     std::initializer_list<std::string_view> options) {
+// Fails if `url` has a server or an option that the store does not support.
+absl::Status CheckUrlParts(const BackendUrl& url, Has has,
+                           std::initializer_list<std::string_view> options) {
   if (has == Has::kOneServer && absl::StrContains(url.servers, ',')) {
-    return WrongUrl(
+    return UrlError(
         absl::StrCat("has several servers; ", url.scheme, " takes one"));
   }
   if (has == Has::kNoServer &&
       !(url.host + url.port + url.user + url.password).empty()) {
-    return WrongUrl(absl::StrCat("has something between ", url.scheme,
-                                 ":// and the path: there are three '/'"));
+    return UrlError(absl::StrCat(
+        "has a server or user, which ", url.scheme,
+        " does not support; a path needs three '/' after the ':'"));
   }
   for (const auto& [name, value] : url.options) {
     bool known = false;
     for (const std::string_view option : options) known |= name == option;
     if (known) continue;
-    return WrongUrl(absl::StrCat("has the option ", Quoted(name), ", which ",
-                                 url.scheme, " has not"));
+    return UrlError(absl::StrCat("has the option ", Quoted(name), ", which ",
+                                 url.scheme, " does not support"));
   }
   return absl::OkStatus();
 }
@@ -89,7 +90,7 @@ absl::Status HasOnly(const BackendUrl& url, Has has,
 [[maybe_unused]] absl::Status ReadStrict(const BackendUrl& url, bool* strict) {
   const std::string text = url.Option("strict");
   if (text.empty() || absl::SimpleAtob(text, strict)) return absl::OkStatus();
-  return WrongUrl(
+  return UrlError(
       absl::StrCat("has strict=", Quoted(text), "; use true or false"));
 }
 
@@ -100,19 +101,19 @@ absl::Status HasOnly(const BackendUrl& url, Has has,
   if (text.empty() || absl::ParseDuration(text, duration)) {
     return absl::OkStatus();
   }
-  return WrongUrl(
+  return UrlError(
       absl::StrCat("has the ", option, " ", Quoted(text),
-                   ", which is no duration; add a unit: ms, s, m or h"));
+                   ", which is not a duration; add a unit: ms, s, m or h"));
 }
 
 Backend OpenSqlite(const BackendUrl& url, Executor*) {
-  absl::Status sound = HasOnly(url, Has::kNoServer, {"strict"});
-  if (sound.ok() && url.path.empty()) sound = WrongUrl("names no file");
-  if (!sound.ok()) return sound;
+  absl::Status status = CheckUrlParts(url, Has::kNoServer, {"strict"});
+  if (status.ok() && url.path.empty()) status = UrlError("names no file");
+  if (!status.ok()) return status;
 #ifdef TRIVET_HAS_SQLITE
   SqliteOptions options;
-  sound = ReadStrict(url, &options.strict);
-  if (!sound.ok()) return sound;
+  status = ReadStrict(url, &options.strict);
+  if (!status.ok()) return status;
   return SqliteLockBackend::Open(url.path, options);
 #else
   return NotBuilt(url);
@@ -123,53 +124,54 @@ Backend OpenSqlite(const BackendUrl& url, Executor*) {
 absl::Status NumberInto(std::string_view what, const std::string& text,
                         int* number) {
   if (text.empty() || absl::SimpleAtoi(text, number)) return absl::OkStatus();
-  return WrongUrl(absl::StrCat("has the ", Sv(what), " ", Quoted(text),
-                               ", which is no number"));
+  return UrlError(absl::StrCat("has the ", Sv(what), " ", Quoted(text),
+                               ", which is not a number"));
 }
 #endif
 
 Backend OpenRedis(const BackendUrl& url, Executor*) {
-  const bool by_file = url.scheme == "redis+unix";
-  absl::Status sound =
-      by_file ? HasOnly(url, Has::kNoServer,
-                        {"database", "layout", "strict", "fence_retention"})
-              : HasOnly(url, Has::kOneServer,
-                        {"layout", "strict", "fence_retention"});
-  if (!sound.ok()) return sound;
+  const bool is_unix = url.scheme == "redis+unix";
+  absl::Status status =
+      is_unix
+          ? CheckUrlParts(url, Has::kNoServer,
+                          {"database", "layout", "strict", "fence_retention"})
+          : CheckUrlParts(url, Has::kOneServer,
+                          {"layout", "strict", "fence_retention"});
+  if (!status.ok()) return status;
 #ifdef TRIVET_HAS_REDIS
   RedisOptions options;
-  if (by_file) {
+  if (is_unix) {
     options.unix_socket = url.path;
-    sound.Update(
+    status.Update(
         NumberInto("database", url.Option("database"), &options.database));
-    if (url.path.empty()) sound.Update(WrongUrl("names no socket"));
+    if (url.path.empty()) status.Update(UrlError("names no socket"));
   } else {
     options.host = url.host;
     options.username = url.user;
     options.password = url.password;
-    sound.Update(NumberInto("port", url.port, &options.port));
+    status.Update(NumberInto("port", url.port, &options.port));
     if (url.path.size() > 1) {
-      sound.Update(
+      status.Update(
           NumberInto("database", url.path.substr(1), &options.database));
     }
   }
-  sound.Update(ReadStrict(url, &options.strict));
-  sound.Update(ReadDuration(url, "fence_retention", &options.fence_retention));
+  status.Update(ReadStrict(url, &options.strict));
+  status.Update(ReadDuration(url, "fence_retention", &options.fence_retention));
   const std::string layout = url.Option("layout");
   if (layout == "plain") {
     options.layout = RedisLayout::kPlain;
   } else if (!layout.empty() && layout != "trivet") {
-    sound.Update(WrongUrl(absl::StrCat("has the layout ", Quoted(layout),
-                                       "; there are trivet and plain")));
+    status.Update(UrlError(absl::StrCat("has the layout ", Quoted(layout),
+                                        "; use trivet or plain")));
   }
-  if (!sound.ok()) return sound;
+  if (!status.ok()) return status;
   return RedisLockBackend::Open(options);
 #else
   return NotBuilt(url);
 #endif
 }
 
-// Each with its port, which is `port` where none is given.
+// Returns the URL's servers, appending `port` to those that have none.
 [[maybe_unused]] std::vector<std::string> ServersIn(const BackendUrl& url,
                                                     const char* port) {
   std::vector<std::string> servers = absl::StrSplit(url.servers, ',');
@@ -181,10 +183,12 @@ Backend OpenRedis(const BackendUrl& url, Executor*) {
 }
 
 Backend OpenEtcd(const BackendUrl& url, Executor*) {
-  absl::Status sound =
-      HasOnly(url, Has::kServers, {"prefix", "ca", "cert", "key"});
-  if (sound.ok() && url.path.size() > 1) sound = WrongUrl("has a path");
-  if (!sound.ok()) return sound;
+  absl::Status status =
+      CheckUrlParts(url, Has::kServers, {"prefix", "ca", "cert", "key"});
+  if (status.ok() && url.path.size() > 1) {
+    status = UrlError("has a path, which etcd does not support; use ?prefix=");
+  }
+  if (!status.ok()) return status;
 #ifdef TRIVET_HAS_ETCD
   EtcdOptions options;
   options.endpoints = ServersIn(url, ":2379");
@@ -202,13 +206,14 @@ Backend OpenEtcd(const BackendUrl& url, Executor*) {
 }
 
 Backend OpenPostgres(const BackendUrl& url, Executor*) {
-  absl::Status sound = HasOnly(url, Has::kOneServer,
-                               {"schema", "host", "sslmode", "sslrootcert"});
-  if (sound.ok() && url.path.size() < 2) sound = WrongUrl("names no database");
-  if (sound.ok() && !url.host.empty() && url.options.count("host") > 0) {
-    sound = WrongUrl("has a server and the option host, which is another");
+  absl::Status status = CheckUrlParts(
+      url, Has::kOneServer, {"schema", "host", "sslmode", "sslrootcert"});
+  if (status.ok() && url.path.size() < 2)
+    status = UrlError("names no database");
+  if (status.ok() && !url.host.empty() && url.options.count("host") > 0) {
+    status = UrlError("has both a server and the option host; remove one");
   }
-  if (!sound.ok()) return sound;
+  if (!status.ok()) return status;
 #ifdef TRIVET_HAS_POSTGRES
   PostgresOptions options;
   const auto add = [&options](const char* keyword, const std::string& value) {
@@ -232,16 +237,16 @@ Backend OpenPostgres(const BackendUrl& url, Executor*) {
 }
 
 Backend OpenZooKeeper(const BackendUrl& url, Executor*) {
-  absl::Status sound = HasOnly(url, Has::kServers, {"session_timeout"});
-  if (!sound.ok()) return sound;
+  absl::Status status = CheckUrlParts(url, Has::kServers, {"session_timeout"});
+  if (!status.ok()) return status;
 #ifdef TRIVET_HAS_ZOOKEEPER
   ZooKeeperOptions options;
   options.servers = ServersIn(url, ":2181");
   options.username = url.user;
   options.password = url.password;
   if (url.path.size() > 1) options.base = url.path;
-  sound = ReadDuration(url, "session_timeout", &options.session_timeout);
-  if (!sound.ok()) return sound;
+  status = ReadDuration(url, "session_timeout", &options.session_timeout);
+  if (!status.ok()) return status;
   return ZooKeeperLockBackend::Open(options);
 #else
   return NotBuilt(url);
@@ -249,9 +254,11 @@ Backend OpenZooKeeper(const BackendUrl& url, Executor*) {
 }
 
 Backend OpenMemory(const BackendUrl& url, Executor* executor) {
-  absl::Status sound = HasOnly(url, Has::kNoServer, {});
-  if (sound.ok() && !url.path.empty()) sound = WrongUrl("has a path");
-  if (!sound.ok()) return sound;
+  absl::Status status = CheckUrlParts(url, Has::kNoServer, {});
+  if (status.ok() && !url.path.empty()) {
+    status = UrlError("has a path, which memory does not support");
+  }
+  if (!status.ok()) return status;
   return std::make_unique<MemoryLockBackend>(executor);
 }
 
@@ -300,8 +307,8 @@ Backend OpenLockBackend(std::string_view text, Executor* executor) {
     if (url->scheme == scheme.name) return scheme.open(*url, executor);
     if (scheme.syntax != nullptr) names.emplace_back(scheme.name);
   }
-  return WrongUrl(absl::StrCat("is of a store ", Quoted(url->scheme),
-                               "; there are ", absl::StrJoin(names, ", ")));
+  return UrlError(absl::StrCat("names the unknown store ", Quoted(url->scheme),
+                               "; use one of ", absl::StrJoin(names, ", ")));
 }
 
 }  // namespace v0_1

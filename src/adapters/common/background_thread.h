@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// BackgroundThread: a thread that receives none of the host's signals, and
-// whose start fails with a Status instead of an exception.
+// BackgroundThread: a thread that receives none of the host's signals. Start
+// reports failure as a Status instead of an exception.
 //
 // Thread safety: thread-compatible.
 
@@ -66,7 +66,7 @@ class BackgroundThread {
     joinable_ = error == 0;
     if (joinable_) return absl::OkStatus();
     delete argument;
-    return absl::ResourceExhaustedError("no thread for a client: " +
+    return absl::ResourceExhaustedError("cannot start a thread: " +
                                         std::generic_category().message(error));
   }
 

@@ -24,7 +24,7 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Waits until something happens or `until` has come.
+// Waits for an event, or until `until`.
 void Poll(std::vector<pollfd>* fds, MonotonicTime until) {
   timespec timeout{};
   const bool ends = until < MonotonicTime::InfiniteFuture();
@@ -35,7 +35,7 @@ void Poll(std::vector<pollfd>* fds, MonotonicTime until) {
   const int ready =
       ppoll(fds->data(), fds->size(), ends ? &timeout : nullptr, nullptr);
   if (ready >= 0) return;
-  // A signal was handled, or the kernel has no memory: nothing has happened.
+  // Treat EINTR and ENOMEM as no event.
   for (pollfd& fd : *fds) fd.revents = 0;
 }
 
@@ -51,7 +51,7 @@ absl::Status PollLoop::Start(std::vector<Client*> clients) {
   clients_ = std::move(clients);
   wake_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (wake_ >= 0) return thread_.Start([this] { Run(); });
-  return absl::ResourceExhaustedError("no descriptor for a client: " +
+  return absl::ResourceExhaustedError("cannot create a file descriptor: " +
                                       std::generic_category().message(errno));
 }
 
@@ -65,24 +65,24 @@ void PollLoop::Stop() {
 }
 
 void PollLoop::Wake() {
-  if (OnOwnThread()) return;  // It asks all before it waits.
+  if (OnOwnThread()) return;  // Run calls Next before it waits.
   const uint64_t one = 1;
-  // Cannot fail but when it is full, and then the loop is awake.
+  // Fails only if the counter is full, which wakes the loop too.
   [[maybe_unused]] const ssize_t written = write(wake_, &one, sizeof one);
 }
 
 void PollLoop::Run() {
   std::vector<pollfd> fds;
-  std::vector<MonotonicTime> untils;
+  std::vector<MonotonicTime> deadlines;
   while (!stopping_) {
     fds.assign(1, {wake_, POLLIN, 0});
-    untils.clear();
+    deadlines.clear();
     for (Client* const client : clients_) {
       const Wait wait = client->Next();
       fds.push_back({wait.fd, wait.events, 0});
-      untils.push_back(wait.until);
+      deadlines.push_back(wait.until);
     }
-    Poll(&fds, *std::min_element(untils.begin(), untils.end()));
+    Poll(&fds, *std::min_element(deadlines.begin(), deadlines.end()));
     if (fds[0].revents != 0) {
       uint64_t times = 0;
       [[maybe_unused]] const ssize_t got = read(wake_, &times, sizeof times);
@@ -90,7 +90,7 @@ void PollLoop::Run() {
     const MonotonicTime now = Now();
     for (size_t i = 0; i < clients_.size() && !stopping_; ++i) {
       const int events = fds[i + 1].revents;
-      if (events != 0 || untils[i] <= now) clients_[i]->Ready(events);
+      if (events != 0 || deadlines[i] <= now) clients_[i]->Ready(events);
     }
   }
 }

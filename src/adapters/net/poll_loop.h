@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PollLoop: the thread of an adapter that talks to a server. It waits for its
-// clients' descriptors and times, and calls them.
+// PollLoop: the I/O thread of a network adapter. It waits for its clients' file
+// descriptors and deadlines, and calls the clients that are ready.
 //
-//   Next() of each client --> ppoll --> Ready() of those that it is about
+//   Next() of each client --> ppoll --> Ready() of each ready client
 //      ^                                   |
-//      +-----------------------------------+   Wake(): ask all anew
+//      +-----------------------------------+   Wake() interrupts ppoll
 //
 // Thread safety: thread-safe.
 
@@ -27,17 +27,17 @@ namespace internal {
 class PollLoop {
  public:
   struct Wait {
-    int fd = -1;       // -1: for no descriptor.
+    int fd = -1;       // -1: wait only for `until`.
     short events = 0;  // POLLIN, POLLOUT. NOLINT(google-runtime-int)
     MonotonicTime until = MonotonicTime::InfiniteFuture();
   };
 
-  // Called on the loop's thread, with no lock of the loop's held.
+  // Called on the loop's thread, with no mutex held.
   class Client {
    public:
     virtual Wait Next() = 0;
 
-    // What has happened to the descriptor; 0: the time has come.
+    // `events` is poll's revents, or 0 if only the deadline has passed.
     virtual void Ready(int events) = 0;
 
    protected:
@@ -49,19 +49,19 @@ class PollLoop {
   PollLoop(const PollLoop&) = delete;
   PollLoop& operator=(const PollLoop&) = delete;
 
-  // Once. kResourceExhausted: no descriptor or no thread.
+  // Call once. kResourceExhausted: a descriptor or thread cannot be created.
   absl::Status Start(std::vector<Client*> clients);
 
-  // Calls nobody any more. REQUIRES: not on the loop's thread.
+  // Joins the thread. REQUIRES: not on the loop's thread.
   void Stop();
 
-  // Next() of some client would answer otherwise now. REQUIRES: started, and
-  // not called by a Next().
+  // Makes the loop call Next() on all clients again. REQUIRES: started, and not
+  // called from Next().
   void Wake();
 
   bool OnOwnThread() const { return thread_.IsCurrent(); }
 
-  // Counts also while the machine is suspended.
+  // Keeps counting while the machine is suspended.
   static MonotonicTime Now();
 
  private:

@@ -29,13 +29,13 @@ absl::Status Failed(const char* what, int error) {
       absl::StrCat(what, ": ", std::generic_category().message(error)));
 }
 
-// The socket's descriptor, connecting; or -1, and errno.
+// Returns a connecting socket, or -1 with errno set.
 int Begin(int family, const sockaddr* address, socklen_t size) {
   const int fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return -1;
   if (family != AF_UNIX) {
     const int on = 1;
-    // Both are for speed and early news only.
+    // Both are optimizations, so errors are ignored.
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
   }
@@ -46,7 +46,7 @@ int Begin(int family, const sockaddr* address, socklen_t size) {
   return -1;
 }
 
-bool IsForLater(int error) {
+bool WouldBlock(int error) {
   return error == EAGAIN || error == EWOULDBLOCK || error == EINTR;
 }
 
@@ -75,15 +75,17 @@ absl::Status Socket::Connected() const {
 absl::StatusOr<size_t> Socket::Write(std::string_view bytes) {
   const ssize_t sent = send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
   if (sent >= 0) return static_cast<size_t>(sent);
-  if (IsForLater(errno)) return size_t{0};
+  if (WouldBlock(errno)) return size_t{0};
   return Failed("cannot send", errno);
 }
 
 absl::StatusOr<size_t> Socket::Read(char* to, size_t size) {
   const ssize_t got = recv(fd_, to, size, 0);
   if (got > 0) return static_cast<size_t>(got);
-  if (got == 0) return absl::UnavailableError("the server closed it");
-  if (IsForLater(errno)) return size_t{0};
+  if (got == 0) {
+    return absl::UnavailableError("the server closed the connection");
+  }
+  if (WouldBlock(errno)) return size_t{0};
   return Failed("cannot receive", errno);
 }
 

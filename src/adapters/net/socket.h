@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Socket: a connection to a server that never blocks and raises no SIGPIPE.
+// Socket: a non-blocking client socket that never raises SIGPIPE.
 //
 // Thread safety: thread-compatible.
 
@@ -23,7 +23,7 @@ namespace internal {
 
 class TRIVET_EXPORT Socket {
  public:
-  Socket() = default;  // To nobody.
+  Socket() = default;  // Not connected.
   ~Socket() { Close(); }
   Socket(Socket&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
   Socket& operator=(Socket&& other) noexcept {
@@ -31,17 +31,18 @@ class TRIVET_EXPORT Socket {
     return *this;
   }
 
-  // Begins to connect. kUnavailable: the system's reason.
+  // Starts connecting. kUnavailable: a system call failed. kInvalidArgument:
+  // the path of a Unix socket is too long.
   static absl::StatusOr<Socket> Dial(const SocketAddress& address);
 
   int fd() const { return fd_; }
 
-  // Whether the connection has come to be. Ask when it is writable for the
-  // first time.
+  // Returns the result of connecting. Call when the socket first becomes
+  // writable.
   absl::Status Connected() const;
 
-  // How many bytes went, or came; 0: none just now. kUnavailable: the
-  // connection is gone.
+  // Return the number of bytes transferred, or 0 if the call would block.
+  // kUnavailable: the connection is broken.
   absl::StatusOr<size_t> Write(std::string_view bytes);
   absl::StatusOr<size_t> Read(char* to, size_t size);
 
@@ -52,17 +53,18 @@ class TRIVET_EXPORT Socket {
   int fd_ = -1;
 };
 
-// What is left to write to a socket.
+// A buffer of bytes to write to a socket.
 class Output {
  public:
   void Add(std::string_view bytes) { bytes_.append(bytes); }
   bool empty() const { return bytes_.empty(); }
 
-  // As much as the system takes. kUnavailable: the connection is gone.
+  // Writes as much as the socket accepts. kUnavailable: the connection is
+  // broken.
   absl::Status WriteTo(Socket* socket);
 
  private:
-  std::string bytes_;  // From `written_` on.
+  std::string bytes_;  // Unsent from `written_` on.
   size_t written_ = 0;
 };
 

@@ -228,10 +228,10 @@ INSTANTIATE_TEST_SUITE_P(
     Calls, NetFaults,
     testing::Values(Call{"connect", "cannot connect"},
                     Call{"epoll_create1", "cannot connect"},
-                    Call{"eventfd", "no descriptor for a client"},
+                    Call{"eventfd", "cannot create a file descriptor"},
                     Call{"getaddrinfo", "cannot look up its name"},
                     Call{"getsockopt", "cannot connect"}, Call{"ppoll", ""},
-                    Call{"pthread_create", "no thread for a client"},
+                    Call{"pthread_create", "cannot start a thread"},
                     Call{"recv", "cannot receive"}, Call{"send", "cannot send"},
                     Call{"setsockopt", ""}, Call{"socket", "cannot connect"}),
     [](const auto& test) { return test.param.name; });

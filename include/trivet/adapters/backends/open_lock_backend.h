@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OpenLockBackend: leases on the store that a URL names, so that whoever runs
-// your program chooses it.
+// OpenLockBackend: opens a lock backend from a URL, so that the store can be
+// chosen at run time.
 //
 //   const absl::StatusOr<std::unique_ptr<LockBackend>> backend =
 //       OpenLockBackend("redis://redis.internal", &executor);
@@ -10,7 +10,7 @@
 //   redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE][?layout=plain]
 //   redis+unix:///run/redis.sock[?database=N][&layout=plain]
 //   etcd://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][?prefix=P]
-//   etcds://...[?ca=FILE][&cert=FILE&key=FILE]    by TLS
+//   etcds://...[?ca=FILE][&cert=FILE&key=FILE]    etcd with TLS
 //   postgres://[USER[:PASSWORD]@][HOST][:PORT]/DATABASE[?schema=S][&host=FOLDER]
 //     [&sslmode=M][&sslrootcert=FILE]
 //   zk://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][/BASE][?session_timeout=30s]
@@ -19,10 +19,9 @@
 // sqlite and both forms of redis also take strict=true; redis also takes
 // fence_retention=1h.
 //
-// Bytes that mean something in a URL stand in it as %XX (RFC 3986). What each
-// option means, and what a store promises, say the headers of its adapter and
-// the backend's Traits(). Whether a server is there is told by what is asked of
-// it, not by opening.
+// Write reserved characters as %XX (RFC 3986). Each adapter's headers explain
+// its options and guarantees; see also the backend's Traits(). Opening does not
+// wait for a server. The first request reports connection errors.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_OPEN_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_BACKENDS_OPEN_LOCK_BACKEND_H_
@@ -38,11 +37,13 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// kInvalidArgument: `url` is no URL, names no known store, or has a part that
-// this store's have not. kUnimplemented: this trivet was built without that
-// store's adapter. Others as the backend's Open. No error shows what stands
-// before an '@'. Does not own `executor`, which must outlive the backend; only
-// "memory:" uses it.
+// Opens the backend that `url` names. Does not own `executor`, which must
+// outlive the backend; only "memory:" uses it. Errors:
+//   kInvalidArgument  `url` is malformed, names an unknown store, or has a part
+//                     that the store does not support.
+//   kUnimplemented    trivet was built without the store's adapter.
+// Other errors come from the backend's Open. No error message shows the
+// credentials before an '@'.
 //
 // Thread safety: thread-safe.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackend(
