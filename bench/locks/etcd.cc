@@ -21,7 +21,7 @@
 #include "absl/time/time.h"
 #include "bench/locks/stores.h"
 #include "etcd_messages.pb.h"
-#include "src/adapters/etcd/etcd_place.h"
+#include "src/adapters/etcd/etcd_queue.h"
 #include "tests/servers/etcd_server.h"
 #include "trivet/adapters/etcd/etcd_lock_backend.h"
 #include "trivet/adapters/etcd/etcd_options.h"
@@ -30,7 +30,7 @@ namespace trivet {
 namespace bench {
 namespace {
 
-using internal::EtcdLine;
+using internal::EtcdQueue;
 using trivet_v0_1_etcd::Compare;
 using trivet_v0_1_etcd::DeleteRangeRequest;
 using trivet_v0_1_etcd::LeaseGrantRequest;
@@ -83,16 +83,16 @@ class Grpc {
 
   // As the adapter does: the first in a line, and out of it.
   void Acquire(const std::string& lock, Then then) {
-    const EtcdLine line("raw/", lock);
-    Ask(kTxn, internal::EnterEtcdLine(line, line.begin + "me", "bench", lease_),
+    const EtcdQueue line("raw/", lock);
+    Ask(kTxn, internal::JoinEtcdQueue(line, line.begin + "me", "bench", lease_),
         Succeeded(std::move(then)));
   }
   void Release(const std::string& lock, Then then) {
-    Ask(kTxn, internal::LeaveEtcdPlace(PlaceOf(lock)),
+    Ask(kTxn, internal::LeaveEtcdQueue(PlaceOf(lock)),
         Succeeded(std::move(then)));
   }
   static std::string PlaceOf(const std::string& lock) {
-    return EtcdLine("raw/", lock).begin + "me";
+    return EtcdQueue("raw/", lock).begin + "me";
   }
 
   // As one would do it without a line: nobody can wait.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Made when configuring, not when building: clang-tidy and editors need it too.
+# protoc runs at configure time, because clang-tidy and editors need its output.
 set(made ${CMAKE_CURRENT_BINARY_DIR})
 set(proto ${CMAKE_CURRENT_SOURCE_DIR}/etcd_messages.proto)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${proto})
@@ -19,11 +19,11 @@ trivet_library(
           etcd_calls.cc
           etcd_client.cc
           etcd_connector.cc
+          etcd_lease_pool.cc
           etcd_lock_backend.cc
-          etcd_place.cc
-          etcd_terms.cc
+          etcd_notifications.cc
+          etcd_queue.cc
           etcd_versioned_store.cc
-          etcd_waits.cc
           etcd_watches.cc
           ${made}/etcd_messages.pb.cc
   HEADERS adapters/etcd

@@ -36,9 +36,10 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// What is released as a process ends would be held for a ttl otherwise: etcd
-// drops what is cancelled, if it can.
-constexpr absl::Duration kLastWords = absl::Seconds(1);
+// How long Stop waits for requests in flight. etcd may drop a cancelled
+// request, so a lock released just before exit would otherwise stay held for
+// its ttl.
+constexpr absl::Duration kShutdownTimeout = absl::Seconds(1);
 
 std::string HostAndPort(const std::string& host, int port) {
   return absl::StrContains(host, ':') ? absl::StrCat("[", host, "]:", port)
@@ -49,10 +50,9 @@ std::shared_ptr<grpc::Channel> MakeChannel(
     const std::string& endpoint, const std::string& address,
     const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
   grpc::ChannelArguments arguments;
-  // Each has a TCP connection of its own: a new one is made because the old one
-  // is no good.
+  // Do not share TCP connections: a new channel replaces one that has failed.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  // Proxies of the environment are for the web.
+  // Ignore http_proxy and similar variables, which are meant for web traffic.
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   // The name that the server's certificate must have.
   arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, endpoint);
@@ -106,10 +106,10 @@ class EtcdCalls::Call {
 
   virtual void Start(grpc::CompletionQueue* queue) = 0;
 
-  // What was begun last has come to its end. False: so has the call.
+  // Handles a completed operation. Returns false once the call has ended.
   virtual bool Proceed(const Tag& completed, bool ok) = 0;
 
-  virtual bool is_question() const { return true; }
+  virtual bool is_unary() const { return true; }
   const EtcdConnection* connection() const { return request_.to.get(); }
   void Cancel() { context_.TryCancel(); }
   void set_number(uint64_t number) { number_ = number; }
@@ -126,41 +126,42 @@ class EtcdCalls::Call {
   uint64_t number_ = 0;
 };
 
-class EtcdCalls::Question final : public Call {
+class EtcdCalls::UnaryCall final : public Call {
  public:
-  Question(Request request, Answered done)
+  UnaryCall(Request request, OnResponse done)
       : Call(std::move(request)), done_(std::move(done)) {}
 
   void Start(grpc::CompletionQueue* queue) override {
     reader_ = request_.to->stub().PrepareUnaryCall(
         &context_, request_.method, BufferOf(request_.bytes), queue);
     reader_->StartCall();
-    reader_->Finish(&answer_, &status_, tag());
+    reader_->Finish(&response_, &status_, tag());
   }
 
   bool Proceed(const Tag&, bool) override {
-    std::move(done_)(status_, BytesOf(answer_));
+    std::move(done_)(status_, BytesOf(response_));
     return false;
   }
 
   void Refuse() { std::move(done_)(grpc::Status::CANCELLED, ""); }
 
  private:
-  Answered done_;
-  grpc::ByteBuffer answer_;
+  OnResponse done_;
+  grpc::ByteBuffer response_;
   grpc::Status status_;
   std::unique_ptr<grpc::GenericClientAsyncResponseReader> reader_;
 };
 
-class EtcdCalls::Listener final : public Call {
+class EtcdCalls::StreamCall final : public Call {
  public:
-  Listener(Request request, Heard heard)
-      : Call(std::move(request)), heard_(std::move(heard)) {
-    // Of a member that has lost the others nothing will be heard. It says so.
+  StreamCall(Request request, OnMessage on_message)
+      : Call(std::move(request)), on_message_(std::move(on_message)) {
+    // A member without a leader delivers no events. This makes it end the
+    // stream.
     context_.AddMetadata("hasleader", "true");
   }
 
-  bool is_question() const override { return false; }
+  bool is_unary() const override { return false; }
 
   void Start(grpc::CompletionQueue* queue) override {
     stream_ =
@@ -179,7 +180,7 @@ class EtcdCalls::Listener final : public Call {
     if (state_ == State::kFinishing) return false;
     if (!ok || state_ == State::kOpen) {
       const std::string message = BytesOf(message_);
-      ok = heard_(ok ? &message : nullptr) && ok;
+      ok = on_message_(ok ? &message : nullptr) && ok;
     }
     const MutexLock lock(&mu_);
     state_ = ok ? State::kOpen : State::kClosing;
@@ -216,7 +217,7 @@ class EtcdCalls::Listener final : public Call {
     }
   }
 
-  Heard heard_;
+  OnMessage on_message_;
   Tag write_tag_{this, true};
   absl::Mutex mu_;
   State state_ = State::kStarting;  // Set by the queue's thread, under mu_.
@@ -241,58 +242,57 @@ void EtcdCalls::Stop() {
     stopped_ = true;
     if (calls_.empty()) queue_.Shutdown();  // Otherwise the last one does it.
     for (const auto& [number, call] : calls_) {
-      if (!call->is_question()) call->Cancel();
+      if (!call->is_unary()) call->Cancel();
     }
     const auto is_empty = [](Calls* calls) { return calls->empty(); };
-    mu_.AwaitWithTimeout(absl::Condition(+is_empty, &calls_), kLastWords);
+    mu_.AwaitWithTimeout(absl::Condition(+is_empty, &calls_), kShutdownTimeout);
     for (const auto& [number, call] : calls_) call->Cancel();
   }
   thread_.Join();
 }
 
-void EtcdCalls::Ask(Request request, Answered done) {
-  auto question =
-      std::make_unique<Question>(std::move(request), std::move(done));
-  Question* const asked = question.get();
-  std::unique_ptr<Call> call = std::move(question);
-  if (Begin(&call) == 0) asked->Refuse();
+void EtcdCalls::SendUnary(Request request, OnResponse done) {
+  auto unary = std::make_unique<UnaryCall>(std::move(request), std::move(done));
+  UnaryCall* const unowned = unary.get();
+  std::unique_ptr<Call> call = std::move(unary);
+  if (Begin(&call) == 0) unowned->Refuse();
 }
 
-uint64_t EtcdCalls::Listen(Request request, Heard heard) {
+uint64_t EtcdCalls::OpenStream(Request request, OnMessage on_message) {
   std::unique_ptr<Call> call =
-      std::make_unique<Listener>(std::move(request), std::move(heard));
+      std::make_unique<StreamCall>(std::move(request), std::move(on_message));
   return Begin(&call);
 }
 
-// Takes the call, unless it returns 0. gRPC calls nobody back inside this: it
-// tells the queue.
+// Takes ownership of the call, unless it returns 0. Holding mu_ is safe,
+// because gRPC reports completions only through the queue.
 uint64_t EtcdCalls::Begin(std::unique_ptr<Call>* call) {
   const MutexLock lock(&mu_);
   if (stopped_) return 0;
   Call& begun = **call;
-  begun.set_number(++begun_);
-  calls_.emplace(begun_, std::move(*call));
+  begun.set_number(++last_number_);
+  calls_.emplace(last_number_, std::move(*call));
   begun.Start(&queue_);
-  return begun_;
+  return last_number_;
 }
 
-void EtcdCalls::Cancel(uint64_t listening) {
+void EtcdCalls::Cancel(uint64_t stream) {
   const MutexLock lock(&mu_);
-  const auto call = calls_.find(listening);
+  const auto call = calls_.find(stream);
   if (call != calls_.end()) call->second->Cancel();
 }
 
-void EtcdCalls::Send(uint64_t listening, std::string bytes) {
+void EtcdCalls::Send(uint64_t stream, std::string bytes) {
   const MutexLock lock(&mu_);
-  const auto call = calls_.find(listening);
+  const auto call = calls_.find(stream);
   if (call == calls_.end()) return;
-  static_cast<Listener&>(*call->second).Send(std::move(bytes));
+  static_cast<StreamCall&>(*call->second).Send(std::move(bytes));
 }
 
 void EtcdCalls::CancelStreams(const EtcdConnection& connection) {
   const MutexLock lock(&mu_);
   for (const auto& [number, call] : calls_) {
-    if (!call->is_question() && call->connection() == &connection) {
+    if (!call->is_unary() && call->connection() == &connection) {
       call->Cancel();
     }
   }
@@ -304,15 +304,15 @@ void EtcdCalls::Run() {
   while (queue_.Next(&tag, &ok)) {
     const Tag completed = *static_cast<Tag*>(tag);
     if (!completed.call->Proceed(completed, ok)) {
-      Forget(completed.call->number());
+      Remove(completed.call->number());
     }
   }
 }
 
-// A queue that was shut down takes nothing more, not even the end of a call: so
-// that comes after the last.
-void EtcdCalls::Forget(uint64_t call) {
-  std::unique_ptr<Call> ended;  // Destroyed unlocked, with what it captured.
+// A completion queue accepts no operations after Shutdown, not even Finish. It
+// is therefore shut down after the last call has ended.
+void EtcdCalls::Remove(uint64_t call) {
+  std::unique_ptr<Call> ended;  // Destroyed after the mutex is released.
   const MutexLock lock(&mu_);
   const auto at = calls_.find(call);
   ended = std::move(at->second);

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// EtcdCalls: the calls to etcd that are under way, and the thread that hears
-// what becomes of them. All that is gRPC's stands here.
+// EtcdCalls: the gRPC calls in flight and the thread that completes them.
 //
-//   any thread --Ask, Listen--> gRPC --> etcd
-//   own thread <--answers--------+
+//   any thread --SendUnary, OpenStream--> gRPC --> etcd
+//   completion thread <----responses-------+
 //
 // Thread safety: thread-safe.
 
@@ -37,7 +36,7 @@ namespace internal {
 // A connection to one endpoint, made when it is first used.
 class EtcdConnection {
  public:
-  // Connects to `address`, a numeric one of `endpoint`.
+  // Connects to `address`, one of the numeric addresses of `endpoint`.
   EtcdConnection(const Endpoint& endpoint, const std::string& address,
                  const std::shared_ptr<grpc::ChannelCredentials>& credentials);
 
@@ -53,38 +52,40 @@ class EtcdCalls {
  public:
   struct Request {
     std::shared_ptr<EtcdConnection> to;
-    const char* method;  // "/package.Service/Method"; lives for ever.
+    const char* method;  // "/package.Service/Method", in static storage.
     std::string bytes;
-    std::string token;  // Of the user's; empty: none.
+    std::string token;  // The authentication token, or empty.
     absl::Duration timeout;
   };
-  using Answered = absl::AnyInvocable<void(grpc::Status, std::string) &&>;
-  using Heard = absl::AnyInvocable<bool(const std::string* message)>;
+  using OnResponse = absl::AnyInvocable<void(grpc::Status, std::string) &&>;
+  using OnMessage = absl::AnyInvocable<bool(const std::string* message)>;
 
   EtcdCalls();
   ~EtcdCalls();
   EtcdCalls(const EtcdCalls&) = delete;
   EtcdCalls& operator=(const EtcdCalls&) = delete;
 
-  // Once. kResourceExhausted: no thread.
+  // Starts the completion thread, or fails with kResourceExhausted. Call it
+  // once.
   absl::Status Start();
 
-  // Returns when all that is under way has been answered: it has a second, and
-  // is cancelled then; who listens, at once. REQUIRES: not on the own thread.
+  // Cancels streams at once and unary calls after a second. Returns when all
+  // have completed.
+  // REQUIRES: not called on the completion thread.
   void Stop();
 
-  // `done` is called once, on the own thread with no lock held; inside the call
-  // once stopped.
-  void Ask(Request request, Answered done);
+  // Calls `done` once, on the completion thread with no lock held. After Stop,
+  // calls it inside this call.
+  void SendUnary(Request request, OnResponse done);
 
-  // Says one thing and calls `heard` with each message that comes, until it
-  // returns false, or with nullptr, when no more will come. The result is for
-  // Cancel; 0: stopped, and nothing will be called.
-  uint64_t Listen(Request request, Heard heard);
-  void Cancel(uint64_t listening);
+  // Opens a stream and sends `request` on it. Calls `on_message` with each
+  // message until it returns false, or with null when the stream ends. Returns
+  // a handle for Send and Cancel. After Stop, returns 0 and never calls back.
+  uint64_t OpenStream(Request request, OnMessage on_message);
+  void Cancel(uint64_t stream);
 
-  // Sends another message on a stream of Listen, unless that has ended.
-  void Send(uint64_t listening, std::string bytes);
+  // Sends another message, unless the stream has ended.
+  void Send(uint64_t stream, std::string bytes);
 
   // Ends all streams over `connection`.
   void CancelStreams(const EtcdConnection& connection);
@@ -92,20 +93,20 @@ class EtcdCalls {
  private:
   class Call;
   struct Tag;
-  class Question;
-  class Listener;
+  class UnaryCall;
+  class StreamCall;
   using Calls = std::unordered_map<uint64_t, std::unique_ptr<Call>>;
 
   uint64_t Begin(std::unique_ptr<Call>* call);
   void Run();
-  void Forget(uint64_t call);
+  void Remove(uint64_t call);
 
   grpc::CompletionQueue queue_;
   BackgroundThread thread_;
   absl::Mutex mu_;
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
-  uint64_t begun_ ABSL_GUARDED_BY(mu_) = 0;
-  Calls calls_ ABSL_GUARDED_BY(mu_);  // Under way.
+  uint64_t last_number_ ABSL_GUARDED_BY(mu_) = 0;
+  Calls calls_ ABSL_GUARDED_BY(mu_);  // In flight.
 };
 
 }  // namespace internal

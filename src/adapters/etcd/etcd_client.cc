@@ -46,9 +46,9 @@ namespace {
 constexpr char kAuthenticate[] = "/etcdserverpb.Auth/Authenticate";
 constexpr size_t kPrefixMax = 512;
 
-// gRPC makes threads when it is used first, and keeps some for ever. They are
-// not there in a forked child, which would wait for them.
-bool IsForkedFromUser() {
+// gRPC starts threads on first use and never stops some of them. A forked child
+// lacks those threads and would hang waiting for them.
+bool IsForkedAfterGrpcUse() {
   static std::atomic<int64_t> generation_of_user = -1;
   const auto own = static_cast<int64_t>(ForkGeneration());
   int64_t user = -1;
@@ -77,8 +77,8 @@ absl::Status Check(const EtcdOptions& options) {
   }
   if (options.username.empty() != options.password.empty()) {
     return absl::InvalidArgumentError(
-        "EtcdOptions has one of username and password; it must have both or "
-        "none");
+        "EtcdOptions has only one of username and password; set both or "
+        "neither");
   }
   if (!options.tls &&
       !(options.ca_file + options.cert_file + options.key_file).empty()) {
@@ -87,8 +87,8 @@ absl::Status Check(const EtcdOptions& options) {
   }
   if (options.cert_file.empty() != options.key_file.empty()) {
     return absl::InvalidArgumentError(
-        "EtcdOptions has one of cert_file and key_file; it must have both or "
-        "none");
+        "EtcdOptions has only one of cert_file and key_file; set both or "
+        "neither");
   }
   absl::Status status =
       CheckSize("EtcdOptions.prefix", options.prefix, 0, kPrefixMax);
@@ -98,8 +98,8 @@ absl::Status Check(const EtcdOptions& options) {
   return status;
 }
 
-// A file without any `part` would only be missed when a connection is made, by
-// another name.
+// Reads a PEM file and checks that it has a `part` block. gRPC would report a
+// missing block only on connecting, with a misleading error.
 absl::Status ReadInto(const char* name, const std::string& path,
                       const char* part, std::string* text) {
   if (path.empty()) return absl::OkStatus();
@@ -127,8 +127,8 @@ absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> CredentialsOf(
   return grpc::SslCredentials(ssl);
 }
 
-// Whether another token would help.
-bool IsAboutToken(const grpc::Status& status) {
+// Whether a new authentication token could fix the error.
+bool IsTokenError(const grpc::Status& status) {
   return status.error_code() == grpc::StatusCode::UNAUTHENTICATED ||
          absl::StrContains(status.error_message(), "auth store is old") ||
          absl::StrContains(status.error_message(), "user name is empty");
@@ -139,23 +139,23 @@ bool IsFromLearner(const grpc::Status& status) {
   return absl::StrContains(status.error_message(), "not supported for learner");
 }
 
-// Whether that is etcd's answer to a name and a password.
-bool IsRefusal(const grpc::Status& status) {
+// Whether etcd rejected the username or password.
+bool IsLoginRejected(const grpc::Status& status) {
   return status.error_code() == grpc::StatusCode::INVALID_ARGUMENT ||
          status.error_code() == grpc::StatusCode::FAILED_PRECONDITION ||
          status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
 }
 
-// gRPC ends the process that sends what cannot stand in a header.
-bool IsToken(const std::string& answer,
-             trivet_v0_1_etcd::AuthenticateResponse* response) {
-  return response->ParseFromString(answer) && !response->token().empty() &&
+// Rejects unprintable tokens, because gRPC aborts on an invalid header value.
+bool ParseToken(const std::string& bytes,
+                trivet_v0_1_etcd::AuthenticateResponse* response) {
+  return response->ParseFromString(bytes) && !response->token().empty() &&
          std::all_of(response->token().begin(), response->token().end(),
                      absl::ascii_isprint);
 }
 
 absl::StatusCode CodeOf(const grpc::Status& status) {
-  if (IsAboutToken(status)) return absl::StatusCode::kUnauthenticated;
+  if (IsTokenError(status)) return absl::StatusCode::kUnauthenticated;
   switch (status.error_code()) {
     case grpc::StatusCode::INVALID_ARGUMENT:
       return absl::StatusCode::kInvalidArgument;
@@ -176,12 +176,12 @@ absl::StatusCode CodeOf(const grpc::Status& status) {
 
 absl::StatusOr<std::unique_ptr<EtcdClient>> EtcdClient::Open(
     const EtcdOptions& options) {
-  absl::Status sound = Check(options);
-  if (!sound.ok()) return sound;
-  if (IsForkedFromUser()) {
+  absl::Status valid = Check(options);
+  if (!valid.ok()) return valid;
+  if (IsForkedAfterGrpcUse()) {
     return absl::FailedPreconditionError(
-        "this process was forked from one that had a client of etcd, and gRPC "
-        "does not work in both; start it by exec, or fork first");
+        "this process was forked from one that used etcd, and gRPC does not "
+        "work after fork; call exec in the child, or fork before Open");
   }
   const SignalsBlocked blocked;
   auto credentials = CredentialsOf(options);
@@ -198,137 +198,140 @@ EtcdClient::EtcdClient(const EtcdOptions& options,
                        std::shared_ptr<grpc::ChannelCredentials> credentials)
     : options_(options), connector_(options, std::move(credentials), &calls_) {}
 
-absl::Status EtcdClient::Senseless() {
-  return absl::DataLossError("etcd: an answer that no etcd gives");
+absl::Status EtcdClient::InvalidResponse() {
+  return absl::DataLossError("etcd: invalid response");
 }
 
-void EtcdClient::AskBytes(const char* method, std::string bytes, Repeat repeat,
-                          Done<std::string> done) {
-  Ask({method, std::move(bytes), std::move(done),
-       PollLoop::Now() + options_.answer_timeout, repeat});
+void EtcdClient::SendBytes(const char* method, std::string bytes, Retry retry,
+                           Done<std::string> done) {
+  Send({method, std::move(bytes), std::move(done),
+        PollLoop::Now() + options_.answer_timeout, retry});
 }
 
-void EtcdClient::Ask(Question question) {
-  question.to = connector_.Use();
-  if (question.to == nullptr) {
-    return connector_.Connect([this, question = std::move(question)](
+void EtcdClient::Send(PendingRequest pending) {
+  pending.to = connector_.Use();
+  if (pending.to == nullptr) {
+    return connector_.Connect([this, pending = std::move(pending)](
                                   const absl::Status& status) mutable {
-      if (!status.ok()) return std::move(question.done)(status);
-      Ask(std::move(question));
+      if (!status.ok()) return std::move(pending.done)(status);
+      Send(std::move(pending));
     });
   }
   {
     const MutexLock lock(&mu_);
-    question.token = token_;
+    pending.token = token_;
   }
-  if (!options_.username.empty() && question.token.empty()) {
-    return AskWithToken(std::move(question));
+  if (!options_.username.empty() && pending.token.empty()) {
+    return SendAfterLogin(std::move(pending));
   }
-  EtcdCalls::Request request{question.to, question.method, question.bytes,
-                             question.token, question.until - PollLoop::Now()};
-  calls_.Ask(std::move(request),
-             [this, question = std::move(question)](
-                 const grpc::Status& status, std::string answer) mutable {
-               Answered(std::move(question), status, std::move(answer));
-             });
+  EtcdCalls::Request request{pending.to, pending.method, pending.bytes,
+                             pending.token, pending.deadline - PollLoop::Now()};
+  calls_.SendUnary(std::move(request), [this, pending = std::move(pending)](
+                                           const grpc::Status& status,
+                                           std::string bytes) mutable {
+    HandleResponse(std::move(pending), status, std::move(bytes));
+  });
 }
 
-// Once there is one.
-void EtcdClient::AskWithToken(Question question) {
-  const std::shared_ptr<EtcdConnection> by = question.to;
+// Queues the request until there is an authentication token.
+void EtcdClient::SendAfterLogin(PendingRequest pending) {
+  const std::shared_ptr<EtcdConnection> connection = pending.to;
   {
     const MutexLock lock(&mu_);
-    early_.push_back(std::move(question));
-    if (early_.size() > 1) return;  // Somebody has asked for it.
+    awaiting_token_.push_back(std::move(pending));
+    if (awaiting_token_.size() > 1) return;  // Already authenticating.
   }
-  Authenticate(by);
+  Authenticate(connection);
 }
 
-void EtcdClient::Answered(Question question, const grpc::Status& status,
-                          std::string answer) {
-  if (status.ok()) return std::move(question.done)(std::move(answer));
-  if (IsAboutToken(status) && !question.token.empty() &&
-      !question.token_is_new) {
+void EtcdClient::HandleResponse(PendingRequest pending,
+                                const grpc::Status& status, std::string bytes) {
+  if (status.ok()) return std::move(pending.done)(std::move(bytes));
+  if (IsTokenError(status) && !pending.token.empty() && !pending.token_is_new) {
     {
       const MutexLock lock(&mu_);
-      if (token_ == question.token) token_.clear();
+      if (token_ == pending.token) token_.clear();
     }
-    question.token_is_new = true;
-    return Ask(std::move(question));
+    pending.token_is_new = true;
+    return Send(std::move(pending));
   }
   const bool unavailable = status.error_code() == grpc::StatusCode::UNAVAILABLE;
   const bool learner = IsFromLearner(status);
   if (learner || unavailable ||
       status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) {
-    connector_.Leave(*question.to);
+    connector_.Drop(*pending.to);
   }
-  // Asking for a token sends nothing of the request itself.
-  const bool unsent = !options_.username.empty() && question.token.empty();
-  const bool may_repeat =
-      learner || (unavailable && (unsent || question.repeat == Repeat::kMay));
-  if (may_repeat && ++question.failures < connector_.address_count() &&
-      question.until > PollLoop::Now()) {
-    return Ask(std::move(question));
+  // If authentication failed, the request itself was never sent.
+  const bool unsent = !options_.username.empty() && pending.token.empty();
+  const bool may_retry =
+      learner || (unavailable && (unsent || pending.retry == Retry::kAllowed));
+  if (may_retry && ++pending.failures < connector_.address_count() &&
+      pending.deadline > PollLoop::Now()) {
+    return Send(std::move(pending));
   }
-  std::move(question.done)(StatusOf(*question.to, status));
+  std::move(pending.done)(StatusOf(*pending.to, status));
 }
 
-void EtcdClient::Authenticate(const std::shared_ptr<EtcdConnection>& by) {
-  trivet_v0_1_etcd::AuthenticateRequest who;
-  who.set_name(options_.username);
-  who.set_password(options_.password);
-  const EtcdCalls::Request request{by, kAuthenticate, who.SerializeAsString(),
-                                   "", options_.answer_timeout};
-  calls_.Ask(request,
-             [this, by](const grpc::Status& status, const std::string& answer) {
-               Authenticated(by, status, answer);
-             });
+void EtcdClient::Authenticate(
+    const std::shared_ptr<EtcdConnection>& connection) {
+  trivet_v0_1_etcd::AuthenticateRequest login;
+  login.set_name(options_.username);
+  login.set_password(options_.password);
+  const EtcdCalls::Request request{connection, kAuthenticate,
+                                   login.SerializeAsString(), "",
+                                   options_.answer_timeout};
+  calls_.SendUnary(request, [this, connection](const grpc::Status& status,
+                                               const std::string& bytes) {
+    HandleLogin(connection, status, bytes);
+  });
 }
 
-void EtcdClient::Authenticated(const std::shared_ptr<EtcdConnection>& by,
-                               const grpc::Status& status,
-                               const std::string& answer) {
+void EtcdClient::HandleLogin(const std::shared_ptr<EtcdConnection>& connection,
+                             const grpc::Status& status,
+                             const std::string& bytes) {
   trivet_v0_1_etcd::AuthenticateResponse response;
   absl::Status refused;
-  if (IsRefusal(status) && !IsFromLearner(status)) {
+  if (IsLoginRejected(status) && !IsFromLearner(status)) {
     refused = absl::UnauthenticatedError(
-        absl::StrCat("etcd at ", by->endpoint(),
-                     " does not take the username and the password"));
-  } else if (status.ok() && !IsToken(answer, &response)) {
-    refused = Senseless();
+        absl::StrCat("etcd at ", connection->endpoint(),
+                     " rejected the username or password"));
+  } else if (status.ok() && !ParseToken(bytes, &response)) {
+    refused = InvalidResponse();
   }
-  std::vector<Question> early;
+  std::vector<PendingRequest> waiting;
   {
     const MutexLock lock(&mu_);
-    if (refused.ok()) token_ = response.token();  // None, without an answer.
-    early.swap(early_);
+    if (refused.ok()) token_ = response.token();  // Empty if the call failed.
+    waiting.swap(awaiting_token_);
   }
-  for (Question& question : early) {
+  for (PendingRequest& pending : waiting) {
     if (!refused.ok()) {
-      std::move(question.done)(refused);
+      std::move(pending.done)(refused);
     } else if (!status.ok()) {
-      question.to = by;
-      Answered(std::move(question), status, "");
+      pending.to = connection;
+      HandleResponse(std::move(pending), status, "");
     } else {
-      Ask(std::move(question));
+      Send(std::move(pending));
     }
   }
 }
 
-// What a server says may be what it was told.
-absl::Status EtcdClient::StatusOf(const EtcdConnection& by,
+// Withholds a server message that echoes the password.
+absl::Status EtcdClient::StatusOf(const EtcdConnection& connection,
                                   const grpc::Status& status) const {
-  std::string said = status.error_message();
-  if (absl::StrContains(said, "database space exceeded")) {
-    said +=
+  std::string message = status.error_message();
+  if (absl::StrContains(message, "database space exceeded")) {
+    message +=
         "; etcd has reached its quota (--quota-backend-bytes). Run etcdctl "
         "compact, defrag and alarm disarm, and set --auto-compaction-retention";
   }
-  const bool is_secret =
-      !options_.password.empty() && absl::StrContains(said, options_.password);
-  return absl::Status(CodeOf(status),
-                      absl::StrCat("etcd at ", by.endpoint(), ": ",
-                                   is_secret ? "it repeats a secret" : said));
+  const bool is_secret = !options_.password.empty() &&
+                         absl::StrContains(message, options_.password);
+  return absl::Status(
+      CodeOf(status),
+      absl::StrCat(
+          "etcd at ", connection.endpoint(), ": ",
+          is_secret ? "message withheld: it contains the password" : message));
 }
 
 uint64_t EtcdClient::Watch(const std::string& key, int64_t revision,

@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// EtcdClient: asks etcd, and waits for no answer.
+// EtcdClient: sends requests to etcd asynchronously.
 //
-//   question --> one connection, to one endpoint --> answer
-//                  | fails: it is not used again
-//                  v
-//                one to the next endpoint, for all questions from then on
+// All requests share one connection to one endpoint. When it fails, the client
+// drops it and connects to the next endpoint. An idempotent request that found
+// its endpoint unavailable is retried there at once.
 //
-// What may be asked twice is asked there at once if its own endpoint could not
-// be reached. With a username it first asks for a token, and for a new one when
-// etcd has forgotten that.
+// With a username, the client first fetches an authentication token, and
+// fetches a new one when etcd rejects it.
 //
-// Thread safety: thread-safe. Callbacks run on a thread of the client's own, or
+// Thread safety: thread-safe. Callbacks run on one of the client's threads or
 // inside the call, with no lock held.
 
 #ifndef TRIVET_SRC_ADAPTERS_ETCD_ETCD_CLIENT_H_
@@ -50,38 +48,39 @@ class EtcdClient {
   template <typename Response>
   using Done = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
 
-  // etcd's names of what can be asked.
+  // gRPC method names.
   static constexpr char kRange[] = "/etcdserverpb.KV/Range";
   static constexpr char kTxn[] = "/etcdserverpb.KV/Txn";
   static constexpr char kLeaseGrant[] = "/etcdserverpb.Lease/LeaseGrant";
 
-  // Whether a question may be asked again when nobody knows what became of it.
-  enum class Repeat { kMay, kMustNot };
+  // Whether a request may be sent again when its outcome is unknown.
+  enum class Retry { kAllowed, kForbidden };
 
-  // Errors as of EtcdLockBackend::Open.
+  // Fails like EtcdLockBackend::Open.
   static absl::StatusOr<std::unique_ptr<EtcdClient>> Open(
       const EtcdOptions& options);
 
-  // Answers with kUnavailable what has no answer yet, and all that is asked
-  // from then on. REQUIRES: not called by one of its own callbacks.
+  // Waits up to 1 s for requests in flight. Fails the rest, and all later ones,
+  // with kUnavailable.
+  // REQUIRES: not called by one of its own callbacks.
   void Stop() {
     connector_.Stop();
     calls_.Stop();
   }
   ~EtcdClient() { Stop(); }
 
-  // `done` is called once. kNotFound: the question is about a lease that does
-  // not exist, and nothing has happened. Other errors as of EtcdLockBackend.
+  // Calls `done` once. kNotFound means that the request named a lease that does
+  // not exist, and had no effect. See EtcdLockBackend for the other errors.
   template <typename Response>
-  void Ask(const char* method, const google::protobuf::MessageLite& request,
-           Done<Response> done, Repeat repeat = Repeat::kMay) {
-    AskBytes(
-        method, request.SerializeAsString(), repeat,
+  void Send(const char* method, const google::protobuf::MessageLite& request,
+            Done<Response> done, Retry retry = Retry::kAllowed) {
+    SendBytes(
+        method, request.SerializeAsString(), retry,
         [done = std::move(done)](absl::StatusOr<std::string> bytes) mutable {
           if (!bytes.ok()) return std::move(done)(bytes.status());
           Response response;
           if (!response.ParseFromString(*bytes)) {
-            return std::move(done)(Senseless());
+            return std::move(done)(InvalidResponse());
           }
           std::move(done)(std::move(response));
         });
@@ -93,20 +92,19 @@ class EtcdClient {
                  EtcdWatches::Deleted done);
   void Unwatch(uint64_t watch) { watches_.Cancel(watch); }
 
-  // Of an answer that no etcd gives.
-  static absl::Status Senseless();
+  static absl::Status InvalidResponse();
 
  private:
-  struct Question {
+  struct PendingRequest {
     const char* method;
     std::string bytes;
     Done<std::string> done;
-    MonotonicTime until;  // Then nobody waits any more.
-    Repeat repeat;
-    size_t failures = 0;  // Of endpoints.
+    MonotonicTime deadline;
+    Retry retry;
+    size_t failures = 0;  // Endpoints that failed this request.
     bool token_is_new = false;
 
-    // How it was asked last.
+    // The connection and token of the latest attempt.
     std::shared_ptr<EtcdConnection> to = nullptr;
     std::string token = {};
   };
@@ -114,22 +112,22 @@ class EtcdClient {
   EtcdClient(const EtcdOptions& options,
              std::shared_ptr<grpc::ChannelCredentials> credentials);
 
-  void AskBytes(const char* method, std::string bytes, Repeat repeat,
-                Done<std::string> done);
-  void Ask(Question question);
-  void AskWithToken(Question question);
-  void Answered(Question question, const grpc::Status& status,
-                std::string answer);
-  void Authenticate(const std::shared_ptr<EtcdConnection>& by);
-  void Authenticated(const std::shared_ptr<EtcdConnection>& by,
-                     const grpc::Status& status, const std::string& answer);
-  absl::Status StatusOf(const EtcdConnection& by,
+  void SendBytes(const char* method, std::string bytes, Retry retry,
+                 Done<std::string> done);
+  void Send(PendingRequest pending);
+  void SendAfterLogin(PendingRequest pending);
+  void HandleResponse(PendingRequest pending, const grpc::Status& status,
+                      std::string bytes);
+  void Authenticate(const std::shared_ptr<EtcdConnection>& connection);
+  void HandleLogin(const std::shared_ptr<EtcdConnection>& connection,
+                   const grpc::Status& status, const std::string& bytes);
+  absl::Status StatusOf(const EtcdConnection& connection,
                         const grpc::Status& status) const;
 
   const EtcdOptions options_;
   absl::Mutex mu_;
   std::string token_ ABSL_GUARDED_BY(mu_);
-  std::vector<Question> early_ ABSL_GUARDED_BY(mu_);  // Until there is a token.
+  std::vector<PendingRequest> awaiting_token_ ABSL_GUARDED_BY(mu_);
   EtcdCalls calls_;
   EtcdConnector connector_;
   EtcdWatches watches_{&calls_};

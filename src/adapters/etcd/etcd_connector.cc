@@ -66,7 +66,8 @@ void EtcdConnector::Connect(Connected done) {
     if (stopped_) {
       status = Stopped();
     } else if (connection_ == nullptr) {
-      // Only requests cause rounds, and their callers back off.
+      // The dialer's pause is skipped: only requests start a round, and their
+      // callers already back off.
       if (waiting_.empty()) dialer_.Restart();
       waiting_.push_back(std::move(done));
       loop_.Wake();
@@ -76,7 +77,7 @@ void EtcdConnector::Connect(Connected done) {
   std::move(done)(status);
 }
 
-void EtcdConnector::Leave(const EtcdConnection& connection) {
+void EtcdConnector::Drop(const EtcdConnection& connection) {
   {
     const MutexLock lock(&mu_);
     if (connection_.get() != &connection) return;
@@ -118,17 +119,18 @@ void EtcdConnector::Ready(int /*events*/) {
   if (is_idle) KeepAlive(Use());
 }
 
-// Not an HTTP/2 ping, for which etcd closes a connection without streams. Any
-// answer will do, also a refusal.
+// Sends a health check, because etcd closes a connection that sends HTTP/2
+// pings while it has no streams. Even a rejection shows that the connection
+// works.
 void EtcdConnector::KeepAlive(
     const std::shared_ptr<EtcdConnection>& connection) {
   if (connection == nullptr) return;
-  calls_->Ask(
+  calls_->SendUnary(
       {connection, "/grpc.health.v1.Health/Check", "", "", timeout_},
       [this, connection](const grpc::Status& status, const std::string&) {
         if (status.error_code() == grpc::StatusCode::UNAVAILABLE ||
             status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) {
-          Leave(*connection);
+          Drop(*connection);
         }
       });
 }

@@ -54,7 +54,7 @@ class EtcdConnector final : public PollLoop::Client {
   void Connect(Connected done);
 
   // Stops using `connection` and ends its watches.
-  void Leave(const EtcdConnection& connection);
+  void Drop(const EtcdConnection& connection);
 
   // The number of addresses of all endpoints, as last looked up.
   size_t address_count();

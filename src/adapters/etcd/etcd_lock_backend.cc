@@ -14,9 +14,9 @@
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
-#include "src/adapters/etcd/etcd_place.h"
-#include "src/adapters/etcd/etcd_terms.h"
-#include "src/adapters/etcd/etcd_waits.h"
+#include "src/adapters/etcd/etcd_lease_pool.h"
+#include "src/adapters/etcd/etcd_notifications.h"
+#include "src/adapters/etcd/etcd_queue.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/internal/fork_generation.h"
 #include "src/lock/backend_checks.h"
@@ -30,9 +30,9 @@ inline namespace v0_1 {
 namespace {
 
 using internal::EtcdClient;
-using internal::EtcdLine;
-using internal::EtcdPlace;
-using internal::EtcdTerm;
+using internal::EtcdLease;
+using internal::EtcdQueue;
+using internal::EtcdQueueEntry;
 using internal::EtcdTurn;
 using internal::PollLoop;
 using trivet_v0_1_etcd::Header;
@@ -42,32 +42,35 @@ using trivet_v0_1_etcd::TxnRequest;
 using trivet_v0_1_etcd::TxnResponse;
 using Grant = std::optional<LeaseGrant>;
 
-// 63 bits of the cluster's id, as much as SQL's integers hold.
+// The generation is the low 63 bits of the cluster id, so that it fits a signed
+// SQL integer.
 FencingToken TokenOf(const Header& header, int64_t since) {
   return {header.cluster_id() & INT64_MAX, static_cast<uint64_t>(since)};
 }
 
-// The key that the answer to a part of `txn` shows; nullptr: none.
+// Returns the first key in response number `part` of `txn`, or null.
 const KeyValue* KeyIn(const TxnResponse& txn, int part) {
   if (part < 0 || part >= txn.responses_size()) return nullptr;
   const RangeResponse& range = txn.responses(part).range();
   return range.kvs().empty() ? nullptr : &range.kvs(0);
 }
 
-absl::Status NotOurs() {
-  return absl::DataLossError("etcd: somebody else's key is in a lease's place");
+absl::Status ForeignValueError() {
+  return absl::DataLossError(
+      "etcd: the lease's key holds a value that trivet did not write");
 }
 
-// Whether what stands at a place of ours, if anything does, holds the lock.
-absl::StatusOr<Grant> GrantIn(const TxnResponse& txn, const KeyValue* place,
+// Returns a grant if `entry` holds the lock, and nullopt if it is null or still
+// waiting.
+absl::StatusOr<Grant> GrantIn(const TxnResponse& txn, const KeyValue* entry,
                               absl::Duration left) {
-  if (place == nullptr) return std::nullopt;
-  const EtcdPlace read(*place);
-  if (read.state == EtcdPlace::kWaiting) return std::nullopt;
-  if (read.state == EtcdPlace::kHeld && read.since > 0) {
+  if (entry == nullptr) return std::nullopt;
+  const EtcdQueueEntry read(*entry);
+  if (read.state == EtcdQueueEntry::kWaiting) return std::nullopt;
+  if (read.state == EtcdQueueEntry::kHeld && read.since > 0) {
     return LeaseGrant{TokenOf(txn.header(), read.since), left};
   }
-  return NotOurs();
+  return ForeignValueError();
 }
 
 }  // namespace
@@ -77,10 +80,10 @@ class EtcdLockBackend::Impl : public internal::ForkGuard {
   Impl(const EtcdOptions& options, std::unique_ptr<EtcdClient> client)
       : prefix_(options.prefix),
         client_(std::move(client)),
-        terms_(client_.get()),
-        waits_(client_.get()) {}
+        lease_pool_(client_.get()),
+        notifications_(client_.get()) {}
 
-  // Its callbacks use the rest.
+  // Stops the client first, because its callbacks use the other members.
   ~Impl() { client_->Stop(); }
 
   LockBackendTraits Traits() const {
@@ -106,164 +109,172 @@ class EtcdLockBackend::Impl : public internal::ForkGuard {
   void Inspect(const LeaseKey& key, Done<std::optional<LeaseHolder>> done);
 
  private:
-  EtcdLine LineOf(const LeaseKey& key) const {
-    return EtcdLine(prefix_, key.lock);
+  EtcdQueue QueueOf(const LeaseKey& key) const {
+    return EtcdQueue(prefix_, key.lock);
   }
-  std::string PlaceOf(const LeaseKey& key) const {
-    return LineOf(key).begin + key.lease_id;
+  std::string EntryKeyOf(const LeaseKey& key) const {
+    return QueueOf(key).begin + key.lease_id;
   }
 
-  // How long a lease lives that an answer is about.
-  struct Life {
-    int64_t lease;
+  // The etcd lease that a transaction uses, and its remaining time.
+  struct LeaseTime {
+    int64_t id;
     absl::Duration left;
   };
 
-  // Asks for what `write` makes of a lease that lives for at least `ttl`;
-  // `read` takes the answer, its Life and `done`.
+  // Gets an etcd lease that lasts at least `ttl` and sends the transaction
+  // `write(lease id)`. Then calls `read` with the response, the LeaseTime and
+  // `done`.
   template <typename Write, typename Read>
-  void AskFor(absl::Duration ttl, const Write& write, const Read& read,
-              Done<Grant> done);
+  void SendWithLease(absl::Duration ttl, const Write& write, const Read& read,
+                     Done<Grant> done);
   template <typename Read>
-  void AskWith(const Life& life, const TxnRequest& txn, const Read& read,
+  void SendTxn(const LeaseTime& lease, const TxnRequest& txn, const Read& read,
                Done<Grant> done);
-  void Entered(const TxnResponse& txn, const Life& life, Done<Grant> done);
+  void HandleEnqueued(const TxnResponse& txn, const LeaseTime& lease,
+                      Done<Grant> done);
 
-  // Reads the answer to TakeEtcdTurn.
-  static auto TakenSince(int64_t revision) {
-    return
-        [revision](const TxnResponse& txn, const Life& life, Done<Grant> done) {
-          if (txn.succeeded() && revision > 0) {
-            return std::move(done)(
-                LeaseGrant{TokenOf(txn.header(), revision), life.left});
-          }
-          std::move(done)(GrantIn(txn, KeyIn(txn, 0), life.left));
-        };
+  // Returns the response handler for PromoteEtcdEntry.
+  static auto PromotionHandler(int64_t revision) {
+    return [revision](const TxnResponse& txn, const LeaseTime& lease,
+                      Done<Grant> done) {
+      if (txn.succeeded() && revision > 0) {
+        return std::move(done)(
+            LeaseGrant{TokenOf(txn.header(), revision), lease.left});
+      }
+      std::move(done)(GrantIn(txn, KeyIn(txn, 0), lease.left));
+    };
   }
 
   const std::string prefix_;
   const std::unique_ptr<EtcdClient> client_;
-  internal::EtcdTerms terms_;
-  internal::EtcdWaits waits_;
+  internal::EtcdLeasePool lease_pool_;
+  internal::EtcdNotifications notifications_;
 };
 
 template <typename Write, typename Read>
-void EtcdLockBackend::Impl::AskFor(absl::Duration ttl, const Write& write,
-                                   const Read& read, Done<Grant> done) {
+void EtcdLockBackend::Impl::SendWithLease(absl::Duration ttl,
+                                          const Write& write, const Read& read,
+                                          Done<Grant> done) {
   const MonotonicTime now = PollLoop::Now();
-  terms_.Get(ttl, now,
-             [this, now, write, read, done = std::move(done)](
-                 const absl::StatusOr<EtcdTerm>& term) mutable {
-               if (!term.ok()) return std::move(done)(term.status());
-               AskWith({term->lease, term->LeftAt(now)}, write(term->lease),
-                       read, std::move(done));
-             });
+  lease_pool_.Get(ttl, now,
+                  [this, now, write, read, done = std::move(done)](
+                      const absl::StatusOr<EtcdLease>& lease) mutable {
+                    if (!lease.ok()) return std::move(done)(lease.status());
+                    SendTxn({lease->id, lease->LeftAt(now)}, write(lease->id),
+                            read, std::move(done));
+                  });
 }
 
 template <typename Read>
-void EtcdLockBackend::Impl::AskWith(const Life& life, const TxnRequest& txn,
-                                    const Read& read, Done<Grant> done) {
-  client_->Ask<TxnResponse>(
+void EtcdLockBackend::Impl::SendTxn(const LeaseTime& lease,
+                                    const TxnRequest& txn, const Read& read,
+                                    Done<Grant> done) {
+  client_->Send<TxnResponse>(
       EtcdClient::kTxn, txn,
-      [this, life, read, done = std::move(done)](
-          const absl::StatusOr<TxnResponse>& answer) mutable {
-        if (absl::IsNotFound(answer.status())) {
-          terms_.Forget(life.lease);
+      [this, lease, read, done = std::move(done)](
+          const absl::StatusOr<TxnResponse>& response) mutable {
+        if (absl::IsNotFound(response.status())) {
+          lease_pool_.Forget(lease.id);
           return std::move(done)(
-              absl::UnavailableError("etcd: it has lost a lease"));
+              absl::UnavailableError("etcd: the request's etcd lease has "
+                                     "expired or was revoked; retry"));
         }
-        if (!answer.ok()) return std::move(done)(answer.status());
-        read(*answer, life, std::move(done));
+        if (!response.ok()) return std::move(done)(response.status());
+        read(*response, lease, std::move(done));
       });
 }
 
 void EtcdLockBackend::Impl::Acquire(const LeaseKey& key, absl::Duration ttl,
                                     Done<Grant> done) {
-  const std::optional<EtcdTurn> turn = waits_.TakeTurn(PlaceOf(key));
+  const std::optional<EtcdTurn> turn = notifications_.TakeTurn(EntryKeyOf(key));
   if (turn.has_value()) {
-    return AskFor(
-        ttl, [turn](int64_t lease) { return TakeEtcdTurn(*turn, lease); },
-        TakenSince(turn->revision), std::move(done));
+    return SendWithLease(
+        ttl, [turn](int64_t lease) { return PromoteEtcdEntry(*turn, lease); },
+        PromotionHandler(turn->revision), std::move(done));
   }
-  AskFor(
+  SendWithLease(
       ttl,
       [this, &key](int64_t lease) {
-        return EnterEtcdLine(LineOf(key), PlaceOf(key), key.owner, lease);
+        return JoinEtcdQueue(QueueOf(key), EntryKeyOf(key), key.owner, lease);
       },
-      [this](const TxnResponse& txn, const Life& life, Done<Grant> tell) {
-        Entered(txn, life, std::move(tell));
+      [this](const TxnResponse& txn, const LeaseTime& lease,
+             Done<Grant> callback) {
+        HandleEnqueued(txn, lease, std::move(callback));
       },
       std::move(done));
 }
 
-void EtcdLockBackend::Impl::Entered(const TxnResponse& txn, const Life& life,
-                                    Done<Grant> done) {
+void EtcdLockBackend::Impl::HandleEnqueued(const TxnResponse& txn,
+                                           const LeaseTime& lease,
+                                           Done<Grant> done) {
   const int64_t revision = txn.header().revision();
   if (txn.succeeded() && revision > 0) {
     return std::move(done)(
-        LeaseGrant{TokenOf(txn.header(), revision), life.left});
+        LeaseGrant{TokenOf(txn.header(), revision), lease.left});
   }
-  const KeyValue* const place = KeyIn(txn, 1);
+  const KeyValue* const entry = KeyIn(txn, 1);
   const KeyValue* const first = KeyIn(txn, 2);
-  if (place == nullptr || first == nullptr) {
-    return std::move(done)(EtcdClient::Senseless());
+  if (entry == nullptr || first == nullptr) {
+    return std::move(done)(EtcdClient::InvalidResponse());
   }
-  if (first->key() != place->key() ||
-      EtcdPlace(*place).state != EtcdPlace::kWaiting) {
-    return std::move(done)(GrantIn(txn, place, life.left));
+  if (first->key() != entry->key() ||
+      EtcdQueueEntry(*entry).state != EtcdQueueEntry::kWaiting) {
+    return std::move(done)(GrantIn(txn, entry, lease.left));
   }
-  AskWith(life, TakeEtcdTurn(EtcdTurn{*place, revision}, life.lease),
-          TakenSince(revision), std::move(done));
+  SendTxn(lease, PromoteEtcdEntry(EtcdTurn{*entry, revision}, lease.id),
+          PromotionHandler(revision), std::move(done));
 }
 
 void EtcdLockBackend::Impl::Renew(const LeaseKey& key, absl::Duration ttl,
                                   Done<Grant> done) {
-  AskFor(
+  SendWithLease(
       ttl,
       [this, &key](int64_t lease) {
-        return internal::KeepEtcdPlace(PlaceOf(key), lease);
+        return internal::ExtendEtcdEntry(EntryKeyOf(key), lease);
       },
-      [](const TxnResponse& txn, const Life& life, Done<Grant> tell) {
-        const KeyValue* const place = KeyIn(txn, txn.responses_size() - 1);
-        std::move(tell)(GrantIn(txn, place, life.left));
+      [](const TxnResponse& txn, const LeaseTime& lease, Done<Grant> callback) {
+        const KeyValue* const entry = KeyIn(txn, txn.responses_size() - 1);
+        std::move(callback)(GrantIn(txn, entry, lease.left));
       },
       std::move(done));
 }
 
 void EtcdLockBackend::Impl::Release(const LeaseKey& key, Done<bool> done) {
-  const std::string place = PlaceOf(key);
-  waits_.GiveUp(place);
-  client_->Ask<TxnResponse>(
-      EtcdClient::kTxn, internal::LeaveEtcdPlace(place),
+  const std::string entry = EntryKeyOf(key);
+  notifications_.Cancel(entry);
+  client_->Send<TxnResponse>(
+      EtcdClient::kTxn, internal::LeaveEtcdQueue(entry),
       [done = std::move(done)](const absl::StatusOr<TxnResponse>& txn) mutable {
         if (!txn.ok()) return std::move(done)(txn.status());
-        if (KeyIn(*txn, 0) != nullptr) return std::move(done)(NotOurs());
+        if (KeyIn(*txn, 0) != nullptr)
+          return std::move(done)(ForeignValueError());
         std::move(done)(true);
       });
 }
 
 void EtcdLockBackend::Impl::Await(const LeaseKey& key,
                                   absl::AnyInvocable<void() &&> done) {
-  waits_.Await(LineOf(key), PlaceOf(key), std::move(done));
+  notifications_.Await(QueueOf(key), EntryKeyOf(key), std::move(done));
 }
 
 void EtcdLockBackend::Impl::Inspect(const LeaseKey& key,
                                     Done<std::optional<LeaseHolder>> done) {
-  client_->Ask<RangeResponse>(
-      EtcdClient::kRange, LineOf(key).First(),
+  client_->Send<RangeResponse>(
+      EtcdClient::kRange, QueueOf(key).First(),
       [done = std::move(done)](
           const absl::StatusOr<RangeResponse>& first) mutable {
         if (!first.ok()) return std::move(done)(first.status());
         if (first->kvs().empty()) return std::move(done)(std::nullopt);
-        const EtcdPlace place(first->kvs(0));
-        switch (place.state) {
-          case EtcdPlace::kForeign:
+        const EtcdQueueEntry entry(first->kvs(0));
+        switch (entry.state) {
+          case EtcdQueueEntry::kForeign:
             return std::move(done)(LeaseHolder());
-          case EtcdPlace::kWaiting:  // It has not seen yet that it is its turn.
+          case EtcdQueueEntry::kWaiting:  // Not promoted yet.
             return std::move(done)(std::nullopt);
-          case EtcdPlace::kHeld:
-            std::move(done)(LeaseHolder{std::string(place.owner),
-                                        TokenOf(first->header(), place.since)});
+          case EtcdQueueEntry::kHeld:
+            std::move(done)(LeaseHolder{std::string(entry.owner),
+                                        TokenOf(first->header(), entry.since)});
         }
       });
 }
@@ -288,22 +299,22 @@ LockBackendTraits EtcdLockBackend::Traits() const { return impl_->Traits(); }
 
 void EtcdLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                               MonotonicTime, Done<Grant> done) {
-  absl::Status sound = impl_->Check(key, ttl);
-  if (!sound.ok()) return std::move(done)(std::move(sound));
+  absl::Status valid = impl_->Check(key, ttl);
+  if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Acquire(key, ttl, std::move(done));
 }
 
 void EtcdLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                             MonotonicTime, Done<Grant> done) {
-  absl::Status sound = impl_->Check(key, ttl);
-  if (!sound.ok()) return std::move(done)(std::move(sound));
+  absl::Status valid = impl_->Check(key, ttl);
+  if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Renew(key, ttl, std::move(done));
 }
 
 void EtcdLockBackend::Release(const LeaseKey& key, MonotonicTime,
                               Done<bool> done) {
-  absl::Status sound = impl_->Check(key);
-  if (!sound.ok()) return std::move(done)(std::move(sound));
+  absl::Status valid = impl_->Check(key);
+  if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Release(key, std::move(done));
 }
 
@@ -314,8 +325,8 @@ void EtcdLockBackend::AwaitRelease(const LeaseKey& key,
 
 void EtcdLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                               Done<std::optional<LeaseHolder>> done) {
-  absl::Status sound = impl_->Check({key.lock, "nobody", ""});
-  if (!sound.ok()) return std::move(done)(std::move(sound));
+  absl::Status valid = impl_->Check({key.lock, "nobody", ""});
+  if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Inspect(key, std::move(done));
 }
 

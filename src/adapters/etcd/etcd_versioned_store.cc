@@ -27,7 +27,8 @@ using trivet_v0_1_etcd::RangeResponse;
 using trivet_v0_1_etcd::TxnRequest;
 using trivet_v0_1_etcd::TxnResponse;
 
-// No lock's name is empty, so with the '/' it begins in no lock's line.
+// Lock names are never empty, so the leading '/' keeps registers out of every
+// lock's key range.
 constexpr char kRegisters[] = "/trivet/register/";
 
 }  // namespace
@@ -45,7 +46,7 @@ class EtcdVersionedStore::Impl : public internal::ForkGuard {
   void Get(const std::string& key, Done<VersionedValue> done) {
     RangeRequest request;
     request.set_key(prefix_ + key);
-    client_->Ask<RangeResponse>(
+    client_->Send<RangeResponse>(
         EtcdClient::kRange, request,
         [done = std::move(done)](absl::StatusOr<RangeResponse> range) mutable {
           if (!range.ok()) return std::move(done)(range.status());
@@ -67,22 +68,23 @@ class EtcdVersionedStore::Impl : public internal::ForkGuard {
     auto* const put = txn.add_success()->mutable_put();
     put->set_key(compare->key());
     put->set_value(std::move(value));
-    // Asked again, a write that has happened would look like somebody else's.
-    client_->Ask<TxnResponse>(
+    // A retry of a write that succeeded would be reported as a conflict.
+    client_->Send<TxnResponse>(
         EtcdClient::kTxn, txn,
         [done = std::move(done)](
-            const absl::StatusOr<TxnResponse>& answer) mutable {
-          if (!answer.ok()) return std::move(done)(answer.status());
-          if (!answer->succeeded()) return std::move(done)(MovedOn());
-          const int64_t revision = answer->header().revision();
-          if (revision <= 0) return std::move(done)(EtcdClient::Senseless());
+            const absl::StatusOr<TxnResponse>& response) mutable {
+          if (!response.ok()) return std::move(done)(response.status());
+          if (!response->succeeded()) return std::move(done)(VersionMismatch());
+          const int64_t revision = response->header().revision();
+          if (revision <= 0)
+            return std::move(done)(EtcdClient::InvalidResponse());
           std::move(done)(static_cast<uint64_t>(revision));
         },
-        EtcdClient::Repeat::kMustNot);
+        EtcdClient::Retry::kForbidden);
   }
 
-  static absl::Status MovedOn() {
-    return absl::AbortedError("the register is at another version");
+  static absl::Status VersionMismatch() {
+    return absl::AbortedError("the register is not at the expected version");
   }
 
  private:
@@ -105,17 +107,18 @@ EtcdVersionedStore::~EtcdVersionedStore() {
 }
 
 void EtcdVersionedStore::Get(std::string key, Done<VersionedValue> done) {
-  absl::Status sound = impl_->Check(key, "");
-  if (!sound.ok()) return std::move(done)(std::move(sound));
+  absl::Status valid = impl_->Check(key, "");
+  if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Get(key, std::move(done));
 }
 
 void EtcdVersionedStore::CompareAndSet(std::string key,
                                        uint64_t expected_version,
                                        std::string value, Done<uint64_t> done) {
-  absl::Status sound = impl_->Check(key, value);
-  if (!sound.ok()) return std::move(done)(std::move(sound));
-  if (expected_version > INT64_MAX) return std::move(done)(Impl::MovedOn());
+  absl::Status valid = impl_->Check(key, value);
+  if (!valid.ok()) return std::move(done)(std::move(valid));
+  if (expected_version > INT64_MAX)
+    return std::move(done)(Impl::VersionMismatch());
   impl_->Set(key, static_cast<int64_t>(expected_version), std::move(value),
              std::move(done));
 }

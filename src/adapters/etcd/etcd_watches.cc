@@ -35,7 +35,7 @@ uint64_t EtcdWatches::Watch(const std::shared_ptr<EtcdConnection>& connection,
     current_ = std::make_shared<Stream>();
     current_->connection = connection;
     current_->token = token;
-    current_->call = calls_->Listen(
+    current_->call = calls_->OpenStream(
         {connection, "/etcdserverpb.Watch/Watch", request.SerializeAsString(),
          token, absl::InfiniteDuration()},
         [this, stream = current_](const std::string* message) {

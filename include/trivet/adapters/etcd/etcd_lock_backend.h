@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// EtcdLockBackend: leases in etcd, 3.4 or newer.
+// EtcdLockBackend: leases in etcd 3.4 or newer.
 //
 //   EtcdOptions options;
 //   options.endpoints = {"etcd-1.internal:2379", "etcd-2.internal:2379"};
@@ -9,35 +9,39 @@
 //   if (!backend.ok()) return backend.status();
 //   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
-// A majority of etcd's members agrees on each grant, so its tokens are
-// kMonotonic: they never fall back while etcd keeps its data. What was restored
-// from a backup has another FencingToken.generation, if it was given another
-// cluster token, as etcd's manual has it.
+// Tokens are kMonotonic. A majority of etcd's members commits each grant, so
+// tokens never decrease while etcd keeps its data. Give a cluster restored from
+// a backup a new cluster token, as etcd's manual advises. Its grants then have
+// a different FencingToken.generation.
 //
-// Locks are shared with `etcdctl lock`, etcd's v3lock service and
-// concurrency.Mutex of its Go client: a lock here excludes them from the one
-// whose name is EtcdOptions.prefix and then this lock's, and they are served in
-// one line. What they call a lock's revision is FencingToken.value. For them
-// '/' and '%' are as other bytes; in a name here they are not, so let them
-// stand in the prefix.
+// The locks are compatible with `etcdctl lock`, etcd's v3lock service and the
+// Go client's concurrency.Mutex: all of them wait in one queue. For those
+// clients, the lock's name is EtcdOptions.prefix followed by the name used
+// here, and the lock's revision is FencingToken.value. This backend escapes '/'
+// and '%' in lock names and they do not, so put these characters in the prefix.
 //
-// A lease lasts a second or a tenth longer than was asked for, and after a
-// change of etcd's leader begins anew: whoever waits for a dead holder may wait
-// twice as long.
+// A lease can outlast its ttl by a second or a tenth of the ttl, whichever is
+// more, rounded up to whole seconds. etcd restarts all leases when its leader
+// changes, so the wait for a dead holder's lock can then be twice as long.
 //
-// Errors: kInvalidArgument (a name or a ttl is out of bounds), kUnavailable (no
-// endpoint, or no answer; etcd has no leader), kUnauthenticated and
-// kPermissionDenied (it wants a user, or this one may not do this),
-// kResourceExhausted (etcd is full or busy), kDataLoss (what stands in a key of
-// ours is not ours), kUnimplemented (it is no etcd), kFailedPrecondition (in a
-// forked child).
+// Errors:
+//   kInvalidArgument     A name or a ttl is out of bounds.
+//   kUnavailable         No endpoint is reachable, the request timed out, or
+//                        etcd has no leader.
+//   kUnauthenticated     etcd requires a login or rejected this one.
+//   kPermissionDenied    The user has no permission for the lock's keys.
+//   kResourceExhausted   etcd is full or overloaded.
+//   kDataLoss            The lease's key holds a value that trivet did not
+//                        write, or the response is invalid.
+//   kUnimplemented       The server is not etcd.
+//   kFailedPrecondition  The call was made in a forked child.
 //
-// This stands on gRPC, which does not work in a forked child if it has in the
-// parent: let the child run another program, or fork first.
+// The backend uses gRPC, which does not work in a forked child once the parent
+// has used it. Call exec in the child, or fork before the first Open.
 //
-// Thread safety: thread-safe. Callbacks run on a thread of the backend's own,
-// or inside the call, with no lock held; they must not block and must not
-// destroy the backend.
+// Thread safety: thread-safe. Callbacks run on one of the backend's threads or
+// inside the call, with no lock held. They must not block or destroy the
+// backend.
 
 #ifndef TRIVET_ADAPTERS_ETCD_ETCD_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_ETCD_ETCD_LOCK_BACKEND_H_
@@ -58,16 +62,18 @@ inline namespace v0_1 {
 
 class TRIVET_EXPORT EtcdLockBackend : public LockBackend {
  public:
-  // Connects when something is asked, and tells then whether there is an etcd.
-  // kInvalidArgument: an option is out of bounds, or a file cannot be read.
-  // kResourceExhausted: no thread. kFailedPrecondition: this process was forked
-  // from one that had a backend like this.
+  // Creates a backend without connecting. The first request reports connection
+  // errors. Fails with:
+  //   kInvalidArgument     An option is invalid, or a TLS file is unreadable.
+  //   kResourceExhausted   A thread cannot be started.
+  //   kFailedPrecondition  This process was forked from one that had opened an
+  //                        etcd backend or store.
   static absl::StatusOr<std::unique_ptr<EtcdLockBackend>> Open(
       const EtcdOptions& options = {});
 
-  // Gives what is under way, such as releases, a second to be answered; the
-  // rest is answered with kUnavailable. REQUIRES: not called by one of its own
-  // callbacks.
+  // Waits up to 1 s for requests in flight, such as releases, and then fails
+  // the rest with kUnavailable.
+  // REQUIRES: not called by one of its own callbacks.
   ~EtcdLockBackend() override;
 
   LockBackendTraits Traits() const override;
@@ -85,7 +91,7 @@ class TRIVET_EXPORT EtcdLockBackend : public LockBackend {
  private:
   class Impl;
   explicit EtcdLockBackend(Impl* impl);
-  Impl* const impl_;  // In a forked child it is its parent's, and left alone.
+  Impl* const impl_;  // Owned. A forked child does not destroy it.
 };
 
 }  // namespace v0_1

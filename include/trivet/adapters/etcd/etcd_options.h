@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// EtcdOptions: which etcd, as whom, and how long to wait for it.
+// EtcdOptions: endpoints, credentials, key prefix and timeout for etcd.
 
 #ifndef TRIVET_ADAPTERS_ETCD_ETCD_OPTIONS_H_
 #define TRIVET_ADAPTERS_ETCD_ETCD_OPTIONS_H_
@@ -14,28 +14,30 @@ namespace trivet {
 inline namespace v0_1 {
 
 struct EtcdOptions {
-  // Members of one cluster, as "HOST:PORT" or "[ADDRESS]:PORT". One is talked
-  // to, any of them; if it does not answer, the next.
+  // Members of one cluster, as "HOST:PORT" or "[ADDRESS]:PORT". The client uses
+  // any one of them, and fails over to another if that one does not respond.
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
 
-  std::string username;  // Empty: etcd asks nobody who he is.
+  std::string username;  // Empty for no authentication.
   std::string password;
 
-  // TLS. The server's certificate must be for its endpoint's HOST, and of an
-  // authority in the file `ca_file`; empty: of one that the system trusts. With
-  // `cert_file` and `key_file` we have a certificate too. All are PEM.
+  // Enables TLS. The server's certificate must match its endpoint's HOST and be
+  // signed by an authority in `ca_file`, or by one that the system trusts if
+  // `ca_file` is empty. `cert_file` and `key_file` add a client certificate.
+  // All three are paths of PEM files.
   bool tls = false;
   std::string ca_file;
   std::string cert_file;
   std::string key_file;
 
-  // What all keys of trivet's begin with; at most 512 bytes. Where there are
-  // several, begin it with '/', and none with another.
+  // The prefix of all keys that trivet writes, at most 512 bytes. If a cluster
+  // has several prefixes, start each with '/' and let none be a prefix of
+  // another.
   std::string prefix;
 
-  // How long etcd may take to answer a question before it fails with
-  // kUnavailable and the next endpoint is tried. In 1 ms..1 min; leases should
-  // last at least three times as long, or one is lost with an endpoint.
+  // How long a request may take, in 1 ms..1 min. After that it fails with
+  // kUnavailable and the client moves to the next endpoint. Use a ttl at least
+  // three times as long, or the failure of one endpoint can cost a lease.
   absl::Duration answer_timeout = absl::Seconds(2);
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// EtcdVersionedStore: registers in etcd, 3.4 or newer.
+// EtcdVersionedStore: registers in etcd 3.4 or newer.
 //
 //   EtcdOptions options;
 //   options.endpoints = {"etcd-1.internal:2379"};
@@ -8,11 +8,14 @@
 //       EtcdVersionedStore::Open(options);
 //   CasLockBackend backend(&executor, store->get());
 //
-// For locks alone take EtcdLockBackend, which has etcd measure the time, and
-// who waits woken. A register's version is the revision of etcd that wrote it:
-// versions rise by more than one, and rise even if somebody deletes the key.
+// A register's version is the etcd revision of its last write. Versions can
+// therefore skip numbers, and they keep increasing even if the key is deleted
+// and written again.
 //
-// Errors and threads as etcd_lock_backend.h says.
+// If you need only locks, prefer EtcdLockBackend. It lets etcd expire the
+// leases, and it notifies waiters.
+//
+// See etcd_lock_backend.h for errors and thread safety.
 
 #ifndef TRIVET_ADAPTERS_ETCD_ETCD_VERSIONED_STORE_H_
 #define TRIVET_ADAPTERS_ETCD_ETCD_VERSIONED_STORE_H_
@@ -32,15 +35,18 @@ inline namespace v0_1 {
 
 class TRIVET_EXPORT EtcdVersionedStore : public VersionedStore {
  public:
-  // In bytes. More is kInvalidArgument, and nothing is written.
+  // Limits in bytes. A larger key or value fails with kInvalidArgument, and
+  // nothing is written.
   static constexpr size_t kKeySizeMax = size_t{4} << 10;
   static constexpr size_t kValueSizeMax = size_t{1} << 20;
 
-  // As EtcdLockBackend::Open.
+  // Creates a store without connecting. Fails like EtcdLockBackend::Open.
   static absl::StatusOr<std::unique_ptr<EtcdVersionedStore>> Open(
       const EtcdOptions& options = {});
 
-  // As ~EtcdLockBackend.
+  // Waits up to 1 s for requests in flight, and then fails the rest with
+  // kUnavailable.
+  // REQUIRES: not called by one of its own callbacks.
   ~EtcdVersionedStore() override;
 
   void Get(std::string key, Done<VersionedValue> done) override;
@@ -50,7 +56,7 @@ class TRIVET_EXPORT EtcdVersionedStore : public VersionedStore {
  private:
   class Impl;
   explicit EtcdVersionedStore(Impl* impl);
-  Impl* const impl_;  // In a forked child it is its parent's, and left alone.
+  Impl* const impl_;  // Owned. A forked child does not destroy it.
 };
 
 }  // namespace v0_1

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/adapters/etcd/etcd_place.h"
+#include "src/adapters/etcd/etcd_queue.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -23,18 +23,18 @@ using trivet_v0_1_etcd::KeyValue;
 using trivet_v0_1_etcd::RangeRequest;
 using trivet_v0_1_etcd::TxnRequest;
 
-constexpr std::string_view kOurs = "trivet ";
+constexpr std::string_view kTrivetText = "trivet ";
 constexpr std::string_view kWaitingText = "trivet waiting ";
 constexpr std::string_view kSinceCreationText = "trivet since creation ";
 constexpr std::string_view kSinceText = "trivet since ";
 
-bool TakeFront(std::string_view front, std::string_view* text) {
+bool ConsumeFront(std::string_view front, std::string_view* text) {
   if (text->substr(0, front.size()) != front) return false;
   text->remove_prefix(front.size());
   return true;
 }
 
-// That the key was created then; 0: that it is not there.
+// Requires that the key was created at `revision`, or is missing if that is 0.
 Compare* AddCreated(const std::string& key, int64_t revision, TxnRequest* txn) {
   Compare* const compare = txn->add_compare();
   compare->set_target(Compare::CREATE);
@@ -52,12 +52,12 @@ Compare* AddValue(const std::string& key, std::string_view value,
   return compare;
 }
 
-// That what stands there begins as ours does.
-void AddIsOurs(const std::string& place, TxnRequest* txn) {
-  AddValue(place, kOurs, txn)->set_result(Compare::GREATER);
-  std::string end(kOurs);
+// Requires that the entry's value starts with kTrivetText.
+void AddIsTrivetValue(const std::string& entry, TxnRequest* txn) {
+  AddValue(entry, kTrivetText, txn)->set_result(Compare::GREATER);
+  std::string end(kTrivetText);
   ++end.back();
-  AddValue(place, end, txn)->set_result(Compare::LESS);
+  AddValue(entry, end, txn)->set_result(Compare::LESS);
 }
 
 void AddPut(const std::string& key, std::string_view state,
@@ -70,7 +70,7 @@ void AddPut(const std::string& key, std::string_view state,
 
 }  // namespace
 
-EtcdLine::EtcdLine(std::string_view prefix, std::string_view lock)
+EtcdQueue::EtcdQueue(std::string_view prefix, std::string_view lock)
     : begin(absl::StrCat(
           Sv(prefix),
           absl::StrReplaceAll(Sv(lock), {{"%", "%25"}, {"/", "%2F"}}), "/")),
@@ -78,7 +78,7 @@ EtcdLine::EtcdLine(std::string_view prefix, std::string_view lock)
   end.back() = '/' + 1;
 }
 
-RangeRequest EtcdLine::First() const {
+RangeRequest EtcdQueue::First() const {
   RangeRequest request;
   request.set_key(begin);
   request.set_range_end(end);
@@ -88,7 +88,7 @@ RangeRequest EtcdLine::First() const {
   return request;
 }
 
-RangeRequest EtcdLine::LastBefore(int64_t revision) const {
+RangeRequest EtcdQueue::LastBefore(int64_t revision) const {
   RangeRequest request = First();
   request.set_sort_order(RangeRequest::DESCEND);
   request.set_max_create_revision(revision - 1);
@@ -96,13 +96,14 @@ RangeRequest EtcdLine::LastBefore(int64_t revision) const {
   return request;
 }
 
-EtcdPlace::EtcdPlace(const KeyValue& key_value) : owner(key_value.value()) {
-  if (TakeFront(kWaitingText, &owner)) {
+EtcdQueueEntry::EtcdQueueEntry(const KeyValue& key_value)
+    : owner(key_value.value()) {
+  if (ConsumeFront(kWaitingText, &owner)) {
     state = kWaiting;
-  } else if (TakeFront(kSinceCreationText, &owner)) {
+  } else if (ConsumeFront(kSinceCreationText, &owner)) {
     state = kHeld;
     since = key_value.create_revision();
-  } else if (TakeFront(kSinceText, &owner)) {
+  } else if (ConsumeFront(kSinceText, &owner)) {
     const size_t end = owner.find(' ');
     if (end == std::string_view::npos ||
         !absl::SimpleAtoi(Sv(owner.substr(0, end)), &since)) {
@@ -113,54 +114,54 @@ EtcdPlace::EtcdPlace(const KeyValue& key_value) : owner(key_value.value()) {
   }
 }
 
-TxnRequest EnterEtcdLine(const EtcdLine& line, const std::string& place,
+TxnRequest JoinEtcdQueue(const EtcdQueue& queue, const std::string& entry,
                          std::string_view owner, int64_t lease) {
   TxnRequest txn;
-  AddCreated(line.begin, 0, &txn)->set_range_end(line.end);
-  AddPut(place, kSinceCreationText, owner, lease, &txn);
-  TxnRequest* const stand = txn.add_failure()->mutable_txn();
-  AddCreated(place, 0, stand);
-  AddPut(place, kWaitingText, owner, lease, stand);
-  *stand->add_failure()->mutable_txn() = KeepEtcdPlace(place, lease);
-  txn.add_failure()->mutable_range()->set_key(place);
-  *txn.add_failure()->mutable_range() = line.First();
+  AddCreated(queue.begin, 0, &txn)->set_range_end(queue.end);
+  AddPut(entry, kSinceCreationText, owner, lease, &txn);
+  TxnRequest* const enqueue = txn.add_failure()->mutable_txn();
+  AddCreated(entry, 0, enqueue);
+  AddPut(entry, kWaitingText, owner, lease, enqueue);
+  *enqueue->add_failure()->mutable_txn() = ExtendEtcdEntry(entry, lease);
+  txn.add_failure()->mutable_range()->set_key(entry);
+  *txn.add_failure()->mutable_range() = queue.First();
   return txn;
 }
 
-// `create_revision` tells it from one that was created since under its name.
-TxnRequest TakeEtcdTurn(const EtcdTurn& turn, int64_t lease) {
+// Comparing create_revision excludes a newer entry with the same key.
+TxnRequest PromoteEtcdEntry(const EtcdTurn& turn, int64_t lease) {
   const KeyValue& waiting = turn.waiting;
   TxnRequest txn;
   AddCreated(waiting.key(), waiting.create_revision(), &txn);
   AddValue(waiting.key(), waiting.value(), &txn);
   AddPut(waiting.key(), absl::StrCat(Sv(kSinceText), turn.revision, " "),
-         EtcdPlace(waiting).owner, lease, &txn);
+         EtcdQueueEntry(waiting).owner, lease, &txn);
   txn.add_failure()->mutable_range()->set_key(waiting.key());
   return txn;
 }
 
-TxnRequest KeepEtcdPlace(const std::string& place, int64_t lease) {
+TxnRequest ExtendEtcdEntry(const std::string& entry, int64_t lease) {
   TxnRequest txn;
-  AddIsOurs(place, &txn);
+  AddIsTrivetValue(entry, &txn);
   Compare* const compare = txn.add_compare();
   compare->set_target(Compare::LEASE);
-  compare->set_result(Compare::LESS);  // It ends earlier.
-  compare->set_key(place);
+  compare->set_result(Compare::LESS);  // The current lease ends earlier.
+  compare->set_key(entry);
   compare->set_lease(lease);
   auto* const put = txn.add_success()->mutable_put();
-  put->set_key(place);
+  put->set_key(entry);
   put->set_ignore_value(true);
   put->set_lease(lease);
-  txn.add_success()->mutable_range()->set_key(place);
-  txn.add_failure()->mutable_range()->set_key(place);
+  txn.add_success()->mutable_range()->set_key(entry);
+  txn.add_failure()->mutable_range()->set_key(entry);
   return txn;
 }
 
-TxnRequest LeaveEtcdPlace(const std::string& place) {
+TxnRequest LeaveEtcdQueue(const std::string& entry) {
   TxnRequest txn;
-  AddIsOurs(place, &txn);
-  txn.add_success()->mutable_delete_range()->set_key(place);
-  txn.add_failure()->mutable_range()->set_key(place);
+  AddIsTrivetValue(entry, &txn);
+  txn.add_success()->mutable_delete_range()->set_key(entry);
+  txn.add_failure()->mutable_range()->set_key(entry);
   return txn;
 }
 

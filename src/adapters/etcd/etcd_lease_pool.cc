@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/etcd/etcd_lease_pool.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "etcd_messages.pb.h"
+#include "src/adapters/etcd/etcd_client.h"
+#include "src/adapters/net/poll_loop.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/random.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+// A generous bound on how much faster etcd's clock runs than the local one.
+constexpr double kClockRate = 1.1;
+
+// Adds slack to `ttl`, so that requests within the slack can share the lease.
+absl::Duration LengthFor(absl::Duration ttl) {
+  const absl::Duration slack = std::max(absl::Seconds(1), ttl / 10);
+  return absl::Ceil(ttl + slack, absl::Seconds(1));
+}
+
+// The expiry time in milliseconds since boot, followed by 21 random bits that
+// separate machines with the same uptime.
+int64_t LeaseIdFor(MonotonicTime ends_at) {
+  const int64_t since_start =
+      absl::ToInt64Milliseconds(ends_at - MonotonicTime());
+  return since_start << 21 | static_cast<int64_t>(RandomSeed() >> 43);
+}
+
+}  // namespace
+
+absl::Duration EtcdLease::LeftAt(MonotonicTime now) const {
+  return std::min((ends_at - now) * kClockRate, ttl);
+}
+
+void EtcdLeasePool::Get(absl::Duration ttl, MonotonicTime now, Done done) {
+  const absl::Duration length = LengthFor(ttl);
+  const EtcdLease newest = NewestOf(length);
+  if (newest.id != 0 && newest.LeftAt(now) >= ttl) {
+    return std::move(done)(newest);
+  }
+  {
+    const MutexLock lock(&mu_);
+    std::vector<Waiter>& waiters = buckets_[length].waiters;
+    waiters.push_back({ttl, now, std::move(done)});
+    if (waiters.size() > 1) return;  // A grant is already in flight.
+  }
+  Grant(length);
+}
+
+EtcdLease EtcdLeasePool::NewestOf(absl::Duration length) {
+  const MutexLock lock(&mu_);
+  const auto at = buckets_.find(length);
+  return at == buckets_.end() ? EtcdLease() : at->second.newest;
+}
+
+void EtcdLeasePool::Grant(absl::Duration length) {
+  EtcdLease lease;
+  lease.ttl = length;
+  lease.ends_at = PollLoop::Now() + length / kClockRate;
+  lease.id = LeaseIdFor(lease.ends_at);
+  trivet_v0_1_etcd::LeaseGrantRequest request;
+  request.set_ttl(absl::ToInt64Seconds(length));
+  request.set_id(lease.id);
+  client_->Send<trivet_v0_1_etcd::LeaseGrantResponse>(
+      EtcdClient::kLeaseGrant, request,
+      [this, lease](
+          const absl::StatusOr<trivet_v0_1_etcd::LeaseGrantResponse>& grant) {
+        if (!grant.ok()) return HandleGrant(grant.status(), lease.ttl);
+        // etcd may grant a longer ttl.
+        const bool valid =
+            grant->id() == lease.id && absl::Seconds(grant->ttl()) >= lease.ttl;
+        if (!valid)
+          return HandleGrant(EtcdClient::InvalidResponse(), lease.ttl);
+        HandleGrant(lease, lease.ttl);
+      });
+}
+
+void EtcdLeasePool::HandleGrant(const absl::StatusOr<EtcdLease>& lease,
+                                absl::Duration length) {
+  std::vector<Waiter> waiters;
+  {
+    const MutexLock lock(&mu_);
+    const MonotonicTime now = PollLoop::Now();
+    waiters.swap(buckets_[length].waiters);
+    if (lease.ok()) buckets_[length].newest = *lease;
+    for (auto at = buckets_.begin(); at != buckets_.end();) {
+      const bool expired =
+          at->second.newest.ends_at <= now && at->second.waiters.empty();
+      at = expired ? buckets_.erase(at) : std::next(at);
+    }
+  }
+  for (Waiter& waiter : waiters) {
+    if (!lease.ok()) {
+      std::move(waiter.done)(lease.status());
+    } else {
+      // A waiter that arrived late may need a newer lease.
+      Get(waiter.ttl, waiter.now, std::move(waiter.done));
+    }
+  }
+}
+
+void EtcdLeasePool::Forget(int64_t id) {
+  const MutexLock lock(&mu_);
+  for (auto& [length, bucket] : buckets_) {
+    if (bucket.newest.id == id) bucket.newest = EtcdLease();
+  }
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// EtcdQueue: a lock's queue in etcd, and the transactions that change it.
+//
+// Each entry is a key, PREFIX NAME / LEASE-ID. The entry that was created first
+// holds the lock. Its value is one of:
+//
+//   trivet since creation OWNER   holds the lock, found the queue empty
+//   trivet waiting OWNER          waits
+//   trivet since 1234 OWNER       holds the lock, was first at revision 1234
+//
+// etcdctl lock, etcd's v3lock service and the Go client's concurrency.Mutex use
+// the same queue. They ignore the names and values of other entries. They name
+// an entry after their session's etcd lease, so two lockers on one session
+// share an entry and both believe they own it. trivet uses LeaseKey.lease_id to
+// avoid that.
+//
+// The token is a revision at which the holder was first in the queue. It lies
+// between the end of every earlier holder and the end of this one. The other
+// clients' revisions have the same property, so they are comparable. The value
+// stores the token, because mod_revision changes with each renewal and a
+// retried request must get the same token, even from another process.
+
+#ifndef TRIVET_SRC_ADAPTERS_ETCD_ETCD_QUEUE_H_
+#define TRIVET_SRC_ADAPTERS_ETCD_ETCD_QUEUE_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "etcd_messages.pb.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+// The key range [begin, end) of a lock's queue. The ranges of different locks
+// are disjoint for all names.
+struct EtcdQueue {
+  EtcdQueue(std::string_view prefix, std::string_view lock);
+
+  // Requests for the oldest entry, and for the newest one created before
+  // `revision`.
+  trivet_v0_1_etcd::RangeRequest First() const;
+  trivet_v0_1_etcd::RangeRequest LastBefore(int64_t revision) const;
+
+  std::string begin;
+  std::string end;
+};
+
+struct EtcdQueueEntry {
+  enum State { kForeign, kWaiting, kHeld };
+
+  // Parses `key_value`, which must outlive this object.
+  explicit EtcdQueueEntry(const trivet_v0_1_etcd::KeyValue& key_value);
+
+  State state = kForeign;
+  int64_t since = 0;  // The token, if it is held.
+  std::string_view owner;
+};
+
+// Acquires the lock if the queue is empty. Otherwise adds a waiting entry or
+// extends the existing one. In that case the second response is the entry and
+// the third is the head of the queue.
+trivet_v0_1_etcd::TxnRequest JoinEtcdQueue(const EtcdQueue& queue,
+                                           const std::string& entry,
+                                           std::string_view owner,
+                                           int64_t lease);
+
+// A waiting entry and a revision at which it was the head of the queue.
+struct EtcdTurn {
+  trivet_v0_1_etcd::KeyValue waiting;
+  int64_t revision = 0;
+};
+
+// Makes the entry the holder and attaches it to `lease`. If the entry is no
+// longer waiting, the response is the key's current state.
+trivet_v0_1_etcd::TxnRequest PromoteEtcdEntry(const EtcdTurn& turn,
+                                              int64_t lease);
+
+// Attaches the entry to `lease`, unless its current lease ends later. The last
+// response is the entry, if it exists.
+trivet_v0_1_etcd::TxnRequest ExtendEtcdEntry(const std::string& entry,
+                                             int64_t lease);
+
+// Deletes the entry. A value that trivet did not write is kept and returned in
+// the response.
+trivet_v0_1_etcd::TxnRequest LeaveEtcdQueue(const std::string& entry);
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_ETCD_ETCD_QUEUE_H_
