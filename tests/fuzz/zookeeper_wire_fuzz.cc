@@ -13,7 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/adapters/zookeeper/zookeeper_question.h"
+#include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/adapters/zookeeper/zookeeper_wire.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/fuzz/input.h"
@@ -22,7 +22,7 @@ namespace trivet {
 namespace {
 
 using internal::ZooKeeperMessages;
-using internal::ZooKeeperQuestion;
+using internal::ZooKeeperRequest;
 
 // Those that are there; false: then something that is none.
 bool Take(ZooKeeperMessages* from, std::vector<std::string>* messages) {
@@ -38,15 +38,16 @@ bool Take(ZooKeeperMessages* from, std::vector<std::string>* messages) {
   }
 }
 
-void Understand(std::string_view message, ZooKeeperQuestion::Kind kind) {
+void Understand(std::string_view message, ZooKeeperRequest::Kind kind) {
   internal::ZooKeeperSession session;
-  if (internal::HearGreeting(message, &session).ok() && session.id != 0) {
+  if (internal::DecodeZooKeeperHandshake(message, &session).ok() &&
+      session.id != 0) {
     FUZZ_CHECK(session.timeout > absl::ZeroDuration());
   }
-  const auto reply = internal::HearReply(message);
+  const auto reply = internal::DecodeZooKeeperReply(message);
   if (!reply.ok()) return;
-  internal::HearChange(*reply).status().IgnoreError();
-  const auto answer = internal::HearAnswer(kind, *reply);
+  internal::DecodeZooKeeperEvent(*reply).status().IgnoreError();
+  const auto answer = internal::DecodeZooKeeperResponse(kind, *reply);
   if (!answer.ok()) return;
   FUZZ_CHECK(answer->status.ok() == (answer->code == 0));
   FUZZ_CHECK(answer->text.size() <= message.size());
@@ -54,7 +55,7 @@ void Understand(std::string_view message, ZooKeeperQuestion::Kind kind) {
 }
 
 void Run(Input input) {
-  const auto kind = static_cast<ZooKeeperQuestion::Kind>(input.Below(8));
+  const auto kind = static_cast<ZooKeeperRequest::Kind>(input.Below(8));
   const size_t piece = 1 + input.Byte();
   const std::string bytes = input.Rest();
   ZooKeeperMessages whole;

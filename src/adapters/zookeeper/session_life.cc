@@ -12,25 +12,25 @@ namespace internal {
 void SessionLife::Begin(MonotonicTime now, absl::Duration timeout) {
   timeout_ = timeout;
   known_ = now;
-  answered_.clear();
+  unconfirmed_.clear();
 }
 
 void SessionLife::Connected(absl::Duration timeout) {
   timeout_ = timeout;
-  if (answered_.empty()) return;
-  known_ = answered_.back();
-  answered_.clear();
+  if (unconfirmed_.empty()) return;
+  known_ = unconfirmed_.back();
+  unconfirmed_.clear();
 }
 
-void SessionLife::Answered(MonotonicTime asked_at) {
-  answered_.push_back(asked_at);
-  while (answered_.front() <= asked_at - timeout_ / 4) {
-    known_ = answered_.front();
-    answered_.pop_front();
+void SessionLife::AckedByQuorum(MonotonicTime sent_at) {
+  unconfirmed_.push_back(sent_at);
+  while (unconfirmed_.front() <= sent_at - timeout_ / 4) {
+    known_ = unconfirmed_.front();
+    unconfirmed_.pop_front();
   }
 }
 
-// The leader's clock may be a hundredth faster.
+// Allows the leader's clock to run 1% fast.
 MonotonicTime SessionLife::Until() const { return known_ + 0.99 * timeout_; }
 
 }  // namespace internal

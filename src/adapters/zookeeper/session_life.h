@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SessionLife: how long a ZooKeeper session surely lives, as far as its client
-// can know.
+// SessionLife: a lower bound on the time at which a ZooKeeper session expires.
 //
-// The leader ends a session that was silent for its timeout. But it hears of a
-// client only through the server that the client talks to, and that one tells
-// it twice a tick whom it has heard. If client and server are cut off just
-// after an answer, the leader counts from what it was told before:
+// The leader expires a session that has been silent for its timeout. It learns
+// of a client's activity only from the client's server, which reports twice per
+// tick. If client and server are partitioned from the leader just after a
+// response, the leader counts from the previous report:
 //
-//   client  --a--------------b-|      a, b answered, then both are cut off
-//   server      \ tells of a   |
-//   leader       a ----------------- timeout -----> ended: too early for b
+//   client  --a--------------b-|      a and b succeed, then the partition
+//   server      \ reports a    |
+//   leader       a ----------------- timeout -----> expired, too early for b
 //
-// So a question counts as known to the leader when a later one, asked a quarter
-// of the timeout after it, has gone through the leader as well: messages
-// between the two servers stay in order. A new connection is told to the leader
-// at once, and is later than what was answered before it.
+// A request therefore counts as known to the leader only once another request,
+// sent at least a quarter of the timeout later, has passed through the leader.
+// This relies on messages between the two servers staying in order. A new
+// connection is reported to the leader at once, so it confirms all earlier
+// responses.
 //
 // Thread safety: thread-compatible.
 
@@ -34,35 +34,34 @@ namespace internal {
 
 class TRIVET_EXPORT SessionLife {
  public:
-  // A session that is asked for at `now`.
+  // Starts tracking a session that is requested at `now`.
   void Begin(MonotonicTime now, absl::Duration timeout);
 
-  // There is a new connection, which gives the session this timeout.
+  // Records a new connection and the timeout that it negotiated.
   void Connected(absl::Duration timeout);
 
-  // A majority of the servers has answered what was asked at that time.
-  // REQUIRES: does not decrease.
-  void Answered(MonotonicTime asked_at);
+  // Records that a quorum acknowledged the request sent at `sent_at`.
+  // REQUIRES: `sent_at` does not decrease.
+  void AckedByQuorum(MonotonicTime sent_at);
 
-  // Our server alone has answered what was asked at that time. It counts once a
-  // later request has gone through a majority. REQUIRES: does not decrease.
-  void AnsweredLocally(MonotonicTime asked_at) {
-    answered_.push_back(asked_at);
-  }
+  // Records a response from the connected server alone. It counts once a quorum
+  // has acknowledged a later request.
+  // REQUIRES: `sent_at` does not decrease.
+  void AckedLocally(MonotonicTime sent_at) { unconfirmed_.push_back(sent_at); }
 
-  // Until then the session lives, if it ever lived.
+  // The earliest time at which the session can expire, if it was established.
   MonotonicTime Until() const;
 
-  // If a majority answers a question that often, it always lives for more than
-  // half of its timeout.
-  absl::Duration AskEvery() const { return timeout_ / 12; }
+  // Quorum heartbeats at this interval keep Until() more than half of the
+  // timeout ahead.
+  absl::Duration HeartbeatInterval() const { return timeout_ / 12; }
 
   absl::Duration timeout() const { return timeout_; }
 
  private:
   absl::Duration timeout_;
-  MonotonicTime known_;  // The leader has heard of it since then.
-  std::deque<MonotonicTime> answered_;  // Later than that, in order.
+  MonotonicTime known_;  // The leader has seen activity at or after this.
+  std::deque<MonotonicTime> unconfirmed_;  // Later send times, in order.
 };
 
 }  // namespace internal

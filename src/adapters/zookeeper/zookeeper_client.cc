@@ -14,7 +14,7 @@
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/zookeeper/zookeeper_connection.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
-#include "src/adapters/zookeeper/zookeeper_question.h"
+#include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/internal/mutex_lock.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -24,12 +24,12 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Until a server has heard that the session is over.
-constexpr absl::Duration kFarewell = absl::Seconds(1);
+// How long to wait for the server to confirm that the session is closed.
+constexpr absl::Duration kCloseTimeout = absl::Seconds(1);
 
-template <typename Calls>
-void Run(Calls calls) {
-  for (auto& call : calls) std::move(call)();
+template <typename Callbacks>
+void Run(Callbacks callbacks) {
+  for (auto& callback : callbacks) std::move(callback)();
 }
 
 }  // namespace
@@ -42,14 +42,14 @@ ZooKeeperClient::ZooKeeperClient(const ZooKeeperOptions* options,
       connection_(*options) {}
 
 void ZooKeeperClient::Do(absl::FunctionRef<void(ZooKeeperLeases*)> act) {
-  Calls calls;
+  Callbacks callbacks;
   {
     const MutexLock lock(&mu_);
     PassTime();
     act(&leases_);
-    calls = Settle();
+    callbacks = ApplyEffects();
   }
-  Run(std::move(calls));
+  Run(std::move(callbacks));
 }
 
 MonotonicTime ZooKeeperClient::PassTime() {
@@ -58,177 +58,181 @@ MonotonicTime ZooKeeperClient::PassTime() {
   return now;
 }
 
-// --- Questions ---------------------------------------------------------------
+// --- Requests ----------------------------------------------------------------
 
-// Asks what the leases want to know, and returns what is to be called unlocked.
-ZooKeeperClient::Calls ZooKeeperClient::Settle() {
-  // First, so that a grant after an idle time can rely on it.
-  Pulse();
-  Calls calls;
+// Sends the leases' requests. Returns the callbacks to run after unlocking.
+ZooKeeperClient::Callbacks ZooKeeperClient::ApplyEffects() {
+  // The heartbeat goes first, so that a grant after an idle period can rely on
+  // it.
+  SendHeartbeatIfDue();
+  Callbacks callbacks;
   while (true) {
     ZooKeeperLeases::Effects effects = leases_.Take();
     std::move(effects.calls.begin(), effects.calls.end(),
-              std::back_inserter(calls));
-    if (effects.questions.empty()) break;
-    for (ZooKeeperQuestion& question : effects.questions) {
-      Ask(std::move(question));
+              std::back_inserter(callbacks));
+    if (effects.requests.empty()) break;
+    for (ZooKeeperRequest& request : effects.requests) {
+      Send(std::move(request));
     }
   }
   connection_.Flush();
-  if (closed_.ok() && !loop_->OnOwnThread()) {  // Else it asks Next anyway.
-    const PollLoop::Wait wait = WhatToWaitFor();
-    if (wait.events != waits_.events || wait.until < waits_.until) {
+  if (closed_.ok() && !loop_->OnOwnThread()) {  // Else Next runs anyway.
+    const PollLoop::Wait wait = ComputeWait();
+    if (wait.events != loop_wait_.events || wait.until < loop_wait_.until) {
       loop_->Wake();
     }
   }
-  return calls;
+  return callbacks;
 }
 
-void ZooKeeperClient::Ask(ZooKeeperQuestion question) {
-  needed_ = true;
+void ZooKeeperClient::Send(ZooKeeperRequest request) {
+  needs_session_ = true;
   used_at_ = PollLoop::Now();
   if (connection_.is_up()) {
-    return connection_.Ask(std::move(question), used_at_);
+    return connection_.Send(std::move(request), used_at_);
   }
-  unsent_.push_back(std::move(question));
-  const absl::Status why = closed_.ok() ? connection_.Despair() : closed_;
+  unsent_.push_back(std::move(request));
+  const absl::Status why = closed_.ok() ? connection_.ConnectError() : closed_;
   if (!why.ok()) FailUnsent(why);
 }
 
 void ZooKeeperClient::FailUnsent(const absl::Status& why) {
-  ZooKeeperAnswer answer;
-  answer.code = ZooKeeperAnswer::kConnectionLoss;
-  answer.status = why;
-  std::vector<ZooKeeperQuestion> unsent = std::exchange(unsent_, {});
-  for (ZooKeeperQuestion& question : unsent) std::move(question.done)(answer);
+  ZooKeeperResponse response;
+  response.code = ZooKeeperResponse::kConnectionLoss;
+  response.status = why;
+  std::vector<ZooKeeperRequest> unsent = std::exchange(unsent_, {});
+  for (ZooKeeperRequest& request : unsent) std::move(request.done)(response);
 }
 
-MonotonicTime ZooKeeperClient::PulseDue() const {
+MonotonicTime ZooKeeperClient::HeartbeatDue() const {
   if (!connection_.is_up()) return MonotonicTime::InfiniteFuture();
   return leases_.IsIdle() ? read_due_ : write_due_;
 }
 
-void ZooKeeperClient::Pulse() {
-  using Kind = ZooKeeperQuestion::Kind;
+void ZooKeeperClient::SendHeartbeatIfDue() {
+  using Kind = ZooKeeperRequest::Kind;
   const MonotonicTime now = PollLoop::Now();
-  if (now < PulseDue()) return;
+  if (now < HeartbeatDue()) return;
   const bool writes = !leases_.IsIdle();
-  read_due_ = now + life_.AskEvery();
+  read_due_ = now + life_.HeartbeatInterval();
   if (writes) write_due_ = read_due_;
-  ++pulses_;
-  const auto answered = [this, now, writes](const ZooKeeperAnswer& answer) {
+  ++heartbeats_;
+  const auto on_response = [this, now,
+                            writes](const ZooKeeperResponse& response) {
     mu_.AssertHeld();
-    --pulses_;
-    if (!answer.status.ok()) return;
+    --heartbeats_;
+    if (!response.status.ok()) return;
     if (writes) {
-      life_.Answered(now);
+      life_.AckedByQuorum(now);
     } else {
-      life_.AnsweredLocally(now);
+      life_.AckedLocally(now);
     }
   };
-  connection_.Ask({writes ? Kind::kPulse : Kind::kRead, "/", "", answered},
-                  now);
+  connection_.Send(
+      {writes ? Kind::kQuorumCheck : Kind::kRead, "/", "", on_response}, now);
 }
 
-// --- Answers -----------------------------------------------------------------
+// --- Responses ---------------------------------------------------------------
 
-void ZooKeeperClient::Hear(Progress progress) {
+void ZooKeeperClient::HandleProgress(Progress progress) {
   if (progress.came_up && !progress.lost) {
     life_.Connected(connection_.session().timeout);
     read_due_ = write_due_ = MonotonicTime::InfinitePast();
-    std::vector<ZooKeeperQuestion> unsent = std::exchange(unsent_, {});
-    for (ZooKeeperQuestion& question : unsent) {
-      connection_.Ask(std::move(question), PollLoop::Now());
+    std::vector<ZooKeeperRequest> unsent = std::exchange(unsent_, {});
+    for (ZooKeeperRequest& request : unsent) {
+      connection_.Send(std::move(request), PollLoop::Now());
     }
   }
-  // First, because an answer may tell a lease to watch another node.
+  // Events go first, because a response may make a lease watch another node.
   for (const std::string& path : progress.changed) leases_.Changed(path);
-  for (Progress::Answered& one : progress.answered) {
+  for (Progress::Completion& completion : progress.completed) {
     PassTime();
-    std::move(one.question.done)(one.answer);
+    std::move(completion.request.done)(completion.response);
   }
   if (progress.ended) leases_.SessionEnded();
-  if (progress.lost) leases_.Unwatched();
+  if (progress.lost) leases_.WatchesLost();
   if (!connection_.is_down()) return;
-  const absl::Status why = connection_.Despair();
+  const absl::Status why = connection_.ConnectError();
   if (!why.ok()) FailUnsent(why);
 }
 
 // --- Sessions ----------------------------------------------------------------
 
 bool ZooKeeperClient::IsUnused() const {
-  return leases_.IsIdle() && unsent_.empty() && connection_.asked() == pulses_;
+  return leases_.IsIdle() && unsent_.empty() &&
+         connection_.pending_count() == heartbeats_;
 }
 
-// When there is nothing more to expect of the session, or of dialling.
-MonotonicTime ZooKeeperClient::OverAt() const {
-  if (!needed_) return MonotonicTime::InfiniteFuture();
+// When to abandon the session or stop dialing.
+MonotonicTime ZooKeeperClient::AbandonAt() const {
+  if (!needs_session_) return MonotonicTime::InfiniteFuture();
   const MonotonicTime at = connection_.session().id == 0
                                ? MonotonicTime::InfiniteFuture()
                                : life_.Until();
   if (!IsUnused()) return at;
-  // End it while a new lease would still have time for its first write.
-  return std::min(at - 2 * life_.AskEvery(),
+  // Close an idle session while a new lease would still have time for its first
+  // quorum heartbeat.
+  return std::min(at - 2 * life_.HeartbeatInterval(),
                   used_at_ + options_.session_timeout);
 }
 
-ZooKeeperClient::Farewell ZooKeeperClient::Leave() {
+ZooKeeperClient::PendingClose ZooKeeperClient::AbandonSession() {
   Progress progress;
-  Farewell farewell = connection_.Leave(&progress);
+  PendingClose closing = connection_.AbandonSession(&progress);
   progress.ended = true;
-  needed_ = !unsent_.empty();
-  Hear(std::move(progress));
-  return farewell;
+  needs_session_ = !unsent_.empty();
+  HandleProgress(std::move(progress));
+  return closing;
 }
 
-// Then ZooKeeper has no place of ours any more, if it can be reached.
+// Closing the session deletes all its entries, if a server is reachable.
 void ZooKeeperClient::Close() {
-  Calls calls;
-  Farewell farewell;
+  Callbacks callbacks;
+  PendingClose closing;
   {
     const MutexLock lock(&mu_);
     closed_ = absl::UnavailableError("the backend is being destroyed");
-    leases_.ForgetHints();
+    leases_.DropHints();
     PassTime();
-    farewell = Leave();
+    closing = AbandonSession();
     FailUnsent(closed_);
-    calls = Settle();
+    callbacks = ApplyEffects();
   }
-  Run(std::move(calls));
-  ZooKeeperConnection::Say(std::move(farewell), kFarewell);
+  Run(std::move(callbacks));
+  ZooKeeperConnection::FinishClose(std::move(closing), kCloseTimeout);
 }
 
 // --- The loop's thread -------------------------------------------------------
 
-PollLoop::Wait ZooKeeperClient::WhatToWaitFor() const {
+PollLoop::Wait ZooKeeperClient::ComputeWait() const {
   PollLoop::Wait wait = connection_.Next();
-  if (!needed_) wait.until = MonotonicTime::InfiniteFuture();
+  if (!needs_session_) wait.until = MonotonicTime::InfiniteFuture();
   wait.until =
-      std::min({wait.until, PulseDue(), OverAt(), leases_.NextWakeup()});
+      std::min({wait.until, HeartbeatDue(), AbandonAt(), leases_.NextWakeup()});
   return wait;
 }
 
 PollLoop::Wait ZooKeeperClient::Next() {
   const MutexLock lock(&mu_);
-  return waits_ = WhatToWaitFor();
+  return loop_wait_ = ComputeWait();
 }
 
 void ZooKeeperClient::Ready(int events) {
-  Calls calls;
-  Farewell farewell;
+  Callbacks callbacks;
+  PendingClose closing;
   {
     const MutexLock lock(&mu_);
     const MonotonicTime now = PassTime();
     if (connection_.is_down() && connection_.session().id == 0) {
       life_.Begin(now,
-                  options_.session_timeout);  // It will be younger than this.
+                  options_.session_timeout);  // The session starts after `now`.
     }
-    if (needed_) Hear(connection_.Advance(events, now));
-    if (now >= OverAt()) farewell = Leave();
-    calls = Settle();
+    if (needs_session_) HandleProgress(connection_.Advance(events, now));
+    if (now >= AbandonAt()) closing = AbandonSession();
+    callbacks = ApplyEffects();
   }
-  Run(std::move(calls));
-  ZooKeeperConnection::Say(std::move(farewell), kFarewell);
+  Run(std::move(callbacks));
+  ZooKeeperConnection::FinishClose(std::move(closing), kCloseTimeout);
 }
 
 }  // namespace internal

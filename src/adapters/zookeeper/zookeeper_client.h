@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ZooKeeperClient: asks what the leases want to know, in a session that is
-// begun when it is needed and ended when nobody has needed it for its timeout.
+// ZooKeeperClient: runs ZooKeeperLeases over a ZooKeeperConnection. It starts a
+// session on demand and closes it after at most one session timeout without
+// use.
 //
-//   any thread --Do--> [leases] --questions--> ZooKeeperConnection --> server
-//   calls without a lock <--+                       |
-//   loop's thread ----------+<------answers---------+
+//   any thread --Do--> [leases] --requests--> ZooKeeperConnection --> server
+//   callbacks, unlocked <---+                       |
+//   loop's thread ----------+<------responses-------+
 //
-// While a lease is held or awaited, it regularly sends a write that goes
-// through a majority of the servers. That proves how long the session lives.
-// While idle, it keeps session and connection alive with reads.
+// While a lease is held or awaited, the heartbeats are writes that go through a
+// quorum. They prove how long the session will last. While the client is idle,
+// the heartbeats are reads.
 //
-// What is asked while there is no connection waits, until there is no hope of
-// one right now.
+// Without a connection, requests wait until there is one or until
+// ZooKeeperConnection::ConnectError reports an error.
 //
 // Thread safety: thread-safe.
 
@@ -31,7 +32,7 @@
 #include "src/adapters/zookeeper/session_life.h"
 #include "src/adapters/zookeeper/zookeeper_connection.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
-#include "src/adapters/zookeeper/zookeeper_question.h"
+#include "src/adapters/zookeeper/zookeeper_request.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -42,35 +43,35 @@ namespace internal {
 
 class ZooKeeperClient final : public PollLoop::Client {
  public:
-  // Both must outlive it.
+  // `options` and `loop` must outlive this object.
   ZooKeeperClient(const ZooKeeperOptions* options, PollLoop* loop);
 
-  // Ends the session, and answers all that waits and all that is asked from
-  // then on with kUnavailable. REQUIRES: the loop has stopped.
+  // Closes the session. Fails all pending and later requests with kUnavailable.
+  // REQUIRES: the loop has stopped.
   void Close();
 
-  // Lets `act` ask something of the leases.
+  // Calls `act` under the mutex, and then carries out the leases' effects.
   void Do(absl::FunctionRef<void(ZooKeeperLeases*)> act);
 
   PollLoop::Wait Next() override;
   void Ready(int events) override;
 
  private:
-  using Calls = std::vector<absl::AnyInvocable<void() &&>>;
+  using Callbacks = std::vector<absl::AnyInvocable<void() &&>>;
   using Progress = ZooKeeperConnection::Progress;
-  using Farewell = ZooKeeperConnection::Farewell;
+  using PendingClose = ZooKeeperConnection::PendingClose;
 
   MonotonicTime PassTime() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  Calls Settle() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void Ask(ZooKeeperQuestion question) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void Pulse() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  MonotonicTime PulseDue() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void Hear(Progress progress) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  Callbacks ApplyEffects() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Send(ZooKeeperRequest request) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void SendHeartbeatIfDue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  MonotonicTime HeartbeatDue() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void HandleProgress(Progress progress) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FailUnsent(const absl::Status& why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  Farewell Leave() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  PendingClose AbandonSession() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsUnused() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  MonotonicTime OverAt() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  PollLoop::Wait WhatToWaitFor() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  MonotonicTime AbandonAt() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  PollLoop::Wait ComputeWait() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const ZooKeeperOptions& options_;
   PollLoop* const loop_;
@@ -79,13 +80,13 @@ class ZooKeeperClient final : public PollLoop::Client {
   absl::Status closed_ ABSL_GUARDED_BY(mu_);
   ZooKeeperLeases leases_ ABSL_GUARDED_BY(mu_);
   ZooKeeperConnection connection_ ABSL_GUARDED_BY(mu_);
-  std::vector<ZooKeeperQuestion> unsent_ ABSL_GUARDED_BY(mu_);
-  bool needed_ ABSL_GUARDED_BY(mu_) = false;  // A session, or one soon.
+  std::vector<ZooKeeperRequest> unsent_ ABSL_GUARDED_BY(mu_);
+  bool needs_session_ ABSL_GUARDED_BY(mu_) = false;
   MonotonicTime used_at_ ABSL_GUARDED_BY(mu_);
-  PollLoop::Wait waits_ ABSL_GUARDED_BY(mu_);  // The loop.
+  PollLoop::Wait loop_wait_ ABSL_GUARDED_BY(mu_);  // Last returned by Next.
 
   SessionLife life_ ABSL_GUARDED_BY(mu_);
-  size_t pulses_ ABSL_GUARDED_BY(mu_) = 0;  // Unanswered, of both kinds.
+  size_t heartbeats_ ABSL_GUARDED_BY(mu_) = 0;  // In flight.
   MonotonicTime write_due_ ABSL_GUARDED_BY(mu_);
   MonotonicTime read_due_ ABSL_GUARDED_BY(mu_);
 };

@@ -21,7 +21,7 @@
 #include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/net/socket.h"
-#include "src/adapters/zookeeper/zookeeper_question.h"
+#include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/adapters/zookeeper/zookeeper_wire.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -31,12 +31,12 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// With a connection that does not come to be, at first.
-constexpr absl::Duration kPatienceMin = absl::Seconds(2);
+// The initial timeout for connecting, and for the handshake.
+constexpr absl::Duration kConnectTimeoutMin = absl::Seconds(2);
 
-// With one that is silent: a sixth of the session's timeout, which is two of
-// the questions that are asked all the time; or this, if the session is short.
-constexpr absl::Duration kSilence = absl::Seconds(1);
+// A silent server is dropped after a sixth of the session timeout, which is two
+// heartbeats. Short sessions use this value, up to a third of their timeout.
+constexpr absl::Duration kShortSessionReplyTimeout = absl::Seconds(1);
 
 }  // namespace
 
@@ -49,39 +49,42 @@ ZooKeeperConnection::ZooKeeperConnection(const ZooKeeperOptions& options)
                   WithoutCredentials(absl::StrJoin(options.servers, ",")),
               ClusterEndpoints(options.servers), Dialer::Goal::kSocket) {}
 
-absl::Status ZooKeeperConnection::Despair() const {
-  const bool in_vain = dialer_.failed_rounds() >= 2;
-  return in_vain || !absl::IsUnavailable(status_) ? status_ : absl::OkStatus();
+absl::Status ZooKeeperConnection::ConnectError() const {
+  const bool exhausted = dialer_.failed_rounds() >= 2;
+  return exhausted || !absl::IsUnavailable(status_) ? status_
+                                                    : absl::OkStatus();
 }
 
-absl::Duration ZooKeeperConnection::Patience() const {
+absl::Duration ZooKeeperConnection::Timeout() const {
   if (state_ == State::kUp) {
-    const absl::Duration timeout =  // A server may say anything.
+    const absl::Duration timeout =  // Caps the server's value.
         std::min(session_.timeout,
                  std::max(options_.session_timeout, absl::Minutes(1)));
-    return std::max(timeout / 6, std::min(timeout / 3, kSilence));
+    return std::max(timeout / 6,
+                    std::min(timeout / 3, kShortSessionReplyTimeout));
   }
-  // Not for each that was refused: a server that starts may accept one and
-  // forget it, and the session must not end while that is waited for.
-  const double factor = 1 << std::min<uint32_t>(silences_, 10);
-  return std::min(factor * kPatienceMin, options_.session_timeout);
+  // Only handshake timeouts double the timeout; refused connections do not. A
+  // starting server may refuse many connections and then ignore one, and the
+  // session must not expire during that wait.
+  const double factor = 1 << std::min<uint32_t>(handshake_timeouts_, 10);
+  return std::min(factor * kConnectTimeoutMin, options_.session_timeout);
 }
 
-// --- To the server -----------------------------------------------------------
+// --- Sending -----------------------------------------------------------------
 
-void ZooKeeperConnection::Greet() {
+void ZooKeeperConnection::SendHandshake() {
   session_.timeout = options_.session_timeout;
-  output_.Add(ZooKeeperGreeting(session_));
-  // Comes before all that is asked.
-  if (!login_.empty()) output_.Add(ZooKeeperLogin(login_));
-  state_ = State::kGreeting;
+  output_.Add(EncodeZooKeeperHandshake(session_));
+  // The login must precede all requests.
+  if (!login_.empty()) output_.Add(EncodeZooKeeperLogin(login_));
+  state_ = State::kHandshake;
 }
 
-void ZooKeeperConnection::Ask(ZooKeeperQuestion question, MonotonicTime now) {
-  if (asked_.empty()) heard_at_ = now;
-  const int32_t number = NextNumber();
-  output_.Add(ZooKeeperAsk(number, question, !login_.empty()));
-  asked_.push_back({number, std::move(question)});
+void ZooKeeperConnection::Send(ZooKeeperRequest request, MonotonicTime now) {
+  if (pending_.empty()) active_at_ = now;
+  const int32_t xid = NextXid();
+  output_.Add(EncodeZooKeeperRequest(xid, request, !login_.empty()));
+  pending_.push_back({xid, std::move(request)});
 }
 
 void ZooKeeperConnection::Flush() {
@@ -99,40 +102,40 @@ PollLoop::Wait ZooKeeperConnection::Next() const {
   if (state_ == State::kDown) return dialer_.Next();
   wait.fd = socket_.fd();
   wait.events = output_.empty() ? POLLIN : POLLIN | POLLOUT;
-  if (state_ != State::kUp || !asked_.empty()) {
-    wait.until = heard_at_ + Patience();
+  if (state_ != State::kUp || !pending_.empty()) {
+    wait.until = active_at_ + Timeout();
   }
   return wait;
 }
 
-// --- From the server ---------------------------------------------------------
+// --- Receiving ---------------------------------------------------------------
 
 ZooKeeperConnection::Progress ZooKeeperConnection::Advance(int events,
                                                            MonotonicTime now) {
   Progress progress;
   absl::Status status = write_failed_;
   if (state_ == State::kDown) {
-    auto winner = dialer_.Advance(now, Patience());
+    auto winner = dialer_.Advance(now, Timeout());
     if (!winner.has_value()) {
       if (!dialer_.status().ok()) status_ = dialer_.status();
       return progress;
     }
     socket_ = std::move(winner->socket);
-    heard_at_ = now;
-    Greet();
-  } else if (status.ok() && events != 0) {  // An error is told by reading.
+    active_at_ = now;
+    SendHandshake();
+  } else if (status.ok() && events != 0) {  // Reading reports errors.
     status = Receive(now, &progress);
   }
   if (status.ok()) status = output_.WriteTo(&socket_);
-  const bool waits = state_ != State::kUp || !asked_.empty();
-  if (status.ok() && waits && now >= heard_at_ + Patience()) {
+  const bool waits = state_ != State::kUp || !pending_.empty();
+  if (status.ok() && waits && now >= active_at_ + Timeout()) {
     status = absl::UnavailableError(
-        absl::StrCat("no answer for ", absl::FormatDuration(Patience())));
-    if (state_ != State::kUp) ++silences_;
+        absl::StrCat("no answer for ", absl::FormatDuration(Timeout())));
+    if (state_ != State::kUp) ++handshake_timeouts_;
   }
   if (!status.ok()) {
-    Lose(status, now);
-    FailAsked(&progress);
+    Disconnect(status, now);
+    FailPending(&progress);
   }
   return progress;
 }
@@ -143,75 +146,77 @@ absl::Status ZooKeeperConnection::Receive(MonotonicTime now,
   const absl::StatusOr<size_t> got = socket_.Read(buffer, sizeof buffer);
   if (!got.ok()) return got.status();
   if (*got == 0) return absl::OkStatus();
-  if (state_ == State::kUp) heard_at_ = now;  // A greeting is short.
+  if (state_ == State::kUp) active_at_ = now;  // Not for handshakes.
   messages_.Feed({buffer, *got});
   while (true) {
     std::string_view message;
-    const absl::StatusOr<bool> is_there = messages_.Next(&message);
-    if (!is_there.ok() || !*is_there) return is_there.status();
-    absl::Status status = state_ == State::kUp ? Hear(message, progress)
-                                               : HearServer(message, progress);
+    const absl::StatusOr<bool> complete = messages_.Next(&message);
+    if (!complete.ok() || !*complete) return complete.status();
+    absl::Status status = state_ == State::kUp
+                              ? HandleReply(message, progress)
+                              : HandleHandshake(message, progress);
     if (!status.ok()) return status;
   }
 }
 
-// The answer to the greeting.
-absl::Status ZooKeeperConnection::HearServer(std::string_view message,
-                                             Progress* progress) {
-  absl::Status status = HearGreeting(message, &session_);
+absl::Status ZooKeeperConnection::HandleHandshake(std::string_view message,
+                                                  Progress* progress) {
+  absl::Status status = DecodeZooKeeperHandshake(message, &session_);
   if (!status.ok()) return status;
   if (session_.id == 0) {
     session_ = ZooKeeperSession();
     progress->ended = true;
-    return ZooKeeperError(ZooKeeperAnswer::kSessionEnded);
+    return ZooKeeperError(ZooKeeperResponse::kSessionEnded);
   }
   state_ = State::kUp;
-  silences_ = 0;
+  handshake_timeouts_ = 0;
   progress->came_up = true;
   return status;
 }
 
-absl::Status ZooKeeperConnection::Hear(std::string_view message,
-                                       Progress* progress) {
-  const absl::StatusOr<ZooKeeperReply> reply = HearReply(message);
+absl::Status ZooKeeperConnection::HandleReply(std::string_view message,
+                                              Progress* progress) {
+  const absl::StatusOr<ZooKeeperReply> reply = DecodeZooKeeperReply(message);
   if (!reply.ok()) return reply.status();
-  session_.seen = std::max(session_.seen, reply->seen);
-  if (reply->number == kZooKeeperChange) {
-    const absl::StatusOr<std::string> path = HearChange(*reply);
+  session_.last_zxid = std::max(session_.last_zxid, reply->last_zxid);
+  if (reply->xid == kZooKeeperEventXid) {
+    const absl::StatusOr<std::string> path = DecodeZooKeeperEvent(*reply);
     if (path.ok() && !path->empty()) progress->changed.push_back(*path);
     return path.status();
   }
-  if (reply->number == kZooKeeperLogin) return ZooKeeperError(reply->code);
-  if (asked_.empty() || reply->number != asked_.front().number) {
-    return absl::UnavailableError("it answers what was not asked");
+  if (reply->xid == kZooKeeperLoginXid) return ZooKeeperError(reply->code);
+  if (pending_.empty() || reply->xid != pending_.front().xid) {
+    return absl::UnavailableError(
+        "the server sent a reply with an unexpected xid");
   }
-  absl::StatusOr<ZooKeeperAnswer> answer =
-      HearAnswer(asked_.front().question.kind, *reply);
-  if (!answer.ok()) return answer.status();
-  if (answer->status.ok()) dialer_.Confirm();  // It does more than greet.
-  answer->status = dialer_.Named(answer->status);
-  progress->answered.push_back(
-      {std::move(asked_.front().question), *std::move(answer)});
-  asked_.pop_front();
+  absl::StatusOr<ZooKeeperResponse> response =
+      DecodeZooKeeperResponse(pending_.front().request.kind, *reply);
+  if (!response.ok()) return response.status();
+  if (response->status.ok()) dialer_.Confirm();
+  response->status = dialer_.Named(response->status);
+  progress->completed.push_back(
+      {std::move(pending_.front().request), *std::move(response)});
+  pending_.pop_front();
   return absl::OkStatus();
 }
 
-// --- Ends --------------------------------------------------------------------
+// --- Closing -----------------------------------------------------------------
 
-void ZooKeeperConnection::FailAsked(Progress* progress) {
+void ZooKeeperConnection::FailPending(Progress* progress) {
   progress->lost = true;
-  for (Asked& asked : asked_) {
-    ZooKeeperAnswer answer;
-    answer.code = ZooKeeperAnswer::kConnectionLoss;
-    answer.status = status_;
-    answer.unknown = true;
-    progress->answered.push_back(
-        {std::move(asked.question), std::move(answer)});
+  for (Pending& pending : pending_) {
+    ZooKeeperResponse response;
+    response.code = ZooKeeperResponse::kConnectionLoss;
+    response.status = status_;
+    response.unknown = true;
+    progress->completed.push_back(
+        {std::move(pending.request), std::move(response)});
   }
-  asked_.clear();
+  pending_.clear();
 }
 
-void ZooKeeperConnection::Lose(const absl::Status& why, MonotonicTime now) {
+void ZooKeeperConnection::Disconnect(const absl::Status& why,
+                                     MonotonicTime now) {
   status_ = dialer_.Named(why);
   if (is_up()) {
     dialer_.AvoidWinner();
@@ -226,34 +231,36 @@ void ZooKeeperConnection::Lose(const absl::Status& why, MonotonicTime now) {
   state_ = State::kDown;
 }
 
-ZooKeeperConnection::Farewell ZooKeeperConnection::Leave(Progress* progress) {
-  Farewell farewell;
+ZooKeeperConnection::PendingClose ZooKeeperConnection::AbandonSession(
+    Progress* progress) {
+  PendingClose closing;
   if (state_ == State::kUp) {
-    farewell.words = std::exchange(output_, Output());
-    farewell.words.Add(ZooKeeperFarewell(NextNumber()));
-    farewell.socket = std::move(socket_);
+    closing.output = std::exchange(output_, Output());
+    closing.output.Add(EncodeZooKeeperClose(NextXid()));
+    closing.socket = std::move(socket_);
   }
-  Lose(absl::UnavailableError("the session was given up"),
-       MonotonicTime::InfinitePast());
-  FailAsked(progress);
+  Disconnect(absl::UnavailableError("the client abandoned the session"),
+             MonotonicTime::InfinitePast());
+  FailPending(progress);
   session_ = ZooKeeperSession();
   dialer_.Restart();
   status_ = absl::OkStatus();
-  return farewell;
+  return closing;
 }
 
-void ZooKeeperConnection::Say(Farewell farewell, absl::Duration patience) {
-  const MonotonicTime end = PollLoop::Now() + patience;
-  while (farewell.socket.fd() >= 0) {
+void ZooKeeperConnection::FinishClose(PendingClose closing,
+                                      absl::Duration timeout) {
+  const MonotonicTime end = PollLoop::Now() + timeout;
+  while (closing.socket.fd() >= 0) {
     const absl::Duration left = end - PollLoop::Now();
     if (left <= absl::ZeroDuration()) return;
-    pollfd wait = {farewell.socket.fd(), POLLIN, 0};
-    if (!farewell.words.empty()) wait.events |= POLLOUT;
+    pollfd wait = {closing.socket.fd(), POLLIN, 0};
+    if (!closing.output.empty()) wait.events |= POLLOUT;
     poll(&wait, 1, static_cast<int>(absl::ToInt64Milliseconds(left)) + 1);
-    if (!farewell.words.WriteTo(&farewell.socket).ok()) return;
-    // It closes the connection when it has ended the session.
-    char answers[4 << 10];
-    if (!farewell.socket.Read(answers, sizeof answers).ok()) return;
+    if (!closing.output.WriteTo(&closing.socket).ok()) return;
+    // The server closes the connection once it has ended the session.
+    char discarded[4 << 10];
+    if (!closing.socket.Read(discarded, sizeof discarded).ok()) return;
   }
 }
 

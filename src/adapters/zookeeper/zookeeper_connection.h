@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ZooKeeperConnection: a session with ZooKeeper, over one connection after
-// another.
+// ZooKeeperConnection: keeps a ZooKeeper session across reconnections.
 //
-//           the Dialer connects              answered
-//   kDown ----------------------> kGreeting ---------> kUp
-//     ^                               |                 |
-//     +------ to the next server -----+-----------------+
+//           the Dialer connects               response
+//   kDown ----------------------> kHandshake ---------> kUp
+//     ^                               |                  |
+//     +------ to the next server -----+------------------+
 //
-// The greeting begins a session, or goes on with the one there is. A server
-// that does not answer in time is left for another one: one that is just
-// starting may take a connection and never say a word. What is lost with a
-// connection is not asked again, and nothing is watched any more.
+// The handshake starts a session or resumes the current one. After a timeout
+// the connection moves to another server, because a starting server may accept
+// a connection and never respond. When a connection is lost, its pending
+// requests fail without a retry and its watches end.
 //
-// Whoever owns it moves it on: it calls nobody. Thread-compatible.
+// The owner drives it with Next and Advance. It runs no callbacks.
+//
+// Thread safety: thread-compatible.
 
 #ifndef TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_CONNECTION_H_
 #define TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_CONNECTION_H_
@@ -30,7 +31,7 @@
 #include "src/adapters/net/dialer.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/net/socket.h"
-#include "src/adapters/zookeeper/zookeeper_question.h"
+#include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/adapters/zookeeper/zookeeper_wire.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/config.h"
@@ -48,63 +49,63 @@ class TRIVET_EXPORT ZooKeeperConnection {
   bool is_down() const { return state_ == State::kDown; }
   bool is_up() const { return state_ == State::kUp; }
 
-  // Why there is no hope of a connection right now: all servers were tried
-  // twice in vain, or the login is refused. OK: there is.
-  absl::Status Despair() const;
+  // Returns an error if requests should stop waiting for a connection: every
+  // server has failed twice, or the login was rejected.
+  absl::Status ConnectError() const;
 
-  // An id of 0: there is none, or none yet.
+  // The id is 0 while there is no session.
   const ZooKeeperSession& session() const { return session_; }
 
-  // How many questions have no answer yet.
-  size_t asked() const { return asked_.size(); }
+  // The number of requests that await a response.
+  size_t pending_count() const { return pending_.size(); }
 
   // REQUIRES: is_up().
-  void Ask(ZooKeeperQuestion question, MonotonicTime now);
+  void Send(ZooKeeperRequest request, MonotonicTime now);
 
-  // Writes what the system takes.
+  // Writes as much as the socket accepts without blocking.
   void Flush();
 
   PollLoop::Wait Next() const;
 
   struct Progress {
-    struct Answered {
-      ZooKeeperQuestion question;
-      ZooKeeperAnswer answer;
+    struct Completion {
+      ZooKeeperRequest request;
+      ZooKeeperResponse response;
     };
-    std::vector<Answered> answered;    // In order.
-    std::vector<std::string> changed;  // Of the nodes that were watched.
+    std::vector<Completion> completed;  // In order.
+    std::vector<std::string> changed;   // Paths of watches that fired.
     bool came_up = false;
-    bool lost = false;   // All that was asked is among `answered`.
-    bool ended = false;  // The session, by the server.
+    bool lost = false;   // Disconnected. All requests are in `completed`.
+    bool ended = false;  // The session has ended.
   };
   Progress Advance(int events, MonotonicTime now);
 
-  // What is left to say to a server, so that it ends a session.
-  struct Farewell {
+  // A detached socket and its unsent output, which ends with closeSession.
+  struct PendingClose {
     Socket socket;
-    Output words;
+    Output output;
   };
-  // Leaves the session; what was asked in it is answered with an error. The
-  // next one may begin at once.
-  Farewell Leave(Progress* progress);
-  // Returns when the server has heard it, or after `patience`.
-  static void Say(Farewell farewell, absl::Duration patience);
+  // Abandons the session and fails its pending requests. A new session may
+  // start at once. Pass the result to FinishClose.
+  PendingClose AbandonSession(Progress* progress);
+  // Blocks until the server has closed the session, for at most `timeout`.
+  static void FinishClose(PendingClose closing, absl::Duration timeout);
 
  private:
-  enum class State { kDown, kGreeting, kUp };
-  struct Asked {
-    int32_t number;
-    ZooKeeperQuestion question;
+  enum class State { kDown, kHandshake, kUp };
+  struct Pending {
+    int32_t xid;
+    ZooKeeperRequest request;
   };
 
-  absl::Duration Patience() const;
-  int32_t NextNumber() { return number_ = number_ % INT32_MAX + 1; }
-  void Greet();
+  absl::Duration Timeout() const;
+  int32_t NextXid() { return xid_ = xid_ % INT32_MAX + 1; }
+  void SendHandshake();
   absl::Status Receive(MonotonicTime now, Progress* progress);
-  absl::Status Hear(std::string_view message, Progress* progress);
-  absl::Status HearServer(std::string_view message, Progress* progress);
-  void Lose(const absl::Status& why, MonotonicTime now);
-  void FailAsked(Progress* progress);
+  absl::Status HandleReply(std::string_view message, Progress* progress);
+  absl::Status HandleHandshake(std::string_view message, Progress* progress);
+  void Disconnect(const absl::Status& why, MonotonicTime now);
+  void FailPending(Progress* progress);
 
   const ZooKeeperOptions& options_;
   const std::string login_;  // "user:password", or empty.
@@ -112,16 +113,16 @@ class TRIVET_EXPORT ZooKeeperConnection {
 
   ZooKeeperSession session_;
   State state_ = State::kDown;
-  absl::Status status_;    // Why it was lost last.
-  uint32_t silences_ = 0;  // Greetings in a row that nobody answered.
+  absl::Status status_;              // The latest connection error.
+  uint32_t handshake_timeouts_ = 0;  // Consecutive ones.
 
   Socket socket_;
   ZooKeeperMessages messages_;
   Output output_;
   absl::Status write_failed_;
-  int32_t number_ = 0;  // Of the last question.
-  std::deque<Asked> asked_;
-  MonotonicTime heard_at_;  // Or had no reason to hear.
+  int32_t xid_ = 0;  // The xid of the latest request.
+  std::deque<Pending> pending_;
+  MonotonicTime active_at_;  // Timeout() counts from here.
 };
 
 }  // namespace internal

@@ -17,7 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/zookeeper/zookeeper_names.h"
-#include "src/adapters/zookeeper/zookeeper_question.h"
+#include "src/adapters/zookeeper/zookeeper_request.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -26,47 +26,48 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-using Kind = ZooKeeperQuestion::Kind;
+using Kind = ZooKeeperRequest::Kind;
 
-// What stands in a place of ours, before the owner.
-constexpr std::string_view kOurs = "trivet ";
+// An entry's data is this prefix followed by the owner.
+constexpr std::string_view kOwnerPrefix = "trivet ";
 
-// A folder may go while a place is taken in it, again and again.
+// Bounds the retries when nodes keep being deleted during a call.
 constexpr int kTriesMax = 5;
 
-// Until a place is left that could not be left.
-constexpr absl::Duration kAgain = absl::Seconds(1);
+// The delay before a failed release is retried.
+constexpr absl::Duration kReleaseRetryDelay = absl::Seconds(1);
 
 bool BeginsWith(std::string_view text, std::string_view start) {
   return text.substr(0, start.size()) == start;
 }
 
-// The last in line of those that stand before `number`; empty: there is none.
-std::string LastBefore(const std::vector<std::string>& places,
+// Returns the last entry with a sequence number below `number`, or "".
+std::string LastBefore(const std::vector<std::string>& entries,
                        uint32_t number) {
   std::pair<uint32_t, std::string> last;
-  for (const std::string& place : places) {
-    const std::optional<uint32_t> at = NumberOf(place);
-    if (at.has_value() && *at < number) last = std::max(last, {*at, place});
+  for (const std::string& entry : entries) {
+    const std::optional<uint32_t> at = SequenceNumberOf(entry);
+    if (at.has_value() && *at < number) last = std::max(last, {*at, entry});
   }
   return last.second;
 }
 
-// The first in line whose name begins so; empty: there is none.
-std::string FirstOf(const std::vector<std::string>& places,
+// Returns the first entry that starts with `name`, or "".
+std::string FirstOf(const std::vector<std::string>& entries,
                     std::string_view name) {
   std::pair<uint32_t, std::string> first = {UINT32_MAX, ""};
-  for (const std::string& place : places) {
-    const std::optional<uint32_t> at = NumberOf(place);
-    if (!at.has_value() || !BeginsWith(place, name)) continue;
-    first = std::min(first, {*at, place});
+  for (const std::string& entry : entries) {
+    const std::optional<uint32_t> at = SequenceNumberOf(entry);
+    if (!at.has_value() || !BeginsWith(entry, name)) continue;
+    first = std::min(first, {*at, entry});
   }
   return first.second;
 }
 
-absl::Status Restless() {
+absl::Status TooManyTries() {
   return absl::UnavailableError(
-      "ZooKeeper: somebody deletes the lock's places while they are taken");
+      "ZooKeeper: the lock's nodes were deleted repeatedly during the request; "
+      "check for another client that deletes them");
 }
 
 }  // namespace
@@ -78,16 +79,16 @@ void ZooKeeperLeases::PassTime(MonotonicTime now, const Session& session) {
   session_ = session;
   if (now < wake_at_) return;
   wake_at_ = MonotonicTime::InfiniteFuture();
-  std::vector<Lease*> over;
+  std::vector<Lease*> expired;
   for (const auto& [key, lease] : leases_) {
     if (!lease->calls.empty()) continue;
     if (lease->ends_at <= now) {
-      over.push_back(lease.get());
+      expired.push_back(lease.get());
     } else {
       wake_at_ = std::min(wake_at_, lease->ends_at);
     }
   }
-  for (Lease* const lease : over) {
+  for (Lease* const lease : expired) {
     lease->calls.emplace_back();
     lease->calls.back().kind = Call::Kind::kRelease;
     Advance(lease);
@@ -117,52 +118,55 @@ void ZooKeeperLeases::Release(const LeaseKey& key, Done<bool> done) {
   call.kind = Call::Kind::kRelease;
   call.released = std::move(done);
   Lease* const lease = Find(key);
-  if (lease != nullptr) Forget(&lease->hint);
+  if (lease != nullptr) DropHint(&lease->hint);
   Add(key, std::move(call));
 }
 
-// Destroys it there, and does not call it.
-void ZooKeeperLeases::Forget(Hint* hint) {
+// Destroys the hint without calling it. This is an effect, so that the
+// destructor runs outside the owner's mutex.
+void ZooKeeperLeases::DropHint(Hint* hint) {
   if (*hint == nullptr) return;
   effects_.calls.emplace_back([forgotten = std::exchange(*hint, nullptr)] {});
 }
 
-void ZooKeeperLeases::ForgetHints() {
-  for (const auto& [key, lease] : leases_) Forget(&lease->hint);
+void ZooKeeperLeases::DropHints() {
+  for (const auto& [key, lease] : leases_) DropHint(&lease->hint);
 }
 
 void ZooKeeperLeases::AwaitRelease(const LeaseKey& key, Hint hint) {
   Lease* const lease = Find(key);
-  if (lease == nullptr || lease->before.empty()) {
-    effects_.calls.push_back(std::move(hint));  // To stand in line again.
+  if (lease == nullptr || lease->predecessor.empty()) {
+    effects_.calls.push_back(std::move(hint));  // The waiter must retry.
     return;
   }
   if (lease->hint != nullptr) effects_.calls.push_back(std::move(lease->hint));
   lease->hint = std::move(hint);
-  const std::string path = absl::StrCat(lease->line, "/", lease->before);
-  effects_.questions.push_back({Kind::kReadAndWatch, path, "",
-                                [this, path](const ZooKeeperAnswer& answer) {
-                                  const int code = answer.code;
-                                  // Who may not look would ask without end.
-                                  if (code == ZooKeeperAnswer::kNoNode ||
-                                      code == ZooKeeperAnswer::kConnectionLoss)
-                                    Changed(path);
-                                }});
+  const std::string path = absl::StrCat(lease->queue, "/", lease->predecessor);
+  effects_.requests.push_back({Kind::kReadAndWatch, path, "",
+                               [this, path](const ZooKeeperResponse& response) {
+                                 const int code = response.code;
+                                 // Waking on other errors, such as kNoAuth,
+                                 // would cause a busy loop.
+                                 if (code == ZooKeeperResponse::kNoNode ||
+                                     code == ZooKeeperResponse::kConnectionLoss)
+                                   Changed(path);
+                               }});
 }
 
 void ZooKeeperLeases::Changed(std::string_view path) {
   const size_t end = path.rfind('/');
   if (end == path.npos) return;
-  const std::string line(path.substr(0, end));
-  for (auto at = leases_.lower_bound({line, ""});
-       at != leases_.end() && at->first.first == line; ++at) {
+  const std::string queue(path.substr(0, end));
+  for (auto at = leases_.lower_bound({queue, ""});
+       at != leases_.end() && at->first.first == queue; ++at) {
     Lease& lease = *at->second;
-    if (lease.hint == nullptr || lease.before != path.substr(end + 1)) continue;
+    if (lease.hint == nullptr || lease.predecessor != path.substr(end + 1))
+      continue;
     effects_.calls.push_back(std::exchange(lease.hint, nullptr));
   }
 }
 
-void ZooKeeperLeases::Unwatched() {
+void ZooKeeperLeases::WatchesLost() {
   for (const auto& [key, lease] : leases_) {
     if (lease->hint == nullptr) continue;
     effects_.calls.push_back(std::exchange(lease->hint, nullptr));
@@ -171,86 +175,87 @@ void ZooKeeperLeases::Unwatched() {
 
 void ZooKeeperLeases::SessionEnded() {
   for (const auto& [key, lease] : leases_) {
-    // It may live on for a while, if it was not closed.
-    if (!lease->place.empty()) Lose(lease.get());
-    lease->before.clear();
+    // The entry may remain for a while if the session was not closed.
+    if (!lease->entry.empty()) MarkEntryLost(lease.get());
+    lease->predecessor.clear();
   }
-  Unwatched();
+  WatchesLost();
 }
 
-// --- One lease, one call after another ---------------------------------------
+// --- Running a lease's calls in order ----------------------------------------
 
-std::string ZooKeeperLeases::LineOf(const std::string& lock) const {
+std::string ZooKeeperLeases::QueueOf(const std::string& lock) const {
   return absl::StrCat(base_, "/", LockNode(lock));
 }
 
 ZooKeeperLeases::Lease* ZooKeeperLeases::Find(const LeaseKey& key) {
-  const auto at = leases_.find({LineOf(key.lock), key.lease_id});
+  const auto at = leases_.find({QueueOf(key.lock), key.lease_id});
   return at == leases_.end() ? nullptr : at->second.get();
 }
 
 void ZooKeeperLeases::Add(const LeaseKey& key, Call call) {
-  std::string line = LineOf(key.lock);
-  std::unique_ptr<Lease>& lease = leases_[{line, key.lease_id}];
+  std::string queue = QueueOf(key.lock);
+  std::unique_ptr<Lease>& lease = leases_[{queue, key.lease_id}];
   if (lease == nullptr) {
     lease = std::make_unique<Lease>();
-    lease->line = std::move(line);
+    lease->queue = std::move(queue);
     lease->id = key.lease_id;
     lease->owner = key.owner;
-    lease->name = NewPlace();
+    lease->name = NewEntryName();
   }
   lease->calls.push_back(std::move(call));
   Advance(lease.get());
 }
 
 void ZooKeeperLeases::Advance(Lease* lease) {
-  while (!lease->asked && !lease->calls.empty()) {
-    lease->asked = true;
-    Work(lease);
+  while (!lease->busy && !lease->calls.empty()) {
+    lease->busy = true;
+    Step(lease);
   }
   if (!lease->calls.empty()) return;
-  if (!lease->place.empty() || lease->doubtful) {
+  if (!lease->entry.empty() || lease->in_doubt) {
     wake_at_ = std::min(wake_at_, lease->ends_at);
     return;
   }
   if (lease->hint != nullptr) effects_.calls.push_back(std::move(lease->hint));
-  leases_.erase({lease->line, lease->id});
+  leases_.erase({lease->queue, lease->id});
 }
 
-// Does or asks the next thing for the first call.
-void ZooKeeperLeases::Work(Lease* lease) {
+// Runs the next step of the lease's first call.
+void ZooKeeperLeases::Step(Lease* lease) {
   const Call& call = lease->calls.front();
-  const std::string place = absl::StrCat(lease->line, "/", lease->place);
-  const bool search = lease->doubtful && !call.searched;
+  const std::string entry = absl::StrCat(lease->queue, "/", lease->entry);
+  const bool search = lease->in_doubt && !call.searched;
   switch (call.kind) {
     case Call::Kind::kRenew:
       if (!lease->held) return Finish(lease, std::nullopt);
-      return Ask(lease, Kind::kRead, place, &ZooKeeperLeases::OnPlaceRead);
+      return Send(lease, Kind::kRead, entry, &ZooKeeperLeases::OnEntryRead);
     case Call::Kind::kRelease:
       lease->held = false;
       if (search) return Search(lease);
-      if (lease->place.empty()) return Left(lease, absl::OkStatus());
-      return Ask(lease, Kind::kDelete, place, &ZooKeeperLeases::OnDeleted);
+      if (lease->entry.empty()) return FinishRelease(lease, absl::OkStatus());
+      return Send(lease, Kind::kDelete, entry, &ZooKeeperLeases::OnDeleted);
     case Call::Kind::kAcquire:
-      if (!lease->place.empty()) {
-        return Ask(lease, Kind::kList, lease->line, &ZooKeeperLeases::OnLine);
+      if (!lease->entry.empty()) {
+        return Send(lease, Kind::kList, lease->queue,
+                    &ZooKeeperLeases::OnListed);
       }
-      return search ? Search(lease) : TakePlace(lease, false);
+      return search ? Search(lease) : CreateEntry(lease, false);
   }
 }
 
-void ZooKeeperLeases::Ask(Lease* lease, Kind kind, std::string path,
-                          Handler handler, std::string data) {
-  effects_.questions.push_back(
+void ZooKeeperLeases::Send(Lease* lease, Kind kind, std::string path,
+                           Handler handler, std::string data) {
+  effects_.requests.push_back(
       {kind, std::move(path), std::move(data),
-       [this, lease, handler](const ZooKeeperAnswer& answer) {
-         (this->*handler)(lease, answer);
+       [this, lease, handler](const ZooKeeperResponse& response) {
+         (this->*handler)(lease, response);
          Advance(lease);
        }});
 }
 
 template <typename T>
-void ZooKeeperLeases::Tell(Done<T> done, absl::StatusOr<T> result) {
+void ZooKeeperLeases::Complete(Done<T> done, absl::StatusOr<T> result) {
   if (done == nullptr) return;
   effects_.calls.emplace_back(
       [done = std::move(done), result = std::move(result)]() mutable {
@@ -258,35 +263,34 @@ void ZooKeeperLeases::Tell(Done<T> done, absl::StatusOr<T> result) {
       });
 }
 
-// An Acquire or a Renew.
+// Completes an Acquire or a Renew.
 void ZooKeeperLeases::Finish(Lease* lease, absl::StatusOr<Grant> result) {
   Call& call = lease->calls.front();
   if (call.kind == Call::Kind::kAcquire || (lease->held && result.ok())) {
     lease->ends_at = std::max(lease->ends_at, now_ + call.ttl);
   }
-  Tell(std::move(call.granted), std::move(result));
+  Complete(std::move(call.granted), std::move(result));
   lease->calls.pop_front();
-  lease->asked = false;
+  lease->busy = false;
 }
 
-// A Release.
-void ZooKeeperLeases::Left(Lease* lease, absl::Status status) {
-  if (!status.ok()) lease->ends_at = now_ + kAgain;
+void ZooKeeperLeases::FinishRelease(Lease* lease, absl::Status status) {
+  if (!status.ok()) lease->ends_at = now_ + kReleaseRetryDelay;
   absl::StatusOr<bool> result = true;
   if (!status.ok()) result = std::move(status);
-  Tell(std::move(lease->calls.front().released), std::move(result));
+  Complete(std::move(lease->calls.front().released), std::move(result));
   lease->calls.pop_front();
-  lease->asked = false;
+  lease->busy = false;
 }
 
 void ZooKeeperLeases::Fail(Lease* lease, const absl::Status& why) {
   if (lease->calls.front().kind == Call::Kind::kRelease) {
-    return Left(lease, why);
+    return FinishRelease(lease, why);
   }
   Finish(lease, why);
 }
 
-// Grants what the session surely outlives.
+// Grants the lease, but not beyond the earliest expiry of the session.
 void ZooKeeperLeases::Hold(Lease* lease) {
   lease->held = true;
   const absl::Duration ttl =
@@ -298,186 +302,200 @@ void ZooKeeperLeases::Hold(Lease* lease) {
   Finish(lease, LeaseGrant{{0, lease->token}, ttl});
 }
 
-// --- Taking a place ----------------------------------------------------------
+// --- Creating an entry -------------------------------------------------------
 
-void ZooKeeperLeases::TakePlace(Lease* lease, bool with_folders) {
-  if (++lease->calls.front().tries > kTriesMax) return Fail(lease, Restless());
-  if (with_folders) {
+void ZooKeeperLeases::CreateEntry(Lease* lease, bool with_parents) {
+  if (++lease->calls.front().tries > kTriesMax)
+    return Fail(lease, TooManyTries());
+  if (with_parents) {
     for (size_t end = base_.find('/', 1); !base_.empty();
          end = base_.find('/', end + 1)) {
-      Ask(lease, Kind::kMakeFolder, base_.substr(0, end),
-          &ZooKeeperLeases::OnFolder);
+      Send(lease, Kind::kCreateParent, base_.substr(0, end),
+           &ZooKeeperLeases::OnParentCreated);
       if (end == base_.npos) break;
     }
-    Ask(lease, Kind::kMakeLine, lease->line, &ZooKeeperLeases::OnFolder);
+    Send(lease, Kind::kCreateQueue, lease->queue,
+         &ZooKeeperLeases::OnParentCreated);
   }
-  Ask(lease, Kind::kTakePlace, absl::StrCat(lease->line, "/", lease->name),
-      &ZooKeeperLeases::OnPlace,
-      absl::StrCat(std::string(kOurs), lease->owner));
-  Ask(lease, Kind::kList, lease->line, &ZooKeeperLeases::OnLineAfterPlace);
+  Send(lease, Kind::kCreateEntry, absl::StrCat(lease->queue, "/", lease->name),
+       &ZooKeeperLeases::OnEntryCreated,
+       absl::StrCat(std::string(kOwnerPrefix), lease->owner));
+  Send(lease, Kind::kList, lease->queue, &ZooKeeperLeases::OnListedAfterCreate);
 }
 
-void ZooKeeperLeases::OnFolder(Lease* lease, const ZooKeeperAnswer& answer) {
-  // Of the last one: who may not make the first may find it there.
-  const bool there = answer.code == ZooKeeperAnswer::kNodeExists;
-  lease->calls.front().trouble = there ? absl::OkStatus() : answer.status;
+void ZooKeeperLeases::OnParentCreated(Lease* lease,
+                                      const ZooKeeperResponse& response) {
+  // Only the last node's result counts. Creating an ancestor may be denied even
+  // though it already exists.
+  const bool exists = response.code == ZooKeeperResponse::kNodeExists;
+  lease->calls.front().parent_status =
+      exists ? absl::OkStatus() : response.status;
 }
 
-void ZooKeeperLeases::OnPlace(Lease* lease, const ZooKeeperAnswer& answer) {
-  lease->calls.front().taken = answer;
-  lease->doubtful = lease->doubtful || answer.unknown;
-  if (!answer.status.ok()) return;
-  lease->place = answer.text.substr(answer.text.rfind('/') + 1);
-  lease->token = answer.made_by;
+void ZooKeeperLeases::OnEntryCreated(Lease* lease,
+                                     const ZooKeeperResponse& response) {
+  lease->calls.front().previous = response;
+  lease->in_doubt = lease->in_doubt || response.unknown;
+  if (!response.status.ok()) return;
+  lease->entry = response.text.substr(response.text.rfind('/') + 1);
+  lease->token = response.czxid;
 }
 
-void ZooKeeperLeases::OnLineAfterPlace(Lease* lease,
-                                       const ZooKeeperAnswer& answer) {
+void ZooKeeperLeases::OnListedAfterCreate(Lease* lease,
+                                          const ZooKeeperResponse& response) {
   const Call& call = lease->calls.front();
-  if (call.taken.status.ok()) return OnLine(lease, answer);
-  if (call.taken.code != ZooKeeperAnswer::kNoNode)
-    return Fail(lease, call.taken.status);
-  if (!call.trouble.ok()) return Fail(lease, call.trouble);
-  TakePlace(lease, true);
+  if (call.previous.status.ok()) return OnListed(lease, response);
+  if (call.previous.code != ZooKeeperResponse::kNoNode)
+    return Fail(lease, call.previous.status);
+  if (!call.parent_status.ok()) return Fail(lease, call.parent_status);
+  CreateEntry(lease, true);
 }
 
-// Who stands before us?
-void ZooKeeperLeases::OnLine(Lease* lease, const ZooKeeperAnswer& answer) {
-  if (!answer.status.ok() && answer.code != ZooKeeperAnswer::kNoNode) {
-    return Fail(lease, answer.status);
+// Finds the entry's predecessor, and grants the lease if there is none.
+void ZooKeeperLeases::OnListed(Lease* lease,
+                               const ZooKeeperResponse& response) {
+  if (!response.status.ok() && response.code != ZooKeeperResponse::kNoNode) {
+    return Fail(lease, response.status);
   }
-  const std::vector<std::string>& places = answer.children;
-  if (std::find(places.begin(), places.end(), lease->place) == places.end()) {
-    Lose(lease);
-    return Work(lease);
+  const std::vector<std::string>& entries = response.children;
+  if (std::find(entries.begin(), entries.end(), lease->entry) ==
+      entries.end()) {
+    MarkEntryLost(lease);
+    return Step(lease);
   }
-  const std::optional<uint32_t> number = NumberOf(lease->place);
+  const std::optional<uint32_t> number = SequenceNumberOf(lease->entry);
   if (!number.has_value()) {
     return Fail(lease, absl::ResourceExhaustedError(
-                           "ZooKeeper: the lock's node has no numbers left; "
-                           "delete it when nobody has the lock"));
+                           "ZooKeeper: the lock's node has no sequence numbers "
+                           "left; delete it while the lock is free"));
   }
-  lease->before = LastBefore(places, *number);
-  if (lease->before.empty()) return Hold(lease);
+  lease->predecessor = LastBefore(entries, *number);
+  if (lease->predecessor.empty()) return Hold(lease);
   lease->held = false;
   Finish(lease, std::nullopt);
 }
 
-// --- Finding a place ---------------------------------------------------------
+// --- Searching for an entry --------------------------------------------------
 
 void ZooKeeperLeases::Search(Lease* lease) {
-  if (++lease->calls.front().tries > kTriesMax) return Fail(lease, Restless());
-  // By itself a server may not know yet what the others have done.
-  Ask(lease, Kind::kPulse, "/", &ZooKeeperLeases::OnCaughtUp);
-  Ask(lease, Kind::kList, lease->line, &ZooKeeperLeases::OnSearched);
+  if (++lease->calls.front().tries > kTriesMax)
+    return Fail(lease, TooManyTries());
+  // The connected server may lag. A quorum write makes it catch up first.
+  Send(lease, Kind::kQuorumCheck, "/", &ZooKeeperLeases::OnCaughtUp);
+  Send(lease, Kind::kList, lease->queue, &ZooKeeperLeases::OnSearched);
 }
 
-void ZooKeeperLeases::OnCaughtUp(Lease* lease, const ZooKeeperAnswer& answer) {
-  lease->calls.front().taken = answer;
+void ZooKeeperLeases::OnCaughtUp(Lease* lease,
+                                 const ZooKeeperResponse& response) {
+  lease->calls.front().previous = response;
 }
 
-void ZooKeeperLeases::OnSearched(Lease* lease, const ZooKeeperAnswer& answer) {
+void ZooKeeperLeases::OnSearched(Lease* lease,
+                                 const ZooKeeperResponse& response) {
   Call& call = lease->calls.front();
-  if (!call.taken.status.ok()) return Fail(lease, call.taken.status);
-  if (!answer.status.ok() && answer.code != ZooKeeperAnswer::kNoNode) {
-    return Fail(lease, answer.status);
+  if (!call.previous.status.ok()) return Fail(lease, call.previous.status);
+  if (!response.status.ok() && response.code != ZooKeeperResponse::kNoNode) {
+    return Fail(lease, response.status);
   }
-  lease->place = FirstOf(answer.children, lease->name);
-  if (lease->place.empty()) {
-    lease->doubtful = false;
+  lease->entry = FirstOf(response.children, lease->name);
+  if (lease->entry.empty()) {
+    lease->in_doubt = false;
     call.searched = true;
-    return Work(lease);
+    return Step(lease);
   }
-  const std::string place = absl::StrCat(lease->line, "/", lease->place);
+  const std::string entry = absl::StrCat(lease->queue, "/", lease->entry);
   if (call.kind == Call::Kind::kRelease) {
-    return Ask(lease, Kind::kDelete, place, &ZooKeeperLeases::OnDeleted);
+    return Send(lease, Kind::kDelete, entry, &ZooKeeperLeases::OnDeleted);
   }
-  Ask(lease, Kind::kRead, place, &ZooKeeperLeases::OnFound);
+  Send(lease, Kind::kRead, entry, &ZooKeeperLeases::OnFound);
 }
 
-void ZooKeeperLeases::OnFound(Lease* lease, const ZooKeeperAnswer& answer) {
-  if (answer.status.ok() && answer.session == session_.id) {
-    lease->token = answer.made_by;
-    return Work(lease);
+void ZooKeeperLeases::OnFound(Lease* lease, const ZooKeeperResponse& response) {
+  if (response.status.ok() && response.session == session_.id) {
+    lease->token = response.czxid;
+    return Step(lease);
   }
-  const std::string place = absl::StrCat(lease->line, "/", lease->place);
-  // Of a session that is over: it ends soon, or now.
-  if (answer.status.ok()) {
-    return Ask(lease, Kind::kDelete, place, &ZooKeeperLeases::OnDeleted);
+  const std::string entry = absl::StrCat(lease->queue, "/", lease->entry);
+  // The entry belongs to an earlier session. Delete it rather than await its
+  // expiry.
+  if (response.status.ok()) {
+    return Send(lease, Kind::kDelete, entry, &ZooKeeperLeases::OnDeleted);
   }
-  lease->place.clear();
-  if (answer.code == ZooKeeperAnswer::kNoNode) return Work(lease);
-  Fail(lease, answer.status);
+  lease->entry.clear();
+  if (response.code == ZooKeeperResponse::kNoNode) return Step(lease);
+  Fail(lease, response.status);
 }
 
-// --- Holding and leaving a place ---------------------------------------------
+// --- Renewing and deleting an entry ------------------------------------------
 
-// It is not there. Who deleted it, and whether this server knows all, is not
-// known.
-void ZooKeeperLeases::Lose(Lease* lease) {
-  lease->place.clear();
+// The entry seems to be gone, but this server may lag. The next Acquire or
+// Release therefore searches for it.
+void ZooKeeperLeases::MarkEntryLost(Lease* lease) {
+  lease->entry.clear();
   lease->held = false;
-  lease->doubtful = true;
+  lease->in_doubt = true;
 }
 
-void ZooKeeperLeases::OnPlaceRead(Lease* lease, const ZooKeeperAnswer& answer) {
-  if (answer.status.ok() && lease->held && answer.session == session_.id) {
+void ZooKeeperLeases::OnEntryRead(Lease* lease,
+                                  const ZooKeeperResponse& response) {
+  if (response.status.ok() && lease->held && response.session == session_.id) {
     return Hold(lease);
   }
-  if (!answer.status.ok() && answer.code != ZooKeeperAnswer::kNoNode) {
-    return Fail(lease, answer.status);
+  if (!response.status.ok() && response.code != ZooKeeperResponse::kNoNode) {
+    return Fail(lease, response.status);
   }
-  Lose(lease);
+  MarkEntryLost(lease);
   Finish(lease, std::nullopt);
 }
 
-void ZooKeeperLeases::OnDeleted(Lease* lease, const ZooKeeperAnswer& answer) {
-  lease->place.clear();
-  if (answer.status.ok() || answer.code == ZooKeeperAnswer::kNoNode)
-    return Work(lease);
-  lease->doubtful = true;
-  Fail(lease, answer.status);
+void ZooKeeperLeases::OnDeleted(Lease* lease,
+                                const ZooKeeperResponse& response) {
+  lease->entry.clear();
+  if (response.status.ok() || response.code == ZooKeeperResponse::kNoNode)
+    return Step(lease);
+  lease->in_doubt = true;
+  Fail(lease, response.status);
 }
 
-// --- Looking on --------------------------------------------------------------
+// --- Inspecting --------------------------------------------------------------
 
 void ZooKeeperLeases::Inspect(const std::string& lock, Done<Holder> done) {
-  Inspect(LineOf(lock), 0, std::move(done));
+  Inspect(QueueOf(lock), 0, std::move(done));
 }
 
-void ZooKeeperLeases::Inspect(const std::string& line, int tries,
+void ZooKeeperLeases::Inspect(const std::string& queue, int tries,
                               Done<Holder> done) {
-  effects_.questions.push_back({Kind::kList, line, "",
-                                [this, line, tries, done = std::move(done)](
-                                    const ZooKeeperAnswer& answer) mutable {
-                                  OnLineInspected(line, tries, std::move(done),
-                                                  answer);
-                                }});
+  effects_.requests.push_back({Kind::kList, queue, "",
+                               [this, queue, tries, done = std::move(done)](
+                                   const ZooKeeperResponse& response) mutable {
+                                 OnQueueInspected(queue, tries, std::move(done),
+                                                  response);
+                               }});
 }
 
-void ZooKeeperLeases::OnLineInspected(const std::string& line, int tries,
-                                      Done<Holder> done,
-                                      const ZooKeeperAnswer& answer) {
-  if (!answer.status.ok() && answer.code != ZooKeeperAnswer::kNoNode) {
-    return Tell<Holder>(std::move(done), answer.status);
+void ZooKeeperLeases::OnQueueInspected(const std::string& queue, int tries,
+                                       Done<Holder> done,
+                                       const ZooKeeperResponse& response) {
+  if (!response.status.ok() && response.code != ZooKeeperResponse::kNoNode) {
+    return Complete<Holder>(std::move(done), response.status);
   }
-  const std::string first = FirstOf(answer.children, "");
-  if (first.empty()) return Tell<Holder>(std::move(done), std::nullopt);
-  effects_.questions.push_back(
-      {Kind::kRead, absl::StrCat(line, "/", first), "",
-       [this, line, tries,
-        done = std::move(done)](const ZooKeeperAnswer& place) mutable {
-         if (place.code == ZooKeeperAnswer::kNoNode && tries < kTriesMax) {
-           return Inspect(line, tries + 1, std::move(done));  // It has left.
+  const std::string first = FirstOf(response.children, "");
+  if (first.empty()) return Complete<Holder>(std::move(done), std::nullopt);
+  effects_.requests.push_back(
+      {Kind::kRead, absl::StrCat(queue, "/", first), "",
+       [this, queue, tries,
+        done = std::move(done)](const ZooKeeperResponse& entry) mutable {
+         if (entry.code == ZooKeeperResponse::kNoNode && tries < kTriesMax) {
+           return Inspect(queue, tries + 1, std::move(done));  // Just released.
          }
-         if (!place.status.ok()) {
-           return Tell<Holder>(std::move(done), place.status);
+         if (!entry.status.ok()) {
+           return Complete<Holder>(std::move(done), entry.status);
          }
          LeaseHolder holder;
-         if (BeginsWith(place.text, kOurs)) {
-           holder = {place.text.substr(kOurs.size()), {0, place.made_by}};
+         if (BeginsWith(entry.text, kOwnerPrefix)) {
+           holder = {entry.text.substr(kOwnerPrefix.size()), {0, entry.czxid}};
          }
-         Tell<Holder>(std::move(done), std::move(holder));
+         Complete<Holder>(std::move(done), std::move(holder));
        }});
 }
 

@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ZooKeeperLeases: what a backend's leases want of ZooKeeper, and what comes of
-// the answers. It decides; who has it asks and tells. No I/O, no clock.
+// ZooKeeperLeases: the lock protocol as a state machine without I/O or a clock.
+// Its owner sends the requests and runs the callbacks that Take returns.
 //
-//   Acquire --> [take a place] --> [who is in line?] --> the first: a grant
-//                                        ^                others: refused, and
-//   Acquire again -----------------------+                keep the place
-//   AwaitRelease --> [watch who is before us] ... gone: a hint
-//   Renew   --> [is our place there?]
-//   Release --> [leave]     also when a lease or a place runs out
+//   Acquire        creates an entry and lists the queue. The first entry gets
+//                  the grant. The others are refused and stay queued.
+//   Acquire again  lists the queue.
+//   AwaitRelease   watches the predecessor and calls the hint when it is gone.
+//   Renew          checks that the entry still exists.
+//   Release        deletes the entry.
 //
-// All leases are of one session, which lives while any of them is wanted. So a
-// lease that nobody renews is ended by us, and only that of a process that died
-// by the session's end.
+// All leases share one session, which stays open while any of them needs it.
+// This class therefore deletes the entry of a holder or waiter when its ttl
+// runs out. Session expiry is needed only for a dead or partitioned process.
 //
-// When a connection is lost nobody knows whether a place was taken. It is
-// looked for by its name before another is taken, and before anybody is told
-// that it was left; so is what may be left of a session that is over.
+// After a lost connection, a create may or may not have succeeded. The entry is
+// then searched for by name before another is created or a release is
+// confirmed. The same applies to entries left by an earlier session.
 //
-// What is asked about one lease is done in order, one after another.
+// Calls for one lease run one at a time, in order.
 //
 // Thread safety: thread-compatible.
 
@@ -39,7 +39,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/adapters/zookeeper/zookeeper_question.h"
+#include "src/adapters/zookeeper/zookeeper_request.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
@@ -58,19 +58,19 @@ class TRIVET_EXPORT ZooKeeperLeases {
 
   struct Session {
     int64_t id = 0;
-    MonotonicTime until;  // It surely lives until then.
+    MonotonicTime until;  // The session cannot expire before this.
   };
 
-  // What it wants done. Questions are answered once each, in their order.
+  // Work for the owner, which must complete each request once and in order.
   struct Effects {
-    std::vector<ZooKeeperQuestion> questions;
-    std::vector<absl::AnyInvocable<void() &&>> calls;  // Of others' code.
+    std::vector<ZooKeeperRequest> requests;
+    std::vector<absl::AnyInvocable<void() &&>> calls;  // User callbacks.
   };
 
   // `base` is a path, empty for the root.
   explicit ZooKeeperLeases(std::string base) : base_(std::move(base)) {}
 
-  // Comes before each of the others, and before each answer.
+  // Call this before every other method and before delivering each response.
   void PassTime(MonotonicTime now, const Session& session);
 
   void Acquire(const LeaseKey& key, absl::Duration ttl, Done<Grant> done);
@@ -79,20 +79,21 @@ class TRIVET_EXPORT ZooKeeperLeases {
   void AwaitRelease(const LeaseKey& key, Hint hint);
   void Inspect(const std::string& lock, Done<Holder> done);
 
-  // A node that was watched, or can be watched no longer; and none is watched.
+  // Changed reports that the watch on `path` fired or could not be set.
+  // WatchesLost reports that all watches have ended.
   void Changed(std::string_view path);
-  void Unwatched();
+  void WatchesLost();
 
-  // With all that was in it, or soon.
+  // Reports the end of the session. Its entries are gone or will be soon.
   void SessionEnded();
 
-  // Nobody wants to be told any more.
-  void ForgetHints();
+  // Drops all hints without calling them.
+  void DropHints();
 
-  // PassTime is due then.
+  // When PassTime must be called next.
   MonotonicTime NextWakeup() const { return wake_at_; }
 
-  // Nobody needs a session.
+  // True if no lease needs a session.
   bool IsIdle() const { return leases_.empty(); }
 
   Effects Take() { return std::exchange(effects_, Effects()); }
@@ -105,63 +106,63 @@ class TRIVET_EXPORT ZooKeeperLeases {
     Done<Grant> granted;
     Done<bool> released;  // May be null.
     int tries = 0;
-    bool searched = false;  // No place is there that is not known.
-    ZooKeeperAnswer taken;  // To the question before the last.
-    absl::Status trouble;   // In making a folder for it.
+    bool searched = false;       // A search found no further entry.
+    ZooKeeperResponse previous;  // Response to the first of two requests.
+    absl::Status parent_status;  // From creating the lock's node.
   };
   struct Lease {
-    std::string line;  // The lock's node.
+    std::string queue;  // The path of the lock's node.
     std::string id;
     std::string owner;
-    std::string name;   // Of its places, until there is a number.
-    std::string place;  // The one it has; empty: none.
+    std::string name;   // The entry's name without the sequence number.
+    std::string entry;  // The current entry, or empty.
     uint64_t token = 0;
-    bool doubtful = false;  // There may be another.
+    bool in_doubt = false;  // An entry other than `entry` may exist.
     bool held = false;
-    std::string before;  // The place that it waits for.
+    std::string predecessor;  // The entry that this one waits for.
     Hint hint;
     MonotonicTime ends_at;
-    std::deque<Call> calls;  // The first is under way,
-    bool asked = false;      // if this is so.
+    std::deque<Call> calls;
+    bool busy = false;  // Whether the first call has started.
   };
-  using Handler = void (ZooKeeperLeases::*)(Lease*, const ZooKeeperAnswer&);
+  using Handler = void (ZooKeeperLeases::*)(Lease*, const ZooKeeperResponse&);
 
-  std::string LineOf(const std::string& lock) const;
+  std::string QueueOf(const std::string& lock) const;
   Lease* Find(const LeaseKey& key);
   void Add(const LeaseKey& key, Call call);
   void Advance(Lease* lease);
-  void Work(Lease* lease);
-  void Ask(Lease* lease, ZooKeeperQuestion::Kind kind, std::string path,
-           Handler handler, std::string data = "");
+  void Step(Lease* lease);
+  void Send(Lease* lease, ZooKeeperRequest::Kind kind, std::string path,
+            Handler handler, std::string data = "");
   template <typename T>
-  void Tell(Done<T> done, absl::StatusOr<T> result);
+  void Complete(Done<T> done, absl::StatusOr<T> result);
   void Finish(Lease* lease, absl::StatusOr<Grant> result);
-  void Left(Lease* lease, absl::Status status);
+  void FinishRelease(Lease* lease, absl::Status status);
   void Fail(Lease* lease, const absl::Status& why);
   void Hold(Lease* lease);
-  void Lose(Lease* lease);
-  void Forget(Hint* hint);
+  void MarkEntryLost(Lease* lease);
+  void DropHint(Hint* hint);
 
-  void TakePlace(Lease* lease, bool with_folders);
-  void OnFolder(Lease* lease, const ZooKeeperAnswer& answer);
-  void OnPlace(Lease* lease, const ZooKeeperAnswer& answer);
-  void OnLineAfterPlace(Lease* lease, const ZooKeeperAnswer& answer);
-  void OnLine(Lease* lease, const ZooKeeperAnswer& answer);
+  void CreateEntry(Lease* lease, bool with_parents);
+  void OnParentCreated(Lease* lease, const ZooKeeperResponse& response);
+  void OnEntryCreated(Lease* lease, const ZooKeeperResponse& response);
+  void OnListedAfterCreate(Lease* lease, const ZooKeeperResponse& response);
+  void OnListed(Lease* lease, const ZooKeeperResponse& response);
   void Search(Lease* lease);
-  void OnCaughtUp(Lease* lease, const ZooKeeperAnswer& answer);
-  void OnSearched(Lease* lease, const ZooKeeperAnswer& answer);
-  void OnFound(Lease* lease, const ZooKeeperAnswer& answer);
-  void OnPlaceRead(Lease* lease, const ZooKeeperAnswer& answer);
-  void OnDeleted(Lease* lease, const ZooKeeperAnswer& answer);
-  void Inspect(const std::string& line, int tries, Done<Holder> done);
-  void OnLineInspected(const std::string& line, int tries, Done<Holder> done,
-                       const ZooKeeperAnswer& answer);
+  void OnCaughtUp(Lease* lease, const ZooKeeperResponse& response);
+  void OnSearched(Lease* lease, const ZooKeeperResponse& response);
+  void OnFound(Lease* lease, const ZooKeeperResponse& response);
+  void OnEntryRead(Lease* lease, const ZooKeeperResponse& response);
+  void OnDeleted(Lease* lease, const ZooKeeperResponse& response);
+  void Inspect(const std::string& queue, int tries, Done<Holder> done);
+  void OnQueueInspected(const std::string& queue, int tries, Done<Holder> done,
+                        const ZooKeeperResponse& response);
 
   const std::string base_;
   MonotonicTime now_;
   Session session_;
   std::map<std::pair<std::string, std::string>, std::unique_ptr<Lease>>
-      leases_;  // By line and id.
+      leases_;  // By queue and lease id.
   MonotonicTime wake_at_ = MonotonicTime::InfiniteFuture();
   Effects effects_;
 };

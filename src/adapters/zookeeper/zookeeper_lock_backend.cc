@@ -42,15 +42,15 @@ using internal::ZooKeeperClient;
 using internal::ZooKeeperLeases;
 using Grant = std::optional<LeaseGrant>;
 
-absl::Status Wrong(std::string_view option, std::string_view value,
-                   std::string_view limit) {
+absl::Status InvalidOption(std::string_view option, std::string_view value,
+                           std::string_view limit) {
   return absl::InvalidArgumentError(
       absl::StrCat("ZooKeeperOptions.", internal::Sv(option), " is ",
                    internal::Sv(value), "; ", internal::Sv(limit)));
 }
 
-// "host:port". Neither a list of them nor a folder behind it, as other clients
-// take them.
+// Accepts one "host:port". Rejects the comma-separated lists and chroot
+// suffixes that other clients accept.
 bool IsServer(std::string_view text) {
   const size_t colon = text.rfind(':');
   int port = 0;
@@ -62,8 +62,8 @@ bool IsServer(std::string_view text) {
          port >= 1 && port <= 65535;
 }
 
-// "/", or "/a/b" of names that ZooKeeper takes.
-bool IsFolder(const std::string& path) {
+// Accepts "/", or a path like "/a/b" made of valid node names.
+bool IsBasePath(const std::string& path) {
   if (path == "/") return true;
   const std::vector<std::string> names = absl::StrSplit(path, '/');
   if (names.size() < 2 || !names[0].empty()) return false;
@@ -82,30 +82,31 @@ absl::Status Check(const ZooKeeperOptions& options) {
   if (options.tls || options.sasl) {
     return absl::UnimplementedError(
         absl::StrCat("ZooKeeperOptions.", options.tls ? "tls" : "sasl",
-                     ": this trivet has none for ZooKeeper"));
+                     " is not supported; use an encrypted tunnel"));
   }
   if (options.servers.empty()) {
     return absl::InvalidArgumentError("ZooKeeperOptions.servers is empty");
   }
   for (const std::string& server : options.servers) {
     if (IsServer(server)) continue;
-    return Wrong("servers",
-                 internal::Quoted(internal::WithoutCredentials(server)),
-                 "each must be \"host:port\" with a port in 1..65535");
+    return InvalidOption("servers",
+                         internal::Quoted(internal::WithoutCredentials(server)),
+                         "each must be \"host:port\" with a port in 1..65535");
   }
-  if (!IsFolder(options.base)) {
-    return Wrong("base", internal::Quoted(options.base),
-                 "it must be \"/\", or as \"/a/b\" of printable ASCII and not "
-                 "below \"/zookeeper\"");
+  if (!IsBasePath(options.base)) {
+    return InvalidOption("base", internal::Quoted(options.base),
+                         "it must be \"/\", or a printable ASCII path like "
+                         "\"/a/b\" outside \"/zookeeper\"");
   }
   if (options.username.empty() != options.password.empty()) {
     return absl::InvalidArgumentError(
-        "ZooKeeperOptions: of username and password one is given without the "
-        "other");
+        "ZooKeeperOptions has only one of username and password; set both or "
+        "neither");
   }
   if (absl::StrContains(options.username, ':')) {
     return absl::InvalidArgumentError(
-        "ZooKeeperOptions.username has a ':', which ends it in ZooKeeper");
+        "ZooKeeperOptions.username has a ':', which ZooKeeper reads as the "
+        "start of the password");
   }
   return internal::CheckDuration("ZooKeeperOptions.session_timeout",
                                  options.session_timeout,
@@ -135,12 +136,15 @@ class ZooKeeperLockBackend::Impl : public internal::ForkGuard {
 
   absl::Status Start() { return loop_.Start({&client_}); }
 
-  // Passes `done` on to `ask`, with the leases, if the rest is sound.
-  template <typename T, typename Ask>
-  void Do(const LeaseKey& key, absl::Duration ttl, Done<T> done, Ask ask) {
-    absl::Status sound = Check(key, ttl);
-    if (!sound.ok()) return std::move(done)(std::move(sound));
-    client_.Do([&](ZooKeeperLeases* leases) { ask(leases, std::move(done)); });
+  // Validates `key` and `ttl`, and then calls `operation` with the leases and
+  // `done`.
+  template <typename T, typename Operation>
+  void Do(const LeaseKey& key, absl::Duration ttl, Done<T> done,
+          Operation operation) {
+    absl::Status valid = Check(key, ttl);
+    if (!valid.ok()) return std::move(done)(std::move(valid));
+    client_.Do(
+        [&](ZooKeeperLeases* leases) { operation(leases, std::move(done)); });
   }
 
   ZooKeeperClient& client() { return client_; }
@@ -161,8 +165,8 @@ class ZooKeeperLockBackend::Impl : public internal::ForkGuard {
 
 absl::StatusOr<std::unique_ptr<ZooKeeperLockBackend>>
 ZooKeeperLockBackend::Open(const ZooKeeperOptions& options) {
-  absl::Status sound = Check(options);
-  if (!sound.ok()) return sound;
+  absl::Status valid = Check(options);
+  if (!valid.ok()) return valid;
   auto impl = std::make_unique<Impl>(options);
   absl::Status started = impl->Start();
   if (!started.ok()) return started;
@@ -183,24 +187,24 @@ LockBackendTraits ZooKeeperLockBackend::Traits() const {
 void ZooKeeperLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                                    MonotonicTime, Done<Grant> done) {
   impl_->Do(key, ttl, std::move(done),
-            [&](ZooKeeperLeases* leases, Done<Grant> tell) {
-              leases->Acquire(key, ttl, std::move(tell));
+            [&](ZooKeeperLeases* leases, Done<Grant> callback) {
+              leases->Acquire(key, ttl, std::move(callback));
             });
 }
 
 void ZooKeeperLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                                  MonotonicTime, Done<Grant> done) {
   impl_->Do(key, ttl, std::move(done),
-            [&](ZooKeeperLeases* leases, Done<Grant> tell) {
-              leases->Renew(key, ttl, std::move(tell));
+            [&](ZooKeeperLeases* leases, Done<Grant> callback) {
+              leases->Renew(key, ttl, std::move(callback));
             });
 }
 
 void ZooKeeperLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                    Done<bool> done) {
   impl_->Do(key, Traits().ttl_min, std::move(done),
-            [&](ZooKeeperLeases* leases, Done<bool> tell) {
-              leases->Release(key, std::move(tell));
+            [&](ZooKeeperLeases* leases, Done<bool> callback) {
+              leases->Release(key, std::move(callback));
             });
 }
 
@@ -216,8 +220,8 @@ void ZooKeeperLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                    Done<std::optional<LeaseHolder>> done) {
   impl_->Do(
       {key.lock, "nobody", ""}, Traits().ttl_min, std::move(done),
-      [&](ZooKeeperLeases* leases, Done<std::optional<LeaseHolder>> tell) {
-        leases->Inspect(key.lock, std::move(tell));
+      [&](ZooKeeperLeases* leases, Done<std::optional<LeaseHolder>> callback) {
+        leases->Inspect(key.lock, std::move(callback));
       });
 }
 

@@ -23,7 +23,7 @@ namespace {
 
 constexpr size_t kDigits = 10;
 
-// Names that mean something else to ZooKeeper, the last one below the root.
+// Names that ZooKeeper reserves. "zookeeper" is reserved only under the root.
 bool IsReserved(std::string_view name) {
   return name == "." || name == ".." || name == "zookeeper";
 }
@@ -32,7 +32,8 @@ bool IsReserved(std::string_view name) {
 
 std::string LockNode(std::string_view lock) {
   std::string node;
-  bool plain = !IsReserved(lock);  // Else its first byte is not.
+  bool plain =
+      !IsReserved(lock);  // A reserved name has its first byte escaped.
   for (const char byte : lock) {
     plain = plain && absl::ascii_isprint(static_cast<unsigned char>(byte)) &&
             byte != '/' && byte != '%';
@@ -48,28 +49,28 @@ std::string LockNode(std::string_view lock) {
   return node;
 }
 
-std::string NewPlace() {
+std::string NewEntryName() {
   const std::string id = UniqueId();
   return absl::StrCat("_c_", id.substr(0, 8), "-", id.substr(8, 4), "-",
                       id.substr(12, 4), "-", id.substr(16, 4), "-",
                       id.substr(20), "-lock-");
 }
 
-std::optional<uint32_t> NumberOf(std::string_view place) {
-  if (place.size() < kDigits) return std::nullopt;
-  const std::string_view digits = place.substr(place.size() - kDigits);
-  const bool sound = std::all_of(digits.begin(), digits.end(), [](char byte) {
+std::optional<uint32_t> SequenceNumberOf(std::string_view entry) {
+  if (entry.size() < kDigits) return std::nullopt;
+  const std::string_view digits = entry.substr(entry.size() - kDigits);
+  const bool valid = std::all_of(digits.begin(), digits.end(), [](char byte) {
     return absl::ascii_isdigit(static_cast<unsigned char>(byte));
   });
-  // After 2^31 places they go on at -2147483648, and fall.
-  const std::string_view before = place.substr(0, place.size() - kDigits);
+  // After 2^31 entries the counter wraps to -2147483648.
+  const std::string_view before = entry.substr(0, entry.size() - kDigits);
   for (const std::string_view sign : {"--", "_-"}) {
     if (before.size() >= 2 && before.substr(before.size() - 2) == sign) {
       return std::nullopt;
     }
   }
   uint64_t number = 0;
-  if (!sound || !absl::SimpleAtoi(Sv(digits), &number) ||
+  if (!valid || !absl::SimpleAtoi(Sv(digits), &number) ||
       number > uint64_t{std::numeric_limits<int32_t>::max()}) {
     return std::nullopt;
   }

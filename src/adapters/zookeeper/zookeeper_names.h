@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How locks, and places in line for them, are called in ZooKeeper.
+// The node names of locks and their queue entries.
 //
-//   /trivet/nightly%20job/_c_<uuid>-lock-0000000017
-//   base    the lock      a place            its number, which ZooKeeper gives
+//   /trivet/nightly%2fjob/_c_<uuid>-lock-0000000017
+//   base    lock          entry          sequence number, added by ZooKeeper
 //
-// As Curator does it: whoever counts places by their numbers alone, whatever
-// stands before them, stands in one line with it.
+// The names follow Curator's format. Any client that orders entries by sequence
+// number alone can share the queue.
 //
-// Thread safety: pure functions.
+// Thread safety: thread-safe.
 
 #ifndef TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_NAMES_H_
 #define TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_NAMES_H_
@@ -24,16 +24,17 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// The node of a lock: printable ASCII as it is, what ZooKeeper would not take
-// and '%' as %XX. Different locks have different ones.
+// Returns the node name of a lock. Escapes '/', '%', bytes outside printable
+// ASCII and the first byte of a reserved name as %xx. Different locks get
+// different names.
 TRIVET_EXPORT std::string LockNode(std::string_view lock);
 
-// What a new place is called before it has a number. Unique in the world.
-TRIVET_EXPORT std::string NewPlace();
+// Returns a globally unique entry name, without the sequence number.
+TRIVET_EXPORT std::string NewEntryName();
 
-// The ten digits at the end of a place. nullopt: this is none. After 2^31
-// places ZooKeeper's numbers are negative; those are none either.
-TRIVET_EXPORT std::optional<uint32_t> NumberOf(std::string_view place);
+// Parses the ten digits that end an entry's name. Returns nullopt for any other
+// name, and for the negative numbers that ZooKeeper assigns after 2^31 entries.
+TRIVET_EXPORT std::optional<uint32_t> SequenceNumberOf(std::string_view entry);
 
 }  // namespace internal
 }  // namespace v0_1

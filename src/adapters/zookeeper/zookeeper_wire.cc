@@ -12,14 +12,14 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/adapters/zookeeper/zookeeper_question.h"
+#include "src/adapters/zookeeper/zookeeper_request.h"
 
 namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 namespace {
 
-using Kind = ZooKeeperQuestion::Kind;
+using Kind = ZooKeeperRequest::Kind;
 
 // ZooDefs.OpCode.
 enum Type : int32_t {
@@ -42,7 +42,7 @@ constexpr int32_t kContainer = 4;
 constexpr int32_t kAllPermissions = 31;
 constexpr int32_t kAnyVersion = -1;
 
-// The list of a lock's places is the largest: here of a quarter of a million.
+// The largest message lists a lock's entries. This allows about 250,000.
 constexpr size_t kMessageSizeMax = size_t{16} << 20;
 
 class Writer {
@@ -55,7 +55,7 @@ class Writer {
     bytes_.append(text);
   }
 
-  // With its size in front.
+  // Returns the bytes with a length prefix.
   std::string Message() const {
     Writer size;
     size.Int(static_cast<int32_t>(bytes_.size()));
@@ -72,7 +72,7 @@ class Writer {
   std::string bytes_;
 };
 
-// What is not there fails it for good, and reads as 0 or empty.
+// After a read past the end, ok() stays false and reads return 0 or empty.
 class Reader {
  public:
   explicit Reader(std::string_view bytes) : rest_(bytes) {}
@@ -107,49 +107,50 @@ class Reader {
   bool ok_ = true;
 };
 
-absl::Status Nonsense(std::string_view what) {
+absl::Status InvalidReply(std::string_view what) {
   return absl::UnavailableError(
-      absl::StrCat("it sends ", std::string(what), ": is it ZooKeeper?"));
+      absl::StrCat("invalid reply: ", std::string(what),
+                   "; check that the server is ZooKeeper"));
 }
 
-void ReadStat(Reader* in, ZooKeeperAnswer* answer) {
-  answer->made_by = static_cast<uint64_t>(in->Long());
-  in->Long();  // The transaction that changed it last.
-  in->Long();  // When it was made,
-  in->Long();  // and changed.
+void ReadStat(Reader* in, ZooKeeperResponse* response) {
+  response->czxid = static_cast<uint64_t>(in->Long());
+  in->Long();                             // mzxid
+  in->Long();                             // ctime
+  in->Long();                             // mtime
   for (int i = 0; i < 3; ++i) in->Int();  // Versions.
-  answer->session = in->Long();
+  response->session = in->Long();
 }
 
-void WriteNewNode(const ZooKeeperQuestion& question, int32_t mode,
-                  bool only_ours, Writer* out) {
-  out->Text(question.path);
-  out->Text(question.data);
-  out->Int(1);  // One entry in the list of who may do what.
+void WriteNewNode(const ZooKeeperRequest& request, int32_t mode,
+                  bool creator_only, Writer* out) {
+  out->Text(request.path);
+  out->Text(request.data);
+  out->Int(1);  // The number of ACL entries.
   out->Int(kAllPermissions);
-  out->Text(only_ours ? "auth" : "world");
-  out->Text(only_ours ? "" : "anyone");
+  out->Text(creator_only ? "auth" : "world");
+  out->Text(creator_only ? "" : "anyone");
   out->Int(mode);
 }
 
-// A transaction of one check, which is always true.
+// Writes a multi with a single check that always passes.
 void WriteCheck(std::string_view path, Writer* out) {
   out->Int(kCheck);
   out->Byte(false);
   out->Int(-1);
   out->Text(path);
   out->Int(kAnyVersion);
-  out->Int(-1);  // The end.
+  out->Int(-1);  // The header that ends a multi.
   out->Byte(true);
   out->Int(-1);
 }
 
 Type TypeOf(Kind kind) {
   switch (kind) {
-    case Kind::kMakeFolder:
-    case Kind::kTakePlace:
+    case Kind::kCreateParent:
+    case Kind::kCreateEntry:
       return kCreate2;
-    case Kind::kMakeLine:
+    case Kind::kCreateQueue:
       return kCreateContainer;
     case Kind::kRead:
     case Kind::kReadAndWatch:
@@ -158,7 +159,7 @@ Type TypeOf(Kind kind) {
       return kGetChildren;
     case Kind::kDelete:
       return kDelete;
-    case Kind::kPulse:
+    case Kind::kQuorumCheck:
       return kMulti;
   }
   return kMulti;
@@ -166,20 +167,20 @@ Type TypeOf(Kind kind) {
 
 }  // namespace
 
-std::string ZooKeeperGreeting(const ZooKeeperSession& session) {
+std::string EncodeZooKeeperHandshake(const ZooKeeperSession& session) {
   Writer out;
   out.Int(0);  // The protocol's version.
-  out.Long(session.seen);
+  out.Long(session.last_zxid);
   out.Int(static_cast<int32_t>(absl::ToInt64Milliseconds(session.timeout)));
   out.Long(session.id);
   out.Text(session.password);
-  out.Byte(false);  // Not a server that is cut off from the others.
+  out.Byte(false);  // Do not accept a read-only server.
   return out.Message();
 }
 
-std::string ZooKeeperLogin(std::string_view login) {
+std::string EncodeZooKeeperLogin(std::string_view login) {
   Writer out;
-  out.Int(kZooKeeperLogin);
+  out.Int(kZooKeeperLoginXid);
   out.Int(kAuth);
   out.Int(0);
   out.Text("digest");
@@ -187,41 +188,41 @@ std::string ZooKeeperLogin(std::string_view login) {
   return out.Message();
 }
 
-std::string ZooKeeperAsk(int32_t number, const ZooKeeperQuestion& question,
-                         bool only_ours) {
+std::string EncodeZooKeeperRequest(int32_t xid, const ZooKeeperRequest& request,
+                                   bool creator_only) {
   Writer out;
-  out.Int(number);
-  out.Int(TypeOf(question.kind));
-  switch (question.kind) {
-    case Kind::kMakeFolder:
-      WriteNewNode(question, kPersistent, only_ours, &out);
+  out.Int(xid);
+  out.Int(TypeOf(request.kind));
+  switch (request.kind) {
+    case Kind::kCreateParent:
+      WriteNewNode(request, kPersistent, creator_only, &out);
       break;
-    case Kind::kMakeLine:
-      WriteNewNode(question, kContainer, only_ours, &out);
+    case Kind::kCreateQueue:
+      WriteNewNode(request, kContainer, creator_only, &out);
       break;
-    case Kind::kTakePlace:
-      WriteNewNode(question, kEphemeralSequential, only_ours, &out);
+    case Kind::kCreateEntry:
+      WriteNewNode(request, kEphemeralSequential, creator_only, &out);
       break;
     case Kind::kRead:
     case Kind::kReadAndWatch:
     case Kind::kList:
-      out.Text(question.path);
-      out.Byte(question.kind == Kind::kReadAndWatch);
+      out.Text(request.path);
+      out.Byte(request.kind == Kind::kReadAndWatch);
       break;
     case Kind::kDelete:
-      out.Text(question.path);
+      out.Text(request.path);
       out.Int(kAnyVersion);
       break;
-    case Kind::kPulse:
-      WriteCheck(question.path, &out);
+    case Kind::kQuorumCheck:
+      WriteCheck(request.path, &out);
       break;
   }
   return out.Message();
 }
 
-std::string ZooKeeperFarewell(int32_t number) {
+std::string EncodeZooKeeperClose(int32_t xid) {
   Writer out;
-  out.Int(number);
+  out.Int(xid);
   out.Int(kCloseSession);
   return out.Message();
 }
@@ -230,7 +231,7 @@ absl::StatusOr<bool> ZooKeeperMessages::Next(std::string_view* message) {
   Reader in(std::string_view(bytes_).substr(read_));
   const int32_t size = in.Int();
   if (in.ok() && (size < 0 || static_cast<size_t>(size) > kMessageSizeMax)) {
-    return Nonsense(absl::StrCat("a message of ", size, " bytes"));
+    return InvalidReply(absl::StrCat("a message of ", size, " bytes"));
   }
   if (in.ok() && static_cast<size_t>(size) <= in.rest().size()) {
     read_ += 4 + static_cast<size_t>(size);
@@ -241,13 +242,15 @@ absl::StatusOr<bool> ZooKeeperMessages::Next(std::string_view* message) {
   return false;
 }
 
-absl::Status HearGreeting(std::string_view message, ZooKeeperSession* session) {
+absl::Status DecodeZooKeeperHandshake(std::string_view message,
+                                      ZooKeeperSession* session) {
   Reader in(message);
   in.Int();  // The protocol's version.
   const int32_t timeout = in.Int();
   const int64_t id = in.Long();
   const std::string_view password = in.Text();
-  if (!in.ok() || password.size() > 64) return Nonsense("no greeting");
+  if (!in.ok() || password.size() > 64)
+    return InvalidReply("malformed handshake");
   if (timeout <= 0 || id == 0) {
     session->id = 0;
     return absl::OkStatus();
@@ -258,56 +261,57 @@ absl::Status HearGreeting(std::string_view message, ZooKeeperSession* session) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<ZooKeeperReply> HearReply(std::string_view message) {
+absl::StatusOr<ZooKeeperReply> DecodeZooKeeperReply(std::string_view message) {
   Reader in(message);
   ZooKeeperReply reply;
-  reply.number = in.Int();
-  reply.seen = in.Long();
+  reply.xid = in.Int();
+  reply.last_zxid = in.Long();
   reply.code = in.Int();
   reply.rest = in.rest();
-  if (!in.ok()) return Nonsense("an answer without a number");
+  if (!in.ok()) return InvalidReply("truncated header");
   return reply;
 }
 
-absl::StatusOr<ZooKeeperAnswer> HearAnswer(Kind kind,
-                                           const ZooKeeperReply& reply) {
-  constexpr int kRefusals = -100;  // What is below has not been done.
-  ZooKeeperAnswer answer;
-  answer.code = reply.code;
-  answer.status = ZooKeeperError(reply.code);
-  answer.unknown = reply.code != ZooKeeperAnswer::kOk && reply.code > kRefusals;
-  if (!answer.status.ok()) return answer;
+absl::StatusOr<ZooKeeperResponse> DecodeZooKeeperResponse(
+    Kind kind, const ZooKeeperReply& reply) {
+  constexpr int kApiError = -100;  // Codes from here down mean no effect.
+  ZooKeeperResponse response;
+  response.code = reply.code;
+  response.status = ZooKeeperError(reply.code);
+  response.unknown =
+      reply.code != ZooKeeperResponse::kOk && reply.code > kApiError;
+  if (!response.status.ok()) return response;
   Reader in(reply.rest);
   switch (kind) {
-    case Kind::kMakeFolder:
-    case Kind::kMakeLine:
-    case Kind::kTakePlace:
+    case Kind::kCreateParent:
+    case Kind::kCreateQueue:
+    case Kind::kCreateEntry:
     case Kind::kRead:
     case Kind::kReadAndWatch:
-      answer.text = std::string(in.Text());
-      ReadStat(&in, &answer);
+      response.text = std::string(in.Text());
+      ReadStat(&in, &response);
       break;
     case Kind::kList:
       for (int32_t left = in.Int(); left > 0 && in.ok(); --left) {
         const std::string_view name = in.Text();
-        if (name.empty()) return Nonsense("a node without a name");
-        answer.children.emplace_back(name);
+        if (name.empty()) return InvalidReply("empty node name");
+        response.children.emplace_back(name);
       }
       break;
     case Kind::kDelete:
-    case Kind::kPulse:
+    case Kind::kQuorumCheck:
       break;
   }
-  if (!in.ok()) return Nonsense("half an answer");
-  return answer;
+  if (!in.ok()) return InvalidReply("truncated response");
+  return response;
 }
 
-absl::StatusOr<std::string> HearChange(const ZooKeeperReply& reply) {
+absl::StatusOr<std::string> DecodeZooKeeperEvent(const ZooKeeperReply& reply) {
   Reader in(reply.rest);
-  in.Int();  // What has happened to it.
-  in.Int();  // How the session is.
+  in.Int();  // The event type.
+  in.Int();  // The session state.
   std::string path(in.Text());
-  if (!in.ok()) return Nonsense("half an event");
+  if (!in.ok()) return InvalidReply("truncated watch event");
   return path;
 }
 
@@ -319,21 +323,24 @@ absl::Status ZooKeeperError(int code) {
   };
   using Status = absl::StatusCode;
   constexpr Meaning kMeanings[] = {
-      {-6, Status::kUnimplemented, "it does not know the question"},
+      {-6, Status::kUnimplemented,
+       "unsupported request; ZooKeeper 3.5 or newer is required"},
       {-101, Status::kUnavailable, "no such node"},
-      {-102, Status::kPermissionDenied, "not allowed with this login"},
+      {-102, Status::kPermissionDenied,
+       "the node's ACL denies access to this login"},
       {-108, Status::kDataLoss,
-       "a node that ends with its session has others "
-       "below it"},
+       "a node on the lock's path is ephemeral and cannot have children"},
       {-110, Status::kUnavailable, "the node exists"},
       {-112, Status::kUnavailable, "the session has ended"},
-      {-114, Status::kUnauthenticated, "what it makes needs a login"},
-      {-115, Status::kUnauthenticated, "the login is refused"},
-      {-118, Status::kUnavailable, "the session is at another server"},
-      {-124, Status::kUnauthenticated, "it wants a login by SASL"},
-      {-125, Status::kResourceExhausted, "a quota is used up"},
+      {-114, Status::kUnauthenticated,
+       "invalid ACL: creating the node requires a login"},
+      {-115, Status::kUnauthenticated, "authentication failed"},
+      {-118, Status::kUnavailable, "the session has moved to another server"},
+      {-124, Status::kUnauthenticated,
+       "the server requires SASL, which trivet does not support"},
+      {-125, Status::kResourceExhausted, "quota exceeded"},
   };
-  if (code == ZooKeeperAnswer::kOk) return absl::OkStatus();
+  if (code == ZooKeeperResponse::kOk) return absl::OkStatus();
   for (const Meaning& meaning : kMeanings) {
     if (meaning.code == code) return {meaning.status, meaning.text};
   }

@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a client and a server of ZooKeeper say to each other: as much as the
-// adapter needs of the records in ZooKeeper's zookeeper.jute.
+// Encodes and decodes the records of zookeeper.jute that the adapter uses.
 //
-//   client                          server
-//   who I am, which session  --->
-//                            <---   the session, and its timeout
-//   number, question         --->
-//                            <---   its number, an answer     in order
-//                            <---   -1, a node has changed    at any time
+//   client                     server
+//   handshake: session  --->
+//                       <---   session and its timeout
+//   xid, request        --->
+//                       <---   xid, response       in request order
+//                       <---   -1, watch event     at any time
 //
-// A message is its size and so many bytes. Numbers are big-endian; texts and
-// lists begin with their length.
+// Messages, strings and lists start with their length. Integers are big-endian.
 //
-// Thread safety: functions of their arguments, and a thread-compatible class.
+// Thread safety: the functions are pure, and the class is thread-compatible.
 
 #ifndef TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_WIRE_H_
 #define TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_WIRE_H_
@@ -26,46 +24,47 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/adapters/zookeeper/zookeeper_question.h"
+#include "src/adapters/zookeeper/zookeeper_request.h"
 #include "trivet/config.h"
 
 namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// --- To the server, each with its size ---------------------------------------
+// --- Encoding. Each result includes its length prefix. -----------------------
 
 struct ZooKeeperSession {
-  int64_t id = 0;  // 0: there is none.
+  int64_t id = 0;  // 0 if there is no session.
   std::string password = std::string(16, '\0');
-  int64_t seen = 0;        // The last transaction that a server has told of.
-  absl::Duration timeout;  // Wanted; or what the server gives.
+  int64_t last_zxid = 0;   // The latest transaction seen in a reply.
+  absl::Duration timeout;  // Requested, or negotiated after the handshake.
 };
 
-TRIVET_EXPORT std::string ZooKeeperGreeting(const ZooKeeperSession& session);
+TRIVET_EXPORT std::string EncodeZooKeeperHandshake(
+    const ZooKeeperSession& session);
 
-// "user:password". Answered with the number kZooKeeperLogin.
-TRIVET_EXPORT std::string ZooKeeperLogin(std::string_view login);
+// `login` is "user:password". The reply has the xid kZooKeeperLoginXid.
+TRIVET_EXPORT std::string EncodeZooKeeperLogin(std::string_view login);
 
-// `only_ours`: what is made is for who is logged in as we are.
-TRIVET_EXPORT std::string ZooKeeperAsk(int32_t number,
-                                       const ZooKeeperQuestion& question,
-                                       bool only_ours);
+// With `creator_only`, a new node's ACL admits only the current login.
+TRIVET_EXPORT std::string EncodeZooKeeperRequest(
+    int32_t xid, const ZooKeeperRequest& request, bool creator_only);
 
-TRIVET_EXPORT std::string ZooKeeperFarewell(int32_t number);
+TRIVET_EXPORT std::string EncodeZooKeeperClose(int32_t xid);
 
-// --- From the server ---------------------------------------------------------
+// --- Decoding ----------------------------------------------------------------
 
-inline constexpr int32_t kZooKeeperChange = -1;
-inline constexpr int32_t kZooKeeperLogin = -4;
+inline constexpr int32_t kZooKeeperEventXid = -1;
+inline constexpr int32_t kZooKeeperLoginXid = -4;
 
-// Takes messages out of a stream of bytes.
+// Splits a byte stream into messages.
 class TRIVET_EXPORT ZooKeeperMessages {
  public:
   void Feed(std::string_view bytes) { bytes_.append(bytes); }
 
-  // The next one, without its size; valid until the next call. False: not all
-  // of it is here yet. kUnavailable: it cannot be a message of ZooKeeper's.
+  // Sets `message` to the next message without its length prefix, valid until
+  // the next call. Returns false if it is incomplete, and kUnavailable if its
+  // length is invalid.
   absl::StatusOr<bool> Next(std::string_view* message);
 
  private:
@@ -73,29 +72,29 @@ class TRIVET_EXPORT ZooKeeperMessages {
   size_t read_ = 0;
 };
 
-// Each returns kUnavailable for what ZooKeeper does not say.
+// The decoders return kUnavailable for malformed input.
 
-// An id of 0: the session is over.
-TRIVET_EXPORT absl::Status HearGreeting(std::string_view message,
-                                        ZooKeeperSession* session);
+// Sets the session's id to 0 if the session has expired.
+TRIVET_EXPORT absl::Status DecodeZooKeeperHandshake(std::string_view message,
+                                                    ZooKeeperSession* session);
 
 struct ZooKeeperReply {
-  int32_t number = 0;
-  int64_t seen = 0;  // See ZooKeeperSession; 0 or less: nothing.
+  int32_t xid = 0;
+  int64_t last_zxid = 0;  // The server's latest transaction, if positive.
   int code = 0;
   std::string_view rest;
 };
-TRIVET_EXPORT absl::StatusOr<ZooKeeperReply> HearReply(
+TRIVET_EXPORT absl::StatusOr<ZooKeeperReply> DecodeZooKeeperReply(
     std::string_view message);
 
-TRIVET_EXPORT absl::StatusOr<ZooKeeperAnswer> HearAnswer(
-    ZooKeeperQuestion::Kind kind, const ZooKeeperReply& reply);
+TRIVET_EXPORT absl::StatusOr<ZooKeeperResponse> DecodeZooKeeperResponse(
+    ZooKeeperRequest::Kind kind, const ZooKeeperReply& reply);
 
-// Which node has changed or is gone; empty: it is about the session.
-TRIVET_EXPORT absl::StatusOr<std::string> HearChange(
+// Returns the path of the changed or deleted node, or "" for a session event.
+TRIVET_EXPORT absl::StatusOr<std::string> DecodeZooKeeperEvent(
     const ZooKeeperReply& reply);
 
-// What a server means by `code`.
+// Converts a ZooKeeper error code to a status.
 TRIVET_EXPORT absl::Status ZooKeeperError(int code);
 
 }  // namespace internal

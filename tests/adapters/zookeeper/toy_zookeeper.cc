@@ -14,17 +14,17 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_format.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
-#include "src/adapters/zookeeper/zookeeper_question.h"
+#include "src/adapters/zookeeper/zookeeper_request.h"
 
 namespace trivet {
 namespace {
 
-using internal::ZooKeeperAnswer;
 using internal::ZooKeeperLeases;
-using internal::ZooKeeperQuestion;
+using internal::ZooKeeperRequest;
+using internal::ZooKeeperResponse;
 
-ZooKeeperAnswer Refuse(int code) {
-  ZooKeeperAnswer answer;
+ZooKeeperResponse Refuse(int code) {
+  ZooKeeperResponse answer;
   answer.code = code;
   answer.status = absl::UnavailableError("the toy refuses");
   return answer;
@@ -81,66 +81,66 @@ size_t ToyZooKeeper::Places() const {
                     [](const auto& node) { return node.second.session != 0; }));
 }
 
-ZooKeeperAnswer ToyZooKeeper::Make(int64_t session,
-                                   const ZooKeeperQuestion& question) {
+ZooKeeperResponse ToyZooKeeper::Make(int64_t session,
+                                     const ZooKeeperRequest& question) {
   const auto parent = nodes_.find(ParentOf(question.path));
-  if (parent == nodes_.end()) return Refuse(ZooKeeperAnswer::kNoNode);
-  ZooKeeperAnswer answer;
+  if (parent == nodes_.end()) return Refuse(ZooKeeperResponse::kNoNode);
+  ZooKeeperResponse answer;
   answer.text = question.path;
   Node node;
   node.data = question.data;
-  node.is_line = question.kind == ZooKeeperQuestion::Kind::kMakeLine;
-  if (question.kind == ZooKeeperQuestion::Kind::kTakePlace) {
+  node.is_line = question.kind == ZooKeeperRequest::Kind::kCreateQueue;
+  if (question.kind == ZooKeeperRequest::Kind::kCreateEntry) {
     answer.text += absl::StrFormat("%010d", parent->second.next_place++);
     node.session = session;
   }
   if (nodes_.count(answer.text) > 0)
-    return Refuse(ZooKeeperAnswer::kNodeExists);
-  node.made_by = answer.made_by = ++transactions_;
+    return Refuse(ZooKeeperResponse::kNodeExists);
+  node.czxid = answer.czxid = ++transactions_;
   nodes_[answer.text] = node;
   return answer;
 }
 
-ZooKeeperAnswer ToyZooKeeper::Do(int64_t session,
-                                 const ZooKeeperQuestion& question) {
-  using Kind = ZooKeeperQuestion::Kind;
+ZooKeeperResponse ToyZooKeeper::Do(int64_t session,
+                                   const ZooKeeperRequest& question) {
+  using Kind = ZooKeeperRequest::Kind;
   const std::string& path = question.path;
   const auto node = nodes_.find(path);
-  ZooKeeperAnswer answer;
+  ZooKeeperResponse answer;
   switch (question.kind) {
-    case Kind::kMakeFolder:
-    case Kind::kMakeLine:
-    case Kind::kTakePlace:
+    case Kind::kCreateParent:
+    case Kind::kCreateQueue:
+    case Kind::kCreateEntry:
       return Make(session, question);
-    case Kind::kPulse:
+    case Kind::kQuorumCheck:
       return answer;
     case Kind::kList:
-      if (node == nodes_.end()) return Refuse(ZooKeeperAnswer::kNoNode);
+      if (node == nodes_.end()) return Refuse(ZooKeeperResponse::kNoNode);
       answer.children = ChildrenOf(path);
       return answer;
     case Kind::kReadAndWatch:
     case Kind::kRead:
-      if (node == nodes_.end()) return Refuse(ZooKeeperAnswer::kNoNode);
+      if (node == nodes_.end()) return Refuse(ZooKeeperResponse::kNoNode);
       if (question.kind == Kind::kReadAndWatch) {
         watches_.emplace_back(session, path);
       }
       answer.text = node->second.data;
-      answer.made_by = node->second.made_by;
+      answer.czxid = node->second.czxid;
       answer.session = node->second.session;
       return answer;
     case Kind::kDelete:
-      if (node == nodes_.end()) return Refuse(ZooKeeperAnswer::kNoNode);
+      if (node == nodes_.end()) return Refuse(ZooKeeperResponse::kNoNode);
       Delete(path);
       return answer;
   }
-  return Refuse(ZooKeeperAnswer::kNoAuth);
+  return Refuse(ZooKeeperResponse::kNoAuth);
 }
 
 void ToyClient::Do(absl::FunctionRef<void(ZooKeeperLeases*)> act) {
   leases_.PassTime(now_, {session_, until_});
   act(&leases_);
   ZooKeeperLeases::Effects effects = leases_.Take();
-  for (ZooKeeperQuestion& question : effects.questions) {
+  for (ZooKeeperRequest& question : effects.requests) {
     asked_.push_back(std::move(question));
   }
   for (auto& call : effects.calls) std::move(call)();
@@ -148,9 +148,9 @@ void ToyClient::Do(absl::FunctionRef<void(ZooKeeperLeases*)> act) {
 
 void ToyClient::Answer() {
   if (session_ == 0) session_ = keeper_.BeginSession();
-  ZooKeeperQuestion question = std::move(asked_.front());
+  ZooKeeperRequest question = std::move(asked_.front());
   asked_.pop_front();
-  const ZooKeeperAnswer answer = keeper_.Do(session_, question);
+  const ZooKeeperResponse answer = keeper_.Do(session_, question);
   Do([&](ZooKeeperLeases*) { std::move(question.done)(answer); });
 }
 
@@ -159,13 +159,13 @@ void ToyClient::AnswerAll() {
 }
 
 void ToyClient::Fail(int code) {
-  ZooKeeperAnswer answer;
+  ZooKeeperResponse answer;
   answer.code = code;
   answer.status = absl::UnavailableError("lost");
   answer.unknown = true;
   // What is asked on hearing it is not lost with it.
-  std::deque<ZooKeeperQuestion> lost = std::exchange(asked_, {});
-  for (ZooKeeperQuestion& question : lost) {
+  std::deque<ZooKeeperRequest> lost = std::exchange(asked_, {});
+  for (ZooKeeperRequest& question : lost) {
     Do([&](ZooKeeperLeases*) { std::move(question.done)(answer); });
   }
 }
@@ -173,13 +173,13 @@ void ToyClient::Fail(int code) {
 void ToyClient::LoseConnection(size_t done) {
   if (session_ == 0) session_ = keeper_.BeginSession();
   for (size_t i = 0; i < done; ++i) keeper_.Do(session_, asked_[i]);
-  Fail(ZooKeeperAnswer::kConnectionLoss);
+  Fail(ZooKeeperResponse::kConnectionLoss);
 }
 
 void ToyClient::LoseSession() {
   session_ = 0;
   Do([](ZooKeeperLeases* leases) { leases->SessionEnded(); });
-  Fail(ZooKeeperAnswer::kSessionEnded);
+  Fail(ZooKeeperResponse::kSessionEnded);
 }
 
 void ToyClient::HearChanges(

@@ -19,7 +19,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
-#include "src/adapters/zookeeper/zookeeper_question.h"
+#include "src/adapters/zookeeper/zookeeper_request.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
@@ -32,8 +32,8 @@ class ToyZooKeeper {
   void EndSession(int64_t session);
 
   // Does what is asked, at once.
-  internal::ZooKeeperAnswer Do(int64_t session,
-                               const internal::ZooKeeperQuestion& question);
+  internal::ZooKeeperResponse Do(int64_t session,
+                                 const internal::ZooKeeperRequest& question);
 
   // Removes the lines that are empty.
   void RemoveLines();
@@ -51,14 +51,14 @@ class ToyZooKeeper {
  private:
   struct Node {
     std::string data;
-    uint64_t made_by = 0;
+    uint64_t czxid = 0;
     int64_t session = 0;
     bool is_line = false;
     int next_place = 0;
   };
   std::vector<std::string> ChildrenOf(const std::string& path) const;
-  internal::ZooKeeperAnswer Make(int64_t session,
-                                 const internal::ZooKeeperQuestion& question);
+  internal::ZooKeeperResponse Make(int64_t session,
+                                   const internal::ZooKeeperRequest& question);
 
   std::map<std::string, Node> nodes_ = {{"", {}}};
   std::vector<std::pair<int64_t, std::string>> watches_;
@@ -104,7 +104,7 @@ class ToyClient {
   ToyZooKeeper& keeper_;
   const MonotonicTime& now_;
   internal::ZooKeeperLeases leases_{"/base/more"};
-  std::deque<internal::ZooKeeperQuestion> asked_;
+  std::deque<internal::ZooKeeperRequest> asked_;
   int64_t session_ = 0;
   MonotonicTime until_;
 };

@@ -27,8 +27,8 @@ namespace trivet {
 namespace {
 
 using internal::LockNode;
-using internal::NewPlace;
-using internal::NumberOf;
+using internal::NewEntryName;
+using internal::SequenceNumberOf;
 using internal::SessionLife;
 using internal::ZooKeeperLeases;
 using Grant = std::optional<LeaseGrant>;
@@ -233,19 +233,19 @@ TEST(ZooKeeperNamesTest, DifferentLocksHaveDifferentNodes) {
 }
 
 TEST(ZooKeeperNamesTest, EveryPlaceInLineCounts) {
-  EXPECT_EQ(NumberOf(NewPlace() + "0000000017"), 17U);
-  EXPECT_EQ(NumberOf("0a1b__lock__0000000018"), 18U);
-  EXPECT_EQ(NumberOf("x-72057594037927936-2147483647"), 2147483647U);
+  EXPECT_EQ(SequenceNumberOf(NewEntryName() + "0000000017"), 17U);
+  EXPECT_EQ(SequenceNumberOf("0a1b__lock__0000000018"), 18U);
+  EXPECT_EQ(SequenceNumberOf("x-72057594037927936-2147483647"), 2147483647U);
   for (const char* const other :
        {"", "lock", "lock-000000001", "lock--2147483648", "lock--2147483647",
         "0a1b__lock__-2147483647", "lock--000000001", "lock-00000000x1",
         "0000000017-lock"}) {
-    EXPECT_EQ(NumberOf(other), std::nullopt) << other;
+    EXPECT_EQ(SequenceNumberOf(other), std::nullopt) << other;
   }
-  EXPECT_THAT(NewPlace(),
+  EXPECT_THAT(NewEntryName(),
               ::testing::MatchesRegex("_c_[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-"
                                       "[0-9a-f]{4}-[0-9a-f]{12}-lock-"));
-  EXPECT_NE(NewPlace(), NewPlace());
+  EXPECT_NE(NewEntryName(), NewEntryName());
 }
 
 class SessionLifeTest : public ::testing::Test {
@@ -266,17 +266,17 @@ class SessionLifeTest : public ::testing::Test {
 TEST_F(SessionLifeTest, AnAnswerCountsWhenTheLeaderMustHaveHeardOfIt) {
   life_.Connected(absl::Seconds(12));
   const double before = Left(100);
-  life_.Answered(At(101));
-  life_.Answered(At(103.9));
+  life_.AckedByQuorum(At(101));
+  life_.AckedByQuorum(At(103.9));
   EXPECT_EQ(Left(100), before);
-  life_.Answered(At(104));
+  life_.AckedByQuorum(At(104));
   EXPECT_EQ(Left(101), before);
 }
 
 TEST_F(SessionLifeTest, ANewConnectionIsLaterThanWhatWasAnswered) {
   const double before = Left(100);
-  life_.Answered(At(101));
-  life_.Answered(At(102));
+  life_.AckedByQuorum(At(101));
+  life_.AckedByQuorum(At(102));
   life_.Connected(absl::Seconds(12));
   EXPECT_EQ(Left(102), before);
   life_.Connected(absl::Seconds(6));
@@ -288,9 +288,9 @@ TEST_F(SessionLifeTest, WhoAsksOftenEnoughAlwaysHasHalfOfTheTimeout) {
   double now = 100;
   for (int i = 0; i < 100; ++i) {
     const double asked = now;
-    now += absl::ToDoubleSeconds(life_.AskEvery()) + 0.01 * (i % 10);
+    now += absl::ToDoubleSeconds(life_.HeartbeatInterval()) + 0.01 * (i % 10);
     EXPECT_GT(Left(now), 6.2);
-    life_.Answered(At(asked));
+    life_.AckedByQuorum(At(asked));
   }
 }
 

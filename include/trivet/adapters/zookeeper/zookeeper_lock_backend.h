@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ZooKeeperLockBackend: leases in ZooKeeper, 3.5 or newer, in the order in
-// which they were asked for.
+// ZooKeeperLockBackend: leases in ZooKeeper 3.5 or newer, granted in request
+// order.
 //
 //   ZooKeeperOptions options;
 //   options.servers = {"zk1.internal:2181", "zk2.internal:2181"};
@@ -10,31 +10,34 @@
 //   if (!backend.ok()) return backend.status();
 //   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
-// How far its tokens can be trusted: kMonotonic. A token is the number of the
-// transaction that took the place in line, which rises for as long as ZooKeeper
-// keeps its data, also when a lock's node was deleted meanwhile.
+// Tokens are kMonotonic. A token is the id of the transaction that created the
+// holder's queue entry (its czxid). Tokens increase for as long as ZooKeeper
+// keeps its data, even if the lock's node is deleted.
 //
-// All leases of a backend are of one session with ZooKeeper, which begins when
-// it is needed. If the process dies, or is cut off, others wait until the
-// session ends: for ZooKeeperOptions.session_timeout, whatever the ttl was. A
-// ttl is at most half of that; where a server allows shorter sessions only,
-// leases are shorter than asked for.
+// All leases of a backend share one ZooKeeper session, which starts on demand.
+// If the process dies or is partitioned, its locks stay held until the session
+// expires. That takes ZooKeeperOptions.session_timeout, regardless of the ttl.
+// A ttl may be at most half of that timeout. If the server allows only shorter
+// sessions, leases can be shorter than requested.
 //
-// Who waits is woken when the one before it in line is gone, and nobody else
-// is. Curator's InterProcessMutex stands in the same line, and others do that
-// count its places: see the adapter's README.
+// Each waiter watches its predecessor, so a release wakes one waiter. Curator's
+// InterProcessMutex shares the queue, as do other clients that recognize its
+// entries. See src/adapters/zookeeper/README.md.
 //
-// Errors: kInvalidArgument (a name or a ttl is out of bounds), kUnavailable (no
-// server, none has a majority, or the connection was lost before the answer),
-// kPermissionDenied (the lock's node is somebody else's), kUnauthenticated (the
-// servers want another login), kUnimplemented (a server older than 3.5),
-// kDataLoss (something else stands where the lock's node should),
-// kResourceExhausted (a quota, or the numbers of a lock's node are used up),
-// kFailedPrecondition (in a forked child).
+// Errors:
+//   kInvalidArgument     A name or a ttl is out of bounds.
+//   kUnavailable         No server is reachable, there is no quorum, or the
+//                        connection was lost before the response.
+//   kPermissionDenied    The ACL of the lock's node denies access.
+//   kUnauthenticated     The servers require a different login.
+//   kUnimplemented       The server is older than 3.5.
+//   kDataLoss            An ephemeral node occupies the lock's path.
+//   kResourceExhausted   A quota is exceeded, or the lock's node has run out of
+//                        sequence numbers.
+//   kFailedPrecondition  The call was made in a forked child.
 //
-// Thread safety: thread-safe. Callbacks run on a thread of the backend's own,
-// or inside the call, with no lock held; they must not block and must not
-// destroy the backend.
+// Thread safety: thread-safe. Callbacks run on the backend's thread or inside
+// the call, with no lock held. They must not block or destroy the backend.
 
 #ifndef TRIVET_ADAPTERS_ZOOKEEPER_ZOOKEEPER_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_ZOOKEEPER_ZOOKEEPER_LOCK_BACKEND_H_
@@ -55,16 +58,17 @@ inline namespace v0_1 {
 
 class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
  public:
-  // Connects to nobody yet: whether there is a server is told by what is asked
-  // of it. kInvalidArgument: an option is out of bounds. kUnimplemented: TLS or
-  // SASL. kResourceExhausted: no thread, no descriptor.
+  // Creates a backend without connecting. The first request reports connection
+  // errors. Fails with:
+  //   kInvalidArgument    An option is invalid.
+  //   kUnimplemented      `tls` or `sasl` is set.
+  //   kResourceExhausted  A thread or file descriptor cannot be created.
   static absl::StatusOr<std::unique_ptr<ZooKeeperLockBackend>> Open(
       const ZooKeeperOptions& options = {});
 
-  // Answers with kUnavailable what was not answered yet, and ends the session
-  // with all its leases. Waits for ZooKeeper to say so, but for no longer than
-  // 1 s. REQUIRES: not called by one of
-  // its own callbacks.
+  // Fails pending requests with kUnavailable and closes the session, which ends
+  // all its leases. Waits up to 1 s for ZooKeeper to confirm that.
+  // REQUIRES: not called by one of its own callbacks.
   ~ZooKeeperLockBackend() override;
 
   LockBackendTraits Traits() const override;
@@ -82,7 +86,7 @@ class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
  private:
   class Impl;
   explicit ZooKeeperLockBackend(Impl* impl);
-  Impl* const impl_;  // In a forked child it is its parent's, and left alone.
+  Impl* const impl_;  // Owned. A forked child does not destroy it.
 };
 
 }  // namespace v0_1

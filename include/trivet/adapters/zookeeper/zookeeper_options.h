@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ZooKeeperOptions: which ZooKeeper, as whom, and where in it.
+// ZooKeeperOptions: servers, base path, credentials and session timeout.
 
 #ifndef TRIVET_ADAPTERS_ZOOKEEPER_ZOOKEEPER_OPTIONS_H_
 #define TRIVET_ADAPTERS_ZOOKEEPER_ZOOKEEPER_OPTIONS_H_
@@ -14,28 +14,28 @@ namespace trivet {
 inline namespace v0_1 {
 
 struct ZooKeeperOptions {
-  // "host:port" of each server, with a name or an address; "[::1]:2181". Some
-  // of them are enough.
+  // Servers as "host:port", where host is a name or an address, as in
+  // "[::1]:2181". A subset of the ensemble is enough.
   std::vector<std::string> servers = {"127.0.0.1:2181"};
 
-  // The folder with a folder for each lock. Others exclude us, and we them, if
-  // they use the same one: Curator's InterProcessMutex on "/trivet/job" is the
-  // lock "job" here.
+  // The parent of all lock nodes. Clients that use the same path share the
+  // locks: Curator's InterProcessMutex on "/trivet/job" is the lock "job" here.
   std::string base = "/trivet";
 
-  // Digest authentication. Where they are given, what is made in ZooKeeper is
-  // for who has them alone; where not, it is for everybody.
+  // Credentials for digest authentication. With them, the nodes that the
+  // backend creates are accessible only with the same credentials. Without
+  // them, the nodes are accessible to every client.
   std::string username;
   std::string password;
 
-  // After how long without a sign of life ZooKeeper ends all leases of this
-  // backend. No lease is longer than half of it: see the adapter's README. In
-  // 100 ms..1 h, and best four ticks of the server or more. A server that does
-  // not allow it gives the nearest that it does, by default in 4 s..40 s.
+  // ZooKeeper ends all leases of this backend after this long without a
+  // heartbeat. A ttl may be at most half of it; the adapter's README explains
+  // why. Must be in 100 ms..1 h, and should be at least four server ticks. The
+  // server clamps it to its own range, 4 s..40 s by default.
   absl::Duration session_timeout = absl::Seconds(30);
 
-  // Refused with kUnimplemented: there is neither yet. Until then put a tunnel
-  // of the system between this host and a ZooKeeper elsewhere.
+  // Not supported: Open fails with kUnimplemented if either is set. Use an
+  // encrypted tunnel to reach a remote ZooKeeper.
   bool tls = false;
   bool sasl = false;
 };

@@ -401,7 +401,7 @@ TEST(ZooKeeperOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
   }
   options = {};
   options.username = "me";
-  EXPECT_THAT(error(options), HasSubstr("one is given without the other"));
+  EXPECT_THAT(error(options), HasSubstr("only one of username and password"));
   options.password = "geheim";
   options.username = "m:e";
   EXPECT_THAT(error(options), HasSubstr("ZooKeeperOptions.username has a ':'"));

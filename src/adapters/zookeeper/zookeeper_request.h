@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The ZooKeeper requests that the adapter sends, and their responses.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_REQUEST_H_
+#define TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_REQUEST_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+struct ZooKeeperResponse {
+  // The values of KeeperException.Code that callers distinguish. Others can
+  // occur.
+  enum Code : int {
+    kOk = 0,
+    kConnectionLoss = -4,
+    kNoNode = -101,
+    kNoAuth = -102,
+    kNodeExists = -110,
+    kSessionEnded = -112,
+  };
+  int code = kOk;
+  absl::Status status;   // `code` as a status. OK only for kOk.
+  bool unknown = false;  // The request may take effect despite the error.
+
+  std::string text;     // The data of a read node, or the path of a new one.
+  uint64_t czxid = 0;   // The transaction that created the node.
+  int64_t session = 0;  // The owner of an ephemeral node, otherwise 0.
+  std::vector<std::string> children;
+};
+
+struct ZooKeeperRequest {
+  enum class Kind {
+    kCreateParent,  // A persistent node.
+    kCreateQueue,   // A container, removed some time after it empties.
+    kCreateEntry,   // An ephemeral sequential node.
+    kRead,
+    kReadAndWatch,  // Also watches for a change or deletion.
+    kList,          // Lists a node's children.
+    kDelete,
+    kQuorumCheck,  // A no-op write. Later requests see all earlier writes.
+  };
+  Kind kind;
+  std::string path;
+  std::string data;
+  absl::AnyInvocable<void(const ZooKeeperResponse&) &&> done;
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_REQUEST_H_
