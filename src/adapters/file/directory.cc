@@ -35,7 +35,7 @@ absl::StatusCode CodeOf(int error) {
     case EPERM:
     case EROFS:
     case ELOOP:   // A symbolic link, which is not followed.
-    case ENODEV:  // Not a regular file, says FileOps::Size.
+    case ENODEV:  // From FileOps::Size: not a regular file.
       return absl::StatusCode::kPermissionDenied;
     case ENOSPC:
     case EDQUOT:
@@ -48,19 +48,19 @@ absl::StatusCode CodeOf(int error) {
   }
 }
 
-absl::Status ErrorOf(const char* tried, const std::string& path,
+absl::Status ErrorOf(const char* action, const std::string& path,
                      int64_t result) {
   const int error = static_cast<int>(-result);
   const std::string why = error == ENODEV
                               ? "not a regular file"
                               : std::generic_category().message(error);
-  return absl::Status(CodeOf(error), std::string("cannot ") + tried + " '" +
+  return absl::Status(CodeOf(error), std::string("cannot ") + action + " '" +
                                          path + "': " + why);
 }
 
-absl::Status StatusOf(const char* tried, const std::string& path,
+absl::Status StatusOf(const char* action, const std::string& path,
                       int64_t result) {
-  return result < 0 ? ErrorOf(tried, path, result) : absl::OkStatus();
+  return result < 0 ? ErrorOf(action, path, result) : absl::OkStatus();
 }
 
 std::string WithoutSlashesAtEnd(std::string path) {
@@ -153,7 +153,8 @@ absl::StatusOr<std::unique_ptr<Directory>> Directory::OpenOrMake(
   if (made < 0 && made != -EEXIST) {
     return ErrorOf("make directory", path, made);
   }
-  // Also if it was there: who made it may have died before the sync.
+  // Sync even if the directory existed: its creator may have died before
+  // syncing.
   auto parent = Open(ops, ParentOf(path));
   if (!parent.ok()) return parent.status();
   absl::Status synced = (*parent)->Sync();

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// File and Directory: FileOps with owners and error texts. Every error names
-// what was tried and the path.
+// File and Directory: RAII wrappers over FileOps. Every error names the
+// operation and the path.
 //
-// Thread safety: as FileOps.
+// Thread safety: the same as FileOps.
 
 #ifndef TRIVET_SRC_ADAPTERS_FILE_DIRECTORY_H_
 #define TRIVET_SRC_ADAPTERS_FILE_DIRECTORY_H_
@@ -34,7 +34,7 @@ class File {
 
   absl::StatusOr<uint64_t> Size() const;
 
-  // Fills `to`; an end of file before that is kDataLoss.
+  // Reads exactly `size` bytes. Fails with kDataLoss if the file ends earlier.
   absl::Status Read(uint64_t offset, size_t size, std::string* to) const;
   absl::Status Write(uint64_t offset, std::string_view bytes);
   absl::Status WriteZeros(uint64_t offset, uint64_t end);
@@ -45,7 +45,7 @@ class File {
   const std::string& path() const { return path_; }
 
  private:
-  friend class Directory;  // Renames it.
+  friend class Directory;  // Rename updates path_.
   FileOps* const ops_;
   const int file_;
   std::string path_;
@@ -54,11 +54,12 @@ class File {
 // An open directory, and the lock on it.
 class Directory {
  public:
-  // kNotFound: there is none.
+  // Fails with kNotFound if the directory does not exist.
   static absl::StatusOr<std::unique_ptr<Directory>> Open(FileOps* ops,
                                                          std::string path);
 
-  // The same; makes it, durably, if only its last component is missing.
+  // Like Open, but durably creates the directory if needed. Its parent must
+  // exist.
   static absl::StatusOr<std::unique_ptr<Directory>> OpenOrMake(
       FileOps* ops, std::string path);
 
@@ -66,16 +67,16 @@ class Directory {
   Directory(const Directory&) = delete;
   Directory& operator=(const Directory&) = delete;
 
-  // Makes this object the one user of the directory, until it is destroyed.
-  // kFailedPrecondition: there is another. kNotFound: no lock file, and not to
-  // be created.
+  // Locks the directory until this object is destroyed. Fails with
+  // kFailedPrecondition if it is already locked, and with kNotFound if the lock
+  // file is missing and `create` is false.
   absl::Status Lock(bool create);
 
   absl::StatusOr<std::vector<std::string>> List() const;
   absl::StatusOr<std::shared_ptr<File>> OpenToRead(
       const std::string& name) const;
   absl::StatusOr<std::shared_ptr<File>> CreateNew(const std::string& name);
-  // Renames `file`, whose name is `from`.
+  // Renames `file` and updates its path. `from` is its current name.
   absl::Status Rename(File* file, const std::string& from,
                       const std::string& to);
   absl::Status Remove(const std::string& name);  // OK if it is not there.

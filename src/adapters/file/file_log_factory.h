@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Makes the file stores over other system calls than the real ones: for tests.
+// Factories that let tests run the file stores on their own FileOps.
 
 #ifndef TRIVET_SRC_ADAPTERS_FILE_FILE_LOG_FACTORY_H_
 #define TRIVET_SRC_ADAPTERS_FILE_FILE_LOG_FACTORY_H_
@@ -20,8 +20,8 @@ namespace internal {
 
 class LogFiles;
 
-// As the functions of FileLogStore. Does not own `ops`, which must outlive what
-// is made.
+// See FileLogStore::Create and Open. `ops` is not owned and must outlive the
+// store.
 class TRIVET_EXPORT FileLogFactory {
  public:
   static absl::StatusOr<std::unique_ptr<FileLogStore>> Create(
@@ -34,7 +34,7 @@ class TRIVET_EXPORT FileLogFactory {
       std::unique_ptr<LogFiles> files, const FileLogOptions& options);
 };
 
-// As the functions of FileVersionedStore.
+// See FileVersionedStore::Create and Open.
 class TRIVET_EXPORT FileVersionedFactory {
  public:
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> Create(

@@ -37,11 +37,11 @@ constexpr size_t kSegmentSizeStep = 4096;
 constexpr size_t kSegmentSizeMax = size_t{1} << 30;
 constexpr size_t kSegmentOverhead = 256;  // Headers, a mark and padding.
 
-absl::Status OutOfRange(const char* field, size_t value, size_t least,
-                        size_t most) {
+absl::Status OutOfRange(const char* field, size_t value, size_t min,
+                        size_t max) {
   return absl::InvalidArgumentError(
       std::string("FileLogOptions.") + field + ": " + std::to_string(value) +
-      " is not in " + std::to_string(least) + ".." + std::to_string(most));
+      " is not in " + std::to_string(min) + ".." + std::to_string(max));
 }
 
 absl::Status Check(const FileLogOptions& options) {
@@ -55,20 +55,20 @@ absl::Status Check(const FileLogOptions& options) {
         "FileLogOptions.segment_size: " + std::to_string(segment) +
         " is not a multiple of " + std::to_string(kSegmentSizeStep));
   }
-  const size_t record_most = segment - kSegmentOverhead;
-  if (options.record_size_max < 1 || options.record_size_max > record_most) {
+  const size_t record_max = segment - kSegmentOverhead;
+  if (options.record_size_max < 1 || options.record_size_max > record_max) {
     return OutOfRange("record_size_max", options.record_size_max, 1,
-                      record_most);
+                      record_max);
   }
   return absl::OkStatus();
 }
 
 }  // namespace
 
-// Appends and claims stand in one queue and are carried out in its order by one
-// thread, the writer, which alone touches the files. So a claim has everything
-// issued before it on disk when it reads the log, and refuses everything issued
-// under a smaller epoch after it; and completions come in order.
+// Appends and claims share one queue. The writer thread executes them in order
+// and is the only thread that changes the files. A claim therefore sees every
+// earlier append and fences every later one with a smaller epoch, and callbacks
+// run in order.
 class FileLogStore::Impl {
  public:
   Impl(std::unique_ptr<LogFiles> files, size_t record_size_max)
@@ -110,10 +110,10 @@ class FileLogStore::Impl {
     LogIndex first_needed = 0;
   };
 
-  void Write();
+  void RunWriter();
   bool TakeAll(std::vector<Operation>* operations, TrimHint* trim);
-  void CarryOut(ClaimCall* claim);
-  void CarryOut(Operation* begin, Operation* end);
+  void Execute(ClaimCall* claim);
+  void Execute(Operation* begin, Operation* end);
   void PublishStats();
 
   const std::string id_;
@@ -128,18 +128,18 @@ class FileLogStore::Impl {
   bool closing_ ABSL_GUARDED_BY(mu_) = false;
   FileLogStats stats_ ABSL_GUARDED_BY(mu_);
 
-  FileLogWriter log_;  // The writer's own.
+  FileLogWriter log_;  // Changed only by the writer thread.
 };
 
 absl::Status FileLogStore::Impl::StartWriter() {
   const auto run = [](void* self) -> void* {
-    static_cast<Impl*>(self)->Write();
+    static_cast<Impl*>(self)->RunWriter();
     return nullptr;
   };
   const int error = pthread_create(&writer_, nullptr, run, this);
   if (error != 0) {
     return absl::ResourceExhaustedError(
-        std::string("FileLogStore: no thread: ") +
+        std::string("FileLogStore: cannot start the writer thread: ") +
         std::generic_category().message(error));
   }
   writer_runs_ = true;
@@ -190,33 +190,34 @@ void FileLogStore::Impl::Append(Epoch epoch, std::vector<std::string> records,
 
 void FileLogStore::Impl::Trim(Epoch epoch, LogIndex first_needed) {
   const internal::MutexLock lock(&mu_);
-  const bool news = epoch > trim_.epoch ||
-                    (epoch == trim_.epoch && first_needed > trim_.first_needed);
-  if (!news) return;
+  const bool advances =
+      epoch > trim_.epoch ||
+      (epoch == trim_.epoch && first_needed > trim_.first_needed);
+  if (!advances) return;
   trim_ = {epoch, first_needed};
   wake_writer_.Signal();
 }
 
-void FileLogStore::Impl::Write() {
+void FileLogStore::Impl::RunWriter() {
   std::vector<Operation> operations;
   TrimHint trim;
   while (TakeAll(&operations, &trim)) {
     const Operation* const end = operations.data() + operations.size();
     for (Operation* at = operations.data(); at != end;) {
       if (at->claim != nullptr) {
-        CarryOut((at++)->claim);
+        Execute((at++)->claim);
         continue;
       }
       Operation* const begin = at;
       while (at != end && at->claim == nullptr) ++at;
-      CarryOut(begin, at);
+      Execute(begin, at);
     }
     operations.clear();
     log_.Trim(trim.epoch, trim.first_needed);
   }
 }
 
-// Waits for something to do. False: nothing more will come.
+// Waits for work. Returns false once the log is closing and no work is left.
 bool FileLogStore::Impl::TakeAll(std::vector<Operation>* operations,
                                  TrimHint* trim) {
   const internal::MutexLock lock(&mu_);
@@ -226,11 +227,11 @@ bool FileLogStore::Impl::TakeAll(std::vector<Operation>* operations,
   }
   operations->swap(queue_);
   *trim = trim_;
-  trim_.first_needed = 0;  // Taken; the epoch stays, against late hints.
+  trim_.first_needed = 0;  // The epoch stays, to reject stale hints.
   return true;
 }
 
-void FileLogStore::Impl::CarryOut(ClaimCall* claim) {
+void FileLogStore::Impl::Execute(ClaimCall* claim) {
   absl::StatusOr<LogFiles::Retained> result = log_.Claim(claim->wanted);
   PublishStats();
   const internal::MutexLock lock(&mu_);
@@ -239,7 +240,7 @@ void FileLogStore::Impl::CarryOut(ClaimCall* claim) {
 }
 
 // One write, one sync if anything is forced, then the callbacks.
-void FileLogStore::Impl::CarryOut(Operation* begin, Operation* end) {
+void FileLogStore::Impl::Execute(Operation* begin, Operation* end) {
   FileLogWriter::Batch batch;
   batch.results.reserve(static_cast<size_t>(end - begin));
   for (const Operation* append = begin; append != end; ++append) {

@@ -26,9 +26,8 @@ namespace {
 // O_NONBLOCK: so that a pipe under a segment's name cannot hang the open.
 constexpr int kFlagsAlways = O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
 
-// The descriptors that hold a lock. A forked child inherits them together with
-// their locks, and would keep those after its parent has died: so it closes
-// them. (exec closes them anyway.)
+// Tracks the descriptors that hold a lock, and closes them in a forked child.
+// The child would otherwise keep the locks after its parent has died.
 class LockedFiles {
  public:
   LockedFiles() {
@@ -45,7 +44,7 @@ class LockedFiles {
     return *locked;
   }
 
-  // Opens and locks in one go: a fork in between would go unnoticed.
+  // Holds mu_ throughout, so that a fork cannot copy an untracked descriptor.
   int Open(int directory, const char* name, int flags) {
     const std::lock_guard<std::mutex> lock(mu_);
     const int file = openat(directory, name, flags, 0600);
@@ -59,8 +58,8 @@ class LockedFiles {
     return file;
   }
 
-  // Also of a file without a lock. In one go too: between the two, a fork would
-  // leave the lock with the child.
+  // Closes any file, locked or not. Holds mu_ throughout, because a fork
+  // between erase and close would leave the lock with the child.
   int Close(int file) {
     const std::lock_guard<std::mutex> lock(mu_);
     files_.erase(std::remove(files_.begin(), files_.end(), file), files_.end());
@@ -116,7 +115,7 @@ class PosixFileOps : public FileOps {
   int Rename(int directory, const std::string& from,
              const std::string& to) override {
     return Retry([&] {
-      // NOLINTNEXTLINE(misc-include-cleaner): it stands in stdio.h.
+      // NOLINTNEXTLINE(misc-include-cleaner): declared in stdio.h.
       return renameat(directory, from.c_str(), directory, to.c_str());
     });
   }

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FileOps: the system calls below the file log, one method each.
+// FileOps: the file log's system calls, one method each.
 //
-// The log makes no other. So a test can put a disk in their place that fails
-// at the n-th call, that records what was synced and what was not, or that
-// stands still.
+// All file access goes through this interface. A test can thus substitute a
+// disk that fails the n-th call, tracks unsynced data, or stalls.
 //
 // Thread safety: implementations must allow calls from any thread.
 
@@ -26,12 +25,12 @@ namespace internal {
 // files are descriptors; names have no '/' in them.
 class TRIVET_EXPORT FileOps {
  public:
-  // The real ones. Never destroyed.
+  // Returns the real implementation, which is never destroyed.
   static FileOps* Posix();
 
   virtual ~FileOps() = default;
 
-  // Directories: by path, open for List, Sync and the calls that take one.
+  // Directories are opened by path. Sync also accepts their descriptors.
   virtual int OpenDirectory(const std::string& path) = 0;
   virtual int MakeDirectory(const std::string& path) = 0;  // Mode 0700.
   virtual int List(int directory, std::vector<std::string>* names) = 0;
@@ -39,7 +38,7 @@ class TRIVET_EXPORT FileOps {
                      const std::string& to) = 0;
   virtual int Unlink(int directory, const std::string& name) = 0;
 
-  // Files: regular ones only, never through a symbolic link, closed by exec.
+  // Files must be regular. They are opened with O_NOFOLLOW and O_CLOEXEC.
   virtual int OpenToRead(int directory, const std::string& name) = 0;
   virtual int CreateNew(int directory, const std::string& name) = 0;  // 0600.
   virtual int64_t Size(int file) = 0;
@@ -50,9 +49,9 @@ class TRIVET_EXPORT FileOps {
   virtual int Sync(int file) = 0;      // fsync; also of a directory
   virtual int Close(int file) = 0;
 
-  // Opens the lock file `name`, made first if `create`, and takes its lock,
-  // which ends with Close and does not pass to a forked child. -EWOULDBLOCK:
-  // somebody else has it, in this process or another.
+  // Opens and locks the file `name`, creating it if `create` is set. The lock
+  // lasts until Close, and a forked child does not inherit it. Returns
+  // -EWOULDBLOCK if this or another process already holds it.
   virtual int OpenLocked(int directory, const std::string& name,
                          bool create) = 0;
 };

@@ -42,7 +42,7 @@ FileLogOptions LogOptions() {
   return options;
 }
 
-// Of the log, as an error of the store: kAborted would mean something else.
+// Converts a log error. Callers would read kAborted as a version mismatch.
 absl::Status StoreError(const absl::Status& error) {
   const absl::StatusCode code =
       absl::IsAborted(error) ? absl::StatusCode::kUnavailable : error.code();
@@ -51,11 +51,11 @@ absl::Status StoreError(const absl::Status& error) {
 
 }  // namespace
 
-// Operations are decided in memory, at once, in the order issued, as if all
-// earlier writes were durable; and every answer travels through the log behind
-// those writes: a write as its record, an answer without one as an empty
-// append. The log completes appends in order and none after one that failed, so
-// an answer arrives only if what it is built on is durable.
+// Each operation is applied in memory at once, as if all earlier writes were
+// durable. Its result then waits for an append: the record for a write, an
+// empty append otherwise. The log completes appends in order and fails all that
+// follow a failure. A result is therefore delivered only if the writes it
+// depends on are durable.
 class FileVersionedStore::Impl {
  public:
   absl::Status Start(std::unique_ptr<FileLogStore> log);
@@ -66,22 +66,24 @@ class FileVersionedStore::Impl {
  private:
   absl::Status Replay(LogIndex index, std::string_view record);
 
-  // Calls `done` with `answer` once everything issued so far is durable.
+  // Calls `done` with `result` once everything issued so far is durable.
   template <typename T>
-  void Answer(absl::StatusOr<T> answer, std::vector<std::string> records,
-              Done<T> done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void CompleteWhenDurable(absl::StatusOr<T> result,
+                           std::vector<std::string> records, Done<T> done)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Compact() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
-  // Held while appending, so that the log has the order of the decisions. The
-  // log never calls back inside Append.
+  // Held while appending, so that the log's order matches the order in memory.
+  // The log never calls back inside Append.
   absl::Mutex mu_;
   std::map<std::string, VersionedValue, std::less<>> registers_
       ABSL_GUARDED_BY(mu_);
   size_t live_bytes_ ABSL_GUARDED_BY(mu_) = 0;
-  size_t logged_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // Since the last rewriting.
+  size_t logged_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // Since the last Compact.
   Epoch epoch_ = 0;
 
-  // Last, to be destroyed first: it answers what waits.
+  // Declared last to be destroyed first, because its destructor runs the
+  // pending callbacks.
   std::unique_ptr<FileLogStore> log_;
 };
 
@@ -111,10 +113,10 @@ absl::Status FileVersionedStore::Impl::Replay(LogIndex index,
   }
   const internal::MutexLock lock(&mu_);
   VersionedValue& held = registers_[std::move(found->key)];
-  // The same version again is a copy that Compact made.
+  // An equal version is valid: Compact writes copies.
   if (found->value.version < held.version) {
     return absl::DataLossError("record " + std::to_string(index) +
-                               " of the log takes a version back");
+                               " of the log decreases a register's version");
   }
   held = std::move(found->value);
   logged_bytes_ += record.size();
@@ -122,16 +124,15 @@ absl::Status FileVersionedStore::Impl::Replay(LogIndex index,
 }
 
 template <typename T>
-void FileVersionedStore::Impl::Answer(absl::StatusOr<T> answer,
-                                      std::vector<std::string> records,
-                                      Done<T> done) {
+void FileVersionedStore::Impl::CompleteWhenDurable(
+    absl::StatusOr<T> result, std::vector<std::string> records, Done<T> done) {
   const Durability durability =
       records.empty() ? Durability::kLazy : Durability::kForced;
   log_->Append(epoch_, std::move(records), durability,
-               [answer = std::move(answer), done = std::move(done)](
+               [result = std::move(result), done = std::move(done)](
                    const absl::StatusOr<LogIndex>& last) mutable {
-                 if (!last.ok()) answer = StoreError(last.status());
-                 std::move(done)(std::move(answer));
+                 if (!last.ok()) result = StoreError(last.status());
+                 std::move(done)(std::move(result));
                });
 }
 
@@ -141,7 +142,7 @@ void FileVersionedStore::Impl::Get(std::string_view key,
   const auto found = registers_.find(key);
   VersionedValue value;
   if (found != registers_.end()) value = found->second;
-  Answer<VersionedValue>(std::move(value), {}, std::move(done));
+  CompleteWhenDurable<VersionedValue>(std::move(value), {}, std::move(done));
 }
 
 void FileVersionedStore::Impl::CompareAndSet(std::string key,
@@ -153,15 +154,16 @@ void FileVersionedStore::Impl::CompareAndSet(std::string key,
   const uint64_t version =
       found != registers_.end() ? found->second.version : 0;
   if (version != expected_version) {
-    return Answer<uint64_t>(
+    return CompleteWhenDurable<uint64_t>(
         absl::AbortedError("version " + std::to_string(expected_version) +
                            " is expected, the register is at " +
                            std::to_string(version)),
         {}, std::move(done));
   }
   if (version == UINT64_MAX) {
-    return Answer<uint64_t>(
-        absl::ResourceExhaustedError("the register has had its last version"),
+    return CompleteWhenDurable<uint64_t>(
+        absl::ResourceExhaustedError(
+            "the register has reached the maximum version, 2^64 - 1"),
         {}, std::move(done));
   }
   if (found != registers_.end()) {
@@ -172,12 +174,13 @@ void FileVersionedStore::Impl::CompareAndSet(std::string key,
   live_bytes_ += record.size();
   logged_bytes_ += record.size();
   registers_.insert_or_assign(std::move(key), std::move(next));
-  Answer<uint64_t>(version + 1, {std::move(record)}, std::move(done));
+  CompleteWhenDurable<uint64_t>(version + 1, {std::move(record)},
+                                std::move(done));
   if (logged_bytes_ > kCompactAbove + 2 * live_bytes_) Compact();
 }
 
-// Appends all registers anew; what stands before them may then go. Forced,
-// because a log may drop what is old as soon as it is told to.
+// Appends all registers again and trims the older records. The append is
+// forced, because a log may drop trimmed records immediately.
 void FileVersionedStore::Impl::Compact() {
   std::vector<std::string> records;
   records.reserve(registers_.size());
@@ -186,7 +189,7 @@ void FileVersionedStore::Impl::Compact() {
   }
   logged_bytes_ = live_bytes_;
   const size_t count = records.size();
-  // The log itself, not this object, which may be half destroyed by then.
+  // Captures the log, because this object may be partly destroyed by then.
   log_->Append(epoch_, std::move(records), Durability::kForced,
                [log = log_.get(), epoch = epoch_,
                 count](const absl::StatusOr<LogIndex>& last) {

@@ -30,11 +30,12 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// No name that somebody else would give a file: it is removed unread.
-constexpr char kUnnamed[] = "trivet-segment.new";
+// A file with this name is deleted unread, so the name must be specific to
+// trivet.
+constexpr char kTemporaryName[] = "trivet-segment.new";
 constexpr std::string_view kSuffix = ".log";
 constexpr size_t kDigits = 16;
-constexpr size_t kFrameBodyEnough = size_t{256} << 10;
+constexpr size_t kFrameBodyTarget = size_t{256} << 10;
 constexpr uint64_t kSectorSize = 4096;
 
 std::string NameOf(uint64_t number) {
@@ -43,7 +44,7 @@ std::string NameOf(uint64_t number) {
   return digits + std::string(kSuffix);
 }
 
-// nullopt: not a segment's name.
+// Returns nullopt if `name` is not a segment's name.
 std::optional<uint64_t> NumberOf(const std::string& name) {
   if (name.size() != kDigits + kSuffix.size()) return std::nullopt;
   uint64_t number = 0;
@@ -93,13 +94,14 @@ absl::StatusOr<std::unique_ptr<LogFiles>> LogFiles::Create(
   if (!locked.ok()) return locked;
   std::unique_ptr<LogFiles> log(
       new LogFiles(*std::move(directory), segment_size));
-  absl::StatusOr<std::vector<uint64_t>> numbers = log->Numbers();
+  absl::StatusOr<std::vector<uint64_t>> numbers = log->SegmentNumbers();
   if (!numbers.ok()) return numbers.status();
   if (!numbers->empty()) {
     return absl::AlreadyExistsError("'" + log->directory_->path() +
                                     "' holds a log already");
   }
-  // First the lock's name, or a crash may leave what is neither a log nor none.
+  // Make the lock file durable first. If a crash left a segment without it,
+  // both Open and Create would fail.
   absl::Status synced = log->directory_->Sync();
   if (!synced.ok()) return synced;
   log->log_id_ = UniqueId();
@@ -109,7 +111,7 @@ absl::StatusOr<std::unique_ptr<LogFiles>> LogFiles::Create(
   header.number = 1;
   header.first_index = 1;
   absl::Status made =
-      log->Make(std::move(header), [] { return absl::OkStatus(); });
+      log->CreateSegment(std::move(header), [] { return absl::OkStatus(); });
   if (!made.ok()) return made;
   log->stopped_ = NotClaimed();
   return log;
@@ -123,7 +125,7 @@ absl::StatusOr<std::unique_ptr<LogFiles>> LogFiles::Open(
   if (!locked.ok()) return locked;
   std::unique_ptr<LogFiles> log(
       new LogFiles(*std::move(directory), segment_size));
-  absl::StatusOr<std::vector<Segment>> segments = log->Survey();
+  absl::StatusOr<std::vector<Segment>> segments = log->OpenSegments();
   if (!segments.ok()) return segments.status();
   log->log_id_ = segments->back().header.log_id;
   log->last_epoch_ = segments->back().header.epoch;
@@ -131,7 +133,7 @@ absl::StatusOr<std::unique_ptr<LogFiles>> LogFiles::Open(
   return log;
 }
 
-absl::StatusOr<std::vector<uint64_t>> LogFiles::Numbers() const {
+absl::StatusOr<std::vector<uint64_t>> LogFiles::SegmentNumbers() const {
   absl::StatusOr<std::vector<std::string>> names = directory_->List();
   if (!names.ok()) return names.status();
   std::vector<uint64_t> numbers;
@@ -143,8 +145,8 @@ absl::StatusOr<std::vector<uint64_t>> LogFiles::Numbers() const {
   return numbers;
 }
 
-absl::StatusOr<std::vector<LogFiles::Segment>> LogFiles::Survey() const {
-  absl::StatusOr<std::vector<uint64_t>> numbers = Numbers();
+absl::StatusOr<std::vector<LogFiles::Segment>> LogFiles::OpenSegments() const {
+  absl::StatusOr<std::vector<uint64_t>> numbers = SegmentNumbers();
   if (!numbers.ok()) return numbers.status();
   if (numbers->empty()) {
     return absl::NotFoundError("'" + directory_->path() + "' holds no log");
@@ -162,19 +164,22 @@ absl::StatusOr<std::vector<LogFiles::Segment>> LogFiles::Survey() const {
     segments.push_back(*std::move(segment));
     if (segments.back().header.log_id != segments.front().header.log_id) {
       return DataLossAt(segments.back().file->path(), 0,
-                        "the segment is of another log than the next one");
+                        "the segment is part of another log: its log id "
+                        "differs from the next segment's");
     }
     if (segments.back().header.starts_log) break;
   }
-  // What is older was copied into these, and is still there because of a crash:
-  // the next claim removes it. Of another log it is no leftover, and the ones
-  // above are the strangers.
+  // Older segments were already copied and remain only because of a crash. The
+  // next claim removes them. If one has a different log id, it is not a
+  // leftover and must not be removed: the newer segments may be the foreign
+  // ones.
   for (const uint64_t number : *numbers) {
     const absl::StatusOr<Segment> older = OpenSegment(number);
     if (!older.ok() && !absl::IsDataLoss(older.status())) return older.status();
     if (older.ok() && older->header.log_id != segments.front().header.log_id) {
       return DataLossAt(older->file->path(), 0,
-                        "the segment is of another log than later ones");
+                        "the segment is part of another log: its log id "
+                        "differs from that of later segments");
     }
   }
   std::reverse(segments.begin(), segments.end());
@@ -187,8 +192,9 @@ absl::StatusOr<LogFiles::Segment> LogFiles::OpenSegment(uint64_t number) const {
   absl::StatusOr<SegmentHeader> header = ReadSegmentHeader(**file);
   if (!header.ok()) return header.status();
   if (header->number != number) {
-    return DataLossAt((*file)->path(), 0,
-                      "the segment's name is not the one it was given");
+    return DataLossAt(
+        (*file)->path(), 0,
+        "the file name does not match the segment number in the header");
   }
   return Segment{*std::move(file), *std::move(header)};
 }
@@ -227,8 +233,9 @@ absl::Status LogFiles::ReadSegment(const Segment& segment, bool is_last,
     if (header.first_index != scan->next_index ||
         header.records > kNumberMax - scan->next_index ||
         !ForEachRecord(frame, [](std::string_view) {})) {
-      return DataLossAt(reader.path(), offset,
-                        "a frame is whole and makes no sense");
+      return DataLossAt(
+          reader.path(), offset,
+          "the frame has valid checksums but an invalid index or body");
     }
     scan->next_index += header.records;
     scan->first_needed = std::max(scan->first_needed, header.first_needed);
@@ -237,32 +244,32 @@ absl::Status LogFiles::ReadSegment(const Segment& segment, bool is_last,
   return is_last ? CheckTail(&reader, *scan) : absl::OkStatus();
 }
 
-// Whether what `reader` could not read is the torn tail of a write that was
-// never synced. The order in which a disk takes unsynced writes is its own, so
-// whole frames may follow; only one that was written after a sync of the
-// missing record proves that this record was lost.
+// Returns OK if the unreadable rest is the torn tail of an unsynced write. A
+// disk may reorder unsynced writes, so valid frames can follow a torn one. Only
+// a header written after the missing record was synced proves data loss.
 absl::Status LogFiles::CheckTail(SegmentReader* reader,
                                  const Scan& scan) const {
-  absl::StatusOr<LogIndex> told = reader->SyncedFromHere();
-  if (!told.ok()) return told.status();
+  absl::StatusOr<LogIndex> marked = reader->SyncedFromHere();
+  if (!marked.ok()) return marked.status();
   const LogIndex synced =
-      std::max({*told, scan.synced_index, reader->segment().synced_index,
+      std::max({*marked, scan.synced_index, reader->segment().synced_index,
                 synced_index_});
   const bool was_synced = scan.next_index <= synced;
   if (!was_synced) return absl::OkStatus();
   return DataLossAt(
       reader->path(), reader->offset(),
-      "no whole frame; record " + std::to_string(scan.next_index) +
-          " was here, since record " + std::to_string(synced) + " was synced");
+      "corrupt or missing frame; record " + std::to_string(scan.next_index) +
+          " is lost, although the log was synced through record " +
+          std::to_string(synced));
 }
 
 absl::StatusOr<LogFiles::Retained> LogFiles::Claim(Epoch epoch) {
   TRIVET_INVARIANT(epoch > last_epoch_, "an epoch is claimed once");
-  absl::StatusOr<std::vector<Segment>> old = Survey();
+  absl::StatusOr<std::vector<Segment>> old = OpenSegments();
   if (!old.ok()) return Stop(old.status());
   if (old->back().header.log_id != log_id_) {
     return Stop(DataLossAt(old->back().file->path(), 0,
-                           "the segment is of another log"));
+                           "the segment is part of another log"));
   }
   absl::StatusOr<Scan> scan = ReadAll(*old);
   if (!scan.ok()) return Stop(scan.status());
@@ -292,7 +299,7 @@ absl::StatusOr<LogFiles::Retained> LogFiles::Rewrite(
   header.first_index = from;
   header.synced_index = synced_index_;
   const uint64_t number = header.number;
-  absl::Status done = Make(std::move(header), [&]() -> absl::Status {
+  absl::Status done = CreateSegment(std::move(header), [&]() -> absl::Status {
     for (const Segment& segment : old) {
       absl::Status copied = CopyFrom(segment, from);
       if (!copied.ok()) return copied;
@@ -311,7 +318,7 @@ absl::StatusOr<LogFiles::Retained> LogFiles::Rewrite(
   return Retained{current_, live_.back(), offset_};
 }
 
-// Takes over the records of `segment` from `from` on.
+// Copies the records of `segment`, starting at index `from`.
 absl::Status LogFiles::CopyFrom(const Segment& segment, LogIndex from) {
   SegmentReader reader(segment.file, segment.header, segment.header.size);
   while (true) {
@@ -321,16 +328,16 @@ absl::Status LogFiles::CopyFrom(const Segment& segment, LogIndex from) {
     if (!*found) return absl::OkStatus();
     LogIndex index = frame.header.first_index;
     ForEachRecord(frame, [&](std::string_view record) {
-      if (index++ >= from) Take(record);
+      if (index++ >= from) Buffer(record);
     });
-    if (body_.size() < kFrameBodyEnough) continue;
+    if (body_.size() < kFrameBodyTarget) continue;
     absl::Status written = WriteFrame();
     if (!written.ok()) return written;
   }
 }
 
 absl::Status LogFiles::RemoveAllBefore(uint64_t number) {
-  absl::StatusOr<std::vector<uint64_t>> numbers = Numbers();
+  absl::StatusOr<std::vector<uint64_t>> numbers = SegmentNumbers();
   if (!numbers.ok()) return Stop(numbers.status());
   for (const uint64_t old : *numbers) {
     if (old >= number) break;
@@ -341,32 +348,37 @@ absl::Status LogFiles::RemoveAllBefore(uint64_t number) {
   return synced.ok() ? synced : Stop(std::move(synced));
 }
 
-absl::Status LogFiles::Make(SegmentHeader header,
-                            absl::FunctionRef<absl::Status()> fill) {
+absl::Status LogFiles::CreateSegment(SegmentHeader header,
+                                     absl::FunctionRef<absl::Status()> fill) {
   const std::string name = NameOf(header.number);
   live_.push_back(std::move(header));
-  absl::Status made = MakeUnnamed(fill);
-  if (made.ok()) made = directory_->Rename(current_.get(), kUnnamed, name);
+  absl::Status made = WriteTemporarySegment(fill);
+  if (made.ok())
+    made = directory_->Rename(current_.get(), kTemporaryName, name);
   if (made.ok()) made = directory_->Sync();
   if (!made.ok()) return Stop(std::move(made));
-  told_index_ = synced_index_;
+  marked_index_ = synced_index_;
   has_unsynced_ = false;
   ++segments_made_;
   return absl::OkStatus();
 }
 
-absl::Status LogFiles::MakeUnnamed(absl::FunctionRef<absl::Status()> fill) {
-  absl::Status removed = directory_->Remove(kUnnamed);  // A crash left it.
+absl::Status LogFiles::WriteTemporarySegment(
+    absl::FunctionRef<absl::Status()> fill) {
+  absl::Status removed =
+      directory_->Remove(kTemporaryName);  // Left by a crash, if any.
   if (!removed.ok()) return removed;
-  absl::StatusOr<std::shared_ptr<File>> file = directory_->CreateNew(kUnnamed);
+  absl::StatusOr<std::shared_ptr<File>> file =
+      directory_->CreateNew(kTemporaryName);
   if (!file.ok()) return file.status();
   current_ = *std::move(file);
   offset_ = kSegmentHeaderSize;
   absl::Status made = fill();
   if (!made.ok()) return made;
 
-  // Zeros up to the end now: later syncs then have no new size or blocks to
-  // write. What a claim retains may need more than an ordinary segment.
+  // Fill with zeros now, so that later syncs need not update the size or
+  // allocate blocks. The records that a claim retains may exceed the normal
+  // segment size.
   const uint64_t needed = (offset_ + kFrameHeaderSize + kSectorSize - 1) /
                           kSectorSize * kSectorSize;
   live_.back().size = std::max(segment_size_, needed);
@@ -376,7 +388,7 @@ absl::Status LogFiles::MakeUnnamed(absl::FunctionRef<absl::Status()> fill) {
   return made;
 }
 
-void LogFiles::Take(std::string_view record) {
+void LogFiles::Buffer(std::string_view record) {
   ByteWriter(&body_).Bytes(record);
   ++records_;
   ++next_index_;
@@ -385,10 +397,10 @@ void LogFiles::Take(std::string_view record) {
 absl::Status LogFiles::Add(std::string_view record) {
   if (!stopped_.ok()) return stopped_;
   const size_t size = body_.size() + kVarintSizeMax + record.size();
-  // Behind every frame there is room for a mark.
+  // Leave space for a mark after every frame.
   const bool fits =
       offset_ + FrameSize(size) + kFrameHeaderSize <= live_.back().size;
-  if (!fits || size > kFrameBodyEnough) {
+  if (!fits || size > kFrameBodyTarget) {
     absl::Status flushed = Flush();
     if (!flushed.ok()) return flushed;
   }
@@ -397,7 +409,7 @@ absl::Status LogFiles::Add(std::string_view record) {
     absl::Status rolled = Roll();
     if (!rolled.ok()) return rolled;
   }
-  Take(record);
+  Buffer(record);
   return absl::OkStatus();
 }
 
@@ -417,7 +429,7 @@ absl::Status LogFiles::WriteFrame() {
   if (!written.ok()) return Stop(std::move(written));
   offset_ += bytes.size();
   if (records_ > 0) has_unsynced_ = true;
-  told_index_ = synced_index_;
+  marked_index_ = synced_index_;
   body_.clear();
   records_ = 0;
   return absl::OkStatus();
@@ -437,7 +449,7 @@ absl::Status LogFiles::Sync() {
 absl::Status LogFiles::Mark() {
   if (!stopped_.ok()) return stopped_;
   TRIVET_INVARIANT(records_ == 0, "a mark follows a sync");
-  return told_index_ < synced_index_ ? WriteFrame() : absl::OkStatus();
+  return marked_index_ < synced_index_ ? WriteFrame() : absl::OkStatus();
 }
 
 absl::Status LogFiles::Roll() {
@@ -450,18 +462,19 @@ absl::Status LogFiles::Roll() {
   header.epoch = last_epoch_;
   header.first_index = next_index_;
   header.synced_index = synced_index_;
-  return Make(std::move(header), [] { return absl::OkStatus(); });
+  return CreateSegment(std::move(header), [] { return absl::OkStatus(); });
 }
 
 absl::Status LogFiles::Trim(LogIndex first_needed) {
   if (!stopped_.ok()) return stopped_;
   first_needed_ = std::min(next_index_, std::max(first_needed_, first_needed));
   while (live_.size() > 1 && live_[1].first_index <= first_needed_) {
-    // What makes the segment superfluous may not be durable yet.
+    // The records that make the segment obsolete may not be durable yet.
     absl::Status done = Sync();
     if (!done.ok()) return done;
     done = directory_->Remove(NameOf(live_.front().number));
-    // Before the next one goes, or a power loss might leave a hole.
+    // Sync after each removal, or a power loss could leave a gap between
+    // segments.
     if (done.ok()) done = directory_->Sync();
     if (!done.ok()) return Stop(std::move(done));
     live_.pop_front();

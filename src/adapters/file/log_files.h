@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LogFiles: the file log without threads. One caller at a time claims, adds
-// records, writes and syncs them, and trims.
+// LogFiles: the segment files of a log, with synchronous operations to claim,
+// append, sync and trim.
 //
 //   directory/lock                    held while the log is open
 //             0000000000000007.log    segments, oldest first
 //             0000000000000008.log
-//             trivet-segment.new      a segment in the making
+//             trivet-segment.new      a segment being created
 //
-// A segment gets its name only when it is whole and durable, and only when
-// the segment before it is durable; it loses it, oldest first, only when
-// everything after it is durable. So a crash leaves at most one thing to be
-// judged: the tail of the last segment.
+// A segment gets its final name only after it and its predecessor are durable.
+// Segments are removed oldest first, and only after all later data is durable.
+// A crash can therefore tear only the tail of the last segment.
 //
 // After an error every call fails with it, until Claim succeeds.
 //
@@ -43,7 +42,7 @@ namespace internal {
 
 class TRIVET_EXPORT LogFiles {
  public:
-  // As FileLogStore's; `segment_size` has been checked.
+  // See FileLogStore::Create and Open. REQUIRES: `segment_size` is valid.
   static absl::StatusOr<std::unique_ptr<LogFiles>> Create(
       FileOps* ops, std::string directory, uint64_t segment_size);
   static absl::StatusOr<std::unique_ptr<LogFiles>> Open(FileOps* ops,
@@ -51,7 +50,7 @@ class TRIVET_EXPORT LogFiles {
                                                         uint64_t segment_size);
   ~LogFiles();
 
-  // What a claim retained, for whoever wants to visit it.
+  // The records that a claim retained.
   struct TRIVET_EXPORT Retained {
     std::shared_ptr<const File> file;
     SegmentHeader segment;
@@ -60,21 +59,22 @@ class TRIVET_EXPORT LogFiles {
     absl::Status Visit(LogStore::Visitor visit) const;
   };
 
-  // Reads the log, and writes the epoch and all that is retained into a new
-  // segment, which is durable and alone when this returns.
+  // Reads the log and writes the epoch and all retained records to a new
+  // segment. On success, that segment is durable and is the only one.
   // REQUIRES: epoch > last_epoch().
   absl::StatusOr<Retained> Claim(Epoch epoch);
 
-  // Takes a record. It is written by Flush, or before; it is durable after
-  // Sync, or before. The record fits into a segment.
+  // Buffers a record. It is written by the next Flush and durable after the
+  // next Sync, at the latest.
+  // REQUIRES: the record fits in a segment.
   absl::Status Add(std::string_view record);
   absl::Status Flush();
   absl::Status Sync();
 
-  // Tells the next reader of the log what Sync has made durable.
+  // Writes a mark, which shows recovery how far the log was synced.
   absl::Status Mark();
 
-  // Drops the segments that hold nothing from `first_needed` on.
+  // Removes the segments that hold only records before `first_needed`.
   absl::Status Trim(LogIndex first_needed);
 
   const std::string& log_id() const { return log_id_; }
@@ -88,21 +88,21 @@ class TRIVET_EXPORT LogFiles {
     std::shared_ptr<const File> file;
     SegmentHeader header;
   };
-  // What reading the segments has found out.
+  // The result of reading the segments.
   struct Scan {
     LogIndex next_index = 1;
     LogIndex first_needed = 1;
-    LogIndex synced_index = 0;  // The last that a whole frame tells was synced.
+    LogIndex synced_index = 0;  // The highest in any valid frame.
   };
 
   LogFiles(std::unique_ptr<Directory> directory, uint64_t segment_size);
 
   // The numbers of all segments in the directory, ascending.
-  absl::StatusOr<std::vector<uint64_t>> Numbers() const;
+  absl::StatusOr<std::vector<uint64_t>> SegmentNumbers() const;
 
-  // The segments that make up the log, oldest first: from the last one that
-  // starts a log to the last of all.
-  absl::StatusOr<std::vector<Segment>> Survey() const;
+  // Opens the segments that make up the log, oldest first. It begins at the
+  // newest one that has starts_log set.
+  absl::StatusOr<std::vector<Segment>> OpenSegments() const;
   absl::StatusOr<Segment> OpenSegment(uint64_t number) const;
 
   absl::StatusOr<Scan> ReadAll(const std::vector<Segment>& segments) const;
@@ -115,12 +115,12 @@ class TRIVET_EXPORT LogFiles {
   absl::Status CopyFrom(const Segment& segment, LogIndex from);
   absl::Status RemoveAllBefore(uint64_t number);
 
-  // Makes the segment `header` with the frames that `fill` writes the current
-  // one.
-  absl::Status Make(SegmentHeader header,
-                    absl::FunctionRef<absl::Status()> fill);
-  absl::Status MakeUnnamed(absl::FunctionRef<absl::Status()> fill);
-  void Take(std::string_view record);
+  // Creates a segment with `header` and the frames that `fill` writes, and
+  // makes it the current one.
+  absl::Status CreateSegment(SegmentHeader header,
+                             absl::FunctionRef<absl::Status()> fill);
+  absl::Status WriteTemporarySegment(absl::FunctionRef<absl::Status()> fill);
+  void Buffer(std::string_view record);
   absl::Status Roll();
   absl::Status WriteFrame();
   absl::Status Stop(absl::Status why);
@@ -137,11 +137,11 @@ class TRIVET_EXPORT LogFiles {
   uint64_t offset_ = 0;  // Where the next frame goes.
   bool has_unsynced_ = false;
 
-  std::string body_;         // Of the next frame.
-  uint32_t records_ = 0;     // In it.
-  LogIndex next_index_ = 1;  // Of the next record to be added.
+  std::string body_;         // The body of the next frame.
+  uint32_t records_ = 0;     // The number of records in body_.
+  LogIndex next_index_ = 1;  // The index that Add assigns next.
   LogIndex synced_index_ = 0;
-  LogIndex told_index_ = 0;  // The synced_index_ that the disk tells of.
+  LogIndex marked_index_ = 0;  // The last synced_index_ written to the file.
   LogIndex first_needed_ = 1;
 
   uint64_t syncs_ = 0;

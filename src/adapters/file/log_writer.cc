@@ -30,11 +30,12 @@ absl::Status Fenced(Epoch epoch, Epoch claimed) {
 absl::StatusOr<LogFiles::Retained> FileLogWriter::Claim(Epoch wanted) {
   const Epoch last = files_->last_epoch();
   if (wanted == 0 && last == UINT64_MAX) {
-    return absl::ResourceExhaustedError("the last epoch there is was claimed");
+    return absl::ResourceExhaustedError(
+        "the maximum epoch, 2^64 - 1, is already claimed");
   }
   if (wanted != 0 && wanted <= last) {
-    return absl::AbortedError("epoch " + std::to_string(wanted) +
-                              " is wanted, " + std::to_string(last) +
+    return absl::AbortedError("cannot claim epoch " + std::to_string(wanted) +
+                              ": epoch " + std::to_string(last) +
                               " was claimed before");
   }
   const Epoch epoch = wanted != 0 ? wanted : last + 1;
@@ -49,7 +50,7 @@ void FileLogWriter::Take(Epoch epoch, const std::vector<std::string>& records,
                          Durability durability, Batch* batch) {
   batch->results.push_back(Add(epoch, records));
   if (!batch->results.back().ok()) return;
-  batch->some = true;
+  batch->any_accepted = true;
   if (durability == Durability::kForced) batch->forced = true;
 }
 
@@ -64,8 +65,8 @@ absl::StatusOr<LogIndex> FileLogWriter::Add(
   }
   for (const std::string& record : records) {
     if (record.size() <= record_size_max_) continue;
-    // Stops the log like any error: what is appended after it must not
-    // stand without it.
+    // Stops the log like any other error, because later appends must not become
+    // durable without this one.
     stopped_ = absl::InvalidArgumentError(
         "record of " + std::to_string(record.size()) +
         " bytes; FileLogOptions.record_size_max is " +
@@ -85,16 +86,16 @@ absl::StatusOr<LogIndex> FileLogWriter::Add(
 }
 
 void FileLogWriter::Flush(Batch* batch) {
-  if (batch->some) batch->written = files_->Flush();
+  if (batch->any_accepted) batch->written = files_->Flush();
 }
 
 void FileLogWriter::Finish(Batch* batch) {
-  if (!batch->some) return;
+  if (!batch->any_accepted) return;
   absl::Status& written = batch->written;
   if (written.ok()) written = batch->forced ? files_->Sync() : files_->Flush();
-  // The mark stands before the callbacks: what was told to be durable is
-  // protected against being taken for a torn tail. Its failure is for the
-  // next append to report; these records are durable.
+  // Write the mark before the callbacks run, so that recovery cannot mistake
+  // damage to acknowledged records for a torn tail. If that write fails, these
+  // records are still durable, and the next append reports the error.
   const absl::Status marked =
       written.ok() && batch->forced ? files_->Mark() : written;
   if (!marked.ok() && stopped_.ok()) stopped_ = marked;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FileLogWriter: what the file log does with appends, claims and hints, in
-// which order; without the thread that FileLogStore does it on.
+// FileLogWriter: the file log's fencing and batching, without the thread that
+// FileLogStore adds.
 //
-//   Take(append), Take(append), ...   a batch: refused, or added to the files
-//   Finish(batch)                     one write, one sync if any is forced, one
-//                                     mark; then each has its result
+//   Take, Take, ...   rejects each append or adds it to the batch
+//   Finish            writes the batch, syncs and marks it if any append is
+//                     forced, and finalizes the results
 //
 // The first error stops the log until it is claimed again.
 //
@@ -36,26 +36,27 @@ class TRIVET_EXPORT FileLogWriter {
   FileLogWriter(std::unique_ptr<LogFiles> files, size_t record_size_max)
       : record_size_max_(record_size_max), files_(std::move(files)) {}
 
-  // As LogStore::Claim, but for the visit.
+  // Like LogStore::Claim, but the caller visits the records.
   absl::StatusOr<LogFiles::Retained> Claim(Epoch wanted);
 
   struct Batch {
-    std::vector<absl::StatusOr<LogIndex>> results;  // As they were taken.
-    bool some = false;                              // Is there any to write?
-    bool forced = false;                            // And to sync?
+    std::vector<absl::StatusOr<LogIndex>> results;  // In the order of Take.
+    bool any_accepted = false;
+    bool forced = false;  // Whether the batch needs a sync.
     absl::Status written;
   };
   void Take(Epoch epoch, const std::vector<std::string>& records,
             Durability durability, Batch* batch);
 
-  // Finish does this first; for who lets time pass in between.
+  // Writes without syncing. Optional before Finish: it lets a simulation pass
+  // time between the write and the sync.
   void Flush(Batch* batch);
   void Finish(Batch* batch);
 
   // As LogStore::Trim.
   void Trim(Epoch epoch, LogIndex first_needed);
 
-  Epoch epoch() const { return epoch_; }  // 0: none was claimed here.
+  Epoch epoch() const { return epoch_; }  // 0 before the first Claim.
   size_t record_size_max() const { return record_size_max_; }
   FileLogStats stats() const;
 
@@ -65,7 +66,7 @@ class TRIVET_EXPORT FileLogWriter {
 
   const size_t record_size_max_;
   const std::unique_ptr<LogFiles> files_;
-  Epoch epoch_ = 0;       // The one that may append.
+  Epoch epoch_ = 0;       // The epoch that may append.
   absl::Status stopped_;  // Why nothing may be appended until the next claim.
   FileLogStats counts_;
 };

@@ -15,8 +15,7 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Every record begins with it, so a log of something else is not taken for a
-// store.
+// Starts every record, so that another kind of log is not mistaken for a store.
 constexpr std::string_view kTag = "TVR1";
 
 }  // namespace

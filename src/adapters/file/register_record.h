@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How FileVersionedStore writes a register down, one record for each version:
+// The log record that FileVersionedStore writes for each version of a register:
 //
 //   "TVR1" | u64 version | bytes key | bytes value
 //
-// Thread safety: functions without state.
+// Thread safety: pure functions.
 
 #ifndef TRIVET_SRC_ADAPTERS_FILE_REGISTER_RECORD_H_
 #define TRIVET_SRC_ADAPTERS_FILE_REGISTER_RECORD_H_
@@ -28,7 +28,8 @@ struct RegisterRecord {
 TRIVET_EXPORT std::string EncodeRegister(std::string_view key,
                                          const VersionedValue& value);
 
-// nullopt: it is none. There is one form of each.
+// Returns nullopt for a malformed record. Each register has exactly one valid
+// encoding.
 TRIVET_EXPORT std::optional<RegisterRecord> DecodeRegister(
     std::string_view record);
 

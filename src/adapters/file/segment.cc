@@ -30,15 +30,16 @@ constexpr size_t kChecksumSize = 4;
 constexpr size_t kSearchStep = 4096;
 constexpr size_t kReadAhead = size_t{256} << 10;
 
-// The checksum of a frame header, which binds the frame to its place.
+// The checksum of a frame header. It binds the frame to its log, segment and
+// offset.
 uint32_t FrameChecksum(const SegmentHeader& segment, uint64_t offset,
                        std::string_view header_after_checksum) {
-  std::string place;
-  ByteWriter writer(&place);
+  std::string position;
+  ByteWriter writer(&position);
   writer.Raw(segment.log_id);
   writer.U64(segment.number);
   writer.U64(offset);
-  return ExtendCrc32c(Crc32c(place), header_after_checksum);
+  return ExtendCrc32c(Crc32c(position), header_after_checksum);
 }
 
 struct CheckedHeader {
@@ -46,7 +47,7 @@ struct CheckedHeader {
   uint32_t body_checksum;
 };
 
-// nullopt: no frame header of this place.
+// Returns nullopt unless `bytes` is a valid frame header for this position.
 std::optional<CheckedHeader> DecodeFrameHeader(const SegmentHeader& segment,
                                                uint64_t offset,
                                                std::string_view bytes) {
@@ -60,7 +61,7 @@ std::optional<CheckedHeader> DecodeFrameHeader(const SegmentHeader& segment,
   result.header.synced_index = reader.U64();
   result.header.first_needed = reader.U64();
   if (!reader.Finished()) return std::nullopt;
-  if (result.header.first_index == 0) return std::nullopt;  // Zeros, mostly.
+  if (result.header.first_index == 0) return std::nullopt;  // Unused space.
   const std::string_view covered = bytes.substr(kChecksumSize);
   if (FrameChecksum(segment, offset, covered) != checksum) return std::nullopt;
   return result;
@@ -72,8 +73,8 @@ bool IsAllZero(std::string_view bytes) {
           bytes.substr(1) == bytes.substr(0, bytes.size() - 1));
 }
 
-// The last record that the frame headers which start in the first kSearchStep
-// of `bytes`, the bytes at `offset`, tell was synced.
+// Returns the highest synced_index of the frame headers that start in the first
+// kSearchStep bytes. `bytes` was read at `offset`.
 LogIndex SyncedIn(const SegmentHeader& segment, uint64_t offset,
                   std::string_view bytes) {
   LogIndex synced = 0;
@@ -88,7 +89,7 @@ LogIndex SyncedIn(const SegmentHeader& segment, uint64_t offset,
   return synced;
 }
 
-bool MakesSense(const SegmentHeader& header) {
+bool HasValidFields(const SegmentHeader& header) {
   return header.log_id.find_first_not_of("0123456789abcdef") ==
              std::string::npos &&
          header.number >= 1 && header.number <= kNumberMax &&
@@ -139,7 +140,7 @@ absl::StatusOr<SegmentHeader> ReadSegmentHeader(const File& file) {
   if (version != kVersion) {
     return absl::UnimplementedError(
         "'" + file.path() + "' has format version " + std::to_string(version) +
-        "; this trivet knows " + std::to_string(kVersion));
+        "; this trivet supports only version " + std::to_string(kVersion));
   }
   SegmentHeader header;
   const uint32_t flags = reader.U32();
@@ -150,8 +151,8 @@ absl::StatusOr<SegmentHeader> ReadSegmentHeader(const File& file) {
   header.epoch = reader.U64();
   header.first_index = reader.U64();
   header.synced_index = reader.U64();
-  if (flags > kStartsLog || !MakesSense(header)) {
-    return Damaged(file, "the segment header makes no sense");
+  if (flags > kStartsLog || !HasValidFields(header)) {
+    return Damaged(file, "the segment header has an invalid field");
   }
   absl::StatusOr<uint64_t> size = file.Size();
   if (!size.ok()) return size.status();
@@ -230,8 +231,8 @@ absl::StatusOr<LogIndex> SegmentReader::SyncedFromHere() {
     absl::StatusOr<std::string_view> bytes = Bytes(at, size);
     if (!bytes.ok()) return bytes.status();
     if (!IsAllZero(*bytes)) {
-      const LogIndex told = SyncedIn(segment_, at, *bytes);
-      synced = std::max(synced, told);
+      const LogIndex marked = SyncedIn(segment_, at, *bytes);
+      synced = std::max(synced, marked);
     }
     at += kSearchStep;
   }

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The bytes of one segment file of the log; README.md is their specification.
+// Encodes and decodes a segment file of the log. README.md specifies the
+// format.
 //
 //   +--------+-------+-------+------+-------+---------------------------+
 //   | header | frame | frame | mark | frame | zeros to the file's end   |
 //   +--------+-------+-------+------+-------+---------------------------+
 //
-// A frame is what one write brought: any number of records under one checksum.
-// A mark is a frame without records, written after a sync to tell of it.
+// A frame holds the records of one write under one checksum. A mark is a frame
+// without records, written after a sync to record how far the log is durable.
 //
 // Thread safety: thread-compatible.
 
@@ -36,12 +37,12 @@ inline constexpr size_t kFrameAlignment = 8;
 inline constexpr size_t kLogIdSize = 32;
 inline constexpr uint64_t kNumberMax = INT64_MAX;  // Of segments and records.
 
-// What a segment says of itself. It is durable before the segment has a name.
+// The header is durable before the segment gets its final name.
 struct SegmentHeader {
-  std::string log_id;         // Of kLogIdSize hexadecimal digits.
+  std::string log_id;         // kLogIdSize hexadecimal digits.
   bool starts_log = false;    // Whether it replaces all segments before it.
   uint64_t number = 0;        // As in its name.
-  uint64_t size = 0;          // Of the file.
+  uint64_t size = 0;          // The file size in bytes.
   Epoch epoch = 0;            // The last one claimed.
   LogIndex first_index = 0;   // Of its first record, if it gets any.
   LogIndex synced_index = 0;  // The last record durable when it was named.
@@ -49,20 +50,21 @@ struct SegmentHeader {
 
 std::string EncodeSegmentHeader(const SegmentHeader& header);
 
-// kDataLoss: not a trivet log's, or damaged. kUnimplemented: of a newer one.
+// Fails with kDataLoss if the file is corrupt or not a segment, and with
+// kUnimplemented if it has a newer format.
 absl::StatusOr<SegmentHeader> ReadSegmentHeader(const File& file);
 
 struct FrameHeader {
   uint32_t body_size = 0;
-  uint32_t records = 0;       // None: a mark.
+  uint32_t records = 0;       // 0 for a mark.
   LogIndex first_index = 0;   // Of its first record, or of the next one.
   LogIndex synced_index = 0;  // The last record known to be durable.
-  LogIndex first_needed = 0;  // Records before it may be forgotten.
+  LogIndex first_needed = 0;  // Earlier records may be discarded.
 };
 
-// A frame with its place in the file, header, body and padding. The checksum
-// covers the place, so what was written elsewhere, or for another log, is no
-// frame here. `header.body_size` is taken from `body`.
+// Encodes the header, body and padding of the frame at `offset`. The checksum
+// covers the position, so the frame is invalid anywhere else and in any other
+// log. `header.body_size` is taken from `body`.
 std::string EncodeFrame(const SegmentHeader& segment, uint64_t offset,
                         FrameHeader header, std::string_view body);
 
@@ -84,13 +86,13 @@ class SegmentReader {
   SegmentReader(std::shared_ptr<const File> file, SegmentHeader segment,
                 uint64_t end);
 
-  // Reads the next frame, valid until the next call. False: offset() is not the
-  // start of a whole one.
+  // Reads the next frame, which stays valid until the next call. Returns false
+  // if no valid frame starts at offset().
   absl::StatusOr<bool> Next(Frame* frame);
 
-  // The last record that any frame header from offset() on tells was synced;
-  // 0 if there is no such header. Their bodies need not be whole: a header is
-  // written after the sync that it tells of.
+  // Returns the highest synced_index in any frame header at or after offset(),
+  // or 0. The bodies may be torn, because a header is written only after the
+  // sync that it records.
   absl::StatusOr<LogIndex> SyncedFromHere();
 
   uint64_t offset() const { return offset_; }
@@ -98,7 +100,7 @@ class SegmentReader {
   const std::string& path() const { return file_->path(); }
 
  private:
-  // `size` bytes at `offset`, which lie before `end_`.
+  // Returns `size` bytes at `offset`. REQUIRES: they lie before `end_`.
   absl::StatusOr<std::string_view> Bytes(uint64_t offset, size_t size);
 
   const std::shared_ptr<const File> file_;

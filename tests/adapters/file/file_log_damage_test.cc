@@ -236,8 +236,8 @@ TEST(FileLogDamage, RefusalsNameTheFileAndTheOffset) {
   PutFiles(damaged, &disk);
   const absl::Status status = Recover(&disk).status();
   EXPECT_EQ(std::string(status.message()),
-            "'log/0000000000000002.log', offset 96: no whole frame; record 1 "
-            "was here, since record 1 was synced");
+            "'log/0000000000000002.log', offset 96: corrupt or missing frame; "
+            "record 1 is lost, although the log was synced through record 1");
 }
 
 TEST(FileLogDamage, SegmentsOfTwoLogsDoNotMix) {

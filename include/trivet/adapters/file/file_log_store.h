@@ -8,23 +8,25 @@
 //     log = FileLogStore::Create("/var/lib/shop/bank-log");
 //   }
 //
-// Creating is never implicit: a log that is missing where one was before is a
-// disaster to be told of, not an empty log. Bytes on disk, and which damage is
-// taken for a torn tail: src/adapters/file/README.md.
+// Open never creates a log, because a lost log must not be mistaken for an
+// empty one. src/adapters/file/README.md specifies the format and how recovery
+// distinguishes a torn tail from corruption.
 //
-// One thread of its own takes all appends that wait, makes one write, one
-// fdatasync if any of them is kForced, and then calls their callbacks, with no
-// lock held: so throughput comes from many appends in flight, not from threads
-// that block. A callback must not block and must not destroy the log.
+// A writer thread batches all queued appends into one write, followed by one
+// fdatasync if any of them is kForced. It then runs their callbacks with no
+// lock held. For throughput, keep many appends in flight rather than blocking a
+// thread on each. A callback must not block or destroy the log.
 //
-// Several owners in one process may share one object, each with its own Claim:
-// the later claim fences the earlier owner. No second object, in this process
-// or another, can open the directory meanwhile.
+// Several owners in one process may share the object, each with its own Claim.
+// A later claim fences the earlier owner. While the object exists, no other
+// object in any process can open the directory.
 //
-// Errors of Append, apart from kAborted (fenced): kInvalidArgument (a record
-// above record_size_max; nothing of that append is written), kResourceExhausted
-// (disk full), kUnavailable (the disk failed, or an append before this one
-// did). Each leaves the log unusable until it is claimed again.
+// Append fails with kAborted if it is fenced. Its other errors leave the log
+// unusable until it is claimed again:
+//   kInvalidArgument    A record exceeds record_size_max. No record of that
+//                       append is written.
+//   kResourceExhausted  The disk is full.
+//   kUnavailable        The disk failed, or an earlier append failed.
 //
 // Thread safety: thread-safe. After fork() the child does not hold the lock on
 // the directory, and must not use the object.
@@ -51,16 +53,17 @@ class FileLogFactory;
 }  // namespace internal
 
 struct FileLogOptions {
-  // Bytes of one segment file, written full of zeros before it is used. A
-  // multiple of 4096, from 4 KiB to 1 GiB. May differ from run to run.
+  // The size of a segment file in bytes: a multiple of 4096, from 4 KiB to 1
+  // GiB. Each segment is filled with zeros before use. May differ from run to
+  // run.
   size_t segment_size = size_t{8} << 20;
 
-  // Bytes of one record, from 1 to segment_size - 256. For the log of a
-  // transaction role see max_work_bytes of its options.
+  // The maximum size of a record in bytes, from 1 to segment_size - 256. For
+  // the log of a coordinator or participant, see max_work_bytes in its options.
   size_t record_size_max = size_t{2} << 20;
 };
 
-// Counted since the object was made.
+// Counters since the object was created.
 struct FileLogStats {
   uint64_t appends = 0;   // Appends that were written.
   uint64_t records = 0;   // Records in them.
@@ -70,27 +73,31 @@ struct FileLogStats {
 
 class TRIVET_EXPORT FileLogStore : public LogStore {
  public:
-  // Makes an empty log with a new id in `directory`, which is created, for the
-  // owner alone, if only its last component is missing. kAlreadyExists: there
-  // is a log. Otherwise as Open.
+  // Creates an empty log with a new id in `directory`. Creates the directory
+  // with mode 0700 if needed, but not its parents. Fails with kAlreadyExists if
+  // it already holds a log, and otherwise like Open.
   static absl::StatusOr<std::unique_ptr<FileLogStore>> Create(
       std::string directory, FileLogOptions options = {});
 
-  // Opens the log in `directory` and changes nothing yet; Claim is next.
-  // kNotFound: there is no log. kFailedPrecondition: it is open elsewhere.
-  // kDataLoss: a file there is not a log's, or of another log, or damaged.
-  // kUnimplemented: a newer trivet wrote it. kPermissionDenied, also for a
-  // symbolic link in place of a file. kInvalidArgument: options.
+  // Opens the log in `directory` without changing it. Call Claim next. Fails
+  // with:
+  //   kNotFound            There is no log.
+  //   kFailedPrecondition  Another object or process has the log open.
+  //   kDataLoss            A segment file is corrupt, is not a log segment, or
+  //                        belongs to another log.
+  //   kUnimplemented       A newer version of trivet wrote the log.
+  //   kPermissionDenied    Access is denied, or a file is a symbolic link.
+  //   kInvalidArgument     An option is out of bounds.
   static absl::StatusOr<std::unique_ptr<FileLogStore>> Open(
       std::string directory, FileLogOptions options = {});
 
-  // Finishes the appends that wait and calls their callbacks. What is appended
-  // from then on is destroyed uncalled.
+  // Completes the queued appends and runs their callbacks. Later appends are
+  // dropped, and their callbacks are destroyed without being called.
   // REQUIRES: not called by one of its own callbacks.
   ~FileLogStore() override;
 
-  // The log's name in the world: 128 random bits, drawn when it was created, as
-  // 32 hexadecimal digits.
+  // The log's globally unique id: 128 random bits chosen by Create, as 32
+  // hexadecimal digits.
   std::string_view id() const;
 
   FileLogStats stats() const;

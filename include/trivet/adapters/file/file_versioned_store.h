@@ -6,22 +6,22 @@
 //       FileVersionedStore::Open("/var/lib/shop/locks");
 //   CasLockBackend backend(&executor, store->get());
 //
-// For leases among the threads and roles of one process that must outlive it,
-// for single-machine deployments and for tests. One process at a time: a second
-// one is refused, so it cannot arbitrate between processes.
+// Use it for leases that are shared within one process and must survive its
+// restart, in single-machine deployments and in tests. Only one process can
+// have the store open, so it cannot arbitrate between processes.
 //
-// All registers are kept in memory and every write goes to a file log (see
-// file_log_store.h for files, permissions and damage), which is rewritten when
-// most of it is out of date. Operations take effect in the order issued; an
-// answer is given only when all that it reveals is durable.
+// The store keeps all registers in memory and appends every write to a file
+// log, which it compacts when most of it is obsolete. See file_log_store.h for
+// files, permissions and corruption. Operations take effect in the order
+// issued. An operation completes only after every write that its result reveals
+// is durable.
 //
-// Errors, apart from kAborted of CompareAndSet: kInvalidArgument (key or value
-// too large; nothing is written), and once the disk has failed its error for
-// every operation, for good: open the store anew.
+// CompareAndSet fails with kAborted on a version mismatch. A key or value that
+// is too large fails with kInvalidArgument, and nothing is written. After a
+// disk error, every operation fails until the store is reopened.
 //
-// Thread safety: thread-safe. Callbacks run on a thread of the store's own, or
-// inside the call, with no lock held; they must not block and must not destroy
-// the store.
+// Thread safety: thread-safe. Callbacks run on the store's thread or inside the
+// call, with no lock held. They must not block or destroy the store.
 
 #ifndef TRIVET_ADAPTERS_FILE_FILE_VERSIONED_STORE_H_
 #define TRIVET_ADAPTERS_FILE_FILE_VERSIONED_STORE_H_
@@ -47,18 +47,19 @@ class TRIVET_EXPORT FileVersionedStore : public VersionedStore {
   static constexpr size_t kKeySizeMax = size_t{4} << 10;
   static constexpr size_t kValueSizeMax = size_t{256} << 10;
 
-  // Makes an empty store in `directory`; errors as FileLogStore::Create.
-  // Versions start anew: never do this in place of a store that was lost while
-  // one of its fencing tokens may still be in use.
+  // Creates an empty store in `directory`. Fails like FileLogStore::Create.
+  // Versions restart, so never use this to replace a lost store while one of
+  // its fencing tokens may still be in use.
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> Create(
       std::string directory);
 
-  // Opens the store in `directory`. Errors as FileLogStore::Open, and those of
-  // reading it; kDataLoss also for a log that holds something else.
+  // Opens the store in `directory`. Fails like FileLogStore::Open, with any
+  // error from reading the log, or with kDataLoss if its records are not
+  // registers.
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> Open(
       std::string directory);
 
-  // Finishes the operations that wait.
+  // Completes the pending operations.
   // REQUIRES: not called by one of its own callbacks.
   ~FileVersionedStore() override;
 
