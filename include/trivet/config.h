@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What every public header of trivet needs: its version and its export macro.
+// trivet's version and export macro.
 //
-// The version stands once in CMakeLists.txt, here and in the name of the inline
-// namespace; tests/tidy holds the three together. A program that builds with
-// one release builds with every later one. The binary interface may change with
-// the minor version, and the inline namespace changes with it.
+// A program that builds with one release builds with every later one. The
+// binary interface may change with the minor version, and the inline namespace
+// changes with it.
+//
+// The version appears here, in CMakeLists.txt and in the name of the inline
+// namespace. tests/tidy checks that the three agree.
 
 #ifndef TRIVET_CONFIG_H_
 #define TRIVET_CONFIG_H_
@@ -15,7 +17,7 @@
 #define TRIVET_VERSION_PATCH 0
 #define TRIVET_VERSION_STRING "0.1.0"
 
-// Marks what a shared library shows. Everything else is hidden.
+// Exports a symbol from a shared library. All other symbols are hidden.
 #if defined(__GNUC__)
 #define TRIVET_EXPORT __attribute__((visibility("default")))
 #else

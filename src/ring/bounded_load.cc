@@ -34,7 +34,7 @@ constexpr double kOne = 0x1p32;  // A factor of 1.
 
 absl::StatusOr<BoundedLoad> BoundedLoad::Create(const HashRing& ring,
                                                 double epsilon) {
-  // So that what is not a number is refused too.
+  // The negated form also rejects NaN.
   if (!(epsilon >= kEpsilonMin && epsilon <= kEpsilonMax)) {
     return absl::InvalidArgumentError(absl::StrCat("epsilon is ", epsilon,
                                                    "; it must be ", kEpsilonMin,
@@ -49,88 +49,89 @@ BoundedLoad::BoundedLoad(const HashRing& ring, uint64_t factor)
   SetRing(ring_);
 }
 
-// load < ceil(x) is load < x, as load is a whole number; and
-// load < (1 + epsilon) (total + 1) w / W without a division, so exactly.
-ABSL_ATTRIBUTE_ALWAYS_INLINE inline bool BoundedLoad::HasRoom(
-    const Seat& seat) const {
-  const absl::uint128 load = absl::uint128(seat.load) * weight_total_ << 32;
-  return load < absl::uint128(factor_) * (total_ + 1) * seat.weight;
+// For an integer load, load < ceil(x) is equivalent to load < x. Multiplying
+// load < (1 + epsilon) (total + 1) w / W by W makes the comparison exact.
+ABSL_ATTRIBUTE_ALWAYS_INLINE inline bool BoundedLoad::HasCapacity(
+    const Counter& counter) const {
+  const absl::uint128 load = absl::uint128(counter.load) * weight_total_ << 32;
+  return load < absl::uint128(factor_) * (total_ + 1) * counter.weight;
 }
 
 BoundedLoad::Unit BoundedLoad::Assign(std::string_view key) {
   const internal::RingAccess::Rep& rep = internal::RingAccess::Of(ring_);
   const Token token = rep.TokenOf(key);
   NodeIndex node = rep.vnodes.OwnerAt(token);
-  if (ABSL_PREDICT_FALSE(!HasRoom(seats_[seat_of_[node]])))
-    node = NextWithRoom(token);
-  const uint32_t number = seat_of_[node];
-  Seat& seat = seats_[number];
-  ++seat.load;
+  if (ABSL_PREDICT_FALSE(!HasCapacity(counters_[counter_of_[node]])))
+    node = NextWithCapacity(token);
+  const uint32_t number = counter_of_[node];
+  Counter& counter = counters_[number];
+  ++counter.load;
   ++total_;
-  return Unit(number, node, seat.id);
+  return Unit(number, node, counter.id);
 }
 
-// Nodes that are met again are full still, so this is the key's walk.
-NodeIndex BoundedLoad::NextWithRoom(Token token) const {
+// Equivalent to Walk, but needs no visited set: a node that comes up again is
+// still full.
+NodeIndex BoundedLoad::NextWithCapacity(Token token) const {
   const internal::Vnodes& vnodes = internal::RingAccess::Of(ring_).vnodes;
   internal::Position at = vnodes.At(token);
-  while (!HasRoom(seats_[seat_of_[vnodes.OwnerAt(at)]])) at = vnodes.After(at);
+  while (!HasCapacity(counters_[counter_of_[vnodes.OwnerAt(at)]]))
+    at = vnodes.After(at);
   return vnodes.OwnerAt(at);
 }
 
 void BoundedLoad::Finish(Unit unit) {
-  TRIVET_INVARIANT(unit.id_ != nullptr && unit.seat_ < seats_.size() &&
-                       unit.id_ == seats_[unit.seat_].id,
+  TRIVET_INVARIANT(unit.id_ != nullptr && unit.counter_ < counters_.size() &&
+                       unit.id_ == counters_[unit.counter_].id,
                    "Finish requires a unit that was assigned here");
-  Seat& seat = seats_[unit.seat_];
-  --seat.load;
-  if (seat.weight > 0) --total_;
+  Counter& counter = counters_[unit.counter_];
+  --counter.load;
+  if (counter.weight > 0) --total_;
 }
 
-// First everything that can fail for want of memory, which changes nothing that
-// counts, then the change.
+// All allocations come first, so a failed one leaves the loads unchanged.
 void BoundedLoad::SetRing(const HashRing& ring) {
   std::map<std::string_view, uint32_t> taken;
   std::vector<uint32_t> free;
-  for (uint32_t seat = 0; seat < seats_.size(); ++seat) {
-    if (seats_[seat].load > 0) {
-      taken.emplace(ids_[seat], seat);
+  for (uint32_t counter = 0; counter < counters_.size(); ++counter) {
+    if (counters_[counter].load > 0) {
+      taken.emplace(ids_[counter], counter);
     } else {
-      free.push_back(seat);
+      free.push_back(counter);
     }
   }
   const internal::RingAccess::Rep& rep = internal::RingAccess::Of(ring);
-  std::vector<uint32_t> seat_of;
+  std::vector<uint32_t> counter_of;
   std::vector<std::pair<uint32_t, std::string>> names;
-  seat_of.reserve(rep.nodes.size());
+  counter_of.reserve(rep.nodes.size());
   names.reserve(rep.nodes.size());
   for (const RingNode& node : rep.nodes) {
     if (const auto found = taken.find(node.id); found != taken.end()) {
-      seat_of.push_back(found->second);
+      counter_of.push_back(found->second);
       continue;
     }
     if (free.empty()) {
-      free.push_back(static_cast<uint32_t>(seats_.size()));
-      seats_.reserve(rep.nodes.size() + taken.size());
+      free.push_back(static_cast<uint32_t>(counters_.size()));
+      counters_.reserve(rep.nodes.size() + taken.size());
       ids_.emplace_back();
-      seats_.emplace_back().id = &ids_.back();
+      counters_.emplace_back().id = &ids_.back();
     }
-    seat_of.push_back(free.back());
+    counter_of.push_back(free.back());
     names.emplace_back(free.back(), node.id);
     free.pop_back();
   }
 
   ring_ = ring;
-  seat_of_ = std::move(seat_of);
-  for (auto& [seat, id] : names) ids_[seat].swap(id);
+  counter_of_ = std::move(counter_of);
+  for (auto& [counter, id] : names) ids_[counter].swap(id);
   total_ = weight_total_ = 0;
-  for (Seat& seat : seats_) seat.weight = 0;
+  for (Counter& counter : counters_) counter.weight = 0;
   for (NodeIndex node = 0; node < rep.nodes.size(); ++node) {
-    if (!rep.IsPlaced(node)) continue;  // No walk meets it.
-    Seat& seat = seats_[seat_of_[node]];
-    seat.weight = rep.nodes[node].weight;
-    total_ += seat.load;
-    weight_total_ += seat.weight;
+    if (!rep.IsPlaced(node)) continue;  // It can never be assigned work.
+    Counter& counter = counters_[counter_of_[node]];
+    counter.weight = rep.nodes[node].weight;
+    total_ += counter.load;
+    weight_total_ += counter.weight;
   }
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HashRing::Builder: steps in, a checked membership, a ring out.
+// HashRing::Builder applies its steps, validates the members and builds a Rep.
 //
 //   steps --members.h--> members --(check)--> count --ring_rep.h--> Rep
 
@@ -36,7 +36,7 @@ absl::Status CheckOptions(const HashRingOptions& options) {
       options.placement > Placement::kNginx)
     return absl::InvalidArgumentError(
         absl::StrCat("placement is ", static_cast<int>(options.placement),
-                     ", which is none of this release's"));
+                     "; it must be a value of trivet::Placement"));
   if (options.vnodes_per_weight == 0)
     return absl::InvalidArgumentError(
         "vnodes_per_weight is 0; it must be at least 1");
@@ -47,15 +47,15 @@ absl::Status CheckOptions(const HashRingOptions& options) {
   return absl::OkStatus();
 }
 
-// How many points they have; refuses too many before any is made.
+// Returns the total number of points, or an error if it exceeds the limit.
 absl::StatusOr<size_t> CountPoints(const Members& members,
                                    uint32_t vnodes_per_weight) {
   uint64_t points = 0;
   for (const Members::Member& member : members.list()) {
-    // Below 2^64: the limit and a product of two 32-bit numbers.
+    // Cannot overflow: adds a product of two 32-bit numbers to at most 2^24.
     points += uint64_t{member.node->weight} * vnodes_per_weight;
     if (points > internal::kPointsMax)
-      return internal::Invalid(
+      return internal::InvalidNode(
           *member.node,
           absl::StrCat("of weight ", member.node->weight,
                        " brings the ring to ", points,
@@ -65,11 +65,11 @@ absl::StatusOr<size_t> CountPoints(const Members& members,
   return points;
 }
 
-// Whether to copy a ring with a change is much less work than to build one, and
-// owners stay as wide as they are all the way.
-bool IsSmall(const Members& members, const Rep& base) {
+// Returns whether patching `base` is possible and much cheaper than a full
+// build. A patch cannot change the width of owners, even between its steps.
+bool ShouldPatch(const Members& members, const Rep& base) {
   constexpr size_t kNodesMax = 32;  // Each is a pass over the owners.
-  constexpr size_t kPartMin = 8;    // Points for each one that is changed.
+  constexpr size_t kPartMin = 8;    // At most 1/8 of the points may change.
   using internal::Vnodes;
   const size_t changes = members.changes().size();
   if (changes > kNodesMax) return false;  // equivalent: as fast
@@ -119,10 +119,10 @@ absl::StatusOr<HashRing> HashRing::Builder::Build() const {
   if (base_ != nullptr && steps_.empty()) return HashRing(base_);
   if (absl::Status status = CheckOptions(options_); !status.ok()) return status;
 
-  const bool foreign = options_.placement != Placement::kTrivet;
+  const bool compatible = options_.placement != Placement::kTrivet;
   Members members(base_ == nullptr ? absl::Span<const RingNode>()
                                    : absl::MakeConstSpan(base_->nodes),
-                  foreign ? Members::Order::kByAdd : Members::Order::kById);
+                  compatible ? Members::Order::kByAdd : Members::Order::kById);
   for (const auto& [kind, node] : steps_) {
     absl::Status status = kind == Step::kAdd   ? members.Add(node)
                           : kind == Step::kSet ? members.Set(node)
@@ -131,19 +131,19 @@ absl::StatusOr<HashRing> HashRing::Builder::Build() const {
   }
   members.Finish();
   if (members.list().empty())
-    return absl::InvalidArgumentError("nodes: there are 0; a ring needs 1");
+    return absl::InvalidArgumentError("the ring has 0 nodes; add at least 1");
 
   std::shared_ptr<Rep> rep;
-  if (foreign) {
+  if (compatible) {
     rep = Rep::New(options_);
-    absl::Status status = rep->FillForeign(members);
+    absl::Status status = rep->FillCompatible(members);
     if (!status.ok()) return status;
     return HashRing(std::move(rep));
   }
   const absl::StatusOr<size_t> points =
       CountPoints(members, options_.vnodes_per_weight);
   if (!points.ok()) return points.status();
-  if (base_ != nullptr && IsSmall(members, *base_)) {
+  if (base_ != nullptr && ShouldPatch(members, *base_)) {
     rep = Rep::NewFrom(*base_);
     rep->FillFrom(*base_, members);
   } else {

@@ -11,7 +11,7 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// The state after each byte alone.
+// Entry b is the CRC state after processing byte b from state 0.
 constexpr std::array<uint32_t, 256> MakeTable() {
   constexpr uint32_t kPolynomial = 0xEDB88320;  // Reflected.
   std::array<uint32_t, 256> table{};

@@ -71,8 +71,8 @@ const RingNode& HashRing::LookupToken(Token token) const& {
   return FindIndex(*rep_, key);
 }
 
-// Hashes sixteen keys and starts to fetch the line of each before it reads the
-// first, so that their cache misses overlap.
+// Hashes 16 keys and prefetches their lines before reading any, so that the
+// cache misses overlap.
 void HashRing::LookupBatch(absl::Span<const std::string_view> keys,
                            absl::Span<NodeIndex> owners) const {
   TRIVET_INVARIANT(owners.size() == keys.size(),
@@ -99,7 +99,7 @@ uint64_t HashRing::Fingerprint() const { return rep_->fingerprint; }
 
 std::vector<double> HashRing::Shares() const {
   const Rep& rep = *rep_;
-  // A node alone owns 2^64 tokens, one more than 64 bits can count.
+  // A single node owns 2^64 tokens, which does not fit in 64 bits.
   std::vector<absl::uint128> tokens_of(rep.nodes.size());
   Token previous = 0;
   for (size_t v = 0; v < rep.vnodes.size(); ++v) {
@@ -107,7 +107,7 @@ std::vector<double> HashRing::Shares() const {
     tokens_of[rep.vnodes.owner(v)] += token - previous;
     previous = token;
   }
-  // The arc that wraps, (last, first]; its part before zero is missing yet.
+  // The first point also owns the tokens after the last point.
   tokens_of[rep.vnodes.owner(0)] += (absl::uint128(1) << 64) - previous;
 
   std::vector<double> shares(rep.nodes.size());
@@ -134,11 +134,10 @@ HashRing::NodeSpan HashRing::PreferenceList(std::string_view key,
   return into.first(filled);
 }
 
-// Part r of the list holds round r, the r-th nodes of their zones, and so has a
-// place for every zone with more than r nodes. One walk fills all the parts,
-// each from its beginning on: this puts the node that the walk stands at into
-// its part. False: it is there already, or only rounds past the list's end
-// would take it.
+// The list has one part per round. Part r holds the r-th node of each zone that
+// has more than r nodes, so one walk can fill all parts. Puts the node into the
+// first part that lacks its zone. Returns false if the node is already listed
+// or would fall past the end of the list.
 bool HashRing::Rep::PutByZone(NodeIndex index, NodeSpan list) const {
   const RingNode* const node = &nodes[index];
   const auto is_free_or_of_its_zone = [&](const RingNode* other) {
@@ -156,7 +155,7 @@ bool HashRing::Rep::PutByZone(NodeIndex index, NodeSpan list) const {
       *at = node;
       return true;
     }
-    part = part_end;  // An earlier node of its zone has the place.
+    part = part_end;  // This round already has a node of the zone.
   }
   return false;
 }
@@ -192,26 +191,27 @@ HashRing::NodeWalk::NodeWalk(const Rep* rep, Token token) : rep_(rep) {
   const internal::Position at = rep_->vnodes.At(token);
   line_ = at.line;
   slot_ = at.slot;
-  Meet(rep_->vnodes.OwnerAt(at));
-  met_count_ = 1;
+  Visit(rep_->vnodes.OwnerAt(at));
+  visited_count_ = 1;
 }
 
-// Returns whether `node` is met for the first time. `few_` is a bitmap where
-// one fits; in a larger ring it lists the first nodes, and `many_` follows.
-bool HashRing::NodeWalk::Meet(NodeIndex node) {
-  if (rep_->nodes.size() <= std::size(few_) * kWordBits)
-    return SetBit(few_, node);
-  if (!many_.empty()) return SetBit(many_.data(), node);
+// Marks `node` as visited and returns true if it was not yet. `visited_` is a
+// bitmap if the ring is small enough. Otherwise it lists the first nodes, and
+// the bitmap `overflow_` takes over when it is full.
+bool HashRing::NodeWalk::Visit(NodeIndex node) {
+  if (rep_->nodes.size() <= std::size(visited_) * kWordBits)
+    return SetBit(visited_, node);
+  if (!overflow_.empty()) return SetBit(overflow_.data(), node);
 
-  NodeIndex* const end = few_ + met_count_;
-  if (std::find(few_, end, node) != end) return false;
-  if (met_count_ < std::size(few_)) {
+  NodeIndex* const end = visited_ + visited_count_;
+  if (std::find(visited_, end, node) != end) return false;
+  if (visited_count_ < std::size(visited_)) {
     *end = node;
     return true;
   }
-  many_.resize(rep_->nodes.size() / kWordBits + 1);
-  for (const NodeIndex earlier : few_) SetBit(many_.data(), earlier);
-  return SetBit(many_.data(), node);
+  overflow_.resize(rep_->nodes.size() / kWordBits + 1);
+  for (const NodeIndex earlier : visited_) SetBit(overflow_.data(), earlier);
+  return SetBit(overflow_.data(), node);
 }
 
 HashRing::NodeWalk::iterator HashRing::NodeWalk::begin() {
@@ -230,7 +230,7 @@ HashRing::NodeWalk::iterator::operator*() const {
 
 HashRing::NodeWalk::iterator& HashRing::NodeWalk::iterator::operator++() {
   NodeWalk& walk = *walk_;
-  if (walk.met_count_ == walk.rep_->placed_count) {
+  if (walk.visited_count_ == walk.rep_->placed_count) {
     walk.rep_ = nullptr;
     walk_ = nullptr;
     return *this;
@@ -239,10 +239,10 @@ HashRing::NodeWalk::iterator& HashRing::NodeWalk::iterator::operator++() {
   internal::Position at = {walk.line_, walk.slot_};
   do {
     at = vnodes.After(at);
-  } while (!walk.Meet(vnodes.OwnerAt(at)));
+  } while (!walk.Visit(vnodes.OwnerAt(at)));
   walk.line_ = at.line;
   walk.slot_ = at.slot;
-  ++walk.met_count_;
+  ++walk.visited_count_;
   return *this;
 }
 

@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Line: the points of one short arc of the circle in one cache line.
+// A Line holds the points of one short arc of the circle in one cache line.
 //
-// Tokens are uniform, so the product of a token and the number of lines says
-// which line a token is on, and sixteen more bits nearly always say where:
+// Multiplying a token by the number of lines gives the index of its line.
+// Tokens are uniform, so the next 16 bits nearly always determine the slot:
 //
 //   token x lines  =  [ line: 64 bits ][ suffix: 16 bits ][ unused: 48 bits ]
 //
 //   suffixes   01a2  3c40  d9ff  ffff  ffff  ...   ascending; ffff: free
 //   owners        7     2     7     4     4  ...
-//              `- its points -'  `- free slots: whose point is next, on a
-//                                   later line, owns what is past the last
-//                                   point of this one
+//              `- its points -'  `- free slots: the owner of the next
+//                                   point, which is on a later line
 //
-// A token's owner is that of the first suffix not below its own. Two things
-// leave the answer open: a tie of suffixes, and a token past the last slot. So
-// a point whose suffix is ffff can be given fffe: what it changes is open.
+// A token belongs to the owner of the first suffix that is not below its own.
+// The result is ambiguous if the suffixes are equal or the token is past the
+// last slot; the caller then searches the full tokens. The suffix ffff of a
+// real point is stored as fffe. That is safe because every lookup that it
+// affects is ambiguous.
 
 #ifndef TRIVET_SRC_RING_LINE_H_
 #define TRIVET_SRC_RING_LINE_H_
@@ -48,10 +49,10 @@ struct alignas(kLineSize) Line {
   Owner owners[kSlots];
 };
 
-// The first slot whose suffix is not below `suffix`; `Line::kSlots` if there is
-// none. As plain code says it, and as a processor does it without a branch.
+// Returns the first slot with a suffix >= `suffix`, or Line::kSlots if there is
+// none. This is the portable version; SlotOf uses SIMD where available.
 template <typename Owner>
-size_t PlainSlotOf(const Line<Owner>& line, uint16_t suffix) {
+size_t ScalarSlotOf(const Line<Owner>& line, uint16_t suffix) {
   size_t below = 0;
   for (const uint16_t other : line.suffixes) below += other < suffix ? 1 : 0;
   return below;
@@ -59,8 +60,8 @@ size_t PlainSlotOf(const Line<Owner>& line, uint16_t suffix) {
 
 #if defined(__SSE2__)
 
-// Sixteen suffixes at once; where a line has fewer, what follows is masked out.
-// A subtraction that stops at zero leaves nothing of what is not below.
+// Compares 16 suffixes at once. A saturating subtraction yields zero for those
+// that are >= `suffix`. Setting bit kSlots hides lanes past the last slot.
 template <typename Owner>
 size_t SlotOf(const Line<Owner>& line, uint16_t suffix) {
   const auto* const halves = reinterpret_cast<const __m128i*>(&line);
@@ -76,7 +77,7 @@ size_t SlotOf(const Line<Owner>& line, uint16_t suffix) {
 
 #elif defined(__aarch64__)
 
-// As above, with four bits for a slot.
+// As for SSE2, but the mask has four bits per slot.
 template <typename Owner>
 size_t SlotOf(const Line<Owner>& line, uint16_t suffix) {
   const uint16x8_t wanted = vdupq_n_u16(suffix);
@@ -103,7 +104,7 @@ size_t SlotOf(const Line<Owner>& line, uint16_t suffix) {
 
 template <typename Owner>
 size_t SlotOf(const Line<Owner>& line, uint16_t suffix) {
-  return PlainSlotOf(line, suffix);
+  return ScalarSlotOf(line, suffix);
 }
 
 #endif

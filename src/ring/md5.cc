@@ -92,7 +92,7 @@ std::array<uint32_t, 4> Md5(std::string_view bytes) {
   for (; left >= kBlockSize; at += kBlockSize, left -= kBlockSize)
     AddBlock(at, &state);
 
-  // What is left, a bit, zeros, and at the end of a block the size in bits.
+  // Padding: a 1 bit, zeros, and the length in bits at the end of a block.
   constexpr size_t kLengthSize = 8;
   std::array<char, 2 * kBlockSize> tail{};
   std::copy_n(at, left, tail.begin());

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// MD5 (RFC 1321), which the ketama placements take their points from. Nothing
-// here is kept secret by it, and nothing else should ever be.
+// MD5 (RFC 1321) for the ketama placements. Do not use it for security.
 
 #ifndef TRIVET_SRC_RING_MD5_H_
 #define TRIVET_SRC_RING_MD5_H_
@@ -16,7 +15,7 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// The digest as four words; its bytes are theirs, each word's lowest first.
+// Returns the digest as four little-endian words.
 TRIVET_EXPORT std::array<uint32_t, 4> Md5(std::string_view bytes);
 
 }  // namespace internal

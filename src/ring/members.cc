@@ -26,18 +26,18 @@ constexpr size_t kZoneSizeMax = 255;
 
 absl::Status Check(const RingNode& node) {
   if (node.id.empty() || node.id.size() > kIdSizeMax)
-    return Invalid(node,
-                   absl::StrCat("has an id of ", node.id.size(),
-                                " bytes; it must have 1 to ", kIdSizeMax));
+    return InvalidNode(node,
+                       absl::StrCat("has an id of ", node.id.size(),
+                                    " bytes; it must have 1 to ", kIdSizeMax));
   if (node.zone.size() > kZoneSizeMax)
-    return Invalid(node, absl::StrCat("has a zone of ", node.zone.size(),
-                                      " bytes; the limit is ", kZoneSizeMax));
+    return InvalidNode(node,
+                       absl::StrCat("has a zone of ", node.zone.size(),
+                                    " bytes; the limit is ", kZoneSizeMax));
   if (node.weight == 0)
-    return Invalid(node, "has weight 0; it must be at least 1");
+    return InvalidNode(node, "has weight 0; it must be at least 1");
   return absl::OkStatus();
 }
 
-// The first node whose id is not before `id`.
 const RingNode* LowerBound(const RingNode* begin, const RingNode* end,
                            std::string_view id) {
   return std::lower_bound(
@@ -47,13 +47,13 @@ const RingNode* LowerBound(const RingNode* begin, const RingNode* end,
 
 }  // namespace
 
-absl::Status Invalid(const RingNode& node, const std::string& what) {
+absl::Status InvalidNode(const RingNode& node, const std::string& what) {
   return absl::InvalidArgumentError(
       absl::StrCat("node ", Quoted(node.id), " ", what));
 }
 
 Members::Members(absl::Span<const RingNode> base, Order order)
-    : base_(base), order_(order), places_(base.size()) {
+    : base_(base), order_(order), next_sequence_(base.size()) {
   if (order_ == Order::kById) return;
   for (size_t i = 0; i < base_.size(); ++i)
     edits_.insert({base_[i].id, {&base_[i], i}});
@@ -69,21 +69,24 @@ bool Members::Has(std::string_view id) const {
 }
 
 absl::Status Members::Add(const RingNode& node) {
-  if (Has(node.id)) return Invalid(node, "is added, but is a member already");
+  if (Has(node.id))
+    return InvalidNode(node, "cannot be added: it is already a member");
   if (absl::Status status = Check(node); !status.ok()) return status;
-  edits_.insert_or_assign(node.id, Edit{&node, places_++});
+  edits_.insert_or_assign(node.id, Edit{&node, next_sequence_++});
   return absl::OkStatus();
 }
 
 absl::Status Members::Set(const RingNode& node) {
-  if (!Has(node.id)) return Invalid(node, "is replaced, but is not a member");
+  if (!Has(node.id))
+    return InvalidNode(node, "cannot be replaced: it is not a member");
   if (absl::Status status = Check(node); !status.ok()) return status;
   edits_[node.id].node = &node;
   return absl::OkStatus();
 }
 
 absl::Status Members::Remove(const RingNode& node) {
-  if (!Has(node.id)) return Invalid(node, "is removed, but is not a member");
+  if (!Has(node.id))
+    return InvalidNode(node, "cannot be removed: it is not a member");
   edits_[node.id].node = nullptr;
   return absl::OkStatus();
 }
@@ -94,8 +97,9 @@ void Members::Finish() {
   std::vector<Edit> members;
   for (const auto& [id, edit] : edits_)
     if (edit.node != nullptr) members.push_back(edit);
-  std::sort(members.begin(), members.end(),
-            [](const Edit& a, const Edit& b) { return a.place < b.place; });
+  std::sort(members.begin(), members.end(), [](const Edit& a, const Edit& b) {
+    return a.sequence < b.sequence;
+  });
   for (const Edit& member : members) list_.push_back({member.node, kNone});
 }
 

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Members: what a builder's steps make of a membership.
+// Members applies a builder's steps to a list of nodes.
 //
 //   base    [ a, b, c ]         steps: Remove(b), Set(c), Add(d)
-//   list    [ a, c', d ]        a is base's, the others are the steps'
+//   list    [ a, c', d ]        a from the base, c' and d from the steps
 //   changes b gone, c -> c', d new
 //
-// Refers to the nodes of the base and of the steps, which have to stay.
+// It stores pointers to the nodes of the base and of the steps, so those must
+// outlive it.
 
 #ifndef TRIVET_SRC_RING_MEMBERS_H_
 #define TRIVET_SRC_RING_MEMBERS_H_
@@ -27,8 +28,8 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// kInvalidArgument: what is wrong with a node, which is named.
-absl::Status Invalid(const RingNode& node, const std::string& what);
+// Returns a kInvalidArgument error that names `node`.
+absl::Status InvalidNode(const RingNode& node, const std::string& what);
 
 class Members {
  public:
@@ -42,9 +43,9 @@ class Members {
     NodeIndex before;  // Its index in the base if it is unchanged, else kNone.
   };
 
-  // One of the nodes is null where there was none, or is none; not both. The
-  // index of the base is where the node is, or would be, as is that of the
-  // list.
+  // `before` is null for an added node, and `after` for a removed one. The
+  // indices give the node's position, or its insertion point, in the base and
+  // in list().
   struct Change {
     const RingNode* before;
     const RingNode* after;
@@ -52,25 +53,25 @@ class Members {
     NodeIndex index_after;
   };
 
-  // REQUIRES: `base` is in that order.
+  // REQUIRES: `base` is sorted by `order`.
   Members(absl::Span<const RingNode> base, Order order);
 
-  // kInvalidArgument names the node: Add of one that is there, Set or Remove
-  // of one that is not; a node that is out of the limits.
+  // Return kInvalidArgument if the node exceeds a limit, Add repeats an id, or
+  // Set or Remove names an id that is not a member.
   absl::Status Add(const RingNode& node);
   absl::Status Set(const RingNode& node);
   absl::Status Remove(const RingNode& node);
 
-  // Writes down the outcome. Once, after the last step.
+  // Computes list() and changes(). Call it once, after the last step.
   void Finish();
   const std::vector<Member>& list() const { return list_; }
-  // Ascending by id. Of Order::kById only.
+  // Sorted by id. Empty unless the order is kById.
   const std::vector<Change>& changes() const { return changes_; }
 
  private:
   struct Edit {
-    const RingNode* node;  // Null: not a member any more.
-    size_t place;          // Where it was added.
+    const RingNode* node;  // Null if removed.
+    size_t sequence;       // Position in the order of Add.
   };
 
   bool Has(std::string_view id) const;
@@ -78,8 +79,8 @@ class Members {
 
   absl::Span<const RingNode> base_;
   Order order_;
-  size_t places_;
-  std::map<std::string_view, Edit> edits_;  // Of the base, all or none.
+  size_t next_sequence_;
+  std::map<std::string_view, Edit> edits_;  // With kByAdd, includes the base.
   std::vector<Member> list_;
   std::vector<Change> changes_;
 };

@@ -4,10 +4,10 @@
 //
 //   arcs      ...  (t3, t4]   (t2, t3]   (t1, t2]   (last, t1]
 //   had/has        the preference lists of each arc in both rings
-//   transfers      newcomers of each arc, neighbours with equal ends merged
+//   transfers      one per node that enters a list; adjacent ones are merged
 //
-// Backwards, because a preference list then follows from the last one in O(k):
-// the owner of the point that was passed moves to its front.
+// Going backwards, each preference list follows from the previous one in O(k):
+// the owner of the point just passed moves to the front.
 
 #include "trivet/ring/ring_diff.h"
 
@@ -33,10 +33,10 @@ namespace {
 
 using Rep = internal::RingAccess::Rep;
 
-// A node by its place in the ids of both rings together, in id order.
+// An index into the sorted union of both rings' ids.
 using Member = uint32_t;
 
-// The nodes of one ring in id order, in which those of some placements are not.
+// Returns node indices in id order. Compatible placements do not sort nodes.
 std::vector<NodeIndex> ById(const std::vector<RingNode>& nodes) {
   std::vector<NodeIndex> order(nodes.size());
   std::iota(order.begin(), order.end(), NodeIndex{0});
@@ -48,9 +48,9 @@ std::vector<NodeIndex> ById(const std::vector<RingNode>& nodes) {
   return order;
 }
 
-struct BothMemberships {
-  BothMemberships(const std::vector<RingNode>& before,
-                  const std::vector<RingNode>& after)
+struct MemberUnion {
+  MemberUnion(const std::vector<RingNode>& before,
+              const std::vector<RingNode>& after)
       : of_before(before.size()), of_after(after.size()) {
     const std::vector<NodeIndex> b_order = ById(before);
     const std::vector<NodeIndex> a_order = ById(after);
@@ -75,16 +75,17 @@ struct BothMemberships {
   std::vector<Member> of_after;
 };
 
-// The preference list of one ring's keys on an arc, as one goes backwards.
-class PreferenceListAt {
+// Tracks one ring's preference list while Diff moves backwards over the arcs.
+class PreferenceListCursor {
  public:
-  PreferenceListAt(const Rep& rep, const std::vector<Member>& member_of,
-                   size_t member_count, size_t replicas, ReplicaPolicy policy)
+  PreferenceListCursor(const Rep& rep, const std::vector<Member>& member_of,
+                       size_t member_count, size_t replicas,
+                       ReplicaPolicy policy)
       : rep_(rep),
         member_of_(member_of),
         listed_(member_count),
         vnodes_left_(rep.vnodes.size()) {
-    // Past the last point: the list of the first one.
+    // Tokens past the last point wrap around, so start with the first's list.
     const size_t size = std::min(replicas, rep.placed_count);
     for (size_t v = 0; list_.size() < size; ++v) {
       const Member owner = member_of_[rep_.vnodes.owner(v)];
@@ -94,14 +95,14 @@ class PreferenceListAt {
     if (policy == ReplicaPolicy::kPreferZones) UseZones();
   }
 
-  // The next point, going backwards; none when all have been passed.
+  // Returns the next token going backwards, or nullopt after the first point.
   std::optional<Token> Next() const {
     if (vnodes_left_ == 0) return std::nullopt;
     return rep_.vnodes.token(vnodes_left_ - 1);
   }
 
-  // Goes to the arc that ends at `token`, which is Next() or comes before it.
-  void PassTo(Token token) {
+  // Moves to the arc that ends at `token`. REQUIRES: token >= Next().
+  void MoveTo(Token token) {
     while (Next() == token) {
       MoveToFront(member_of_[rep_.vnodes.owner(vnodes_left_ - 1)]);
       --vnodes_left_;
@@ -109,7 +110,7 @@ class PreferenceListAt {
   }
 
   absl::Span<const Member> list() const { return list_; }
-  bool Lists(Member member) const { return listed_[member]; }
+  bool Contains(Member member) const { return listed_[member]; }
 
  private:
   void UseZones() {
@@ -159,18 +160,17 @@ class PreferenceListAt {
   size_t vnodes_left_;
 };
 
-// Who gives the newcomers of an arc their copies; ring_diff.h states the order.
-Member SourceOf(const PreferenceListAt& had, const PreferenceListAt& has,
-                const BothMemberships& members) {
+// Chooses the node to copy an arc from, by the rules in ring_diff.h.
+Member SourceOf(const PreferenceListCursor& had,
+                const PreferenceListCursor& has, const MemberUnion& members) {
   for (const Member member : had.list())
-    if (has.Lists(member)) return member;
+    if (has.Contains(member)) return member;
   for (const Member member : had.list())
     if (members.stays[member]) return member;
   return had.list().front();
 }
 
-// Collects transfers arc by arc, going backwards, and joins each to the one it
-// continues.
+// Collects transfers in descending token order and merges adjacent ones.
 class TransferLog {
  public:
   explicit TransferLog(size_t member_count) : latest_to_(member_count, kNone) {}
@@ -187,8 +187,7 @@ class TransferLog {
     transfers_.push_back({arc, from, to});
   }
 
-  // The circle is closed at `last`: what ends there continues what came last,
-  // across zero.
+  // Merges the transfers that meet at `last`, where the scan began and ended.
   void Close(Token last) {
     size_t kept = 0;
     for (const Transfer& t : transfers_) {
@@ -205,8 +204,8 @@ class TransferLog {
     transfers_.resize(kept);
   }
 
-  // In token order, by name.
-  std::vector<RangeTransfer> Named(
+  // Returns the transfers in token order, with ids instead of indices.
+  std::vector<RangeTransfer> Finish(
       const std::vector<const std::string*>& ids) && {
     std::sort(transfers_.begin(), transfers_.end(),
               [](const Transfer& a, const Transfer& b) {
@@ -228,7 +227,7 @@ class TransferLog {
   };
   static constexpr size_t kNone = ~size_t{0};
   std::vector<Transfer> transfers_;
-  std::vector<size_t> latest_to_;  // By Member: its last transfer's place.
+  std::vector<size_t> latest_to_;  // By Member: index of its last transfer.
 };
 
 }  // namespace
@@ -256,25 +255,25 @@ std::vector<RangeTransfer> Diff(const HashRing& before, const HashRing& after,
                    "Diff requires rings of equal placement and secret");
   if (replicas == 0) return {};
 
-  const BothMemberships members(b.nodes, a.nodes);
+  const MemberUnion members(b.nodes, a.nodes);
   const size_t count = members.ids.size();
-  PreferenceListAt had(b, members.of_before, count, replicas, policy);
-  PreferenceListAt has(a, members.of_after, count, replicas, policy);
+  PreferenceListCursor had(b, members.of_before, count, replicas, policy);
+  PreferenceListCursor has(a, members.of_after, count, replicas, policy);
   TransferLog log(count);
   const Token last = std::max(b.vnodes.token(b.vnodes.size() - 1),
                               a.vnodes.token(a.vnodes.size() - 1));
   for (std::optional<Token> through = last; through.has_value();) {
-    had.PassTo(*through);
-    has.PassTo(*through);
+    had.MoveTo(*through);
+    has.MoveTo(*through);
     const std::optional<Token> next = std::max(had.Next(), has.Next());
     const TokenRange arc = {next.value_or(last), *through};
     const Member source = SourceOf(had, has, members);
     for (const Member member : has.list())
-      if (!had.Lists(member)) log.Add(arc, source, member);
+      if (!had.Contains(member)) log.Add(arc, source, member);
     through = next;
   }
   log.Close(last);
-  return std::move(log).Named(members.ids);
+  return std::move(log).Finish(members.ids);
 }
 
 }  // namespace v0_1

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a ring is filled: with members, or as another one with a few changes.
+// Fills a Rep, either from scratch or by patching a copy of another ring.
 //
 //   fresh   members --> nodes, zones, points --(sort)--> vnodes
-//   change  base + changes --> the same, by copying what is as it was; in the
+//   change  base + changes --> the same, copying the unchanged parts into the
 //           memory of a retired ring, if there is one
 
 #include "src/ring/ring_rep.h"
@@ -19,10 +19,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/ring/foreign.h"
+#include "src/ring/compatible_placement.h"
 #include "src/ring/members.h"
 #include "src/ring/point.h"
-#include "src/ring/spares.h"
+#include "src/ring/rep_pool.h"
 #include "src/ring/token.h"
 #include "src/ring/vnodes.h"
 #include "src/ring/vnodes_build.h"
@@ -38,8 +38,8 @@ using internal::Point;
 
 std::shared_ptr<HashRing::Rep> HashRing::Rep::Share(std::unique_ptr<Rep> rep) {
   const auto retire = [](Rep* retired) {
-    const auto kept_in = std::move(retired->spares);
-    kept_in->Put(std::unique_ptr<Rep>(retired));
+    const auto target = std::move(retired->pool);
+    target->Put(std::unique_ptr<Rep>(retired));
   };
   return {rep.release(), retire};
 }
@@ -49,16 +49,16 @@ std::shared_ptr<HashRing::Rep> HashRing::Rep::New(
   auto rep = std::make_unique<Rep>();
   rep->options = options;
   rep->hash = internal::TokenHash(options.secret);
-  rep->spares = std::make_shared<internal::Spares<Rep>>();
+  rep->pool = std::make_shared<internal::RepPool<Rep>>();
   return Share(std::move(rep));
 }
 
 std::shared_ptr<HashRing::Rep> HashRing::Rep::NewFrom(const Rep& base) {
-  std::unique_ptr<Rep> rep = base.spares->Take();
+  std::unique_ptr<Rep> rep = base.pool->Take();
   if (rep == nullptr) rep = std::make_unique<Rep>();
   rep->options = base.options;
   rep->hash = base.hash;
-  rep->spares = base.spares;
+  rep->pool = base.pool;
   return Share(std::move(rep));
 }
 
@@ -76,7 +76,7 @@ void HashRing::Rep::Fill(const Members& members, size_t count) {
   };
   vnodes.Build(nodes.size(), count, for_each_point);
   for (const RingNode& node : nodes) node_digests += DigestOf(node);
-  TakeFingerprint();
+  ComputeFingerprint();
 }
 
 void HashRing::Rep::FillFrom(const Rep& base, const Members& members) {
@@ -89,13 +89,13 @@ void HashRing::Rep::FillFrom(const Rep& base, const Members& members) {
     if (change.before != nullptr) node_digests -= DigestOf(*change.before);
     if (change.after != nullptr) node_digests += DigestOf(*change.after);
   }
-  TakeFingerprint();
+  ComputeFingerprint();
 }
 
-absl::Status HashRing::Rep::FillForeign(const Members& members) {
+absl::Status HashRing::Rep::FillCompatible(const Members& members) {
   CopyNodes(members);
   const absl::StatusOr<std::vector<Point>> points =
-      internal::ForeignPoints(options, nodes);
+      internal::CompatiblePoints(options, nodes);
   if (!points.ok()) return points.status();
   unplaced.assign(nodes.size(), true);
   for (const Point& point : *points) unplaced[point.owner] = false;
@@ -104,14 +104,14 @@ absl::Status HashRing::Rep::FillForeign(const Members& members) {
   NumberZones();
   vnodes.Build(nodes.size(), *points);
   for (NodeIndex node = 0; node < nodes.size(); ++node)
-    node_digests += ForeignDigestOf(node);
-  TakeFingerprint();
+    node_digests += CompatibleDigestOf(node);
+  ComputeFingerprint();
   return absl::OkStatus();
 }
 
-// A heavier node keeps the points that it had when it was lighter. Shifts
-// apply one after the other: as the changes ascend, each finds the owners that
-// it is about where the ones before have put them.
+// A change of weight only extends or truncates the node's sequence of points.
+// Shifts use index_after because they apply in ascending order: each one sees
+// the owners as the earlier shifts left them.
 internal::VnodeChange HashRing::Rep::ChangeOf(const Members& members) const {
   internal::VnodeChange all;
   const auto end_of = [this](const RingNode* node) {
@@ -176,8 +176,7 @@ void HashRing::Rep::NumberZonesFrom(const Rep& base, const Members& members) {
   CountZones();
 }
 
-// The number of a node that has one already and is in the zone; else one that
-// no node has.
+// Returns the number of the node's zone, or an unused number for a new zone.
 uint32_t HashRing::Rep::ZoneNumberOf(const RingNode& node) const {
   for (size_t i = 0; i < nodes.size(); ++i)
     if (zone_of[i] != Members::kNone && nodes[i].zone == node.zone)
@@ -196,21 +195,22 @@ void HashRing::Rep::CountZones() {
     zones_deeper_than[depth - 1] += zones_deeper_than[depth];
 }
 
-// A sum of one digest per node, so that a change of one node is a change of one
-// term. The first word tells what is digested: a node, the ring (1: the
-// format), a node whose place counts, or the limits of kEnvoy.
+// The fingerprint sums one digest per node, so changing a node changes one
+// term. The first word tags the digest: 0 for a kTrivet node, 1 for the ring
+// (the format version), 2 for a node of a compatible placement, and 3 for
+// kEnvoy's ring sizes.
 uint64_t HashRing::Rep::DigestOf(const RingNode& node) const {
   const NodePoints points = hash.OfNode(node.id);
   return hash.OfWords(
       {0, points.start, points.stride, node.weight, hash.OfKey(node.zone)});
 }
 
-uint64_t HashRing::Rep::ForeignDigestOf(NodeIndex node) const {
+uint64_t HashRing::Rep::CompatibleDigestOf(NodeIndex node) const {
   const auto& [id, weight, zone] = nodes[node];
   return hash.OfWords({2, hash.OfKey(id), node, weight, hash.OfKey(zone)});
 }
 
-void HashRing::Rep::TakeFingerprint() {
+void HashRing::Rep::ComputeFingerprint() {
   if (options.placement == Placement::kEnvoy)
     node_digests +=
         hash.OfWords({3, options.ring_size_min, options.ring_size_max, 0, 0});

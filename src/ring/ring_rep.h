@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HashRing::Rep: what a built ring is made of. Written once by
-// HashRing::Builder::Build, then only read.
+// HashRing::Rep holds a ring's data. HashRing::Builder::Build writes it once,
+// and it is read-only after that.
 //
 //   vnodes   points in order, each with its owner, a NodeIndex: vnodes.h
 //                                            |
@@ -18,9 +18,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "src/ring/foreign.h"
+#include "src/ring/compatible_placement.h"
 #include "src/ring/members.h"
-#include "src/ring/spares.h"
+#include "src/ring/rep_pool.h"
 #include "src/ring/token.h"
 #include "src/ring/vnodes.h"
 #include "trivet/ring/hash_ring.h"
@@ -30,26 +30,25 @@ namespace trivet {
 inline namespace v0_1 {
 
 struct HashRing::Rep {
-  // An empty one, for the members of a ring that was built from nothing, or
-  // from `base`, where it may have memory of a retired ring. To be filled by
-  // one of the next three, once.
+  // Return an unfilled Rep. NewFrom takes the options of `base` and may reuse
+  // the memory of a retired ring. Call exactly one Fill method on the result.
   static std::shared_ptr<Rep> New(const HashRingOptions& options);
   static std::shared_ptr<Rep> NewFrom(const Rep& base);
 
-  // Fills it: with members, who have `count` points together; with members
-  // that differ a little from those of `base`; or with members whose points are
-  // as another program places them, if it can.
+  // Fill builds a kTrivet ring of `count` points from scratch. FillFrom patches
+  // a copy of `base`. FillCompatible builds a ring with any other placement,
+  // and fails if that placement rejects the options or members.
   void Fill(const internal::Members& members, size_t count);
   void FillFrom(const Rep& base, const internal::Members& members);
-  absl::Status FillForeign(const internal::Members& members);
+  absl::Status FillCompatible(const internal::Members& members);
 
   Token TokenOf(std::string_view key) const {
     return options.placement == Placement::kTrivet
                ? hash.OfKey(key)
-               : internal::ForeignTokenOf(options.placement, key);
+               : internal::CompatibleTokenOf(options.placement, key);
   }
 
-  // False: a foreign placement gave the node no point, so that no key is its.
+  // Returns whether the node has points. With kTrivet, every node does.
   bool IsPlaced(NodeIndex node) const {
     return unplaced.empty() || !unplaced[node];
   }
@@ -63,20 +62,19 @@ struct HashRing::Rep {
   internal::TokenHash hash;
   std::vector<RingNode> nodes;
   std::vector<bool> unplaced;  // By node; empty if every node has points.
-  size_t placed_count = 0;     // How many nodes have.
+  size_t placed_count = 0;     // The number of nodes that have points.
 
-  // Zones as numbers, by node; nodes by zone; and, for every depth 0, 1, 2...,
-  // how many zones have more than that many nodes. Nodes without points count
-  // as little as those that do not exist.
+  // Each node's zone number; each zone's node count; and for each d, the number
+  // of zones with more than d nodes. Nodes without points are not counted.
   std::vector<uint32_t> zone_of;
   std::vector<uint32_t> zone_sizes;
   std::vector<uint32_t> zones_deeper_than;
 
-  uint64_t node_digests = 0;  // The sum of all nodes'.
+  uint64_t node_digests = 0;  // The sum over all nodes.
   uint64_t fingerprint = 0;
 
-  // Where this goes when the last copy of the ring does.
-  std::shared_ptr<internal::Spares<Rep>> spares;
+  // Receives this Rep when the last copy of the ring is destroyed.
+  std::shared_ptr<internal::RepPool<Rep>> pool;
 
  private:
   static std::shared_ptr<Rep> Share(std::unique_ptr<Rep> rep);
@@ -87,13 +85,14 @@ struct HashRing::Rep {
   void CountZones();
   internal::VnodeChange ChangeOf(const internal::Members& members) const;
   uint64_t DigestOf(const RingNode& node) const;
-  uint64_t ForeignDigestOf(NodeIndex node) const;
-  void TakeFingerprint();
+  uint64_t CompatibleDigestOf(NodeIndex node) const;
+  void ComputeFingerprint();
 };
 
 namespace internal {
 
-// The door for the rest of this room, and for tests of rings that no ids give.
+// Gives the rest of this module access to Rep. Tests use it to build rings with
+// chosen points.
 struct RingAccess {
   using Rep = HashRing::Rep;
   static const Rep& Of(const HashRing& ring) { return *ring.rep_; }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Copying a shared_ptr while another thread replaces it needs a second count:
-// who is about to copy must be counted before it knows what it copies. Here the
-// place of the current ring and the number of those who came for it are one
-// word, so both are had in one step:
+// SharedRing uses split reference counting. Copying a shared_ptr while another
+// thread replaces it is a race, so a reader must register before it copies. The
+// current slot and its count of arrived readers share one atomic word, so one
+// fetch_add registers the reader and returns the slot:
 //
 //   head    [ slot: 6 bits | arrivals: 58 bits ]
 //   slot 3    ring, unsettled = arrivals, once known, less departures
@@ -11,8 +11,9 @@
 //   reader   head += 1;  copy the ring;  unsettled -= 1
 //   writer   head := (another slot, 0);  unsettled += arrivals of the old one
 //
-// Whoever brings `unsettled` to zero empties the slot: a reader can only after
-// the writer has added the arrivals, of which its own is one.
+// The thread that brings `unsettled` to zero frees the slot. Readers only make
+// it negative until the writer adds the arrivals, so the slot cannot be freed
+// early. tests/models/shared_ring.pml checks this protocol.
 
 #include "trivet/ring/shared_ring.h"
 
@@ -32,8 +33,8 @@
 #include "absl/synchronization/mutex.h"
 #include "src/internal/invariant.h"
 #include "src/internal/mutex_lock.h"
+#include "src/ring/rep_pool.h"
 #include "src/ring/ring_rep.h"
-#include "src/ring/spares.h"
 #include "trivet/ring/hash_ring.h"
 
 namespace trivet {
@@ -41,14 +42,14 @@ inline namespace v0_1 {
 
 class SharedRing::Impl {
  public:
-  using Spares = internal::Spares<internal::RingAccess::Rep>;
+  using RepPool = internal::RepPool<internal::RingAccess::Rep>;
 
   explicit Impl(const HashRing& ring)
-      : spares_(internal::RingAccess::Of(ring).spares) {
-    spares_->Open();
+      : pool_(internal::RingAccess::Of(ring).pool) {
+    pool_->Open();
     slots_[0].Put(ring);
   }
-  ~Impl() { spares_->Close(); }
+  ~Impl() { pool_->Close(); }
 
   const std::atomic<uint64_t>& version() const { return version_; }
 
@@ -66,7 +67,7 @@ class SharedRing::Impl {
     Slot& retired = slots_[current_];
     absl::StatusOr<HashRing> ring = change(retired.Get());
     if (!ring.ok()) return ring.status();
-    Adopt(internal::RingAccess::Of(*ring).spares);
+    SwitchPool(internal::RingAccess::Of(*ring).pool);
     current_ = FreeSlot();
     slots_[current_].Put(*ring);
     const uint64_t head = head_.exchange(uint64_t{current_} << kArrivalBits,
@@ -91,7 +92,7 @@ class SharedRing::Impl {
       TRIVET_INVARIANT(ring.has_value(), "a slot that is in use has a ring");
       return *ring;
     }
-    // Who brings the count to zero empties the slot.
+    // Adds `change` to the count, and frees the slot if the result is zero.
     void Settle(int64_t change) {
       if (unsettled.fetch_add(change, std::memory_order_acq_rel) == -change) {
         ring.reset();
@@ -104,17 +105,18 @@ class SharedRing::Impl {
     std::atomic<bool> free{true};
   };
 
-  // Has the memory of the rings to come kept where they will look for it.
-  void Adopt(const std::shared_ptr<Spares>& spares)
+  // A ring built from scratch has its own pool. Opens that pool instead of the
+  // old one, so that later updates can reuse memory.
+  void SwitchPool(const std::shared_ptr<RepPool>& pool)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    if (spares == spares_) return;
-    spares->Open();
-    spares_->Close();
-    spares_ = spares;
+    if (pool == pool_) return;
+    pool->Open();
+    pool_->Close();
+    pool_ = pool;
   }
 
-  // If none is free, 63 readers were stopped between their two steps, each at
-  // another ring. Only then a writer waits, for one of them to go on.
+  // The writer waits only if 63 readers are suspended inside Load, each on a
+  // different retired slot.
   size_t FreeSlot() const {
     while (true) {
       for (size_t i = 0; i < kSlots; ++i) {
@@ -124,13 +126,14 @@ class SharedRing::Impl {
     }
   }
 
-  // Readers write the one and, far more often, read the other.
+  // Separate cache lines: readers write head_, but read version_ far more
+  // often.
   alignas(ABSL_CACHELINE_SIZE) std::atomic<uint64_t> head_{0};
   alignas(ABSL_CACHELINE_SIZE) std::atomic<uint64_t> version_{0};
 
   alignas(ABSL_CACHELINE_SIZE) absl::Mutex mu_;
   size_t current_ ABSL_GUARDED_BY(mu_) = 0;
-  std::shared_ptr<Spares> spares_ ABSL_GUARDED_BY(mu_);
+  std::shared_ptr<RepPool> pool_ ABSL_GUARDED_BY(mu_);
   std::array<Slot, kSlots> slots_;
 };
 

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How bytes become tokens: the whole of Placement::kTrivet's format.
+// The hash functions of Placement::kTrivet.
 //
 //   key token   = XXH3-64(key)
 //   point i     = Mix(start + i x stride),  i = 0, 1, 2, ...
 //                 where start is the high half of XXH3-128(id) and stride the
 //                 low half, made odd
 //
-// A secret changes the key of both hashes and nothing else. What these lines
-// say is a wire format, pinned by tests/golden/placement_v1.tsv.
+// A secret changes only the key of the two hashes. These formulas are a stable
+// format, pinned by tests/golden/placement_v1.tsv.
 
 #ifndef TRIVET_SRC_RING_TOKEN_H_
 #define TRIVET_SRC_RING_TOKEN_H_
@@ -19,8 +19,8 @@
 
 #include "trivet/ring/placement.h"
 
-// xxHash as static functions: whoever links trivet needs no libxxhash, and
-// cannot meet another version of it.
+// Compiles xxHash as static functions. Users then need no libxxhash, and
+// another version of it in their program cannot conflict.
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -28,7 +28,7 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// A bijection whose output looks random even when its input counts: the
+// A bijection that maps sequential inputs to random-looking outputs: the
 // finaliser of SplitMix64 (Steele, Lea, Flood: "Fast Splittable Pseudorandom
 // Number Generators", OOPSLA 2014; constants by Stafford).
 constexpr uint64_t Mix(uint64_t x) {
@@ -37,9 +37,9 @@ constexpr uint64_t Mix(uint64_t x) {
   return x ^ (x >> 31);
 }
 
-// The endless sequence of one node's points. A node of weight w takes the first
-// w x vnodes_per_weight of them. `stride` is odd and Mix a bijection, so a node
-// never meets its own points again.
+// The sequence of one node's points. A node of weight w uses the first w x
+// vnodes_per_weight. They are distinct because `stride` is odd and Mix is a
+// bijection.
 struct NodePoints {
   uint64_t start;
   uint64_t stride;
@@ -47,11 +47,10 @@ struct NodePoints {
   Token At(uint64_t i) const { return Mix(start + i * stride); }
 };
 
-// XXH3 under one secret. Reads and gives numbers in little-endian order on
-// every machine.
+// XXH3 keyed with a secret. Results do not depend on the machine's byte order.
 class TokenHash {
  public:
-  // An empty secret is XXH3 as everybody knows it.
+  // An empty secret selects standard, unkeyed XXH3.
   explicit TokenHash(std::string_view secret = {});
 
   // Inline, because a call would cost as much as half a lookup.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Vnodes: the points of a ring in order, and which of them owns a token.
+// Vnodes stores a ring's points in order and finds the owner of a token.
 //
 //   exact   tokens  09..  1f..  1f..  52.. | 7a..  80..  ...     ascending
 //           owners     2     0     1     2 |    1     0  ...     likewise where
@@ -9,13 +9,13 @@
 //           firsts  0                        4           ...     a line's first
 //                                                                vnode
 //
-// Nearly every lookup reads one line and nothing else. Where a line leaves the
-// answer open, the points of that line are searched by their whole tokens: a
-// few, unless somebody has chosen ids to crowd them. Slower then, never wrong.
+// Nearly every lookup reads only one line. If the line is ambiguous, a binary
+// search compares the full tokens of its points. Ids chosen to crowd one line
+// make that search slower, but never wrong.
 //
-// A walk reads on from there, slot by slot and line by line.
+// A walk continues from that slot through the following slots and lines.
 //
-// vnodes_build.h says how a table is made.
+// vnodes_build.h builds the tables.
 
 #ifndef TRIVET_SRC_RING_VNODES_H_
 #define TRIVET_SRC_RING_VNODES_H_
@@ -38,23 +38,23 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// Where a walk stands: a slot of a line, or, past the last slot, a point of the
-// line that found none.
+// The position of a walk. A slot >= Line::kSlots refers to a point that did not
+// fit on its line and is only in the exact arrays.
 struct Position {
   uint32_t line;
   uint32_t slot;
 };
 
-// One difference between the owners of two tables: `by` is added to every owner
-// that is `from` or more, modulo 2^32. Differences apply one after the other.
+// Renumbers owners after a node is added or removed: adds `by`, modulo 2^32, to
+// every owner >= `from`. Shifts apply in sequence.
 struct OwnerShift {
   NodeIndex from;
   NodeIndex by;
 };
 
-// What turns one table into another. Shifts keep the order of the owners that
-// stay; points ascend, with their owners as they are in their own table, none
-// twice.
+// The difference between two tables. The shifts preserve the order of the
+// remaining owners. Both lists of points are sorted and free of duplicates.
+// `removed` uses the old table's owner numbers, and `added` the new table's.
 struct VnodeChange {
   std::vector<OwnerShift> shifts;
   std::vector<Point> removed;
@@ -64,57 +64,57 @@ struct VnodeChange {
 template <typename Owner>
 class VnodeTable {
  public:
-  // From points in any order: `for_each_point(visit)` calls visit(token, owner)
-  // for `count` points, at least one, and the same ones each time.
+  // Builds the table from unsorted points. `for_each_point(visit)` must call
+  // visit(token, owner) for the same `count` points each time; count >= 1.
   //
-  // Points are uniform, so one distribution pass leaves few to a line, and a
-  // sort of each line ends the work: O(count log count) at worst.
+  // This is a bucket sort with one bucket per line. It takes linear time for
+  // uniform points, and O(count log count) at worst.
   template <typename ForEachPoint>
   void Build(size_t count, ForEachPoint for_each_point);
 
-  // From points that ascend, at least one.
+  // Builds the table from sorted points. REQUIRES: `points` is not empty.
   void Build(const std::vector<Point>& points);
 
-  // `base` with a change, of which some points are left. One copy of `base`,
-  // and some work for each point of the change. Memory that this table has is
-  // used again.
+  // Makes this table a copy of `base` with `change` applied, reusing this
+  // table's memory. Costs one copy plus some work per changed point.
+  // REQUIRES: at least one point remains.
   void Patch(const VnodeTable& base, const VnodeChange& change);
 
   size_t size() const { return tokens_.size(); }
   Token token(size_t vnode) const { return tokens_[vnode]; }
   NodeIndex owner(size_t vnode) const { return owners_[vnode]; }
 
-  // The owner of the first vnode at or after `token`, past the last one of the
-  // first of all.
+  // Returns the owner of the first vnode at or after `token`, wrapping around.
   NodeIndex OwnerAt(Token token) const {
     NodeIndex found = 0;
     if (ABSL_PREDICT_TRUE(TryOwnerAt(token, &found))) return found;
-    return owners_[Wrapped(Search(PlaceOf(token).line, token))];
+    return owners_[Wrapped(Search(Locate(token).line, token))];
   }
 
   // Like OwnerAt, but reads one line only. Returns false if that is not enough.
   bool TryOwnerAt(Token token, NodeIndex* found) const {
-    const Place place = PlaceOf(token);
-    const Line<Owner>& line = lines_[place.line];
-    const size_t slot = SlotOf(line, place.suffix);
-    if (ABSL_PREDICT_FALSE(IsOpen(line, slot, place.suffix))) return false;
+    const Location location = Locate(token);
+    const Line<Owner>& line = lines_[location.line];
+    const size_t slot = SlotOf(line, location.suffix);
+    if (ABSL_PREDICT_FALSE(IsAmbiguous(line, slot, location.suffix)))
+      return false;
     *found = line.owners[slot];
     return true;
   }
 
-  // The same vnode as a position, the next one clockwise, and a position's
-  // owner. Free slots are positions too, so that on its way round a walk may
-  // meet the owner of a point twice in a row.
+  // At returns the position of the vnode that owns `token`, and After the next
+  // position clockwise. A position may be a free slot, which repeats the next
+  // point's owner, so a walk may see that owner twice in a row.
   Position At(Token token) const {
-    const Place place = PlaceOf(token);
-    const Line<Owner>& line = lines_[place.line];
-    size_t slot = SlotOf(line, place.suffix);
-    if (ABSL_PREDICT_FALSE(IsOpen(line, slot, place.suffix))) {
-      const size_t vnode = Search(place.line, token);
-      if (vnode == firsts_[place.line + 1]) return LineAfter(place.line);
-      slot = vnode - firsts_[place.line];
+    const Location location = Locate(token);
+    const Line<Owner>& line = lines_[location.line];
+    size_t slot = SlotOf(line, location.suffix);
+    if (ABSL_PREDICT_FALSE(IsAmbiguous(line, slot, location.suffix))) {
+      const size_t vnode = Search(location.line, token);
+      if (vnode == firsts_[location.line + 1]) return LineAfter(location.line);
+      slot = vnode - firsts_[location.line];
     }
-    return {static_cast<uint32_t>(place.line), static_cast<uint32_t>(slot)};
+    return {static_cast<uint32_t>(location.line), static_cast<uint32_t>(slot)};
   }
 
   Position After(Position at) const {
@@ -132,28 +132,29 @@ class VnodeTable {
                : owners_[firsts_[at.line] + at.slot];
   }
 
-  // Starts to fetch what OwnerAt will read.
+  // Prefetches the line that OwnerAt(token) reads.
   void Prefetch(Token token) const {
-    __builtin_prefetch(&lines_[PlaceOf(token).line]);
+    __builtin_prefetch(&lines_[Locate(token).line]);
   }
 
  private:
-  // Points on a line on average. Of uniform points a line of 16 that has 10 on
-  // average leaves 0.6 % of all lookups open, and takes 6.4 bytes a point. With
-  // fewer points a line, fewer lookups are open and all touch more memory.
+  // The average number of points per line. With 10 points in 16 slots, 0.6 % of
+  // lookups are ambiguous and the lines take 6.4 bytes per point. A lower fill
+  // means fewer ambiguous lookups, but a larger table.
   static constexpr size_t kFill = Line<Owner>::kSlots * 5 / 8;
 
-  struct Place {
+  struct Location {
     size_t line;
     uint16_t suffix;
   };
-  Place PlaceOf(Token token) const {
+  Location Locate(Token token) const {
     const absl::uint128 product = absl::uint128(token) * lines_.size();
     return {static_cast<size_t>(absl::Uint128High64(product)),
             static_cast<uint16_t>(absl::Uint128Low64(product) >> 48)};
   }
 
-  static bool IsOpen(const Line<Owner>& line, size_t slot, uint16_t suffix) {
+  static bool IsAmbiguous(const Line<Owner>& line, size_t slot,
+                          uint16_t suffix) {
     return slot == Line<Owner>::kSlots || line.suffixes[slot] == suffix;
   }
 
@@ -161,8 +162,8 @@ class VnodeTable {
     return {static_cast<uint32_t>(line + 1 == lines_.size() ? 0 : line + 1), 0};
   }
 
-  // The first vnode of `line`, or else of a later one, at or after `token`;
-  // size() if there is none.
+  // Returns the first vnode at or after `token`, or size() if there is none.
+  // REQUIRES: `token` maps to `line`.
   size_t Search(size_t line, Token token) const;
 
   size_t Wrapped(size_t vnode) const { return vnode == size() ? 0 : vnode; }
@@ -170,17 +171,17 @@ class VnodeTable {
   // Steps of Build and Patch; vnodes_build.h.
   struct Edit;
   std::vector<Edit> EditsOf(const VnodeChange& change) const;
-  size_t PlaceFor(const Point& added,
-                  const std::vector<OwnerShift>& shifts) const;
+  size_t InsertionIndex(const Point& added,
+                        const std::vector<OwnerShift>& shifts) const;
   void PatchPoints(const VnodeTable& base, const std::vector<Edit>& edits,
                    const std::vector<OwnerShift>& shifts);
   void PatchFirsts(const VnodeTable& base, const std::vector<Edit>& edits);
   void PatchLines(const VnodeTable& base, const std::vector<Edit>& edits,
                   const std::vector<OwnerShift>& shifts);
   bool IsWellFilled(size_t count) const;
-  void CutLines();
+  void RebuildLines();
   void FillLine(size_t line);
-  void TellBefore(size_t line);
+  void FillFreeSlotsBefore(size_t line);
 
   std::vector<Line<Owner>, HugePageAllocator<Line<Owner>>> lines_;
   std::vector<uint32_t> firsts_;  // One more than there are lines.
@@ -188,54 +189,55 @@ class VnodeTable {
   std::vector<Owner> owners_;
 };
 
-// The table whose owners are as narrow as they can be.
+// A VnodeTable with 16-bit owners if the node count allows, else 32-bit owners.
 class Vnodes {
  public:
-  // A narrow owner is any 16-bit number.
   static constexpr size_t kNarrowNodesMax =
       size_t{std::numeric_limits<uint16_t>::max()} + 1;
 
-  // Of owners 0 .. nodes - 1; see VnodeTable::Build.
+  // See VnodeTable::Build. Owners must be less than `nodes`.
   template <typename ForEachPoint>
   void Build(size_t nodes, size_t count, ForEachPoint for_each_point);
   void Build(size_t nodes, const std::vector<Point>& points);
 
-  // See VnodeTable::Patch. REQUIRES: `base` has owners as wide as `nodes` need.
+  // See VnodeTable::Patch. REQUIRES: the new owners fit the width of `base`.
   void Patch(const Vnodes& base, const VnodeChange& change);
 
   static bool IsWide(size_t nodes) { return nodes > kNarrowNodesMax; }
   bool is_wide() const { return wide_; }
 
-  size_t size() const { return wide_ ? of_many_.size() : of_few_.size(); }
+  size_t size() const {
+    return wide_ ? wide_table_.size() : narrow_table_.size();
+  }
   Token token(size_t vnode) const {
-    return wide_ ? of_many_.token(vnode) : of_few_.token(vnode);
+    return wide_ ? wide_table_.token(vnode) : narrow_table_.token(vnode);
   }
   NodeIndex owner(size_t vnode) const {
-    return wide_ ? of_many_.owner(vnode) : of_few_.owner(vnode);
+    return wide_ ? wide_table_.owner(vnode) : narrow_table_.owner(vnode);
   }
   NodeIndex OwnerAt(Token token) const {
-    return wide_ ? of_many_.OwnerAt(token) : of_few_.OwnerAt(token);
+    return wide_ ? wide_table_.OwnerAt(token) : narrow_table_.OwnerAt(token);
   }
   bool TryOwnerAt(Token token, NodeIndex* found) const {
-    return ABSL_PREDICT_TRUE(!wide_) && of_few_.TryOwnerAt(token, found);
+    return ABSL_PREDICT_TRUE(!wide_) && narrow_table_.TryOwnerAt(token, found);
   }
   Position At(Token token) const {
-    return wide_ ? of_many_.At(token) : of_few_.At(token);
+    return wide_ ? wide_table_.At(token) : narrow_table_.At(token);
   }
   Position After(Position at) const {
-    return wide_ ? of_many_.After(at) : of_few_.After(at);
+    return wide_ ? wide_table_.After(at) : narrow_table_.After(at);
   }
   NodeIndex OwnerAt(Position at) const {
-    return wide_ ? of_many_.OwnerAt(at) : of_few_.OwnerAt(at);
+    return wide_ ? wide_table_.OwnerAt(at) : narrow_table_.OwnerAt(at);
   }
   void Prefetch(Token token) const {
-    return wide_ ? of_many_.Prefetch(token) : of_few_.Prefetch(token);
+    return wide_ ? wide_table_.Prefetch(token) : narrow_table_.Prefetch(token);
   }
 
  private:
   bool wide_ = false;
-  VnodeTable<uint16_t> of_few_;  // One of the two is empty.
-  VnodeTable<uint32_t> of_many_;
+  VnodeTable<uint16_t> narrow_table_;  // One of the two is empty.
+  VnodeTable<uint32_t> wide_table_;
 };
 
 template <typename Owner>

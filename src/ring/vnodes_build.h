@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a table of vnodes is made: from points in any order, or from another
-// table and what is different in this one.
+// Builds a VnodeTable from unsorted points, or by patching a copy of another
+// table.
 //
 //   base   tokens  09..  1f..  1f..  52.. | 7a..  80..          one copy, in
 //                   |     |  x removed |    |  |    \           runs between
 //   this   tokens  09..  1f..  52.. | 7a..  7c..  80..          the changes
 //                                           `- added
 //
-// A line depends on the points that it has and on the owner of the next point
-// after them, which is what the next line's first slot says, whether that line
-// has points or not. So only lines with a change are filled anew, and those
-// before them whose next point it was.
+// A line depends only on its own points and on the owner of the next point.
+// That owner is in the first slot of the next line, even if that line is empty.
+// A patch therefore refills only the changed lines and the free slots before
+// them.
 
 #ifndef TRIVET_SRC_RING_VNODES_BUILD_H_
 #define TRIVET_SRC_RING_VNODES_BUILD_H_
@@ -35,7 +35,7 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// An owner after a shift. Without a branch, so that compilers do eight at once.
+// Applies a shift to an owner. Branch-free, so that compilers vectorize it.
 template <typename Owner>
 class Shifted {
  public:
@@ -55,14 +55,14 @@ class Shifted {
   Owner by_;
 };
 
-// The first of a list is done while copying, the others in place: there is
-// seldom more than one.
+// The first shift is applied while copying. Further shifts are rare, and are
+// applied in place.
 inline OwnerShift FirstOf(const std::vector<OwnerShift>& shifts) {
   return shifts.empty() ? OwnerShift{0, 0} : shifts.front();
 }
 
-// Copies lines while shifting their owners. Written so that g++ 12 takes eight
-// owners at a time; most other ways to say it cost twice as much or more.
+// Copies lines while shifting their owners. g++ 12 vectorizes this form to
+// eight owners at a time; most other forms take at least twice as long.
 template <typename Owner>
 void CopyShifted(const Line<Owner>* __restrict from, size_t count,
                  OwnerShift shift, Line<Owner>* __restrict to) {
@@ -74,9 +74,9 @@ void CopyShifted(const Line<Owner>* __restrict from, size_t count,
   }
 }
 
-// Gives `all` a size, for values that will all be overwritten: in the memory
-// that it has, if that fits, else in new memory with a little to spare for the
-// next time.
+// Resizes a vector that the caller will overwrite completely. Reuses its memory
+// if the capacity is about right. Otherwise allocates with some headroom for
+// the next change.
 template <typename Vector>
 void Resize(Vector* all, size_t size) {
   if (all->capacity() < size || all->capacity() > size + size / 4) {
@@ -91,15 +91,15 @@ template <typename ForEachPoint>
 void VnodeTable<Owner>::Build(size_t count, ForEachPoint for_each_point) {
   lines_.resize(count / kFill + 1);
 
-  // Where the points of each line begin; the scatter makes of it where they
-  // end, which is where the next line's begin.
+  // Counting sort. The scatter advances each line's start to its end, so the
+  // offsets are shifted back by one line afterwards.
   firsts_.assign(lines_.size() + 1, 0);
   for_each_point(
-      [&](Token token, NodeIndex) { ++firsts_[PlaceOf(token).line + 1]; });
+      [&](Token token, NodeIndex) { ++firsts_[Locate(token).line + 1]; });
   std::partial_sum(firsts_.begin(), firsts_.end(), firsts_.begin());
   std::vector<Point> points(count);
   for_each_point([&](Token token, NodeIndex owner) {
-    points[firsts_[PlaceOf(token).line]++] = {token, owner};
+    points[firsts_[Locate(token).line]++] = {token, owner};
   });
   std::copy_backward(firsts_.begin(), firsts_.end() - 1, firsts_.end());
   firsts_.front() = 0;
@@ -124,11 +124,11 @@ void VnodeTable<Owner>::Build(const std::vector<Point>& points) {
     tokens_[v] = points[v].token;
     owners_[v] = static_cast<Owner>(points[v].owner);
   }
-  CutLines();
+  RebuildLines();
 }
 
-// Fills a line whose points are in place. REQUIRES: the line after it is
-// filled, if there is one.
+// Fills a line from the exact arrays.
+// REQUIRES: the next line, if there is one, is filled.
 template <typename Owner>
 void VnodeTable<Owner>::FillLine(size_t line) {
   const Owner next =
@@ -138,13 +138,13 @@ void VnodeTable<Owner>::FillLine(size_t line) {
     const bool taken = v < firsts_[line + 1];
     lines_[line].owners[slot] = taken ? owners_[v] : next;
     lines_[line].suffixes[slot] =
-        taken ? std::min<uint16_t>(PlaceOf(tokens_[v]).suffix, kFreeSuffix - 1)
+        taken ? std::min<uint16_t>(Locate(tokens_[v]).suffix, kFreeSuffix - 1)
               : kFreeSuffix;
   }
 }
 
-// One step from a table to the next: before the vnode `at` of the first one
-// comes `added`; or, where that is null, the vnode goes.
+// Inserts `added` before vnode `at` of the base table, or removes that vnode if
+// `added` is null.
 template <typename Owner>
 struct VnodeTable<Owner>::Edit {
   size_t at;
@@ -154,9 +154,9 @@ struct VnodeTable<Owner>::Edit {
 
 // The first vnode that comes after `added` once the owners are shifted.
 template <typename Owner>
-size_t VnodeTable<Owner>::PlaceFor(
+size_t VnodeTable<Owner>::InsertionIndex(
     const Point& added, const std::vector<OwnerShift>& shifts) const {
-  size_t v = Search(PlaceOf(added.token).line, added.token);
+  size_t v = Search(Locate(added.token).line, added.token);
   for (; v < size() && tokens_[v] == added.token; ++v) {
     Owner owner = owners_[v];
     for (const OwnerShift& shift : shifts) owner = Shifted<Owner>(shift)(owner);
@@ -171,20 +171,20 @@ std::vector<typename VnodeTable<Owner>::Edit> VnodeTable<Owner>::EditsOf(
   std::vector<Edit> removed;
   removed.reserve(change.removed.size());
   for (const auto& [token, owner] : change.removed) {
-    const size_t line = PlaceOf(token).line;
+    const size_t line = Locate(token).line;
     size_t v = Search(line, token);
     while (v < size() && tokens_[v] == token && owners_[v] != owner) ++v;
     TRIVET_INVARIANT(v < size() && tokens_[v] == token,
-                     "a point that is removed is there");
+                     "a removed point must be in the table");
     removed.push_back({v, line, nullptr});
   }
   std::vector<Edit> added;
   added.reserve(change.added.size());
   for (const Point& point : change.added)
-    added.push_back(
-        {PlaceFor(point, change.shifts), PlaceOf(point.token).line, &point});
+    added.push_back({InsertionIndex(point, change.shifts),
+                     Locate(point.token).line, &point});
 
-  // Of the same place, what is added there comes first: it goes before.
+  // At equal positions, an insertion must come before the removal.
   std::vector<Edit> all(removed.size() + added.size());
   std::merge(added.begin(), added.end(), removed.begin(), removed.end(),
              all.begin(),
@@ -201,7 +201,7 @@ void VnodeTable<Owner>::Patch(const VnodeTable& base,
   Resize(&tokens_, count);
   Resize(&owners_, count);
   PatchPoints(base, edits, change.shifts);
-  if (!base.IsWellFilled(count)) return CutLines();
+  if (!base.IsWellFilled(count)) return RebuildLines();
   Resize(&lines_, base.lines_.size());
   Resize(&firsts_, base.firsts_.size());
   PatchFirsts(base, edits);
@@ -242,14 +242,14 @@ void VnodeTable<Owner>::PatchPoints(const VnodeTable& base,
 template <typename Owner>
 void VnodeTable<Owner>::PatchFirsts(const VnodeTable& base,
                                     const std::vector<Edit>& edits) {
-  uint32_t more = 0;  // Points before a line than there were; may be negative.
+  uint32_t delta = 0;  // Points added minus points removed so far, mod 2^32.
   size_t line = 0;
   const auto copy_through = [&](size_t last) {
-    for (; line <= last; ++line) firsts_[line] = base.firsts_[line] + more;
+    for (; line <= last; ++line) firsts_[line] = base.firsts_[line] + delta;
   };
   for (const Edit& edit : edits) {
     copy_through(edit.line);
-    more += edit.added == nullptr ? ~uint32_t{0} : 1;
+    delta += edit.added == nullptr ? ~uint32_t{0} : 1;
   }
   copy_through(lines_.size());
 }
@@ -264,20 +264,20 @@ void VnodeTable<Owner>::PatchLines(const VnodeTable& base,
     for (Line<Owner>& line : lines_)
       std::transform(std::begin(line.owners), std::end(line.owners),
                      line.owners, Shifted<Owner>(shifts[i]));
-  size_t filled = lines_.size();  // As is what comes after it.
+  size_t filled = lines_.size();  // The line that was refilled last.
   for (auto edit = edits.rbegin(); edit != edits.rend(); ++edit) {
     if (edit->line == filled) continue;
     filled = edit->line;
     const Owner first = lines_[filled].owners[0];
     FillLine(filled);
-    if (lines_[filled].owners[0] != first) TellBefore(filled);
+    if (lines_[filled].owners[0] != first) FillFreeSlotsBefore(filled);
   }
 }
 
-// Puts the owner of the first point on or after `line` into the free slots
-// before that point. Before line 0 comes the last one.
+// Writes the owner of the first point on or after `line` into the free slots
+// before that point, wrapping from line 0 to the last line.
 template <typename Owner>
-void VnodeTable<Owner>::TellBefore(size_t line) {
+void VnodeTable<Owner>::FillFreeSlotsBefore(size_t line) {
   const Owner next = lines_[line].owners[0];
   size_t points;
   do {
@@ -288,23 +288,23 @@ void VnodeTable<Owner>::TellBefore(size_t line) {
   } while (points == 0);
 }
 
-// Whether as many points are to be on the lines as are: a twelfth more or less
-// is, with at most 7 bytes a point (11.7 with wide owners), and not many
-// more open lookups.
+// Returns whether `count` points can keep the current number of lines. Within a
+// twelfth of the ideal fill, lines take at most 7 bytes per point (11.7 with
+// wide owners), and ambiguous lookups stay rare.
 template <typename Owner>
 bool VnodeTable<Owner>::IsWellFilled(size_t count) const {
   const size_t ideal = lines_.size() * kFill;
   return ideal * 11 <= count * 12 && count * 12 <= ideal * 13;
 }
 
-// Puts points that are in order on as many lines as Build would.
+// Rebuilds all lines from the sorted points, with the ideal number of lines.
 template <typename Owner>
-void VnodeTable<Owner>::CutLines() {
+void VnodeTable<Owner>::RebuildLines() {
   Resize(&lines_, size() / kFill + 1);
   Resize(&firsts_, lines_.size() + 1);
   size_t line = 0;
   for (size_t v = 0; v < size(); ++v)
-    for (const size_t of = PlaceOf(tokens_[v]).line; line <= of; ++line)
+    for (const size_t of = Locate(tokens_[v]).line; line <= of; ++line)
       firsts_[line] = static_cast<uint32_t>(v);
   for (; line <= lines_.size(); ++line)
     firsts_[line] = static_cast<uint32_t>(size());
@@ -315,29 +315,29 @@ template <typename ForEachPoint>
 void Vnodes::Build(size_t nodes, size_t count, ForEachPoint for_each_point) {
   wide_ = IsWide(nodes);
   if (wide_) {
-    of_many_.Build(count, for_each_point);
+    wide_table_.Build(count, for_each_point);
   } else {
-    of_few_.Build(count, for_each_point);
+    narrow_table_.Build(count, for_each_point);
   }
 }
 
 inline void Vnodes::Build(size_t nodes, const std::vector<Point>& points) {
   wide_ = IsWide(nodes);
   if (wide_) {
-    of_many_.Build(points);
+    wide_table_.Build(points);
   } else {
-    of_few_.Build(points);
+    narrow_table_.Build(points);
   }
 }
 
 inline void Vnodes::Patch(const Vnodes& base, const VnodeChange& change) {
   wide_ = base.wide_;
   if (wide_) {
-    of_few_ = {};
-    of_many_.Patch(base.of_many_, change);
+    narrow_table_ = {};
+    wide_table_.Patch(base.wide_table_, change);
   } else {
-    of_many_ = {};
-    of_few_.Patch(base.of_few_, change);
+    wide_table_ = {};
+    narrow_table_.Patch(base.narrow_table_, change);
   }
 }
 

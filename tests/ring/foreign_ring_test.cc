@@ -299,7 +299,8 @@ TEST_P(RingForeignRing, WhatItCannotDoIsAnErrorOfBuild) {
   EXPECT_THAT(std::string(secret.message()), HasSubstr("secret has 1 bytes"));
   options_.secret.clear();
   const absl::Status none = HashRing::Builder(options_).Build().status();
-  EXPECT_EQ(std::string(none.message()), "nodes: there are 0; a ring needs 1");
+  EXPECT_EQ(std::string(none.message()),
+            "the ring has 0 nodes; add at least 1");
 }
 
 }  // namespace

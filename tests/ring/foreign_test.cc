@@ -3,8 +3,6 @@
 // The foreign placements against what the programs themselves answered, which
 // tests/golden has, and against a model in exact numbers.
 
-#include "src/ring/foreign.h"
-
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -22,6 +20,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/ring/compatible_placement.h"
 #include "src/ring/point.h"
 #include "tests/ring/foreign_model.h"
 #include "tests/ring/model.h"
@@ -32,8 +31,8 @@
 namespace trivet {
 namespace {
 
-using internal::ForeignPoints;
-using internal::ForeignTokenOf;
+using internal::CompatiblePoints;
+using internal::CompatibleTokenOf;
 using internal::Point;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
@@ -53,7 +52,7 @@ HashRingOptions Envoy(uint32_t ring_size_min, uint32_t ring_size_max) {
 
 std::vector<Point> MustPlace(const HashRingOptions& options,
                              const std::vector<RingNode>& nodes) {
-  absl::StatusOr<std::vector<Point>> points = ForeignPoints(options, nodes);
+  absl::StatusOr<std::vector<Point>> points = CompatiblePoints(options, nodes);
   EXPECT_TRUE(points.ok()) << points.status();
   return points.ok() ? *points : std::vector<Point>{{0, 0}};
 }
@@ -166,7 +165,7 @@ TEST_P(RingForeignProgram, HasTheSameRing) {
     }
     ASSERT_GE(pool.owners.size(), 200u);
     for (const auto& [key, owner] : pool.owners) {
-      const Token token = ForeignTokenOf(program.placement, key);
+      const Token token = CompatibleTokenOf(program.placement, key);
       EXPECT_EQ(AtOrAfter(points, token).owner, owner) << key;
       EXPECT_EQ(ring.LookupIndex(key), owner) << key;
     }
@@ -204,7 +203,7 @@ TEST(RingForeign, EnvoyAnswersAsItsVectorsSay) {
     ++seen;
   }
   EXPECT_EQ(seen, 17u);
-  EXPECT_EQ(ForeignTokenOf(Placement::kEnvoy, ""), 0xef46db3751d8e999);
+  EXPECT_EQ(CompatibleTokenOf(Placement::kEnvoy, ""), 0xef46db3751d8e999);
 }
 
 TEST(RingForeign, WeightedKetamaAnswersAsItsVectorsSay) {
@@ -224,14 +223,14 @@ TEST(RingForeign, WeightedKetamaAnswersAsItsVectorsSay) {
     std::string host;
     line >> key >> hash >> point >> host;
     const Token token =
-        ForeignTokenOf(Placement::kKetamaWeighted, BytesFromHex(key));
+        CompatibleTokenOf(Placement::kKetamaWeighted, BytesFromHex(key));
     EXPECT_EQ(token, hash << 32);
     EXPECT_EQ(AtOrAfter(points, token).token, point << 32);
     EXPECT_EQ(nodes[AtOrAfter(points, token).owner].id, host + ":11211");
     ++seen;
   }
   EXPECT_EQ(seen, 50u);
-  const Token last = ForeignTokenOf(Placement::kKetamaWeighted, "VDEAAAAA");
+  const Token last = CompatibleTokenOf(Placement::kKetamaWeighted, "VDEAAAAA");
   EXPECT_EQ(last, Token{0xfffcd1b5} << 32);
   EXPECT_EQ(&AtOrAfter(points, last), &points.front());
 }
@@ -262,7 +261,7 @@ TEST(RingForeign, PointsAreThoseOfTheModel) {
       for (const Placement placement :
            {Placement::kEnvoy, Placement::kKetama, Placement::kKetamaWeighted,
             Placement::kNginx})
-        EXPECT_EQ(ForeignTokenOf(placement, node.id),
+        EXPECT_EQ(CompatibleTokenOf(placement, node.id),
                   ModelForeignKeyToken(placement, node.id));
   }
 }
@@ -362,7 +361,7 @@ TEST(RingForeign, TheDefaultPortOfMemcachedIsNotPartOfAName) {
 void ExpectRefused(const HashRingOptions& options,
                    const std::vector<RingNode>& nodes,
                    const std::string& message) {
-  const absl::Status status = ForeignPoints(options, nodes).status();
+  const absl::Status status = CompatiblePoints(options, nodes).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(std::string(status.message()), message);
 }
@@ -371,13 +370,14 @@ TEST(RingForeign, WhatAPlacementCannotDoIsAnErrorWithItsLimit) {
   const std::vector<RingNode> one = {{"a", 1, ""}};
   HashRingOptions secret = Foreign(Placement::kNginx);
   secret.secret = "s";
-  ExpectRefused(secret, one, "secret has 1 bytes; kNginx takes none");
+  ExpectRefused(secret, one,
+                "secret has 1 bytes; kNginx does not support a secret");
   for (const auto& [placement, name] :
        {std::pair(Placement::kKetama, "kKetama"),
         std::pair(Placement::kKetamaWeighted, "kKetamaWeighted")})
     ExpectRefused(Foreign(placement, 10), one,
                   absl::StrCat("vnodes_per_weight is 10; ", name,
-                               " takes multiples of 4"));
+                               " requires a multiple of 4"));
   ExpectRefused(Envoy(0, 10), one,
                 "ring_size_min is 0; it must be 1 to ring_size_max, which is "
                 "10");
@@ -388,9 +388,9 @@ TEST(RingForeign, WhatAPlacementCannotDoIsAnErrorWithItsLimit) {
                 "ring_size_max is 8388609; the limit is 8388608");
   ExpectRefused(Foreign(Placement::kEnvoy),
                 {{"a", 4294967295, ""}, {"b", 1, ""}},
-                "weight: the sum is 4294967296; the limit of kEnvoy is "
+                "the total weight is 4294967296; the limit of kEnvoy is "
                 "4294967295");
-  EXPECT_TRUE(ForeignPoints(Envoy(1, 10), {{"a", 4294967295, ""}}).ok());
+  EXPECT_TRUE(CompatiblePoints(Envoy(1, 10), {{"a", 4294967295, ""}}).ok());
 }
 
 TEST(RingForeign, TooManyPointsAreRefusedBeforeAnyIsMade) {
@@ -406,7 +406,7 @@ TEST(RingForeign, TooManyPointsAreRefusedBeforeAnyIsMade) {
   for (const Placement placement :
        {Placement::kKetama, Placement::kKetamaWeighted}) {
     const absl::Status status =
-        ForeignPoints(Foreign(placement, 4294967292), nodes).status();
+        CompatiblePoints(Foreign(placement, 4294967292), nodes).status();
     EXPECT_THAT(std::string(status.message()),
                 HasSubstr("the limit is 16777216"));
   }
@@ -415,8 +415,8 @@ TEST(RingForeign, TooManyPointsAreRefusedBeforeAnyIsMade) {
 // With 4 points a server, rounding takes the only ones that there would be.
 TEST(RingForeign, ARingWithoutPointsIsRefused) {
   ExpectRefused(Foreign(Placement::kKetamaWeighted, 4), EqualNodes(41, ""),
-                "vnodes_per_weight is 4, of which kKetamaWeighted makes no "
-                "point at all for 41 nodes; a ring needs 1");
+                "vnodes_per_weight is 4, so kKetamaWeighted generates no "
+                "points for 41 nodes; increase it");
 }
 
 }  // namespace

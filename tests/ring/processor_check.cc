@@ -46,7 +46,7 @@ int WrongSlots(std::mt19937_64* random) {
     for (const uint16_t suffix :
          {uint16_t{0}, uint16_t{0x7fff}, uint16_t{0x8000}, uint16_t{0xffff},
           static_cast<uint16_t>((*random)() & mask)})
-      wrong += SlotOf(line, suffix) != PlainSlotOf(line, suffix);
+      wrong += SlotOf(line, suffix) != ScalarSlotOf(line, suffix);
   }
   return wrong;
 }

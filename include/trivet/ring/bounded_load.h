@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// BoundedLoad: consistent hashing in which no node is overloaded.
+// BoundedLoad is consistent hashing with a limit on each node's load.
 //
-// Each unit of work goes to the first node of its key's walk that is below its
-// capacity. With m units on the nodes of the ring, this one included, and a
-// node's weight w among the weights W of all (of those that have points):
+// Each unit of work goes to the first node of HashRing::Walk(key) that is below
+// its capacity. Let m be the number of units on the ring's nodes, including the
+// new one, w the node's weight, and W the total weight of the nodes that have
+// points:
 //
 //   capacity = ceil((1 + epsilon) x m x w / W)
 //
-// The capacities sum to more than the m - 1 units there are, so that some node
-// always has room. A small epsilon is a tight bound and moves more keys away
-// from their owner; 0.25 is usual.
+// The capacities add up to more than the m - 1 existing units, so some node is
+// always below its capacity. A smaller epsilon gives a tighter bound and sends
+// more keys away from their owner. A typical value is 0.25.
 //
 //   absl::StatusOr<BoundedLoad> load = BoundedLoad::Create(ring, 0.25);
 //   BoundedLoad::Unit unit = load->Assign("user:42");
@@ -40,71 +41,79 @@ inline namespace v0_1 {
 
 class TRIVET_EXPORT BoundedLoad {
  public:
-  // One unit of work, counted on its node until it is finished. Outlives
-  // changes of membership: a node that left keeps its count until it drains.
+  // A handle for one unit of work, which counts toward its node's load until
+  // Finish. It stays valid across SetRing, even if its node is removed.
   class Unit;
 
-  // kInvalidArgument: epsilon is not within [2^-20, 2^20]. It is taken to the
-  // nearest multiple of 2^-32.
+  // Creates a BoundedLoad with a copy of `ring` and no load. `epsilon` is
+  // rounded to the nearest multiple of 2^-32. Returns kInvalidArgument if it is
+  // not in [2^-20, 2^20].
   static absl::StatusOr<BoundedLoad> Create(const HashRing& ring,
                                             double epsilon);
 
-  // The units go along. What was moved from may be destroyed or assigned to.
+  // Moving a BoundedLoad moves its units. The moved-from object may only be
+  // destroyed or assigned to.
   BoundedLoad(BoundedLoad&&) = default;
   BoundedLoad& operator=(BoundedLoad&&) = default;
 
-  // Picks a node for one unit of work on `key` and counts it there. Total: some
-  // node always has room. Does not allocate. The cost of a lookup while the
-  // owner has room; at worst it passes every point of the ring. A unit that is
-  // dropped and not finished stays counted.
+  // Chooses a node for one unit of work on `key` and increments its load. Never
+  // fails and does not allocate. Costs one lookup if the key's owner is below
+  // its capacity, and a scan of all points in the worst case.
+  //
+  // Pass the result to Finish. Destroying a Unit does not reduce the load.
   Unit Assign(std::string_view key);
 
-  // REQUIRES: `unit` was assigned here, and not moved from.
+  // Decrements the load of the unit's node.
+  // REQUIRES: `unit` came from this object's Assign and was not moved from.
   void Finish(Unit unit);
 
-  // Adopts a new membership; capacities follow at once. Units stay on the node
-  // that they were assigned to, whether it stays or leaves. A node that leaves
-  // and returns before it has drained still has its units.
+  // Replaces the ring. The new capacities apply immediately. Unfinished units
+  // stay with their node, even if it is removed. If that node is added again,
+  // they count toward its load again.
   void SetRing(const HashRing& ring);
 
   const HashRing& ring() const { return ring_; }
 
-  // Units on a node of ring(), and on all of them that have points together.
-  uint64_t LoadOf(NodeIndex node) const { return seats_[seat_of_[node]].load; }
+  // LoadOf returns the number of unfinished units on a node of ring().
+  // TotalLoad returns the sum over all nodes of ring() that have points.
+  uint64_t LoadOf(NodeIndex node) const {
+    return counters_[counter_of_[node]].load;
+  }
   uint64_t TotalLoad() const { return total_; }
 
  private:
-  // A node and its units, in a place that does not change while it has some.
-  struct Seat {
+  // One node's load. Its index in counters_ is stable while the load is not 0.
+  struct Counter {
     uint64_t load = 0;
-    uint32_t weight = 0;              // 0: not of this ring.
-    const std::string* id = nullptr;  // In ids_.
+    uint32_t weight = 0;              // 0: not in ring_, or without points.
+    const std::string* id = nullptr;  // Points into ids_.
   };
 
   BoundedLoad(const HashRing& ring, uint64_t factor);
-  bool HasRoom(const Seat& seat) const;
-  NodeIndex NextWithRoom(Token token) const;
+  bool HasCapacity(const Counter& counter) const;
+  NodeIndex NextWithCapacity(Token token) const;
 
   HashRing ring_;
   uint64_t factor_;            // 1 + epsilon, in units of 2^-32.
-  uint64_t weight_total_ = 0;  // Of the nodes of this ring, as are the units:
-  uint64_t total_ = 0;
-  std::vector<uint32_t> seat_of_;  // By NodeIndex.
-  std::vector<Seat> seats_;
-  std::deque<std::string> ids_;  // By seat. They stay where they are.
+  uint64_t weight_total_ = 0;  // Sum over the nodes of ring_ that have points.
+  uint64_t total_ = 0;         // The load of the same nodes.
+  std::vector<uint32_t> counter_of_;  // By NodeIndex.
+  std::vector<Counter> counters_;
+  std::deque<std::string> ids_;  // By counter. A deque keeps addresses stable.
 };
 
-// Movable; what was moved from is no unit any more and has no id. node() is of
-// the ring that the unit was assigned under; id() is good until it is finished,
-// or the BoundedLoad is gone.
+// Move-only. Do not finish a moved-from Unit or call its id().
+//
+// node() is an index into the ring that was current at Assign. The result of
+// id() is valid until the unit is finished or the BoundedLoad is destroyed.
 class TRIVET_EXPORT BoundedLoad::Unit {
  public:
   Unit(Unit&& other) noexcept
-      : seat_(other.seat_),
+      : counter_(other.counter_),
         node_(other.node_),
         id_(std::exchange(other.id_, nullptr)) {}
   Unit& operator=(Unit&& other) noexcept {
-    seat_ = other.seat_;
+    counter_ = other.counter_;
     node_ = other.node_;
     id_ = std::exchange(other.id_, nullptr);
     return *this;
@@ -115,10 +124,10 @@ class TRIVET_EXPORT BoundedLoad::Unit {
 
  private:
   friend class BoundedLoad;
-  Unit(uint32_t seat, NodeIndex node, const std::string* id)
-      : seat_(seat), node_(node), id_(id) {}
+  Unit(uint32_t counter, NodeIndex node, const std::string* id)
+      : counter_(counter), node_(node), id_(id) {}
 
-  uint32_t seat_;
+  uint32_t counter_;
   NodeIndex node_;
   const std::string* id_;
 };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HashRing: which node owns this key?
+// HashRing maps keys to nodes by consistent hashing.
 //
 // A consistent-hash ring places several points ("virtual nodes") per node on a
 // circle of 64-bit tokens. A key belongs to the first point at or after its own
@@ -10,19 +10,20 @@
 //            |---------*-------*------*---------*----------*---------|
 //   owner:       a         b       a       c         b        a (wraps)
 //
-// A HashRing is an immutable value. Copying one is a reference-count bump, so a
-// host publishes a new membership by replacing its copy:
+// A HashRing is an immutable value. A copy only increments a reference count.
+// To change the members, build a new ring and replace your copy:
 //
 //   absl::StatusOr<HashRing> ring =
 //       HashRing::Builder().Add("cache-1").Add("cache-2", 2).Build();
 //   const RingNode& home = ring->Lookup("user:42");
 //   for (const RingNode& node : ring->Walk("user:42")) Try(node);  // In order.
 //
-// Placement is a wire format. Equal members and options give equal placement in
-// every process, compiler, byte order and release (tests/golden/placement_v1),
-// in whatever order the members were added; a node's points depend on that node
-// alone, so a change to one never moves a key between two others. The
-// placements of other programs promise less: placement.h.
+// The placement is a stable format (tests/golden/placement_v1.tsv). Equal
+// members and options give the same owners in every process, compiler, byte
+// order and release, regardless of the order in which members were added. A
+// node's points depend only on that node, so changing one node never moves a
+// key between two others. The placements that are compatible with other
+// programs have weaker guarantees; see placement.h.
 //
 // Thread safety: immutable; any number of threads may read one copy.
 // Source: Karger et al., "Consistent Hashing and Random Trees", STOC 1997.
@@ -50,7 +51,7 @@ namespace internal {
 struct RingAccess;
 }  // namespace internal
 
-// A node's place in nodes(), of this ring only: cheap to carry and to index by.
+// An index into HashRing::nodes(). It is valid only for the ring it came from.
 using NodeIndex = uint32_t;
 
 class TRIVET_EXPORT HashRing {
@@ -58,52 +59,67 @@ class TRIVET_EXPORT HashRing {
   class Builder;
   class NodeWalk;
 
-  HashRing(const HashRing&) = default;  // To move is to copy: none is empty.
+  // A move is a copy, so a moved-from ring stays usable.
+  HashRing(const HashRing&) = default;
   HashRing& operator=(const HashRing&) = default;
 
-  // Returns the node that owns `key`; every key has one. One cache line, nearly
-  // always; no allocation. References live as long as any copy of this ring.
+  // Return the node that owns a key or token. Lookups never fail, do not
+  // allocate, and nearly always read one cache line of the point table.
+  // References to nodes stay valid as long as any copy of this ring exists.
   const RingNode& Lookup(
       std::string_view key) const& ABSL_ATTRIBUTE_LIFETIME_BOUND;
   const RingNode& LookupToken(Token token) const& ABSL_ATTRIBUTE_LIFETIME_BOUND;
   NodeIndex LookupIndex(std::string_view key) const;
-  Token TokenOf(std::string_view key) const;  // Where `key` falls.
 
-  // Many keys at once, which overlaps their cache misses. No allocation.
+  // Returns the position of `key` on the circle.
+  Token TokenOf(std::string_view key) const;
+
+  // Sets owners[i] to LookupIndex(keys[i]), overlapping the cache misses of
+  // different keys. Does not allocate.
   // REQUIRES: owners.size() == keys.size().
   void LookupBatch(absl::Span<const std::string_view> keys,
                    absl::Span<NodeIndex> owners) const;
 
-  // Yields every node (of those with points: placement.h) once, in ring order
-  // from the owner of `key` on; replicas, health and load are filters over it.
-  // Allocates only if it passes 16 nodes.
+  // Returns a range that yields each node once, in ring order, starting with
+  // the owner of `key`. Use it to choose nodes by health or load. Nodes without
+  // points (see placement.h) are omitted. The first 16 nodes need no
+  // allocation.
   NodeWalk Walk(std::string_view key) const& ABSL_ATTRIBUTE_LIFETIME_BOUND;
 
-  // The first node of the walk that `keep` accepts; null if none.
+  // Returns the first node of Walk(key) for which keep(node) is true, or null.
   template <typename Keep>
   const RingNode* FirstWhere(std::string_view key, Keep keep) const&;
 
-  // Fill `into` with the first distinct nodes of the walk, the key's preference
-  // list, and return the part that was filled: all, unless nodes run out.
-  // PreferZones takes a second node from a zone only once every zone has one, a
-  // third only once every zone that can has two, and so on. A shorter list is
-  // the beginning of a longer one. Neither allocates.
+  // Choose the nodes for the replicas of `key`. Both methods fill `into` with
+  // distinct nodes and return the filled prefix, which is shorter than `into`
+  // only if too few nodes have points. A shorter list is a prefix of a longer
+  // one. Neither method allocates.
+  //
+  // PreferenceList takes the first nodes of Walk(key). PreferZones follows the
+  // same walk in rounds: it takes one node from every zone, then a second from
+  // every zone that has one, and so on.
   using NodeSpan = absl::Span<const RingNode*>;
   NodeSpan PreferenceList(std::string_view key, NodeSpan into) const&;
   NodeSpan PreferZones(std::string_view key, NodeSpan into) const&;
 
-  // Nodes in ascending id order, bytewise (foreign placements: as they were
-  // added); shares of the circle in the same order, exact to a double.
+  // Returns the nodes, sorted bytewise by id. With a placement other than
+  // kTrivet, they are in the order in which they were added.
   absl::Span<const RingNode> nodes() const& ABSL_ATTRIBUTE_LIFETIME_BOUND;
+
+  // Returns the fraction of the circle that each node owns, in the order of
+  // nodes(). The values are exact, apart from rounding to double.
   std::vector<double> Shares() const;
+
+  // Returns the number of points on the ring.
   size_t vnode_count() const;
 
-  // Equal fingerprints mean equal nodes, weights, zones, and options that the
-  // placement uses, and so equal rings (but for an accident of 64 bits). Tells
-  // whether two processes agree. Stable like the placement.
+  // Returns a digest of the nodes, weights, zones and the options that the
+  // placement uses. Compare fingerprints to check that two processes agree:
+  // equal values mean equal rings, barring a 64-bit collision. The value is as
+  // stable as the placement.
   uint64_t Fingerprint() const;
 
-  // On a temporary every one of the above that returns a reference is deleted.
+  // Deleted for temporaries, because the result would dangle.
   const RingNode& Lookup(std::string_view) const&& = delete;
   const RingNode& LookupToken(Token) const&& = delete;
   NodeWalk Walk(std::string_view) const&& = delete;
@@ -115,27 +131,33 @@ class TRIVET_EXPORT HashRing {
 
  private:
   friend struct internal::RingAccess;
-  struct Rep;  // Nodes; tokens and owners, sorted. Never changes.
+  struct Rep;  // The nodes and their sorted points. Immutable.
   explicit HashRing(std::shared_ptr<const Rep> rep);
   std::shared_ptr<const Rep> rep_;
 };
 
-// Collects a membership, then checks it once. Steps apply in order, and each
-// Build takes all of them: for what comes later, begin anew with its ring.
+// Records membership changes, which Build applies in order and validates. Every
+// call of Build applies all recorded steps again, so start a new Builder from
+// the resulting ring for later changes.
 class TRIVET_EXPORT HashRing::Builder {
  public:
   explicit Builder(HashRingOptions options = {});
-  explicit Builder(const HashRing& ring);  // From its members and options.
+  explicit Builder(const HashRing& ring);  // Keeps its members and options.
 
   Builder& Add(RingNode node);
   Builder& Add(std::string id, uint32_t weight = 1, std::string zone = {});
-  Builder& Set(RingNode node);  // Replaces the node of that id, in its place.
+  Builder& Set(RingNode node);  // Replaces the node with this id in place.
   Builder& Remove(std::string_view id);
 
-  // kInvalidArgument, naming the node, the value and the limit: a zero weight,
-  // an empty, long or repeated id, a long zone, a removed or replaced id that
-  // was absent, no nodes, more than 2^24 points in all; options out of range.
-  // Checked before any point is made: members may come from a network.
+  // Builds the ring. Returns kInvalidArgument, with the node, the value and the
+  // limit in the message, if:
+  // - a weight is 0, an id is empty, or an id or zone exceeds 255 bytes
+  // - Add repeats an id, or Set or Remove names an id that is not a member
+  // - the ring would have no nodes, no points, or more than 2^24 points
+  // - an option or the total weight is out of range (see placement.h)
+  //
+  // All checks run before any point is allocated, so the members may come from
+  // untrusted input.
   absl::StatusOr<HashRing> Build() const;
 
  private:
@@ -148,7 +170,8 @@ class TRIVET_EXPORT HashRing::Builder {
   std::vector<Step> steps_;
 };
 
-// A single-pass range of distinct nodes. Must not outlive the ring's copies.
+// A single-pass range of distinct nodes. It must not outlive the last copy of
+// its ring.
 class TRIVET_EXPORT HashRing::NodeWalk {
  public:
   class TRIVET_EXPORT iterator {
@@ -170,21 +193,21 @@ class TRIVET_EXPORT HashRing::NodeWalk {
     NodeWalk* walk_ = nullptr;  // Null: past the last node.
   };
 
-  NodeWalk(const NodeWalk&) = default;  // To move is to copy.
+  NodeWalk(const NodeWalk&) = default;  // A move is a copy.
   NodeWalk& operator=(const NodeWalk&) = default;
-  iterator begin();  // Where the walk stands.
+  iterator begin();  // Resumes at the current node.
   iterator end();
 
  private:
   friend class HashRing;
   NodeWalk(const Rep* rep, Token token);
-  bool Meet(NodeIndex node);
+  bool Visit(NodeIndex node);
 
-  const Rep* rep_;              // Null: the walk is over.
-  uint32_t line_, slot_;        // The point the walk stands at.
-  size_t met_count_ = 0;        // Nodes met so far, with the one it stands at.
-  uint32_t few_[16] = {};       // A list of them, or a bitmap.
-  std::vector<uint32_t> many_;  // A bitmap, from the 17th on.
+  const Rep* rep_;                  // Null: the walk is over.
+  uint32_t line_, slot_;            // The current point.
+  size_t visited_count_ = 0;        // Includes the current node.
+  uint32_t visited_[16] = {};       // Visited nodes, as a list or a bitmap.
+  std::vector<uint32_t> overflow_;  // A bitmap that replaces a full list.
 };
 
 template <typename Keep>

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a ring is made of: tokens, nodes, and how one becomes the other.
+// The inputs of a ring: its nodes, and the options that map nodes and keys to
+// tokens.
 //
 //   node  --id, weight-->  its points    a point is the Token of one vnode
 //   key   --its bytes--->  its token     the next point at or after it owns it
 //
 //   HashRingOptions options;
-//   options.vnodes_per_weight = 1000;        // Evener shares, more memory.
+//   options.vnodes_per_weight = 1000;        // Better balance, more memory.
 //   options.secret = secret_from_my_config;  // The same in every process.
 //   HashRing::Builder builder(options);
 //
-// Everything here is a plain value. Nothing is checked before
-// HashRing::Builder::Build, which names the field, the value and the limit.
+// These types are plain values. HashRing::Builder::Build validates them, and
+// its errors name the field, the value and the limit.
 //
-// Thread safety: as of any plain struct.
+// Thread safety: thread-compatible.
 
 #ifndef TRIVET_RING_PLACEMENT_H_
 #define TRIVET_RING_PLACEMENT_H_
@@ -30,17 +31,18 @@ inline namespace v0_1 {
 using Token = uint64_t;
 
 struct RingNode {
-  // Unique within a ring; decides the node's points. 1 to 255 bytes, any bytes:
-  // ids are compared and hashed as bytes, nothing is normalised.
+  // Determines the node's points, and must be unique within a ring. 1 to 255
+  // arbitrary bytes, compared and hashed without normalisation.
   std::string id;
 
-  // Owns `weight` times the share of a node of weight 1. At least 1. The points
-  // of a lighter node are the first points of the same node when heavier, so a
-  // change of weight moves keys from or to this node only.
+  // The node's relative share of the keys. At least 1. With kTrivet, raising
+  // the weight only adds points, so a change of weight moves keys only to or
+  // from this node.
   uint32_t weight = 1;
 
-  // Failure domain: HashRing::PreferZones spreads replicas over zones. At most
-  // 255 bytes. Never changes who owns a key. Nodes without a zone share one.
+  // The failure domain, at most 255 bytes. HashRing::PreferZones spreads
+  // replicas over zones. A zone never affects the owner of a key. All nodes
+  // with an empty zone count as one zone.
   std::string zone;
 
   friend bool operator==(const RingNode& a, const RingNode& b) {
@@ -51,73 +53,83 @@ struct RingNode {
   }
 };
 
-// How nodes and keys become tokens. A later release may add placements; none
-// will ever change what an existing one does.
+// The algorithm that maps nodes and keys to tokens. A later release may add
+// placements, but never changes an existing one. src/ring/DESIGN.md has the
+// formulas.
 //
-// All but kTrivet exist to share a ring with a program that is already there.
-// They agree with it bit for bit, and so repeat its faults: src/ring/DESIGN.md
-// has the formulas. An id has to be the text that the program hashes. Nodes
-// keep the order in which they are added, in nodes() too, and it matters: list
-// them as the program's configuration does. The sum of the weights is at most
-// 4294967295.
+// All values except kTrivet are compatible placements: they match another
+// program bit for bit, including its defects. With these:
+// - A node's id must be the text that the other program hashes.
+// - Order matters. Add nodes in the order of that program's configuration.
+// - HashRing::nodes() keeps the order in which nodes were added.
+// - The weights must add up to at most 4294967295.
 enum class Placement {
-  // 64-bit points, a function of the node alone: XXH3 of its id, mixed with a
-  // counter. src/ring/DESIGN.md gives the formula.
+  // The default. A node's 64-bit points depend only on that node: they are the
+  // XXH3 hash of its id, mixed with a counter.
   kTrivet,
 
-  // Envoy's ring_hash with XX_HASH, and gRPC's with ring_size_max 4096 (its
-  // cap). Of their sources of 2025; the id is the host's hash key, by default
-  // "ADDRESS:PORT". The number of points follows from ring_size_min and _max.
-  // Faults: when there are more hosts than ring_size_max allows points for,
-  // some get none (5,904 of 10,000 at gRPC's cap) and one more host moves 67 %
-  // of all keys; keys move between old hosts whenever a host comes or goes.
+  // Matches Envoy's ring_hash with XX_HASH, and gRPC's ring_hash if
+  // ring_size_max is 4096 (gRPC's cap), as of their 2025 sources. The id is the
+  // host's hash key, by default "ADDRESS:PORT". ring_size_min and ring_size_max
+  // determine the number of points.
+  //
+  // Defects: adding or removing a host moves keys between the other hosts. With
+  // more hosts than ring_size_max, some get no points. At gRPC's cap, 5,904 of
+  // 10,000 hosts get none, and adding one host moves 67 % of all keys.
   kEnvoy,
 
-  // libketama 1.0 (Last.fm). The id is the address as its server file has it,
-  // such as "10.0.1.1:11211", the weight the memory.
-  // Faults: a light server among heavy ones gets no points (1:100 among 10);
-  // a change of one server moves keys between others; 32-bit points tie; and
-  // equal weights give 156 points instead of 160 in pools of 61, 122, 237...
-  // servers, a question of rounding.
+  // Matches libketama 1.0 (Last.fm). The id is the address in its server file,
+  // such as "10.0.1.1:11211", and the weight is the memory column.
+  //
+  // Defects: a server with a small weight may get no points (weight 1 against
+  // 100 in a pool of 10). Changing one server moves keys between the others.
+  // The 32-bit points can collide. In pools of 61, 122, 237... equal servers,
+  // rounding gives each 156 points instead of 160.
   kKetama,
 
-  // libmemcached 1.1.4 with MEMCACHED_BEHAVIOR_KETAMA_WEIGHTED, and twemproxy
-  // 0.5.0 with "distribution: ketama" and "hash: md5". The id is "HOST:PORT";
-  // as in these programs ":11211" is not hashed, so an id without a port means
-  // that port, and ids that differ in it only are one server twice. twemproxy
-  // sorts servers by name, shorter ones first: add them in that order.
-  // Faults: those of kKetama, but the pools are of 25, 47, 50, 55... servers.
+  // Matches libmemcached 1.1.4 with MEMCACHED_BEHAVIOR_KETAMA_WEIGHTED, and
+  // twemproxy 0.5.0 with "distribution: ketama" and "hash: md5". The id is
+  // "HOST:PORT". A trailing ":11211" is not hashed, so "HOST" and "HOST:11211"
+  // get the same points. twemproxy sorts servers by name, shorter names first;
+  // add them in that order to match it.
+  //
+  // Defects: as for kKetama, except that the rounding affects pools of 25, 47,
+  // 50, 55... servers.
   kKetamaWeighted,
 
-  // nginx 1.22.1: "hash KEY consistent" in an upstream, the id being what
-  // follows "server" ("HOST:PORT", "HOST", "[IPV6]:PORT", "unix:PATH"). An
-  // empty key, which nginx gives to any server, falls where its CRC-32 says.
-  // Faults: 32-bit points tie; all but the first server's are dropped, so that
-  // a heavy server has a few less than weight x vnodes_per_weight.
+  // Matches "hash KEY consistent" in an upstream of nginx 1.22.1. The id is the
+  // argument of "server": "HOST:PORT", "HOST", "[IPV6]:PORT" or "unix:PATH".
+  // nginx sends an empty key to any server; trivet hashes it with CRC-32 like
+  // other keys.
+  //
+  // Defects: when 32-bit points collide, only the first server keeps the point.
+  // A server may therefore have slightly fewer than weight x vnodes_per_weight.
   kNginx,
 };
 
 struct HashRingOptions {
   Placement placement = Placement::kTrivet;
 
-  // Points per unit of weight (kTrivet, kNginx), at least 1, or points of a
-  // server of average weight (kKetama, kKetamaWeighted), a multiple of 4; the
-  // foreign programs have 160. More points: evener shares, more memory (17
-  // bytes a point). The heaviest of many equal nodes owns about 1.3 times its
-  // fair share with 160 points each, 1.1 times with 1000.
+  // For kTrivet and kNginx, the points per unit of weight; at least 1. For
+  // kKetama and kKetamaWeighted, the points of a server of average weight; a
+  // multiple of 4. The other programs use 160.
+  //
+  // More points even out the shares and cost 17 bytes each. Among many equal
+  // nodes, the largest share is about 1.3 times the mean with 160 points, and
+  // 1.1 times with 1000.
   uint32_t vnodes_per_weight = 160;
 
-  // kEnvoy only: its minimum_ring_size and maximum_ring_size. At least 1, at
-  // most 8388608, and in this order.
+  // Envoy's minimum_ring_size and maximum_ring_size. Only kEnvoy uses them, and
+  // requires 1 <= ring_size_min <= ring_size_max <= 8388608.
   uint32_t ring_size_min = 1024;
   uint32_t ring_size_max = 8388608;
 
-  // kTrivet only, an error elsewhere. Secret bytes, up to 4096 of them, make it
-  // impractical for a stranger who does not know them, and cannot watch where
-  // keys go, to choose many keys that all fall on one node. Any length works,
-  // but a secret is as good as it is hard to guess: use 16 random bytes or
-  // more. XXH3 is a fast keyed hash and not a cryptographic one. Empty: anyone
-  // can compute the placement.
+  // A hash key of up to 4096 bytes. It must be empty unless the placement is
+  // kTrivet. Without a secret, anyone can compute the placement.
+  //
+  // A secret makes it impractical to choose many keys that map to one node, as
+  // long as the attacker cannot guess it or observe where keys go. Use at least
+  // 16 random bytes. XXH3 is a fast keyed hash, not a cryptographic one.
   std::string secret;
 };
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Diff: which arcs of the ring change owner between two memberships?
+// Diff lists the token ranges that change owner between two rings.
 //
-// This is what a host needs to plan data movement. When c joins:
+// Use it to plan data movement. For example, when node c joins:
 //
 //   before:  ---------------a---------------------b-------------a---
 //   after:   ---------------a---------c-----------b-------------a---
@@ -12,17 +12,17 @@
 //     Copy(t.from, t.to, /*keys whose token is in*/ t.range);
 //   }
 //
-// For data kept on several nodes per key, name their number:
+// If each key is stored on several nodes, pass the number of replicas:
 //
-//   Diff(before, after, 3);  // What each newcomer to a list of 3 must copy.
+//   Diff(before, after, 3);  // The ranges that new replicas must copy.
 //
-// If the copies were placed by HashRing::PreferZones, say so:
+// If HashRing::PreferZones placed the replicas, pass that policy:
 //
 //   Diff(before, after, 3, ReplicaPolicy::kPreferZones);
 //
-// A transfer's source had the data in `before`. If any node that had it is
-// still a member of `after`, the source is one: a node that was removed because
-// it was lost with its disk is asked only for what nobody else has.
+// The source of a transfer always held the data in `before`. A removed node is
+// the source only if no remaining member held the data. The plan therefore
+// works after the loss of a node, as long as one replica survived.
 //
 // Thread safety: pure functions.
 
@@ -39,8 +39,9 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// The arc (after, through]. Wraps past zero when after >= through; the whole
-// circle when they are equal. Test keys with HashRing::TokenOf.
+// The tokens in (after, through]. The range wraps past zero if after > through,
+// and is the whole circle if they are equal. To test a key, pass
+// HashRing::TokenOf(key) to Contains.
 struct TRIVET_EXPORT TokenRange {
   Token after;
   Token through;
@@ -55,7 +56,7 @@ struct TRIVET_EXPORT TokenRange {
   }
 };
 
-// The keys of one arc, to be copied from one node to another, by their ids.
+// An instruction to copy the keys in `range`. `from` and `to` are node ids.
 struct RangeTransfer {
   TokenRange range;
   std::string from;
@@ -69,20 +70,24 @@ struct RangeTransfer {
   }
 };
 
-// Returns the transfers that turn `before` into `after`, in token order (of
-// range.through), with neighbouring arcs merged. Empty iff every key has the
-// same owner in both. `from` is the owner in `before`, even if it is gone.
-// REQUIRES: both rings have equal placement and secret. O(vnodes of both).
+// Returns the transfers that turn `before` into `after`, sorted by
+// range.through. Adjacent ranges with the same source and destination are
+// merged. The result is empty if and only if no token changes owner. `from` is
+// the owner in `before`, even if that node was removed. Takes time linear in
+// the points of both rings.
+// REQUIRES: both rings have the same placement and secret.
 TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
                                               const HashRing& after);
 
-// The same for data kept on the first `replicas` nodes of each key's preference
-// list (on all nodes, if there are fewer): what each newcomer to a list must
-// copy, and from whom who has it. Ordered by range.through, then by `to`.
+// As above, for data stored on the first `replicas` nodes of each key's
+// preference list, or on all nodes if there are fewer. Returns a transfer for
+// each node that enters a range's list, sorted by range.through and then by
+// `to`. Takes O(points of both rings x replicas) time.
 //
-// `from` is the first node of the list in `before` that is on the list in
-// `after` too, and so keeps its copy; else the first that is still a member of
-// `after`; else, all of them gone, the first. O(vnodes of both x replicas).
+// `from` is chosen from the range's list in `before`. It is:
+// 1. the first node that is also on the list in `after`, or else
+// 2. the first node that is still a member of `after`, or else
+// 3. the first node.
 //
 // Ignores zones. For copies placed by PreferZones, use the overload below.
 TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
@@ -92,8 +97,8 @@ TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
 // The method of HashRing that chooses the nodes for a key's copies.
 enum class ReplicaPolicy { kPreferenceList, kPreferZones };
 
-// The same for copies placed by `policy`. The source is chosen as above, with
-// the list in ring order. With kPreferZones, changing a node's zone moves data.
+// As above, for replicas placed by `policy`. The rules for `from` apply to the
+// list in ring order. With kPreferZones, changing a node's zone moves data.
 TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
                                               const HashRing& after,
                                               size_t replicas,

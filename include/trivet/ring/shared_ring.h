@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SharedRing: the current ring, for many readers and a rare writer.
+// SharedRing holds the current HashRing for many readers and occasional
+// updates.
 //
-// A HashRing is a value; this is the variable. Readers never lock and never
-// wait for a writer; a replaced ring is freed once its last reader has let go,
-// which is counted, never timed.
+// Readers never lock and never wait for a writer. Rings are reference-counted:
+// a replaced ring stays valid until its last reader releases it.
 //
 //   SharedRing shared(ring);
 //
-//   SharedRing::Reader reader(shared);       // In each thread, kept:
+//   SharedRing::Reader reader(shared);       // Keep one per thread.
 //   const RingNode& home = reader.get().Lookup("user:42");
 //
-//   // Now and then, in any thread:
+//   // On any thread:
 //   absl::Status updated = shared.Update([](const HashRing& ring) {
 //     return HashRing::Builder(ring).Add("cache-9").Build();
 //   });
@@ -39,34 +39,37 @@ inline namespace v0_1 {
 class TRIVET_EXPORT SharedRing {
  public:
   explicit SharedRing(const HashRing& ring);
-  // REQUIRES: no Reader is left, and no call of another thread.
+  // REQUIRES: all Readers are destroyed, and no other thread is in a call.
   ~SharedRing();
   SharedRing(const SharedRing&) = delete;
   SharedRing& operator=(const SharedRing&) = delete;
 
-  // One thread's window on the ring. Make one per thread and keep it: get()
-  // costs one atomic load while the ring stays the same. A reference got
-  // through it is good until the next get(). An idle Reader keeps its ring
-  // alive. Must not outlive the SharedRing.
+  // One thread's cached copy of the ring. Create one per thread and keep it.
+  // get() returns the current ring, and costs one atomic load if the ring has
+  // not changed. References obtained through get() are valid until the next
+  // get(). An idle Reader keeps its last ring alive. A Reader must not outlive
+  // the SharedRing.
   class Reader;
 
-  // The ring as it is now. Lock-free; use a Reader where this is often.
+  // Returns a copy of the current ring. Lock-free. For frequent lookups, a
+  // Reader is faster.
   HashRing Load() const;
 
-  // Replaces the ring by `change` of it, one at a time, so that no change is
-  // lost. Returns what `change` returned, and leaves the ring as it was if that
-  // is an error. `change` must not call Update.
+  // Calls `change` with the current ring, on the calling thread, and publishes
+  // the result. Updates are serialized, so none is lost. If `change` fails,
+  // Update returns its error and keeps the current ring. `change` must not call
+  // Update.
   //
-  // Fast for a few nodes more or less, told to a Builder of the ring that
-  // `change` is given: the new ring is a copy with that change, in the memory
-  // of a ring that no reader has any more, of which one is kept.
+  // Changing a few nodes is fast if `change` starts a Builder from its
+  // argument. The new ring is then a patched copy, and reuses the memory of a
+  // retired ring. SharedRing keeps one retired ring for this purpose.
   absl::Status Update(
       absl::FunctionRef<absl::StatusOr<HashRing>(const HashRing&)> change);
 
  private:
   class Impl;
   std::unique_ptr<Impl> impl_;
-  const std::atomic<uint64_t>* version_;  // In impl_; one more by each Update.
+  const std::atomic<uint64_t>* version_;  // In impl_; incremented by Update.
 };
 
 class SharedRing::Reader {
@@ -79,7 +82,7 @@ class SharedRing::Reader {
   const HashRing& get() & ABSL_ATTRIBUTE_LIFETIME_BOUND {
     const uint64_t now = shared_->version_->load(std::memory_order_acquire);
     if (ABSL_PREDICT_FALSE(now != version_)) {
-      ring_ = shared_->Load();  // Of this version or a later one.
+      ring_ = shared_->Load();  // At least as new as `now`.
       version_ = now;
     }
     return ring_;

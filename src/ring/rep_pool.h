@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Spares: where the memory of a retired ring waits for the next one.
+// RepPool keeps one retired ring so that the next ring can reuse its memory.
 //
 //   ring 7 --Builder(ring 7)--> ring 8 --Builder(ring 8)--> ring 9
 //        `---------------------------------memory of 7------^
 //
-// Rings that were built one from the other share one Spares, which is closed,
-// and keeps nothing, unless a SharedRing holds it open. It keeps one ring at
-// most.
+// Rings that are patched copies of one another share a pool. The pool keeps a
+// ring only while a SharedRing holds it open.
 //
-// Thread safety: thread-safe, and lock-free: the last reader of a ring is who
-// brings it here.
+// Thread safety: thread-safe. It is also lock-free, because a ring's last
+// reader calls Put.
 
-#ifndef TRIVET_SRC_RING_SPARES_H_
-#define TRIVET_SRC_RING_SPARES_H_
+#ifndef TRIVET_SRC_RING_REP_POOL_H_
+#define TRIVET_SRC_RING_REP_POOL_H_
 
 #include <atomic>
 #include <memory>
@@ -25,14 +24,14 @@ inline namespace v0_1 {
 namespace internal {
 
 template <typename Rep>
-class Spares {
+class RepPool {
  public:
-  Spares() = default;
-  Spares(const Spares&) = delete;
-  Spares& operator=(const Spares&) = delete;
-  ~Spares() { Take(); }
+  RepPool() = default;
+  RepPool(const RepPool&) = delete;
+  RepPool& operator=(const RepPool&) = delete;
+  ~RepPool() { Take(); }
 
-  // By each SharedRing that holds one of the rings.
+  // Called by each SharedRing that holds one of the pool's rings.
   void Open() { open_.fetch_add(1); }
   void Close() {
     if (open_.fetch_sub(1) == 1) Take();
@@ -41,10 +40,10 @@ class Spares {
   void Put(std::unique_ptr<Rep> ring) {
     if (open_.load() == 0) return;
     const std::unique_ptr<Rep> other(ring_.exchange(ring.release()));
-    if (open_.load() == 0) Take();  // Close has come between.
+    if (open_.load() == 0) Take();  // Close ran concurrently.
   }
 
-  // Null if there is none.
+  // Returns null if the pool is empty.
   std::unique_ptr<Rep> Take() {
     return std::unique_ptr<Rep>(ring_.exchange(nullptr));
   }
@@ -58,4 +57,4 @@ class Spares {
 }  // namespace v0_1
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_RING_SPARES_H_
+#endif  // TRIVET_SRC_RING_REP_POOL_H_

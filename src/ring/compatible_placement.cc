@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Each placement in two steps: how many points a node gets, which depends on
-// all of them, and then which points, which depends on that node alone.
+// Each placement has two steps. The first counts each node's points, which may
+// depend on all nodes. The second generates the points from the node's id.
 //
-// The first is floating point in the types and in the order of the originals,
-// because a last bit decides whether a server has 156 points or 160.
+// Counting uses the same floating-point types and order of operations as the
+// original programs, because the last bit decides between 156 and 160 points.
 
-#include "src/ring/foreign.h"
+#include "src/ring/compatible_placement.h"
 
 #include <algorithm>
 #include <array>
@@ -45,7 +45,7 @@ namespace {
 
 constexpr uint32_t kRingSizeMax = 8388608;  // Envoy's own limit.
 
-// Where Envoy refuses a pool, and where the sum in twemproxy overflows.
+// Above this sum, Envoy rejects the pool and twemproxy overflows.
 constexpr uint64_t kWeightSumMax = std::numeric_limits<uint32_t>::max();
 
 // One MD5 digest is four points.
@@ -77,11 +77,11 @@ absl::Status CheckOptions(const HashRingOptions& options) {
   if (!options.secret.empty())
     return absl::InvalidArgumentError(
         absl::StrCat("secret has ", options.secret.size(), " bytes; ",
-                     NameOf(placement), " takes none"));
+                     NameOf(placement), " does not support a secret"));
   if (IsKetama(placement) && options.vnodes_per_weight % kPointsPerDigest != 0)
     return absl::InvalidArgumentError(absl::StrCat(
         "vnodes_per_weight is ", options.vnodes_per_weight, "; ",
-        NameOf(placement), " takes multiples of ", kPointsPerDigest));
+        NameOf(placement), " requires a multiple of ", kPointsPerDigest));
   if (placement != Placement::kEnvoy) return absl::OkStatus();
   if (options.ring_size_min == 0 ||
       options.ring_size_min > options.ring_size_max)
@@ -95,9 +95,9 @@ absl::Status CheckOptions(const HashRingOptions& options) {
   return absl::OkStatus();
 }
 
-// A step of floating point that is rounded before the next one begins, as in
-// the originals' builds for x86-64. Without it a compiler may make one fused
-// multiply-add of two steps, and count other points on another machine.
+// Rounds an intermediate result, as the x86-64 builds of the original programs
+// do. Otherwise the compiler could emit a fused multiply-add, and point counts
+// would differ between machines.
 template <typename Float>
 Float Rounded(Float step) {
   static_assert(FLT_EVAL_METHOD == 0 || FLT_EVAL_METHOD == 1,
@@ -106,8 +106,8 @@ Float Rounded(Float step) {
   return rounded;
 }
 
-// Running sums: how many points a host gets depends on those before it. The
-// original adds points one by one while there are fewer than the target.
+// Envoy adds points until their total reaches a running target, so a host's
+// count depends on the hosts before it.
 std::vector<uint64_t> EnvoyCounts(const HashRingOptions& options,
                                   absl::Span<const RingNode> nodes,
                                   uint64_t weight_sum) {
@@ -167,7 +167,7 @@ std::vector<uint64_t> NginxCounts(const HashRingOptions& options,
   return counts;
 }
 
-// How many points each node gets; refuses too many, or none at all.
+// Returns each node's number of points. Fails if the total is 0 or too large.
 absl::StatusOr<std::vector<uint64_t>> CountsOf(
     const HashRingOptions& options, absl::Span<const RingNode> nodes) {
   uint64_t weight_sum = 0;
@@ -175,8 +175,8 @@ absl::StatusOr<std::vector<uint64_t>> CountsOf(
   const std::string name = NameOf(options.placement);
   if (weight_sum > kWeightSumMax)
     return absl::InvalidArgumentError(
-        absl::StrCat("weight: the sum is ", weight_sum, "; the limit of ", name,
-                     " is ", kWeightSumMax));
+        absl::StrCat("the total weight is ", weight_sum, "; the limit of ",
+                     name, " is ", kWeightSumMax));
 
   std::vector<uint64_t> counts;
   if (options.placement == Placement::kEnvoy) {
@@ -189,10 +189,10 @@ absl::StatusOr<std::vector<uint64_t>> CountsOf(
 
   uint64_t points = 0;
   for (size_t n = 0; n < counts.size(); ++n) {
-    // Below 2^64: the limit and a product of two 32-bit numbers.
+    // Cannot overflow: adds a product of two 32-bit numbers to at most 2^24.
     points += counts[n];
     if (points > kPointsMax)
-      return Invalid(
+      return InvalidNode(
           nodes[n],
           absl::StrCat("of weight ", nodes[n].weight, " brings the ring to ",
                        points, " points with ", name, " and vnodes_per_weight ",
@@ -201,8 +201,8 @@ absl::StatusOr<std::vector<uint64_t>> CountsOf(
   }
   if (points == 0)
     return absl::InvalidArgumentError(absl::StrCat(
-        "vnodes_per_weight is ", options.vnodes_per_weight, ", of which ", name,
-        " makes no point at all for ", nodes.size(), " nodes; a ring needs 1"));
+        "vnodes_per_weight is ", options.vnodes_per_weight, ", so ", name,
+        " generates no points for ", nodes.size(), " nodes; increase it"));
   return counts;
 }
 
@@ -232,15 +232,16 @@ void ForEachKetamaPoint(std::string_view name, uint64_t count, Emit emit) {
   }
 }
 
-// libmemcached leaves out the port that is memcached's own.
+// libmemcached does not hash memcached's default port.
 std::string_view WithoutDefaultPort(std::string_view id) {
   constexpr std::string_view kPort = ":11211";
   if (absl::EndsWith(Sv(id), Sv(kPort))) id.remove_suffix(kPort.size());
   return id;
 }
 
-// HOST, NUL, PORT. A port is the digits after the last colon, if nothing else
-// is there; "unix:" and its path has none. nginx compares that without case.
+// Returns HOST, a NUL byte and PORT. The text after the last colon is a port
+// only if it is all digits. "unix:PATH" has no port, and nginx ignores the case
+// of that prefix.
 std::string NginxName(std::string_view id) {
   constexpr std::string_view kUnix = "unix:";
   if (absl::StartsWithIgnoreCase(Sv(id), Sv(kUnix)))
@@ -254,7 +255,7 @@ std::string NginxName(std::string_view id) {
   return name;
 }
 
-// A chain: CRC-32 of NAME and the point before.
+// Each point is the CRC-32 of the name followed by the previous point.
 template <typename Emit>
 void ForEachNginxPoint(std::string_view id, uint64_t count, Emit emit) {
   const uint32_t base = Crc32(NginxName(id));
@@ -287,17 +288,18 @@ void ForEachPoint(Placement placement, std::string_view id, uint64_t count,
 
 }  // namespace
 
-Token ForeignTokenOf(Placement placement, std::string_view key) {
+Token CompatibleTokenOf(Placement placement, std::string_view key) {
   if (placement == Placement::kEnvoy) return XXH64(key.data(), key.size(), 0);
   if (placement == Placement::kNginx) return Widened(Crc32(key));
-  TRIVET_INVARIANT(IsKetama(placement), "no foreign placement");
+  TRIVET_INVARIANT(IsKetama(placement), "expected a compatible placement");
   return Widened(Md5(key)[0]);
 }
 
-absl::StatusOr<std::vector<Point>> ForeignPoints(
+absl::StatusOr<std::vector<Point>> CompatiblePoints(
     const HashRingOptions& options, absl::Span<const RingNode> nodes) {
   const Placement placement = options.placement;
-  TRIVET_INVARIANT(placement != Placement::kTrivet, "no foreign placement");
+  TRIVET_INVARIANT(placement != Placement::kTrivet,
+                   "expected a compatible placement");
   if (absl::Status status = CheckOptions(options); !status.ok()) return status;
   const absl::StatusOr<std::vector<uint64_t>> counts = CountsOf(options, nodes);
   if (!counts.ok()) return counts.status();
@@ -309,8 +311,8 @@ absl::StatusOr<std::vector<Point>> ForeignPoints(
       points.push_back({token, static_cast<NodeIndex>(n)});
     });
 
-  // Where 32-bit points tie, the originals' (stable) sort leaves the server
-  // first that was configured first; nginx then drops the others.
+  // When 32-bit points collide, the original programs' stable sort puts the
+  // earliest configured server first. nginx then drops the other points.
   std::sort(points.begin(), points.end());
   if (placement == Placement::kNginx)
     points.erase(std::unique(points.begin(), points.end(),

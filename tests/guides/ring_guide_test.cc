@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The code that src/ring/README.md shows.
+
+#include <array>
+#include <map>
+#include <set>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/types/span.h"
+#include "gtest/gtest.h"
+#include "trivet/ring/bounded_load.h"
+#include "trivet/ring/hash_ring.h"
+#include "trivet/ring/placement.h"
+#include "trivet/ring/ring_diff.h"
+#include "trivet/ring/shared_ring.h"
+
+namespace trivet {
+namespace {
+
+using KeysByNode = std::map<std::string, std::set<std::string>>;
+
+absl::StatusOr<HashRing> BuildCacheRing() {
+  // [build]
+  absl::StatusOr<HashRing> ring = HashRing::Builder()
+                                      .Add("cache-1", 1, "east")
+                                      .Add("cache-2", 2, "east")
+                                      .Add("cache-3", 1, "west")
+                                      .Build();
+  // [/build]
+  return ring;
+}
+
+// Stores 1000 keys, each on `replicas` nodes.
+KeysByNode StoreKeys(const HashRing& ring, unsigned replicas) {
+  KeysByNode stored;
+  std::vector<const RingNode*> buffer(replicas);
+  for (int i = 0; i < 1000; ++i) {
+    const std::string key = absl::StrCat("user:", i);
+    for (const RingNode* node : ring.PreferZones(key, absl::MakeSpan(buffer))) {
+      stored[node->id].insert(key);
+    }
+  }
+  return stored;
+}
+
+void CopyKeys(const HashRing& ring, const std::vector<RangeTransfer>& plan,
+              KeysByNode& stored) {
+  // [copy]
+  for (const RangeTransfer& transfer : plan) {
+    for (const std::string& key : stored[transfer.from]) {
+      if (transfer.range.Contains(ring.TokenOf(key))) {
+        stored[transfer.to].insert(key);
+      }
+    }
+  }
+  // [/copy]
+}
+
+TEST(RingGuide, RoutesKeysAndSkipsUnhealthyNodes) {
+  const HashRing ring = BuildCacheRing().value();
+  // [lookup]
+  const RingNode& owner = ring.Lookup("user:42");
+  // [/lookup]
+  EXPECT_EQ(owner.id, "cache-2");
+
+  const std::set<std::string> down = {owner.id};
+  // [healthy]
+  const RingNode* healthy = ring.FirstWhere(
+      "user:42",
+      [&](const RingNode& node) { return down.count(node.id) == 0; });
+  // [/healthy]
+  ASSERT_NE(healthy, nullptr);
+  EXPECT_EQ(healthy->id, "cache-1");
+}
+
+TEST(RingGuide, NewNodeReceivesExactlyItsKeys) {
+  const HashRing ring = BuildCacheRing().value();
+  // [add]
+  const HashRing next =
+      HashRing::Builder(ring).Add("cache-4", 1, "west").Build().value();
+  const std::vector<RangeTransfer> plan = Diff(ring, next);
+  // [/add]
+  KeysByNode stored = StoreKeys(ring, 1);
+  KeysByNode expected = stored;
+  expected["cache-4"] = StoreKeys(next, 1).at("cache-4");
+  CopyKeys(ring, plan, stored);
+  EXPECT_EQ(stored, expected);
+  EXPECT_NEAR(next.Shares().back(), 0.2, 0.04);
+}
+
+TEST(RingGuide, ReplicasAreInDifferentZones) {
+  const HashRing ring = BuildCacheRing().value();
+  // [replicas]
+  std::array<const RingNode*, 2> buffer = {};
+  const HashRing::NodeSpan replicas =
+      ring.PreferZones("user:42", absl::MakeSpan(buffer));
+  // [/replicas]
+  ASSERT_EQ(replicas.size(), 2U);
+  EXPECT_EQ(replicas[0], &ring.Lookup("user:42"));
+  EXPECT_NE(replicas[0]->zone, replicas[1]->zone);
+}
+
+TEST(RingGuide, SurvivorsRestoreLostReplicas) {
+  const HashRing ring = BuildCacheRing().value();
+  // [repair]
+  const HashRing next =
+      HashRing::Builder(ring).Remove("cache-2").Build().value();
+  const std::vector<RangeTransfer> plan =
+      Diff(ring, next, 2, ReplicaPolicy::kPreferZones);
+  // [/repair]
+  KeysByNode stored = StoreKeys(ring, 2);
+  stored.erase("cache-2");
+  CopyKeys(ring, plan, stored);
+  EXPECT_EQ(stored, StoreKeys(next, 2));
+}
+
+TEST(RingGuide, ReaderSeesUpdateFromAnotherThread) {
+  const HashRing ring = BuildCacheRing().value();
+  // [read]
+  SharedRing shared(ring);
+  SharedRing::Reader reader(shared);  // Keep one per thread.
+  const std::string owner = reader.get().Lookup("user:42").id;
+  // [/read]
+  std::thread([&shared] {
+    // [update]
+    const absl::Status status = shared.Update([](const HashRing& current) {
+      return HashRing::Builder(current).Remove("cache-2").Build();
+    });
+    // [/update]
+    EXPECT_TRUE(status.ok()) << status;
+  }).join();
+  EXPECT_EQ(reader.get().Lookup("user:42").id, "cache-1");
+  EXPECT_EQ(owner, "cache-2");
+}
+
+TEST(RingGuide, BoundedLoadSpreadsAHotKey) {
+  const HashRing ring = BuildCacheRing().value();
+  std::string target;
+  const auto send_request = [&target](const std::string& id) { target = id; };
+  // [bounded]
+  BoundedLoad load = BoundedLoad::Create(ring, /*epsilon=*/0.25).value();
+  BoundedLoad::Unit unit = load.Assign("user:42");
+  send_request(unit.id());
+  load.Finish(std::move(unit));  // When the request has completed.
+  // [/bounded]
+  EXPECT_EQ(target, "cache-2");
+  EXPECT_EQ(load.TotalLoad(), 0U);
+
+  // The capacity is 1.25 x 80 / 4 = 25 per unit of weight.
+  for (int i = 0; i < 80; ++i) load.Assign("user:42");
+  const NodeIndex owner = ring.LookupIndex("user:42");
+  EXPECT_EQ(load.LoadOf(owner), 25 * ring.nodes()[owner].weight);
+}
+
+TEST(RingGuide, MatchesNginx) {
+  // [nginx]
+  HashRingOptions options;
+  options.placement = Placement::kNginx;
+  HashRing::Builder builder(options);
+  builder.Add("127.0.1.1:18081");     // server 127.0.1.1:18081;
+  builder.Add("127.0.1.2:18082", 2);  // server 127.0.1.2:18082 weight=2;
+  // [/nginx]
+  builder.Add("127.0.1.3:18083", 3);
+  builder.Add("127.0.1.4:18084", 10);
+  builder.Add("127.0.1.5:18085");
+  const HashRing ring = builder.Build().value();
+
+  // nginx's answers for this pool, from tests/golden/ring_nginx.tsv.
+  int user = 0;
+  for (const NodeIndex owner : {4U, 2U, 3U, 2U, 3U, 3U, 2U, 3U, 1U}) {
+    EXPECT_EQ(ring.LookupIndex(absl::StrCat("user:", user++)), owner);
+  }
+}
+
+}  // namespace
+}  // namespace trivet
