@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# The `trivet` tool: the library at a shell prompt.
+# The `trivet` command-line tool.
 if(NOT TARGET trivet_ring AND NOT TARGET trivet_lock)
-  message(STATUS "trivet: no command line without the modules ring and lock")
+  message(STATUS "trivet: skipping the tool, which needs the ring or lock module")
   return()
 endif()
 find_package(CLI11 CONFIG QUIET)
@@ -13,8 +13,8 @@ if(NOT CLI11_FOUND OR NOT nlohmann_json_FOUND)
           "-DTRIVET_BUILD_CLI=OFF")
 endif()
 
-# All but main, which the tests bring themselves: what every command needs, and
-# one library for each.
+# The code is in libraries so that tests can link it: one for shared helpers,
+# and one per command.
 function(trivet_cli_library name)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPS;PRIVATE_DEPS" ${ARGN})
   add_library(${name} STATIC ${arg_SOURCES})

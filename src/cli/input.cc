@@ -25,23 +25,22 @@ namespace cli {
 namespace {
 
 std::string SystemError() {
-  return errno == 0 ? "it cannot be read"
-                    : std::generic_category().message(errno);
+  return errno == 0 ? "read failed" : std::generic_category().message(errno);
 }
 
-// Opens `name`, has it read by `read`, and names it in what went wrong.
+// Opens `name` and passes the stream to `read`. Prefixes errors with `name`.
 absl::Status WithInput(const std::string& name,
                        absl::FunctionRef<absl::Status(std::istream&)> read) {
   std::ifstream file;
   errno = 0;
   if (name != "-") {
     file.open(name, std::ios::binary);
-    if (!file) return InInput(name, absl::NotFoundError(SystemError()));
+    if (!file) return PrefixError(name, absl::NotFoundError(SystemError()));
   }
   std::istream& in = name == "-" ? std::cin : file;
   const absl::Status status = read(in);
-  if (in.bad()) return InInput(name, absl::DataLossError(SystemError()));
-  return status.ok() ? status : InInput(name, status);
+  if (in.bad()) return PrefixError(name, absl::DataLossError(SystemError()));
+  return status.ok() ? status : PrefixError(name, status);
 }
 
 // Waits for one byte only, so that a pipe's lines are answered as they arrive.
@@ -62,7 +61,7 @@ absl::StatusOr<std::string> ReadInput(const std::string& name) {
     while (in) {
       if (text.size() > kInputSizeMax)
         return absl::ResourceExhaustedError(absl::StrCat(
-            "it is too long; the limit is ", kInputSizeMax, " bytes"));
+            "the file is too large; the limit is ", kInputSizeMax, " bytes"));
       const size_t size = text.size();
       text.resize(size + kPart);
       in.read(&text[size], kPart);
@@ -109,7 +108,7 @@ absl::Status ReadLines(const std::string& name,
   });
 }
 
-absl::Status InInput(const std::string& name, const absl::Status& error) {
+absl::Status PrefixError(const std::string& name, const absl::Status& error) {
   return absl::Status(error.code(),
                       absl::StrCat(name, ": ", std::string(error.message())));
 }

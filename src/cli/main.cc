@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The `trivet` tool. Exit status: 0 done, 1 refused with the reason on standard
-// error, more than 100 unusable arguments; `trivet lock run` has more.
+// The `trivet` tool. It exits with 0 on success, 1 after an error, and above
+// 100 for invalid arguments. `trivet lock` has further exit statuses.
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -47,7 +47,7 @@ void ReserveStandardStreams() {
 }
 
 int Run(int argc, char** argv) {
-  CLI::App app("trivet: who owns this key, and may I act on this now");
+  CLI::App app("trivet: inspect hash rings and run commands under a lock");
   app.set_version_flag("--version", TRIVET_VERSION_STRING);
   app.require_subcommand(1);
   std::vector<Subcommand> commands;
@@ -74,9 +74,9 @@ int Run(int argc, char** argv) {
     return app.exit(error);
   }
   for (const Subcommand& command : commands) {
-    if (!command.parsed->parsed()) continue;
-    if (const std::string why = command.why(); !why.empty())
-      return app.exit(CLI::ValidationError(why));
+    if (!command.parser->parsed()) continue;
+    if (const std::string error = command.validate(); !error.empty())
+      return app.exit(CLI::ValidationError(error));
     return command.run(std::cout);
   }
   return 1;
@@ -87,9 +87,9 @@ int Run(int argc, char** argv) {
 }  // namespace v0_1
 }  // namespace trivet
 
-// NOLINTNEXTLINE(bugprone-exception-escape): out of memory, it may end so.
+// NOLINTNEXTLINE(bugprone-exception-escape): bad_alloc may end the process.
 int main(int argc, char** argv) {
-  // Whoever reads us may stop when they have enough: `| head` is no error.
+  // Exit silently when the reader closes the pipe, as `| head` does.
   std::signal(SIGPIPE, SIG_DFL);
   // Reading keys from standard input flushes the answers when it would wait.
   std::ios::sync_with_stdio(false);

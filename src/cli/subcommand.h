@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Subcommand: one of the tool's, with its own options.
+// The interface between main() and the tool's subcommands.
 
 #ifndef TRIVET_SRC_CLI_SUBCOMMAND_H_
 #define TRIVET_SRC_CLI_SUBCOMMAND_H_
@@ -17,8 +17,8 @@ inline namespace v0_1 {
 namespace cli {
 
 struct Subcommand {
-  const CLI::App* parsed;            // Whether it was asked for.
-  std::function<std::string()> why;  // What makes no sense; empty: it does.
+  const CLI::App* parser;
+  std::function<std::string()> validate;      // Returns an error, or "".
   std::function<int(std::ostream& out)> run;  // Returns the exit status.
 
   // Optional. Runs before parsing, and removes the arguments that the parser
@@ -38,7 +38,7 @@ inline CLI::Option* AddRepeatable(CLI::App* app, const char* name,
       ->each([&into](const std::string& value) { into.push_back(value); });
 }
 
-// With its name and its options.
+// Register the subcommands and options of `trivet ring` and `trivet lock`.
 void AddRing(CLI::App* app, std::vector<Subcommand>* commands);
 void AddLock(CLI::App* app, std::vector<Subcommand>* commands);
 

@@ -22,7 +22,7 @@ struct Character {
   size_t size = 0;  // In bytes; 0: these bytes are not UTF-8.
 };
 
-// The first character of `bytes`, of which there is one at least.
+// Decodes the first character. REQUIRES: `bytes` is not empty.
 Character FirstOf(std::string_view bytes) {
   const auto byte = [&](size_t i) {
     return static_cast<unsigned char>(bytes[i]);
@@ -46,7 +46,8 @@ Character FirstOf(std::string_view bytes) {
   return {code, size};
 }
 
-// Neither a control character nor one that hides, reorders or ends a line.
+// Returns false for blanks, control characters, zero-width characters,
+// bidirectional controls and line separators.
 bool IsVisible(char32_t code) {
   const std::pair<char32_t, char32_t> invisible[] = {
       {0x00, 0x20},     {0x7F, 0xA0},      {0xAD, 0xAD},     {0x61C, 0x61C},
@@ -57,8 +58,7 @@ bool IsVisible(char32_t code) {
   return true;
 }
 
-// `bytes` as it may stand between quotes. Sets *plain to whether it could stand
-// without them.
+// Escapes `bytes` for use in quotes. Sets *plain to true if it needs no quotes.
 std::string Escaped(std::string_view bytes, bool* plain) {
   std::string text;
   *plain = !bytes.empty();
@@ -105,7 +105,7 @@ size_t Width(std::string_view shown) {
   return width;
 }
 
-std::string Fitted(std::string_view shown, size_t width) {
+std::string Ellipsize(std::string_view shown, size_t width) {
   if (Width(shown) <= width) return std::string(shown);
   const size_t tail_width = (width - 3) / 3;
   std::string_view head = shown;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Ids, zones and keys are any bytes. This shows them where only text may stand:
-// on a terminal, which must not be steered, in JSON and in XML.
+// Ids, zones and keys are arbitrary bytes. These functions make them safe to
+// print on a terminal, in JSON and in XML.
 //
 //   cache-1        Shown: cache-1         Brief: "cache-1"
 //   two words      Shown: "two words"     Brief: "two words"
@@ -18,29 +18,29 @@ namespace trivet {
 inline namespace v0_1 {
 namespace cli {
 
-// One word: as it is if it is a plain word, else in double quotes, with
-// escapes. Different bytes are shown differently.
+// Returns a plain word unchanged, and anything else quoted and escaped.
+// Different inputs give different results.
 std::string Shown(std::string_view bytes);
 
-// Always quoted, and short however long it is: for errors.
+// Returns `bytes` quoted, escaped and truncated, for error messages.
 std::string Brief(std::string_view bytes);
 
-// As many columns as a terminal gives to `shown`, nearly: its characters.
+// Returns the number of characters, as an estimate of terminal columns.
 size_t Width(std::string_view shown);
 
-// `shown` in at most `width` characters, "..." in place of what is too much:
-// ids often differ at their ends. REQUIRES: width is 6 or more.
-std::string Fitted(std::string_view shown, size_t width);
+// Shortens `shown` to at most `width` characters. Puts "..." in the middle,
+// because ids often differ at the end. REQUIRES: width >= 6.
+std::string Ellipsize(std::string_view shown, size_t width);
 
-// For the text and the attributes of XML. REQUIRES: came from the above, since
-// XML has no way to say a control character.
+// Escapes XML text or an attribute value. REQUIRES: `shown` came from one of
+// the functions above, because XML cannot represent control characters.
 std::string XmlText(std::string_view shown);
 
 // Whether `bytes` has a character such as a zero-width space, which pasted text
 // brings along. Plain ASCII and bytes that are not UTF-8 do not count.
 bool HasInvisibleCharacter(std::string_view bytes);
 
-// JSON has no other strings.
+// Returns whether `bytes` is valid UTF-8, as JSON strings must be.
 bool IsUtf8(std::string_view bytes);
 
 }  // namespace cli

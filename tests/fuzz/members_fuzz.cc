@@ -60,7 +60,7 @@ void CheckPlain(const std::string& text) {
 void CheckError(const absl::Status& error) {
   FUZZ_CHECK(absl::IsInvalidArgument(error));
   const std::string text(error.message());
-  FUZZ_CHECK(text.find("line ") == 0 || text == "there are no members in it");
+  FUZZ_CHECK(text.find("line ") == 0 || text == "the file lists no members");
   FUZZ_CHECK(text.size() < 2000);
   CheckPlain(text);
 }

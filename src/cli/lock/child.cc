@@ -50,8 +50,8 @@ sigset_t SignalsToCatch() {
                            SIGURG, SIGWINCH}) {
     sigdelset(&signals, number);
   }
-  // A signal that nohup or a shell has us ignore would arrive if it were
-  // blocked.
+  // Leave out signals that nohup or a shell set to be ignored. Blocking them
+  // would deliver them to the signalfd.
   for (int number = 1; number < NSIG; ++number) {
     struct sigaction action {};
     sigaction(number, nullptr, &action);
@@ -79,8 +79,8 @@ std::vector<char*> Pointers(std::vector<std::string>* texts) {
   return pointers;
 }
 
-// Ours, but `variables` in place of those of the same name: of two, some
-// programs take the first and shells the last.
+// Returns this process's environment, overridden by `variables`. Names must be
+// unique: given duplicates, some programs use the first and shells the last.
 std::vector<std::string> EnvironmentWith(
     const std::vector<std::string>& variables) {
   std::map<std::string_view, std::string_view> by_name;
@@ -94,11 +94,11 @@ std::vector<std::string> EnvironmentWith(
   return all;
 }
 
-// Of each process its parent; of none where there is no /proc.
+// Maps each process to its parent. The map is empty if /proc is not usable.
 std::map<pid_t, pid_t> Parents() {
   std::map<pid_t, pid_t> parents;
   std::error_code missing;
-  // It may be that of a container's host, with other numbers.
+  // In a container, /proc may be the host's, which has different pids.
   if (std::filesystem::read_symlink("/proc/self", missing) !=
       std::to_string(getpid())) {
     return parents;
@@ -128,12 +128,13 @@ absl::StatusOr<Signals> Signals::Catch() {
   const sigset_t caught = SignalsToCatch();
   struct sigaction by_default {};
   by_default.sa_handler = SIG_DFL;
-  sigaction(SIGCHLD, &by_default, nullptr);  // Or nobody could wait for it.
+  sigaction(SIGCHLD, &by_default, nullptr);  // SIG_IGN would break waitid.
   pthread_sigmask(SIG_BLOCK, &caught, &signals.before_);
   signals.signals_ = signalfd(-1, &caught, SFD_CLOEXEC | SFD_NONBLOCK);
   signals.wake_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (signals.signals_ >= 0 && signals.wake_ >= 0) return signals;
-  return Failed(absl::StatusCode::kResourceExhausted, "no descriptor", errno);
+  return Failed(absl::StatusCode::kResourceExhausted,
+                "cannot create a signalfd or eventfd", errno);
 }
 
 Signals::Signals(Signals&& other) noexcept
@@ -146,20 +147,20 @@ Signals::~Signals() {
   if (wake_ >= 0) close(wake_);
 }
 
-Signals::Signal Signals::Next(absl::Duration patience) const {
+Signals::Signal Signals::Next(absl::Duration timeout) const {
   std::array<pollfd, 2> fds = {pollfd{signals_, POLLIN, 0},
                                pollfd{wake_, POLLIN, 0}};
-  const timespec timeout =
-      absl::ToTimespec(std::max(patience, absl::ZeroDuration()));
-  const bool ends = patience < absl::InfiniteDuration();
-  ppoll(fds.data(), fds.size(), ends ? &timeout : nullptr, nullptr);
+  const timespec limit =
+      absl::ToTimespec(std::max(timeout, absl::ZeroDuration()));
+  const bool ends = timeout < absl::InfiniteDuration();
+  ppoll(fds.data(), fds.size(), ends ? &limit : nullptr, nullptr);
   uint64_t times = 0;
   [[maybe_unused]] const ssize_t woken = read(wake_, &times, sizeof times);
   signalfd_siginfo info{};
   if (read(signals_, &info, sizeof info) != sizeof info) return {};
   const int number = static_cast<int>(info.ssi_signo);
-  // That its terminal is gone is told to the first process of a session alone,
-  // and by the end of that to the job.
+  // On a hangup, the kernel signals only the session leader. The rest of the
+  // job gets SIGHUP when the leader exits.
   const bool alone = number == SIGHUP && getsid(0) == getpid();
   // The kernel also sends SIGALRM and SIGXCPU, but to this process only.
   const bool of_terminal =
@@ -184,13 +185,14 @@ absl::StatusOr<Child> Child::Start(const std::vector<std::string>& words,
   const std::vector<char*> argv = Pointers(&texts);
   const std::vector<char*> environment = Pointers(&all_variables);
   const pid_t parent = getpid();
-  std::set<pid_t> others;
+  std::set<pid_t> inherited;
   for (const auto& [process, its_parent] : Parents()) {
-    if (its_parent == parent) others.insert(process);
+    if (its_parent == parent) inherited.insert(process);
   }
   int pipe_ends[2];
   if (pipe2(pipe_ends, O_CLOEXEC) != 0) {
-    return Failed(absl::StatusCode::kResourceExhausted, "no pipe", errno);
+    return Failed(absl::StatusCode::kResourceExhausted, "cannot create a pipe",
+                  errno);
   }
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   const pid_t pid = fork();
@@ -201,22 +203,22 @@ absl::StatusOr<Child> Child::Start(const std::vector<std::string>& words,
       execvpe(argv[0], argv.data(), environment.data());
     }
     const int error = errno;
-    [[maybe_unused]] const ssize_t told =
+    [[maybe_unused]] const ssize_t written =
         write(pipe_ends[1], &error, sizeof error);
     _exit(127);
   }
   const int fork_error = errno;
   close(pipe_ends[1]);
   int error = 0;
-  // It says why it could not run, or its end is closed when it does.
+  // The child writes errno if exec fails. A successful exec closes the pipe.
   const bool failed =
       pid > 0 && read(pipe_ends[0], &error, sizeof error) == sizeof error;
   close(pipe_ends[0]);
   if (pid < 0) {
-    return Failed(absl::StatusCode::kResourceExhausted, "no process",
+    return Failed(absl::StatusCode::kResourceExhausted, "cannot fork",
                   fork_error);
   }
-  if (!failed) return Child(pid, std::move(others));
+  if (!failed) return Child(pid, std::move(inherited));
   waitpid(pid, nullptr, 0);
   const bool absent = error == ENOENT || error == ENOTDIR;
   return Failed(absent ? absl::StatusCode::kNotFound
@@ -226,7 +228,7 @@ absl::StatusOr<Child> Child::Start(const std::vector<std::string>& words,
 
 std::optional<pid_t> Child::Send(Signals::Signal signal) const {
   std::optional<pid_t> out_of_reach;
-  if (signal.by_terminal) return out_of_reach;  // They have got it, too.
+  if (signal.by_terminal) return out_of_reach;  // The terminal signalled them.
   for (const pid_t process : Running()) {
     if (kill(process, signal.number) != 0 && errno == EPERM) {
       out_of_reach = process;
@@ -235,10 +237,10 @@ std::optional<pid_t> Child::Send(Signals::Signal signal) const {
   return out_of_reach;
 }
 
-std::optional<int> Child::Ended(bool all) {
+std::optional<int> Child::TryWait(bool all) {
   siginfo_t info{};
   while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG) == 0 && info.si_pid != 0) {
-    others_.erase(info.si_pid);
+    inherited_.erase(info.si_pid);
     if (info.si_pid != pid_) continue;
     status_ =
         info.si_code == CLD_EXITED ? info.si_status : 128 + info.si_status;
@@ -246,8 +248,8 @@ std::optional<int> Child::Ended(bool all) {
   return all && !Running().empty() ? std::nullopt : status_;
 }
 
-// Parents stand before their children: a shell that outlived what it waits for
-// would begin its next command.
+// Parents come first, so they are signalled first. A shell that outlived its
+// child would start its next command.
 std::vector<pid_t> Child::Running() const {
   std::map<pid_t, pid_t> parents = Parents();
   const pid_t self = getpid();
@@ -255,7 +257,7 @@ std::vector<pid_t> Child::Running() const {
   std::vector<pid_t> running = {self};
   for (size_t i = 0; i < running.size(); ++i) {
     for (const auto& [process, parent] : parents) {
-      if (parent == running[i] && others_.count(process) == 0) {
+      if (parent == running[i] && inherited_.count(process) == 0) {
         running.push_back(process);
       }
     }

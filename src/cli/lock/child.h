@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Child: a command that runs as long as we have the lock.
+// Child runs the command of `trivet lock run`.
 //
-// A signal goes to it and to all that it has started. Whatever of that loses
-// its parent becomes a child of this process, so that none is lost sight of:
+// Signals are sent to the command and all its descendants. This process is a
+// subreaper, so it adopts orphaned descendants and can still find them:
 //
 //   trivet --- sh --- rsync      sh ends:      trivet --- rsync
 //
-// It stays in our process group, and so in the job that a terminal's keys go
-// to: Ctrl-Z stops both, and it may ask for a password. It is killed with this
-// process, however that ends; what it has started is not.
+// The command stays in trivet's process group, so Ctrl-Z stops both and the
+// command can prompt for a password. If trivet dies for any reason, the kernel
+// kills the command, but not its descendants.
 //
-// Signals: those that end a process come to us by Next, not by handlers; but
-// not those that are ignored when this process starts.
+// The class Signals receives terminating signals through Next instead of
+// handlers. Signals that were ignored at startup stay ignored.
 //
-// Thread safety: none; both are for a program's first thread.
+// Thread safety: use both classes on the main thread only, except for Wake.
 
 #ifndef TRIVET_SRC_CLI_LOCK_CHILD_H_
 #define TRIVET_SRC_CLI_LOCK_CHILD_H_
@@ -40,22 +40,23 @@ class Signals {
  public:
   struct Signal {
     int number = 0;            // 0: none.
-    bool by_terminal = false;  // Its whole job has got it.
+    bool by_terminal = false;  // The whole process group received it.
   };
 
-  // From then on. Before the first thread is started, which inherits it.
+  // Starts catching signals. Call it before starting any thread, because
+  // threads inherit the signal mask.
   static absl::StatusOr<Signals> Catch();
   Signals(Signals&& other) noexcept;
   Signals& operator=(Signals&&) = delete;
   ~Signals();
 
-  // A signal; or none: Wake was called, or the time is over.
-  Signal Next(absl::Duration patience) const;
+  // Waits for a signal. Returns number 0 after Wake or the timeout.
+  Signal Next(absl::Duration timeout) const;
 
-  // From any thread.
+  // Interrupts Next. Thread-safe.
   void Wake() const;
 
-  // As they were before, in a child.
+  // Restores the original signal mask. Called in the child after fork.
   void Restore() const;
 
  private:
@@ -67,33 +68,36 @@ class Signals {
 
 class Child {
  public:
-  // Starts words[0], looked for as a shell does, with `variables`, each
-  // "NAME=value", in its environment instead of ours. kNotFound,
-  // kPermissionDenied: there is no such program, or it may not be run.
+  // Starts words[0], searching PATH. `variables`, each "NAME=value", override
+  // the inherited environment. Returns kNotFound if the program does not exist,
+  // kPermissionDenied if it cannot be executed, and kResourceExhausted if no
+  // pipe or process can be created.
   static absl::StatusOr<Child> Start(const std::vector<std::string>& words,
                                      const std::vector<std::string>& variables,
                                      const Signals& signals);
 
-  // Tells of a process that runs as somebody else, by sudo, and did not get it.
-  // REQUIRES: Ended has not told that it has.
+  // Signals the command and its descendants. If one cannot be signalled because
+  // it runs as another user (sudo), returns its pid.
+  // REQUIRES: TryWait has not returned a status.
   std::optional<pid_t> Send(Signals::Signal signal) const;
 
-  // Its exit status as a shell has it, 128 and the signal that ended it, once
-  // it has ended; with `all`, once what it has started has ended as well.
-  std::optional<int> Ended(bool all);
+  // Returns the command's exit status, or 128 + N if signal N ended it. Returns
+  // nullopt while the command runs, and with `all` also while a descendant
+  // runs.
+  std::optional<int> TryWait(bool all);
 
  private:
-  Child(pid_t pid, std::set<pid_t> others)
-      : pid_(pid), others_(std::move(others)) {}
+  Child(pid_t pid, std::set<pid_t> inherited)
+      : pid_(pid), inherited_(std::move(inherited)) {}
 
-  // It and what it has started.
+  // Returns the command and its descendants.
   std::vector<pid_t> Running() const;
 
   pid_t pid_;
-  // Children of the program that this process was before, a shell's "exec".
-  // What those leave behind when they end counts as the command's.
-  std::set<pid_t> others_;
-  std::optional<int> status_;  // Once it has ended.
+  // Children inherited from a shell that started trivet with "exec". They are
+  // not signalled. Their orphans, however, count as the command's descendants.
+  std::set<pid_t> inherited_;
+  std::optional<int> status_;  // Set when the command has exited.
 };
 
 }  // namespace cli

@@ -32,11 +32,13 @@ constexpr char kRunFooter[] = R"(
 trivet's options end at the first word of COMMAND. A DURATION is a number of
 seconds, or a number with ms, s, m or h.
 
-COMMAND has TRIVET_FENCING_TOKEN, "GENERATION.TOKEN", in its environment: hand it
-to whatever it writes to. It is stopped before its lease is lost: SIGTERM, when a
-third of the ttl is left or the grace, if that is shorter, then SIGKILL. That and
-signals go to all that it has started, too. If this process is killed (kill -9),
-so is COMMAND, but not what it has started.
+COMMAND receives TRIVET_FENCING_TOKEN ("GENERATION.TOKEN") in its environment.
+Pass the token to every resource that COMMAND writes to.
+
+If the lease cannot be renewed, trivet stops COMMAND before the lease expires.
+It sends SIGTERM when the remaining time falls to --grace or a third of --ttl,
+whichever is shorter, and then SIGKILL. These and forwarded signals also go to
+COMMAND's descendants. kill -9 of trivet kills COMMAND, but not its descendants.
 )";
 
 constexpr char kDefaultStore[] = R"(
@@ -52,19 +54,28 @@ std::string StoreHelp() {
 }
 
 constexpr char kStatusFooter[] = R"(
-A line each: 'NAME: free', or 'NAME: held, token GENERATION.TOKEN, by OWNER'. What
-a foreign client holds has no token and no owner.
+Prints one line per lock: 'NAME: free', or
+'NAME: held, token GENERATION.TOKEN, by OWNER'. A lock held through another
+client library shows no token or owner.
 
-Exit status: 0 done, 1 refused with the reason, 69 the backend does not answer,
-above 100 unusable arguments.
+Exit status:
+  0      success
+  1      error; the reason is on standard error
+  69     the backend is unavailable
+  >100   invalid arguments
 )";
 
 constexpr char kRunStatus[] = R"(
-Exit status: that of COMMAND, 128 and the number of the signal that ended it;
-1 refused with the reason, 69 the backend does not answer (tried for the time of
---wait, or 10s), 75 somebody else had the lock, 76 the lock was lost, 126 COMMAND
-cannot be run, 127 there is none, above 100 and nothing has run: unusable
-arguments.)";
+Exit status: that of COMMAND, or:
+  1      error; the reason is on standard error
+  69     the backend stayed unavailable for --wait (without --wait: for 10s or
+         --ttl, whichever is shorter)
+  75     another owner held the lock until the wait ended
+  76     the lock was lost
+  126    COMMAND cannot be executed
+  127    COMMAND was not found
+  128+N  signal N ended COMMAND or the wait
+Invalid arguments give a status above 100, and COMMAND does not run.)";
 
 void AddDuration(CLI::App* app, const std::string& name,
                  const std::string& help, absl::Duration* into) {
@@ -82,7 +93,7 @@ void AddDuration(CLI::App* app, const std::string& name,
   app->add_option(name, take, help)
       ->type_name("DURATION")
       ->default_str(*into == absl::InfiniteDuration()
-                        ? "for ever"
+                        ? "forever"
                         : absl::FormatDuration(*into));
 }
 
@@ -95,7 +106,10 @@ void AddBackend(CLI::App* app, StoreChoice* store) {
 }
 
 std::string CheckBackend(const StoreChoice& store) {
-  return StoreUrl(store).empty() ? "--backend is needed: there is no HOME" : "";
+  return StoreUrl(store).empty()
+             ? "--backend is required: the default store needs an absolute "
+               "path in XDG_STATE_HOME or HOME"
+             : "";
 }
 
 bool IsOption(const std::string& argument) {
@@ -132,23 +146,25 @@ void AddRun(CLI::App* lock, std::vector<Subcommand>* commands) {
   CLI::App* command = lock->add_subcommand(
       "run",
       "Run a command while holding a lock: NAME -- COMMAND [ARGUMENT...]");
-  command->add_option("name", run->lock, "The lock")->required();
+  command->add_option("name", run->lock, "Name of the lock")->required();
   command->add_option("command")
       ->description("The program and its arguments")
       ->required();
   AddBackend(command, &run->store);
-  AddDuration(command, "--ttl", "How long others wait if this machine dies",
-              &run->ttl);
+  AddDuration(command, "--ttl",
+              "Lease duration: how long the lock outlives a crash", &run->ttl);
   AddDuration(command, "--wait", "How long to wait for the lock", &run->wait);
   command->add_flag_callback(
       "-n,--no-wait", [run] { run->wait = absl::ZeroDuration(); },
-      "Do not wait");
-  AddDuration(command, "--grace", "From SIGTERM to SIGKILL", &run->grace);
+      "Exit with status 75 if the lock is held");
+  AddDuration(command, "--grace", "Time between SIGTERM and SIGKILL",
+              &run->grace);
   command->footer(std::string(kRunFooter) + StoreHelp() + kRunStatus);
   commands->push_back({command,
                        [run] {
-                         return run->command.empty() ? "write: NAME -- COMMAND"
-                                                     : CheckBackend(run->store);
+                         return run->command.empty()
+                                    ? "expected NAME -- COMMAND"
+                                    : CheckBackend(run->store);
                        },
                        [run](std::ostream&) { return RunUnderLock(*run); },
                        [run, command](std::vector<std::string>* arguments) {
@@ -159,8 +175,8 @@ void AddRun(CLI::App* lock, std::vector<Subcommand>* commands) {
 void AddStatus(CLI::App* lock, std::vector<Subcommand>* commands) {
   const auto status = std::make_shared<LockStatus>();
   CLI::App* command =
-      lock->add_subcommand("status", "Who holds these locks at this moment");
-  AddRepeatable(command, "name", status->locks, "The locks")
+      lock->add_subcommand("status", "Show the current holder of each lock");
+  AddRepeatable(command, "name", status->locks, "Names of the locks")
       ->expected(1, -1)
       ->allow_extra_args()
       ->required();
@@ -174,7 +190,8 @@ void AddStatus(CLI::App* lock, std::vector<Subcommand>* commands) {
 }  // namespace
 
 void AddLock(CLI::App* app, std::vector<Subcommand>* commands) {
-  CLI::App* lock = app->add_subcommand("lock", "Locks, at a shell prompt");
+  CLI::App* lock = app->add_subcommand(
+      "lock", "Run a command under a lock, or inspect locks");
   lock->require_subcommand(1);
   AddRun(lock, commands);
   AddStatus(lock, commands);

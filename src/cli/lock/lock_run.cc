@@ -37,9 +37,9 @@ inline namespace v0_1 {
 namespace cli {
 namespace {
 
-constexpr absl::Duration kPatienceMax = absl::Seconds(10);
+constexpr absl::Duration kBackendTimeoutMax = absl::Seconds(10);
 
-// "host:pid", for people.
+// Returns "host:pid", the owner name that `trivet lock status` shows.
 std::string Owner() {
   std::array<char, 257> host = {};
   if (gethostname(host.data(), host.size() - 1) != 0) return "trivet";
@@ -69,55 +69,57 @@ class Supervisor {
   int Run(const LockBackend& backend, LockClient* locks) {
     absl::StatusOr<Lease> lease = Lock(locks);
     reporter_.PrintWarnings(backend);
-    if (ended_by_ != 0) return 128 + ended_by_;  // ~LockClient gives it up.
+    if (ended_by_ != 0) return 128 + ended_by_;  // ~LockClient cancels.
     if (lease.ok()) return RunWith(*std::move(lease));
-    const int status = Refuse(reporter_, lease.status());
-    return absl::IsDeadlineExceeded(lease.status()) ? kLockNotInTime : status;
+    const int status = ReportError(reporter_, lease.status());
+    return absl::IsDeadlineExceeded(lease.status()) ? kLockTimedOut : status;
   }
 
  private:
-  static bool Ends(int number) {
+  static bool IsTerminating(int number) {
     return number != 0 && number != SIGCHLD && number != SIGUSR1 &&
            number != SIGUSR2;
   }
 
-  // What `ask` has its argument called with, on another thread. nullopt: a
-  // signal ended the wait, or it took longer than `patience`.
-  template <typename T, typename Ask>
-  std::optional<T> Await(absl::Duration patience, Ask ask) {
-    struct Answer {
+  // Calls `start` with a callback, and waits for another thread to invoke it.
+  // Returns the callback's argument, or nullopt after a terminating signal or
+  // the timeout.
+  template <typename T, typename Start>
+  std::optional<T> Await(absl::Duration timeout, Start start) {
+    struct Result {
       absl::Mutex mu;
       std::optional<T> value ABSL_GUARDED_BY(mu);
     };
-    const auto answer = std::make_shared<Answer>();  // It may come later.
-    ask([answer, &signals = signals_](T value) {
+    const auto result = std::make_shared<Result>();  // May outlive this call.
+    start([result, &signals = signals_](T value) {
       {
-        const internal::MutexLock lock(&answer->mu);
-        answer->value.emplace(std::move(value));
+        const internal::MutexLock lock(&result->mu);
+        result->value.emplace(std::move(value));
       }
       signals.Wake();
     });
-    const MonotonicTime end = executor_.Now() + patience;
+    const MonotonicTime end = executor_.Now() + timeout;
     while (true) {
       {
-        const internal::MutexLock lock(&answer->mu);
-        if (answer->value.has_value()) return std::move(answer->value);
+        const internal::MutexLock lock(&result->mu);
+        if (result->value.has_value()) return std::move(result->value);
       }
       const absl::Duration left = end - executor_.Now();
       if (left <= absl::ZeroDuration()) return std::nullopt;
       const int number = signals_.Next(left).number;
-      if (!Ends(number)) continue;
+      if (!IsTerminating(number)) continue;
       ended_by_ = number;
       return std::nullopt;
     }
   }
 
-  // Who waits for ever waits for somebody else, not for a backend that is not
-  // there: that has to answer once.
+  // An unlimited wait applies only to a held lock. The backend must first
+  // answer once, so that an unreachable backend is reported.
   absl::StatusOr<Lease> Lock(LockClient* locks) {
     if (run_.wait < absl::InfiniteDuration()) return Lock(locks, run_.wait);
     absl::StatusOr<Lease> lease = Lock(locks, absl::ZeroDuration());
-    if (absl::IsUnavailable(lease.status())) lease = Lock(locks, Patience());
+    if (absl::IsUnavailable(lease.status()))
+      lease = Lock(locks, BackendTimeout());
     if (absl::IsDeadlineExceeded(lease.status())) {
       lease = Lock(locks, run_.wait);
     }
@@ -132,8 +134,10 @@ class Supervisor {
         .value_or(absl::CancelledError());
   }
 
-  // With a backend that does not answer.
-  absl::Duration Patience() const { return std::min(run_.ttl, kPatienceMax); }
+  // How long to wait for a backend that does not answer.
+  absl::Duration BackendTimeout() const {
+    return std::min(run_.ttl, kBackendTimeoutMax);
+  }
 
   int RunWith(Lease lease) {
     lease.OnLost(
@@ -146,65 +150,64 @@ class Supervisor {
       status = Watch(lease, *std::move(child));
       if (status == kLockLost) return status;
     } else {
-      Refuse(reporter_, child.status());
+      ReportError(reporter_, child.status());
       status = absl::IsNotFound(child.status()) ? kNoCommand : kCannotRun;
     }
     const absl::Status released =
-        Await<absl::Status>(Patience(), [&](auto done) {
+        Await<absl::Status>(BackendTimeout(), [&](auto done) {
           lease.ReleaseAsync(std::move(done));
         }).value_or(absl::UnavailableError("the backend does not answer"));
     if (!released.ok()) {
       reporter_.Print(
-          absl::StrCat("the lock could not be given back, it runs out by "
-                       "itself: ",
+          absl::StrCat("the lock could not be released and will expire: ",
                        released.message()));
     }
     return status;
   }
 
-  // Until the command has ended.
+  // Forwards signals and monitors the lease until the command exits.
   int Watch(const Lease& lease, Child child) {
-    // So much earlier that it can end while the lease is still good.
+    // Send SIGTERM this early, so the command can exit before the lease does.
     const absl::Duration early = std::min(run_.grace, run_.ttl / 3);
-    std::optional<MonotonicTime> kill_at;  // It is being stopped.
+    std::optional<MonotonicTime> kill_at;  // Set once SIGTERM was sent.
     while (true) {
-      const std::optional<int> ended = child.Ended(kill_at.has_value());
+      const std::optional<int> ended = child.TryWait(kill_at.has_value());
       if (ended.has_value() && kill_at.has_value()) return kLockLost;
-      if (ended.has_value()) return AfterEnd(lease, *ended);
-      absl::Duration patience = lease.ValidFor() - early;
-      if (!kill_at.has_value() && patience <= absl::ZeroDuration()) {
+      if (ended.has_value()) return CheckLeaseAfterExit(lease, *ended);
+      absl::Duration timeout = lease.ValidFor() - early;
+      if (!kill_at.has_value() && timeout <= absl::ZeroDuration()) {
         child.Send({SIGTERM, false});
         const absl::Status held = lease.CheckHeld();
         reporter_.Print(
-            absl::StrCat("the lock ", Brief(run_.lock), " is lost, ",
+            absl::StrCat("the lock ", Brief(run_.lock), " is lost: ",
                          held.ok() ? "it could not be renewed" : held.message(),
-                         "; the command is stopped"));
-        // Where the lease is still good it ends before that does.
+                         "; stopping the command"));
+        // If the lease is still valid, kill the command before it expires.
         kill_at =
             executor_.Now() +
             (held.ok() ? std::min(run_.grace, lease.ValidFor()) : run_.grace);
       }
       if (kill_at.has_value()) {
-        patience = *kill_at - executor_.Now();
-        if (patience <= absl::ZeroDuration()) {
-          // Again whenever one has ended: it may just have started another.
+        timeout = *kill_at - executor_.Now();
+        if (timeout <= absl::ZeroDuration()) {
+          // Repeat after each exit: that process may just have forked.
           const std::optional<pid_t> left = child.Send({SIGKILL, false});
           if (left.has_value()) {
             reporter_.Print(
                 absl::StrCat("process ", *left,
-                             " goes on WITHOUT the lock: it "
-                             "runs as another user, who has to stop it"));
+                             " keeps running WITHOUT the lock: it "
+                             "runs as another user; stop it as that user"));
           }
-          patience = absl::InfiniteDuration();
+          timeout = absl::InfiniteDuration();
         }
       }
-      const Signals::Signal signal = signals_.Next(patience);
+      const Signals::Signal signal = signals_.Next(timeout);
       if (signal.number != 0 && signal.number != SIGCHLD) child.Send(signal);
     }
   }
 
-  // This process may have been stopped while the command went on.
-  int AfterEnd(const Lease& lease, int status) const {
+  // The lease may have expired while trivet was suspended and the command ran.
+  int CheckLeaseAfterExit(const Lease& lease, int status) const {
     const absl::Status held = lease.CheckHeld();
     if (held.ok()) return status;
     reporter_.Print(absl::StrCat("the lock ", Brief(run_.lock),
@@ -217,30 +220,30 @@ class Supervisor {
   const Signals& signals_;
   Executor& executor_;
   Reporter& reporter_;
-  int ended_by_ = 0;  // A signal.
+  int ended_by_ = 0;  // The signal that interrupted Await, or 0.
 };
 
 }  // namespace
 
-int Refuse(Reporter& reporter, const absl::Status& why) {
-  reporter.Print(std::string(why.message()));
-  return absl::IsUnavailable(why) ? kLockUnavailable : kLockRefused;
+int ReportError(Reporter& reporter, const absl::Status& error) {
+  reporter.Print(std::string(error.message()));
+  return absl::IsUnavailable(error) ? kLockUnavailable : kLockError;
 }
 
 int RunUnderLock(const LockRun& run) {
   const absl::StatusOr<Signals> signals = Signals::Catch();
   Reporter reporter;
-  if (!reporter.status().ok()) return Refuse(reporter, reporter.status());
-  if (!signals.ok()) return Refuse(reporter, signals.status());
+  if (!reporter.status().ok()) return ReportError(reporter, reporter.status());
+  if (!signals.ok()) return ReportError(reporter, signals.status());
   const absl::StatusOr<std::unique_ptr<ThreadExecutor>> executor =
       ThreadExecutor::Create({1});
-  if (!executor.ok()) return Refuse(reporter, executor.status());
+  if (!executor.ok()) return ReportError(reporter, executor.status());
   const absl::StatusOr<std::unique_ptr<LockBackend>> backend =
       OpenStore(run.store, executor->get());
-  if (!backend.ok()) return Refuse(reporter, backend.status());
+  if (!backend.ok()) return ReportError(reporter, backend.status());
   const absl::StatusOr<std::unique_ptr<LockClient>> locks = LockClient::Create(
       executor->get(), backend->get(), Owner(), OptionsOf(run));
-  if (!locks.ok()) return Refuse(reporter, locks.status());
+  if (!locks.ok()) return ReportError(reporter, locks.status());
   return Supervisor(run, *signals, executor->get(), &reporter)
       .Run(**backend, locks->get());
 }

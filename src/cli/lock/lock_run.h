@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `trivet lock run`: a command that runs while a lock is held.
+// `trivet lock run` runs a command while it holds a lock.
 //
-//   ask ---> had: start the command ---> it ends: give the lock back
+//   acquire ---> start the command ---> it exits: release the lock
 //    |                |
-//    v                +-- the lease is lost, or nearly: stop it, SIGTERM, then
-//   not in time           SIGKILL after a grace, and before the lease ends
+//    v                +-- the lease is lost or about to expire: SIGTERM, then
+//   timeout               SIGKILL after the grace period or at expiry
 
 #ifndef TRIVET_SRC_CLI_LOCK_LOCK_RUN_H_
 #define TRIVET_SRC_CLI_LOCK_LOCK_RUN_H_
@@ -31,21 +31,21 @@ struct LockRun {
   absl::Duration grace = absl::Seconds(5);
 };
 
-// Exit statuses besides the command's own: those of <sysexits.h> that say it.
+// trivet's own exit statuses. They follow <sysexits.h> and the shell.
 enum LockRunStatus {
-  kLockRefused = 1,       // Something that was asked for; the reason is told.
+  kLockError = 1,         // Any other error; the reason is printed.
   kLockUnavailable = 69,  // The backend does not answer.
-  kLockNotInTime = 75,    // Somebody else had it all the time.
-  kLockLost = 76,         // While the command ran, which was stopped.
-  kCannotRun = 126,       // The command.
-  kNoCommand = 127,       // There is none.
+  kLockTimedOut = 75,     // Another owner held the lock throughout --wait.
+  kLockLost = 76,         // The lock was lost while the command ran.
+  kCannotRun = 126,       // The command cannot be executed.
+  kNoCommand = 127,       // The command was not found.
 };
 
-// Returns the exit status. What it says goes to standard error.
+// Returns the exit status. Messages go to standard error.
 int RunUnderLock(const LockRun& run);
 
-// Says why, and returns the exit status for that.
-int Refuse(Reporter& reporter, const absl::Status& why);
+// Prints `error` and returns the matching exit status.
+int ReportError(Reporter& reporter, const absl::Status& error);
 
 }  // namespace cli
 }  // namespace v0_1

@@ -26,7 +26,7 @@ inline namespace v0_1 {
 namespace cli {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(10);
+constexpr absl::Duration kInspectTimeout = absl::Seconds(10);
 
 using Holder = absl::StatusOr<std::optional<LeaseHolder>>;
 
@@ -35,7 +35,8 @@ Holder HolderOf(const std::string& lock, LockBackend* backend,
   const LeaseKey key = {lock, "", ""};
   return internal::BlockOn<Holder>(
       executor, [&](LockBackend::Done<std::optional<LeaseHolder>> done) {
-        backend->Inspect(key, executor->Now() + kPatience, std::move(done));
+        backend->Inspect(key, executor->Now() + kInspectTimeout,
+                         std::move(done));
       });
 }
 
@@ -45,13 +46,13 @@ int ShowLocks(const LockStatus& status, std::ostream& out) {
   Reporter reporter;
   const absl::StatusOr<std::unique_ptr<ThreadExecutor>> executor =
       ThreadExecutor::Create({1});
-  if (!executor.ok()) return Refuse(reporter, executor.status());
+  if (!executor.ok()) return ReportError(reporter, executor.status());
   const absl::StatusOr<std::unique_ptr<LockBackend>> backend =
       OpenStore(status.store, executor->get());
-  if (!backend.ok()) return Refuse(reporter, backend.status());
+  if (!backend.ok()) return ReportError(reporter, backend.status());
   for (const std::string& lock : status.locks) {
     const Holder answer = HolderOf(lock, backend->get(), executor->get());
-    if (!answer.ok()) return Refuse(reporter, answer.status());
+    if (!answer.ok()) return ReportError(reporter, answer.status());
     const std::optional<LeaseHolder>& holder = *answer;
     out << Shown(lock) << ": ";
     if (!holder.has_value()) {
@@ -65,8 +66,8 @@ int ShowLocks(const LockStatus& status, std::ostream& out) {
   }
   reporter.PrintWarnings(**backend);
   if (out.flush()) return 0;
-  return Refuse(reporter,
-                absl::DataLossError("the output could not be written"));
+  return ReportError(reporter,
+                     absl::DataLossError("the output could not be written"));
 }
 
 }  // namespace cli

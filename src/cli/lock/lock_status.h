@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `trivet lock status`: who holds these locks at this moment.
+// `trivet lock status` shows the current holder of each lock.
 
 #ifndef TRIVET_SRC_CLI_LOCK_LOCK_STATUS_H_
 #define TRIVET_SRC_CLI_LOCK_LOCK_STATUS_H_
@@ -20,8 +20,8 @@ struct LockStatus {
   std::vector<std::string> locks;
 };
 
-// Prints a line for each lock and returns the exit status. What is wrong goes
-// to standard error.
+// Prints a line for each lock and returns the exit status. Errors go to
+// standard error.
 int ShowLocks(const LockStatus& status, std::ostream& out);
 
 }  // namespace cli

@@ -21,7 +21,7 @@ inline namespace v0_1 {
 namespace cli {
 namespace {
 
-// Not through stdio, whose lock a blocked thread would keep from exit().
+// Avoids stdio: a thread blocked while holding its lock would block exit().
 void WriteToStderr(std::string_view text) {
   while (!text.empty()) {
     const ssize_t written = write(STDERR_FILENO, text.data(), text.size());

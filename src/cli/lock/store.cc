@@ -48,8 +48,8 @@ std::filesystem::path DefaultFile(const StoreChoice& choice) {
   return state / "trivet/locks.db";
 }
 
-// Everybody may write the file, but not the folder. In a world-writable folder,
-// a user could plant a symbolic link and have root write through it.
+// The file is world-writable, but the folder is not. Otherwise a user could
+// plant a symbolic link and have root write through it.
 void CreateForAllUsers(const std::filesystem::path& file) {
   const mode_t mask = umask(0);
   mkdir(file.parent_path().c_str(), 0755);
@@ -71,7 +71,7 @@ std::string StoreUrl(const StoreChoice& choice) {
 
 absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
     const StoreChoice& choice, Executor* executor) {
-  // Opening reports what could not be created.
+  // Creation errors are ignored here, because OpenLockBackend then fails.
   const std::filesystem::path file = DefaultFile(choice);
   if (choice.all_users) {
     if (!file.is_absolute()) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pieces of the JSON that the tool prints. Numbers of 64 bits are strings of 16
-// hexadecimal digits: most readers of JSON would round them. Bytes that are not
-// UTF-8 are no JSON string; they become {"hex": "61ff"}.
+// Helpers for the tool's JSON output. 64-bit numbers become strings of 16
+// hexadecimal digits, because most JSON parsers would round them. Bytes that
+// are not UTF-8 become {"hex": "61ff"}.
 
 #ifndef TRIVET_SRC_CLI_RING_JSON_TEXT_H_
 #define TRIVET_SRC_CLI_RING_JSON_TEXT_H_

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a file of members says, as its parsers collect it: each node with its
-// place in the text, so that an error can name both of two equal ids.
+// MemberList collects the nodes of a members file during parsing. It records
+// each node's offset, so that an error can locate both uses of a duplicate id.
 
 #ifndef TRIVET_SRC_CLI_RING_MEMBER_LIST_H_
 #define TRIVET_SRC_CLI_RING_MEMBER_LIST_H_
@@ -24,11 +24,11 @@ class MemberList {
  public:
   explicit MemberList(std::string_view text) : text_(text) {}
 
-  // Refuses a node whose id or zone no ring takes, or whose id is there.
+  // Fails if the id or zone has an invalid length, or the id is a duplicate.
   absl::Status Add(RingNode node, size_t offset);
 
-  // The error `reason`, of the text at `offset`.
-  absl::Status Refuse(size_t offset, std::string_view reason) const;
+  // Returns kInvalidArgument with `reason` and the line and column of `offset`.
+  absl::Status Reject(size_t offset, std::string_view reason) const;
 
   // Adds a note for the user, unless there is one on this `topic` already.
   void Note(size_t offset, const char* topic, const std::string& text);
@@ -36,14 +36,14 @@ class MemberList {
   MembersFile file;
 
  private:
-  std::string PlaceOf(size_t offset) const;
+  std::string LineAndColumn(size_t offset) const;
 
   std::string_view text_;
   std::unordered_map<std::string, size_t> offset_of_;  // By id.
   std::set<std::string> topics_;
 };
 
-// kInvalidArgument: `text` is no weight.
+// Returns kInvalidArgument if `text` is not a valid weight.
 absl::Status SetWeight(std::string_view text, RingNode* node);
 
 // Whether `line` is like the "[cache]" of an INI file.
@@ -51,7 +51,7 @@ bool IsSectionName(std::string_view line);
 
 absl::Status ParseMemberLines(std::string_view text, MemberList* members);
 
-// Reads JSON, up to its end.
+// Parses all of `text` as one JSON document.
 absl::Status ParseJsonMembers(std::string_view text, MemberList* members);
 
 }  // namespace cli

@@ -31,7 +31,7 @@ class RowScanner {
     if (Take("- ") || Take("* ") || Take("\u2022 ") || Take("|")) {
       row_.is_plain = false;
     }
-    std::vector<std::vector<std::string>> cells(1);  // Of words.
+    std::vector<std::vector<std::string>> cells(1);  // The words of each cell.
     for (SkipBlanks(); !rest_.empty() && !AtComment(); SkipBlanks()) {
       if (!AtSeparator()) {
         absl::StatusOr<std::string> word = Word();
@@ -76,7 +76,7 @@ class RowScanner {
   bool AtSeparator() const {
     return At(",") || At(";") || At("|") || (tabs_separate_ && At("\t"));
   }
-  // Not directly after a separator, where it is a spreadsheet's "#N/A".
+  // A '#' right after a separator is data, such as a spreadsheet's "#N/A".
   bool AtComment() const {
     const size_t at = line_.size() - rest_.size();
     if (!At("#") || at == 0) return At("#");

@@ -39,7 +39,7 @@ std::vector<std::string_view> Words(std::string_view text) {
   return words;
 }
 
-// The node of `text`, which must have `words_min` to `words_max` words.
+// Parses a node from `text`, which must have `words_min` to `words_max` words.
 absl::StatusOr<RingNode> ParseNode(std::string_view text, size_t words_min,
                                    size_t words_max,
                                    absl::string_view expected) {
@@ -96,38 +96,39 @@ absl::Status SetWeight(std::string_view text, RingNode* node) {
 void MemberList::Note(size_t offset, const char* topic,
                       const std::string& text) {
   if (!topics_.insert(topic).second) return;
-  file.notes.push_back(absl::StrCat(PlaceOf(offset), ": ", text));
+  file.notes.push_back(absl::StrCat(LineAndColumn(offset), ": ", text));
 }
 
 absl::Status MemberList::Add(RingNode node, size_t offset) {
-  constexpr size_t kSizeMax = 255;  // HashRing's; here the place is known.
+  // HashRing checks this limit too, but cannot report the line and column.
+  constexpr size_t kSizeMax = 255;
   if (node.id.empty() || node.id.size() > kSizeMax) {
-    return Refuse(offset,
+    return Reject(offset,
                   absl::StrCat("id ", Brief(node.id), " has ", node.id.size(),
                                " bytes; it must have 1 to ", kSizeMax));
   }
   if (node.zone.size() > kSizeMax) {
-    return Refuse(offset,
+    return Reject(offset,
                   absl::StrCat("zone ", Brief(node.zone), " of node ",
                                Brief(node.id), " has ", node.zone.size(),
                                " bytes; the limit is ", kSizeMax));
   }
   const auto [first, fresh] = offset_of_.emplace(node.id, offset);
   if (!fresh) {
-    return Refuse(
-        offset, absl::StrCat("node ", Brief(node.id), " is there already, at ",
-                             PlaceOf(first->second)));
+    return Reject(
+        offset, absl::StrCat("node ", Brief(node.id), " is already defined at ",
+                             LineAndColumn(first->second)));
   }
   file.nodes.push_back(std::move(node));
   return absl::OkStatus();
 }
 
-absl::Status MemberList::Refuse(size_t offset, std::string_view reason) const {
+absl::Status MemberList::Reject(size_t offset, std::string_view reason) const {
   return absl::InvalidArgumentError(
-      absl::StrCat(PlaceOf(offset), ": ", internal::Sv(reason)));
+      absl::StrCat(LineAndColumn(offset), ": ", internal::Sv(reason)));
 }
 
-std::string MemberList::PlaceOf(size_t offset) const {
+std::string MemberList::LineAndColumn(size_t offset) const {
   const std::string_view before = text_.substr(0, offset);
   const auto line = std::count(before.begin(), before.end(), '\n') + 1;
   const size_t line_begin = before.rfind('\n') + 1;  // npos + 1 is 0.
@@ -153,10 +154,10 @@ absl::StatusOr<MembersFile> ParseMembers(std::string_view bytes) {
   const bool fenced = RemoveCodeFence(&text);
   MemberList members(text);
   if (!status.ok()) {
-    return members.Refuse(text.size(), std::string(status.message()));
+    return members.Reject(text.size(), std::string(status.message()));
   }
   if (LooksLikeUtf16(text)) {
-    return members.Refuse(
+    return members.Reject(
         0, "the file is UTF-16 without a byte-order mark; save it as UTF-8");
   }
   if (fenced) members.Note(0, "fence", "skipped a Markdown code fence");
@@ -164,7 +165,7 @@ absl::StatusOr<MembersFile> ParseMembers(std::string_view bytes) {
                         : ParseMemberLines(text, &members);
   if (!status.ok()) return status;
   if (members.file.nodes.empty())
-    return absl::InvalidArgumentError("there are no members in it");
+    return absl::InvalidArgumentError("the file lists no members");
   return std::move(members.file);
 }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The members of a ring as a file, of lines:
+// Parses a members file, which has one node per line:
 //
 //   # id      weight  zone        a '#' before a word begins a comment
 //   cache-1
 //   cache-2   2
 //   cache-3   1       east
 //
-// or of JSON:
+// or is JSON:
 //
 //   [{"id": "cache-1"}, {"id": "cache-2", "weight": 2, "zone": "east"}]
 //
@@ -32,22 +32,21 @@ namespace cli {
 
 struct MembersFile {
   std::vector<RingNode> nodes;
-  HashRingOptions options;  // The defaults, but for what the file says.
+  HashRingOptions options;  // The defaults, overridden by the file.
 
   // For the user: where a line was not taken word for word, or looks wrong.
   std::vector<std::string> notes = {};
 };
 
-// Reads one node: "id", "id weight" or "id weight zone".
-// kInvalidArgument says what is wrong with which word.
+// Parses "id", "id weight" or "id weight zone". Fails with kInvalidArgument.
 absl::StatusOr<RingNode> ParseMember(std::string_view text);
 
 // Reads a node's new weight: "id weight", and nothing else.
 absl::StatusOr<RingNode> ParseWeight(std::string_view text);
 
-// Reads a whole file. kInvalidArgument names the line and the column, the field
-// or word, its value and what is expected. Every id is there once. Whether the
-// members make a ring is for HashRing::Builder to say.
+// Parses a whole file. A kInvalidArgument error names the line, column, field,
+// value and expected form. The returned ids are unique. HashRing::Builder
+// checks the remaining limits.
 absl::StatusOr<MembersFile> ParseMembers(std::string_view bytes);
 
 }  // namespace cli

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Members in JSON, read as a stream of events: each is taken where it is
-// expected or refused there, so that a file that nests deeply or repeats itself
-// is never built up. Nothing here throws: the stream's errors come as events.
+// Parses JSON members with a SAX parser. An unexpected event fails at once, so
+// a deeply nested or repetitive file is never built in memory. Syntax errors
+// also arrive as events, so nothing throws.
 //
 //   [ {"id": ...}, ... ]   or   { "nodes": [ {"id": ...}, ... ], ... }
 //   kList kNode                 kRing      kList kNode
@@ -35,7 +35,7 @@ namespace {
 
 using internal::Sv;
 
-// Reads a text and tells how far the reader has come.
+// An input iterator that records how far the parser has read.
 class Cursor {
  public:
   using iterator_category = std::input_iterator_tag;
@@ -100,19 +100,19 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
   bool binary(binary_t&) override { return Take({"binary", {}}); }
 
   bool start_array(size_t) override {
-    if (where_ == kNowhere || (where_ == kRing && field_ == "nodes")) {
+    if (where_ == kTopLevel || (where_ == kRing && field_ == "nodes")) {
       where_ = kList;
       return true;
     }
     return Take({"a list", {}});
   }
   bool end_array() override {
-    where_ = in_ring_ ? kRing : kNowhere;
+    where_ = in_ring_ ? kRing : kTopLevel;
     return true;
   }
 
   bool start_object(size_t) override {
-    if (where_ == kNowhere) {
+    if (where_ == kTopLevel) {
       in_ring_ = true;
       where_ = kRing;
       return true;
@@ -127,12 +127,12 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
   bool end_object() override {
     if (where_ == kRing) {
       if (!Has(ring_fields_, "nodes"))
-        return Refuse("the object has no field \"nodes\"");
+        return Reject("the object has no field \"nodes\"");
       return true;
     }
     where_ = kList;
     if (!Has(node_fields_, "id"))
-      return Refuse(absl::StrCat(Place(), " has no field \"id\""));
+      return Reject(absl::StrCat(Context(), " has no field \"id\""));
     ++nodes_;
     status_ = members_->Add(std::move(node_), node_offset_);
     return status_.ok();
@@ -145,13 +145,13 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
         where_ == kNode ? std::vector<std::string>{"id", "weight", "zone"}
                         : RingFields();
     if (!Has(known, name)) {
-      return Refuse(absl::StrCat(Place(), " has the unknown field ",
+      return Reject(absl::StrCat(Context(), " has the unknown field ",
                                  Brief(name), "; the fields are \"",
                                  absl::StrJoin(known, "\", \""), "\""));
     }
     if (Has(seen, name))
-      return Refuse(
-          absl::StrCat(Place(), " has the field ", Brief(name), " twice"));
+      return Reject(
+          absl::StrCat(Context(), " has the field ", Brief(name), " twice"));
     seen.push_back(name);
     field_ = name;
     return true;
@@ -159,11 +159,11 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
 
   bool parse_error(size_t, const std::string&,
                    const nlohmann::json::exception& error) override {
-    return Refuse(absl::StrCat("invalid JSON: ", Reason(error.what())));
+    return Reject(absl::StrCat("invalid JSON: ", Reason(error.what())));
   }
 
  private:
-  enum Where { kNowhere, kRing, kList, kNode };
+  enum Where { kTopLevel, kRing, kList, kNode };
   static constexpr size_t kNumberShown = 40;
 
   static bool Has(const std::vector<std::string>& names,
@@ -178,8 +178,8 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
     return fields;
   }
 
-  // What the parser complains of, without its own idea of where, and without
-  // what it read last, which may be long.
+  // Returns the parser's message without its position and without the last
+  // token, which may be long.
   static std::string Reason(std::string_view what) {
     for (const std::string_view begin : {"] ", "column ", ": "}) {
       const size_t at = what.find(begin);
@@ -193,26 +193,26 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
     return reason;
   }
 
-  bool Refuse(std::string_view reason) {
-    status_ = members_->Refuse(Offset(), reason);
+  bool Reject(std::string_view reason) {
+    status_ = members_->Reject(Offset(), reason);
     return false;
   }
 
-  // Of the last byte that was read: the end of the value in question, or what
-  // follows a number.
+  // Returns the offset of the last byte read: the end of the current value, or
+  // the byte after a number.
   size_t Offset() const {
     const auto read = static_cast<size_t>(reached_ - text_.data());
     return read == 0 ? 0 : read - 1;
   }
 
-  // In words, counted from 1: "node 3", or the object around the nodes.
-  std::string Place() const {
+  // Names the current object for an error message. Nodes count from 1.
+  std::string Context() const {
     return where_ == kRing ? "the object" : absl::StrCat("node ", nodes_ + 1);
   }
 
   bool Take(const Value& value) {
-    if (where_ == kNowhere) {
-      return Refuse(absl::StrCat("there is ", value.shown,
+    if (where_ == kTopLevel) {
+      return Reject(absl::StrCat("found ", value.shown,
                                  " instead of a list or an object"));
     }
     if (where_ == kList && value.text.has_value()) {
@@ -221,17 +221,17 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
       return status_.ok();
     }
     if (where_ == kList)
-      return Refuse(
-          absl::StrCat(Place(), " is ", value.shown, "; it must be an object"));
+      return Reject(absl::StrCat(Context(), " is ", value.shown,
+                                 "; it must be an object"));
     if (where_ == kNode && field_ == "weight")
       return TakeNumber(value, &node_.weight);
     if (where_ == kNode) {
       if (field_ == "zone" && value.shown == "null") return true;
-      if (!value.text.has_value()) return RefuseValue(value, "a string");
+      if (!value.text.has_value()) return RejectValue(value, "a string");
       (field_ == "id" ? node_.id : node_.zone) = *value.text;
       return true;
     }
-    if (field_ == "nodes") return RefuseValue(value, "a list");
+    if (field_ == "nodes") return RejectValue(value, "a list");
     if (field_ == "placement") return TakePlacement(value);
     for (const NumberOption& option : kNumberOptions) {
       if (field_ == option.name)
@@ -242,7 +242,7 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
 
   bool TakeNumber(const Value& value, uint32_t* into) {
     if (value.number < 1 || value.number > UINT32_MAX)
-      return RefuseValue(value, "a whole number from 1 to 4294967295");
+      return RejectValue(value, "a whole number from 1 to 4294967295");
     *into = static_cast<uint32_t>(value.number);
     return true;
   }
@@ -251,7 +251,7 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
     const std::optional<Placement> placement =
         value.text.has_value() ? PlacementOf(*value.text) : std::nullopt;
     if (!placement.has_value()) {
-      return RefuseValue(
+      return RejectValue(
           value, absl::StrCat("one of \"",
                               absl::StrJoin(PlacementNames(), "\", \""), "\""));
     }
@@ -259,8 +259,8 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
     return true;
   }
 
-  bool RefuseValue(const Value& value, const std::string& expected) {
-    return Refuse(absl::StrCat(Place(), ": ", field_, " is ", value.shown,
+  bool RejectValue(const Value& value, const std::string& expected) {
+    return Reject(absl::StrCat(Context(), ": ", field_, " is ", value.shown,
                                "; it must be ", expected));
   }
 
@@ -268,22 +268,22 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
   const char* reached_;
   MemberList* const members_;
   absl::Status status_;
-  Where where_ = kNowhere;
-  bool in_ring_ = false;  // The list stands in an object.
-  std::string field_;     // Whose value comes next.
+  Where where_ = kTopLevel;
+  bool in_ring_ = false;  // The list is inside an object.
+  std::string field_;     // The key of the next value.
   std::vector<std::string> ring_fields_;
   std::vector<std::string> node_fields_;
   RingNode node_;
   size_t node_offset_ = 0;
-  size_t nodes_ = 0;  // That are complete.
+  size_t nodes_ = 0;  // The number of nodes parsed so far.
 };
 
 }  // namespace
 
 absl::Status ParseJsonMembers(std::string_view text, MemberList* members) {
-  // To the parser a NUL is the end of the text.
+  // The parser would treat a NUL as the end of the text.
   if (const size_t at = text.find('\0'); at != std::string_view::npos)
-    return members->Refuse(at, "control character \"\\x00\"");
+    return members->Reject(at, "control character \"\\x00\"");
   return MembersReader(text, members).Read();
 }
 

@@ -68,13 +68,12 @@ bool IsDecoration(std::string_view line) {
          (line.size() == 5 && line.substr(0, 4) == "sep=");
 }
 
-absl::Status Unclear(const std::string& cause) {
+absl::Status AmbiguousLine(const std::string& cause) {
   return absl::InvalidArgumentError(absl::StrCat(cause, "; ", kLineForm));
 }
 
-// Returns why a node that was read from a line may not be what its author
-// meant.
-const char* Doubt(const RingNode& node, bool is_first) {
+// Returns a warning if the node looks like a mistake in the file, or null.
+const char* NodeWarning(const RingNode& node, bool is_first) {
   const std::string text = node.id + node.zone;
   if (!IsUtf8(text)) return "is not UTF-8";
   if (HasInvisibleCharacter(text)) return "has an invisible character";
@@ -96,7 +95,7 @@ class LineReader {
   absl::Status Read(std::string_view line, size_t offset) {
     absl::StatusOr<std::vector<RingNode>> nodes = NodesOf(line, offset);
     if (!nodes.ok()) {
-      return members_.Refuse(offset, std::string(nodes.status().message()));
+      return members_.Reject(offset, std::string(nodes.status().message()));
     }
     for (RingNode& node : *nodes) {
       absl::Status added = members_.Add(std::move(node), offset);
@@ -110,10 +109,10 @@ class LineReader {
                       absl::StrCat(Brief(zone), " and ", Brief(last.zone),
                                    " are two zones"));
       }
-      if (const char* const doubt =
-              Doubt(last, members_.file.nodes.size() == 1)) {
-        members_.Note(offset, doubt,
-                      absl::StrCat("node ", Brief(last.id), " ", doubt,
+      if (const char* const warning =
+              NodeWarning(last, members_.file.nodes.size() == 1)) {
+        members_.Note(offset, warning,
+                      absl::StrCat("node ", Brief(last.id), " ", warning,
                                    ", but is taken as it is; ", kLineForm));
       }
     }
@@ -125,7 +124,7 @@ class LineReader {
                                                 size_t offset) {
     std::vector<RingNode> nodes;
     absl::StatusOr<MemberRow> row = SplitRow(line, tabs_separate_);
-    if (!row.ok()) return Unclear(std::string(row.status().message()));
+    if (!row.ok()) return AmbiguousLine(std::string(row.status().message()));
     const std::vector<std::string>& fields = row->fields;
     if (fields.empty() && row->is_plain) return nodes;
     if (fields.empty() || IsDecoration(line)) {
@@ -163,7 +162,7 @@ class LineReader {
     return nodes;
   }
 
-  // A column's name in the place of the weight cannot be a member.
+  // A heading has a known column name, and no weight in its second field.
   bool IsHeading(const std::vector<std::string>& fields) const {
     return !has_heading_ && fields.size() > 1 &&
            !WeightOf(fields[1]).has_value() &&
@@ -173,7 +172,7 @@ class LineReader {
   absl::Status ReadHeading(const std::vector<std::string>& names,
                            size_t offset) {
     if (!members_.file.nodes.empty()) {
-      return Unclear("a heading must be the first line");
+      return AmbiguousLine("a heading must be the first line");
     }
     columns_.clear();
     const auto known = std::count_if(names.begin(), names.end(), IsColumnName);
@@ -185,7 +184,7 @@ class LineReader {
               ? known < 2 || absl::EqualsIgnoreCase(name, "port")
               : HasColumn(column);
       if (unclear) {
-        return Unclear(
+        return AmbiguousLine(
             "a heading names the columns id, weight and zone, once each, but "
             "this one has " +
             Brief(name));
@@ -198,8 +197,9 @@ class LineReader {
       columns_.push_back(column);
     }
     has_heading_ = true;
-    return HasColumn(kIdColumn) ? absl::OkStatus()
-                                : Unclear("the heading has no column \"id\"");
+    return HasColumn(kIdColumn)
+               ? absl::OkStatus()
+               : AmbiguousLine("the heading has no column \"id\"");
   }
 
   bool HasColumn(Column column) const {
@@ -224,16 +224,16 @@ class LineReader {
     const std::vector<std::string>& fields = row.fields;
     const std::string& first = fields[0];
     if (fields.size() > columns_.size()) {
-      return Unclear(absl::StrCat(Brief(line), " has ", fields.size(),
-                                  " fields, and the limit is ",
-                                  columns_.size()));
+      return AmbiguousLine(absl::StrCat(Brief(line), " has ", fields.size(),
+                                        " fields, and the limit is ",
+                                        columns_.size()));
     }
     if (!has_heading_ && row.separator != ' ' && NumberOf(first).has_value()) {
-      return Unclear(Brief(line) + " may be one node or a list of nodes");
+      return AmbiguousLine(Brief(line) + " may be one node or a list of nodes");
     }
     if (fields.size() == 1 && !row.has_quotes &&
         (IsSectionName(first) || first.find(':') == first.size() - 1)) {
-      return Unclear(Brief(first) + " is a section heading");
+      return AmbiguousLine(Brief(first) + " is a section heading");
     }
     RingNode node;
     for (size_t i = 0; i < fields.size(); ++i) {
@@ -241,7 +241,7 @@ class LineReader {
       if (columns_[i] == kZoneColumn) node.zone = fields[i];
       if (columns_[i] != kWeightColumn || fields[i].empty()) continue;
       const absl::Status read = SetWeight(fields[i], &node);
-      if (!read.ok()) return Unclear(std::string(read.message()));
+      if (!read.ok()) return AmbiguousLine(std::string(read.message()));
     }
     return node;
   }
@@ -272,15 +272,15 @@ absl::Status ParseMemberLines(std::string_view text, MemberList* members) {
           !absl::ascii_iscntrl(static_cast<unsigned char>(line[i]))) {
         continue;
       }
-      return members->Refuse(
+      return members->Reject(
           begin + i,
           absl::StrCat("control character ", Brief(line.substr(i, 1)),
-                       "; an id that has one can stand in JSON"));
+                       "; use JSON for an id that contains one"));
     }
     const size_t indent = line.find_first_not_of(" \t");
     if (indent == line.npos) continue;
     if (line.substr(indent, 3) == "```") {
-      return members->Refuse(
+      return members->Reject(
           begin,
           "a Markdown code fence; keep only the text between the fences");
     }

@@ -24,8 +24,8 @@ namespace {
 constexpr int kSectorBits = 11;
 constexpr size_t kSectors = size_t{1} << kSectorBits;
 
-// An id that no node has.
-std::string StrangerTo(const HashRing& ring) {
+// Returns an id that is not in the ring.
+std::string UnusedId(const HashRing& ring) {
   const auto is_before = [](const RingNode& node, const std::string& id) {
     return node.id < id;
   };
@@ -37,12 +37,12 @@ std::string StrangerTo(const HashRing& ring) {
   }
 }
 
-// Where owners end. A ring shows its points only by what moves, so: what moves
-// if its nodes take over from a stranger? Everything.
+// Returns the last token of each arc. HashRing does not expose its points, so
+// this diffs against a ring with one unrelated node, which moves every arc.
 std::vector<Token> EndsOf(const HashRing& ring) {
   HashRing::Builder builder(ring);
   for (const RingNode& node : ring.nodes()) builder.Remove(node.id);
-  const absl::StatusOr<HashRing> before = builder.Add(StrangerTo(ring)).Build();
+  const absl::StatusOr<HashRing> before = builder.Add(UnusedId(ring)).Build();
   std::vector<Token> ends;
   if (!before.ok()) return ends;
   for (const RangeTransfer& transfer : Diff(*before, ring))
@@ -50,7 +50,7 @@ std::vector<Token> EndsOf(const HashRing& ring) {
   return ends;
 }
 
-// Who owns tokens in either ring.
+// Looks up a token's owners in both rings.
 class Owners {
  public:
   Owners(const HashRing& before, const HashRing& after)
@@ -85,11 +85,11 @@ void Append(double begin, double end, Owners::Pair owners,
   }
 }
 
-// The owners of most of the tokens from `first` to `last`. `ends` is the first
-// end at or after `first`.
-Owners::Pair MostOf(Token first, Token last, const Owners& owners,
-                    std::vector<Token>::const_iterator ends,
-                    std::vector<Token>::const_iterator ends_end) {
+// Returns the pair of owners that covers most of [first, last]. `ends` points
+// to the first arc end at or after `first`.
+Owners::Pair LargestOwners(Token first, Token last, const Owners& owners,
+                           std::vector<Token>::const_iterator ends,
+                           std::vector<Token>::const_iterator ends_end) {
   std::map<Owners::Pair, Token> lengths;
   for (Token begin = first; begin <= last;) {
     const Token end = ends == ends_end ? last : std::min(*ends++, last);
@@ -138,7 +138,7 @@ Circle CircleOf(const HashRing& before, const HashRing& after) {
     const Token last = first + (~Token{0} >> kSectorBits);
     const auto at = std::lower_bound(ends.begin(), ends.end(), first);
     Append(TurnOf(first), static_cast<double>(i + 1) / kSectors,
-           MostOf(first, last, owners, at, ends.end()), &circle.arcs);
+           LargestOwners(first, last, owners, at, ends.end()), &circle.arcs);
   }
   return circle;
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The circle as a picture needs it: few arcs, each with its owner before and
+// Reduces a ring to few enough arcs to draw, each with its owner before and
 // after a change.
 //
-//   exact     ---a---|-b-|----a----|--c--|     while there are few
-//   sectors   |--a--|--a--|--a--|--c--|--      else: equal parts, each shown as
-//                                              what most of it is
+//   exact     ---a---|-b-|----a----|--c--|     if there are few arcs
+//   sectors   |--a--|--a--|--a--|--c--|--      otherwise: equal sectors, each
+//                                              with its largest owner
 
 #ifndef TRIVET_SRC_CLI_RING_RING_ARCS_H_
 #define TRIVET_SRC_CLI_RING_RING_ARCS_H_
@@ -27,7 +27,7 @@ std::vector<std::string> MembersOf(const HashRing& before,
 struct CircleArc {
   double begin;  // In turns; below 0 where the arc passes zero.
   double end;
-  size_t before;  // Owners, by their place in MembersOf.
+  size_t before;  // Owners, as indices into MembersOf.
   size_t after;
 };
 

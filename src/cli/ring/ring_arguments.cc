@@ -23,24 +23,27 @@ namespace cli {
 namespace {
 
 constexpr char kFooter[] = R"(
-Members, a line each ('#' before a word begins a comment):
+The members file has one 'id [weight [zone]]' per line. A '#' at the start of a
+word begins a comment:
   cache-1
   cache-2 2 east
-or CSV with the columns id, weight and zone; or HOST:PORT:WEIGHT lines; or JSON,
-which takes any id literally: a list of nodes, or an object with such a list and
-the options of the ring:
+It may also be CSV with the columns id, weight and zone, HOST:PORT:WEIGHT lines,
+or JSON. JSON takes any id literally. It is a list of nodes, or an object with
+that list and the ring's options:
   [{"id": "cache-1"}, {"id": "cache-2", "weight": 2, "zone": "east"}]
   {"vnodes_per_weight": 160, "placement": "trivet", "nodes": [...]}
 
-Without keys: each node's share of the circle, that share by the fair one (in
-proportion to the weight), the largest and the smallest of these (max/mean,
-min/mean), and what the change moves from whom to whom. A change is made in one
-go: removed, then added, then reweighed.
-With keys: 'KEY -> NODE...', one line for each, and for a change also
-'=> NODE...', who has it then. Keys are any bytes but the end of a line, LF or
-CRLF. Words that are no plain text are shown in quotes, with \xHH for a byte.
+Without keys, prints each node's share of the ring and its ratio to the fair
+share, which is proportional to the weight. max/mean and min/mean are the
+largest and smallest ratios. For a change, also prints how much data moves
+between each pair of nodes. --remove, --add and --reweight apply in that order,
+as one change.
 
---json prints one document, without keys and with:
+With keys, prints 'KEY -> NODE...' for each key. For a change, '=> NODE...' adds
+the nodes after it. A key may contain any bytes except a line end (LF or CRLF).
+Text that is not a plain word is quoted, with \xHH for unprintable bytes.
+
+--json prints one document: the first form without keys, the second with keys:
   {"ring": {"placement", "vnodes_per_weight", "ring_size_min",
             "ring_size_max", "points", "fingerprint", "max_over_mean",
             "min_over_mean",
@@ -50,16 +53,20 @@ CRLF. Words that are no plain text are shown in quotes, with \xHH for a byte.
             "transfers": [{"after", "through", "from", "to"}]}}
   {"fingerprint", "fingerprint_after",
    "keys": [{"key", "nodes": [id], "nodes_after": [id]}]}
-What is about a change is there if there is one, "transfers" with --arcs. A
-share is a part of 1; that of "moves" counts a key for every copy. Tokens and
-fingerprints are strings of 16 hexadecimal digits; an arc goes from behind
-"after" to "through" and may pass zero. A text that is not UTF-8 is {"hex"}.
+Fields that describe a change appear only if there is one, and "transfers" only
+with --arcs. A share is a fraction of 1; in "moves", each copy of a key counts.
+Tokens and fingerprints are strings of 16 hexadecimal digits. An arc is the
+token range (after, through], which may wrap past zero. Text that is not UTF-8
+is printed as {"hex": "..."}.
 
-Exit status: 0 done, 1 refused with the reason, above 100 unusable arguments.)";
+Exit status:
+  0      success
+  1      error; the reason is on standard error
+  >100   invalid arguments)";
 
 using Strings = std::vector<std::string>;
 
-// Takes a whole number; what is none is an unusable argument.
+// Adds an option that accepts only an unsigned decimal integer.
 template <typename Use>
 CLI::Option* AddNumber(CLI::App* app, const std::string& name,
                        const std::string& help, uint32_t shown, Use use) {
@@ -84,44 +91,46 @@ void AddInputs(CLI::App* app, RingCommand* ring) {
                 ring->numbers.emplace_back(option.member, n);
               });
   }
-  app->add_option("--placement", ring->placement, "How points are placed")
+  app->add_option("--placement", ring->placement,
+                  "Placement algorithm: trivet's, or another program's")
       ->check(CLI::IsMember(PlacementNames()));
   app->add_option("--secret-file", ring->secret_file,
-                  "The secret of the ring: all bytes of this file");
+                  "Use all bytes of this file as the ring's secret");
 }
 
-void AddQuestions(CLI::App* app, RingCommand* ring) {
+void AddQueryOptions(CLI::App* app, RingCommand* ring) {
   AddRepeatable(app, "--remove", ring->removed, "A node to remove: 'id'");
   AddRepeatable(app, "--add", ring->added,
                 "A node to add: 'id [weight [zone]]'");
-  AddRepeatable(app, "--reweight", ring->reweighed,
+  AddRepeatable(app, "--reweight", ring->reweighted,
                 "A node to change: 'id weight'");
   CLI::Option* key =
       AddRepeatable(app, "--key", ring->keys, "A key to look up");
   CLI::Option* keys = app->add_option("--keys", ring->keys_file,
-                                      "File of keys to look up, a line each");
-  AddNumber(app, "--replicas", "Nodes to a key", ring->replicas,
+                                      "File of keys to look up, one per line");
+  AddNumber(app, "--replicas", "Number of replicas per key", ring->replicas,
             [ring](uint32_t n) { ring->replicas = n; });
-  app->add_flag("--zones", ring->zones, "Spread the nodes of a key over zones");
+  app->add_flag("--zones", ring->zones,
+                "Spread each key's replicas over zones");
   CLI::Option* arcs =
-      app->add_flag("--arcs", ring->arcs, "List every arc that moves");
+      app->add_flag("--arcs", ring->arcs, "List every token range that moves");
   CLI::Option* json = app->add_flag_callback(
       "--json", [ring] { ring->format = RingCommand::kJson; },
       "Print one JSON document");
   app->add_flag_callback(
          "--svg", [ring] { ring->format = RingCommand::kSvg; },
-         "Print a picture")
+         "Print an SVG picture of the ring")
       ->excludes(json)
       ->excludes(key)
       ->excludes(keys)
       ->excludes(arcs);
 }
 
-// What each option alone does not tell; empty if the command makes sense.
-std::string Contradiction(const RingCommand& ring) {
+// Returns an error message if the options conflict, or "".
+std::string CheckConflicts(const RingCommand& ring) {
   const bool no_keys = ring.keys.empty() && ring.keys_file.empty();
   const bool no_change =
-      ring.removed.empty() && ring.added.empty() && ring.reweighed.empty();
+      ring.removed.empty() && ring.added.empty() && ring.reweighted.empty();
   if (ring.zones && no_keys && no_change)
     return "--zones needs --key or --keys, or --add, --remove or --reweight";
   if (ring.arcs && no_change)
@@ -148,12 +157,12 @@ int Run(const RingCommand& ring, std::ostream& out) {
 
 void AddRing(CLI::App* app, std::vector<Subcommand>* commands) {
   const auto ring = std::make_shared<RingCommand>();
-  CLI::App* command =
-      app->add_subcommand("ring", "Show shares, owners of keys, and moves");
+  CLI::App* command = app->add_subcommand(
+      "ring", "Show node shares, key owners and data movement");
   AddInputs(command, ring.get());
-  AddQuestions(command, ring.get());
+  AddQueryOptions(command, ring.get());
   command->footer(kFooter);
-  commands->push_back({command, [ring] { return Contradiction(*ring); },
+  commands->push_back({command, [ring] { return CheckConflicts(*ring); },
                        [ring](std::ostream& out) { return Run(*ring, out); }});
 }
 

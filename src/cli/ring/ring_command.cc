@@ -32,19 +32,19 @@ inline namespace v0_1 {
 namespace cli {
 namespace {
 
-// The members, and the options of both the file and the command line.
+// Reads the members file and applies the command line's ring options.
 absl::StatusOr<MembersFile> LoadMembers(const RingCommand& command) {
   const absl::StatusOr<std::string> text = ReadInput(command.members_file);
   if (!text.ok()) return text.status();
   absl::StatusOr<MembersFile> members = ParseMembers(*text);
-  if (!members.ok()) return InInput(command.members_file, members.status());
+  if (!members.ok()) return PrefixError(command.members_file, members.status());
 
   HashRingOptions& options = members->options;
   if (!command.placement.empty()) {
     const std::optional<Placement> placement = PlacementOf(command.placement);
     if (!placement.has_value())
       return absl::InvalidArgumentError(
-          absl::StrCat("there is no placement ", Brief(command.placement)));
+          absl::StrCat("unknown placement ", Brief(command.placement)));
     options.placement = *placement;
   }
   for (const auto& [member, number] : command.numbers) options.*member = number;
@@ -52,8 +52,8 @@ absl::StatusOr<MembersFile> LoadMembers(const RingCommand& command) {
     absl::StatusOr<std::string> secret = ReadInput(command.secret_file);
     if (!secret.ok()) return secret.status();
     if (secret->empty())
-      return InInput(command.secret_file,
-                     absl::InvalidArgumentError("the secret is empty"));
+      return PrefixError(command.secret_file,
+                         absl::InvalidArgumentError("the secret is empty"));
     options.secret = *std::move(secret);
   }
   return members;
@@ -61,10 +61,10 @@ absl::StatusOr<MembersFile> LoadMembers(const RingCommand& command) {
 
 bool Changes(const RingCommand& command) {
   return !command.removed.empty() || !command.added.empty() ||
-         !command.reweighed.empty();
+         !command.reweighted.empty();
 }
 
-// The ring after the change that the options ask for.
+// Returns `ring` with --remove, --add and --reweight applied.
 absl::StatusOr<HashRing> Changed(const HashRing& ring,
                                  const RingCommand& command) {
   HashRing::Builder builder(ring);
@@ -73,24 +73,24 @@ absl::StatusOr<HashRing> Changed(const HashRing& ring,
   for (const std::string& id : command.removed) builder.Remove(id);
   for (const std::string& text : command.added) {
     absl::StatusOr<RingNode> node = ParseMember(text);
-    if (!node.ok()) return InInput("--add", node.status());
+    if (!node.ok()) return PrefixError("--add", node.status());
     zones[node->id] = node->zone;
     builder.Add(*std::move(node));
   }
-  for (const std::string& text : command.reweighed) {
+  for (const std::string& text : command.reweighted) {
     absl::StatusOr<RingNode> node = ParseWeight(text);
-    if (!node.ok()) return InInput("--reweight", node.status());
-    node->zone = zones[node->id];  // If it is no member, Build will say so.
+    if (!node.ok()) return PrefixError("--reweight", node.status());
+    node->zone = zones[node->id];  // Build rejects an unknown id.
     builder.Set(*std::move(node));
   }
   absl::StatusOr<HashRing> changed = builder.Build();
-  if (!changed.ok()) return InInput("the change", changed.status());
+  if (!changed.ok()) return PrefixError("the change", changed.status());
   return changed;
 }
 
-// Any bytes can be a key, so a line is never changed. Returns why this one may
-// not be the key that its author meant, or null.
-const char* DoubtAboutKey(std::string_view key, bool is_first) {
+// Returns a warning if the line looks like a mistake, or null. The line is used
+// unchanged in either case, because a key may contain any bytes.
+const char* KeyWarning(std::string_view key, bool is_first) {
   if (key.empty()) return nullptr;
   if (LooksLikeUtf16(key)) return "looks like UTF-16 without a byte-order mark";
   if (key.find('\r') != key.npos) return "has a carriage return without LF";
@@ -108,7 +108,7 @@ const char* DoubtAboutKey(std::string_view key, bool is_first) {
   return nullptr;
 }
 
-absl::Status AnswerKeys(const RingCommand& command, const HashRing& ring,
+absl::Status LookUpKeys(const RingCommand& command, const HashRing& ring,
                         const std::optional<HashRing>& changed,
                         std::ostream& out, std::ostream& notes) {
   const KeyFormat format = {command.replicas, command.zones,
@@ -120,14 +120,14 @@ absl::Status AnswerKeys(const RingCommand& command, const HashRing& ring,
     std::set<std::string_view> noted;
     const absl::Status status =
         ReadLines(command.keys_file, [&](std::string_view key) {
-          const char* const doubt = DoubtAboutKey(key, ++line == 1);
-          if (doubt != nullptr && noted.insert(doubt).second) {
+          const char* const warning = KeyWarning(key, ++line == 1);
+          if (warning != nullptr && noted.insert(warning).second) {
             notes << "trivet: note: " << command.keys_file << ": line " << line
-                  << " " << doubt
+                  << " " << warning
                   << "; the whole line is the key: " << Brief(key) << "\n";
           }
           printer.Print(key);
-          return out.good();  // For a full disk the rest is of no use.
+          return out.good();  // Stop after a write error.
         });
     if (!status.ok()) return status;
   }
@@ -165,7 +165,7 @@ absl::Status RunRingCommand(const RingCommand& command, std::ostream& out,
   }
 
   if (!command.keys.empty() || !command.keys_file.empty())
-    return AnswerKeys(command, *ring, changed, out, notes);
+    return LookUpKeys(command, *ring, changed, out, notes);
   RingReport report = {members->options, RingView(*ring), {}, command.arcs};
   if (changed.has_value()) {
     report.change.emplace(*ring, *changed, command.replicas,

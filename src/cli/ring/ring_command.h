@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `trivet ring`: what a membership means, before a cluster is built on it.
+// `trivet ring` shows how a set of nodes divides the keys.
 
 #ifndef TRIVET_SRC_CLI_RING_RING_COMMAND_H_
 #define TRIVET_SRC_CLI_RING_RING_COMMAND_H_
@@ -27,14 +27,14 @@ struct RingCommand {
 
   std::string members_file;
   std::string secret_file;      // Empty: no secret.
-  std::string placement;        // Empty: as the file says.
-  std::vector<Number> numbers;  // Go before what the file says.
+  std::string placement;        // Empty: use the file's placement.
+  std::vector<Number> numbers;  // Override the file's options.
 
-  std::vector<std::string> removed;    // Ids.
-  std::vector<std::string> added;      // "id [weight [zone]]".
-  std::vector<std::string> reweighed;  // "id weight".
+  std::vector<std::string> removed;     // Ids.
+  std::vector<std::string> added;       // "id [weight [zone]]".
+  std::vector<std::string> reweighted;  // "id weight".
 
-  // If any key is asked for, these are answered and nothing else.
+  // If any keys are given, the command prints only their nodes.
   std::vector<std::string> keys;
   std::string keys_file;  // Empty: none.
 
@@ -44,10 +44,10 @@ struct RingCommand {
   Format format = kTable;
 };
 
-// Prints the shares of the nodes and what the change moves, or who has the
-// keys. The change is made in one go: removed, then added, then reweighed.
-// An error names the file and the place in it, or the option. Remarks on how
-// input was read go to `notes`.
+// Prints the nodes' shares and the data that the change moves, or the nodes of
+// the given keys. Removals, additions and new weights apply in that order, as
+// one change. An error names the option, or the file and position. Notes on how
+// the input was interpreted go to `notes`.
 absl::Status RunRingCommand(const RingCommand& command, std::ostream& out,
                             std::ostream& notes = std::cerr);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The report as one JSON document, in which every node, pair and arc is a line:
-// a million arcs are never in memory as JSON. --help names the fields.
+// Prints the report as one JSON document. Nodes, pairs and arcs are streamed
+// one per line, so the document is never in memory. --help lists the fields.
 
 #include <cstddef>
 #include <ostream>
@@ -19,7 +19,7 @@ inline namespace v0_1 {
 namespace cli {
 namespace {
 
-// Prints `"name": [...]` with element(i) a line, for all i below `count`.
+// Prints `"name": [...]`, with one line for each element(i), i < count.
 template <typename Element>
 void PrintList(const char* name, size_t count, Element element,
                std::ostream& out) {
@@ -29,7 +29,8 @@ void PrintList(const char* name, size_t count, Element element,
   out << "\n]";
 }
 
-// Prints `"name": {...` with these fields, open for more.
+// Prints `"name": {` and `fields`. The caller adds fields and the closing
+// brace.
 void PrintOpen(const char* name, const Json& fields, std::ostream& out) {
   std::string text = fields.dump();
   text.back() = ',';

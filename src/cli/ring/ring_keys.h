@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which nodes have these keys? One line for each key, as it comes in:
+// KeyPrinter prints each key's nodes on one line, as the keys arrive:
 //
 //   user:42 -> cache-2                  its owner
 //   user:42 -> cache-2 cache-4          --replicas 2
 //   user:42 -> cache-2 => cache-1       before and after a change
 //
-// or one JSON document, in which a key is a line too.
+// The JSON format is one document, also with one line per key.
 
 #ifndef TRIVET_SRC_CLI_RING_RING_KEYS_H_
 #define TRIVET_SRC_CLI_RING_RING_KEYS_H_

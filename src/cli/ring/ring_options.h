@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The names of HashRingOptions, the same in a file of members, on the command
-// line and in what is printed. A new placement or number is a line here.
+// The names of HashRingOptions in members files, on the command line and in the
+// output. To support a new placement or numeric option, add a row here.
 
 #ifndef TRIVET_SRC_CLI_RING_RING_OPTIONS_H_
 #define TRIVET_SRC_CLI_RING_RING_OPTIONS_H_
@@ -49,7 +49,7 @@ std::optional<Placement> PlacementOf(std::string_view name);
 std::string NameOf(Placement placement);
 std::vector<std::string> PlacementNames();
 
-// A whole number of decimal digits; what is none, or does not fit, is nothing.
+// Parses decimal digits. Returns nullopt for other text or on overflow.
 std::optional<uint32_t> NumberOf(std::string_view text);
 
 }  // namespace cli

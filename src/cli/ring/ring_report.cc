@@ -20,7 +20,7 @@ inline namespace v0_1 {
 namespace cli {
 namespace {
 
-// In tokens; they sum without rounding.
+// Returns the number of tokens. Unlike shares, these add up without rounding.
 absl::uint128 LengthOf(const TokenRange& range) {
   const Token length = range.through - range.after;  // Wraps.
   return length == 0 ? absl::MakeUint128(1, 0) : absl::uint128(length);

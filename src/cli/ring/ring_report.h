@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What `trivet ring` has to say about a membership and a change of it, as plain
-// values; ring_table.cc, ring_json.cc and ring_svg.cc say it.
+// The data that `trivet ring` reports about a ring and a change to it.
+// ring_table.cc, ring_json.cc and ring_svg.cc format it.
 
 #ifndef TRIVET_SRC_CLI_RING_RING_REPORT_H_
 #define TRIVET_SRC_CLI_RING_RING_REPORT_H_
@@ -20,19 +20,19 @@ namespace trivet {
 inline namespace v0_1 {
 namespace cli {
 
-// A ring and its balance. To be fair is to own a share in proportion to one's
-// weight; the mean is of the shares per unit of weight.
+// A ring and its balance. A node's fair share is proportional to its weight.
+// The mean is the share per unit of weight.
 struct RingView {
   explicit RingView(const HashRing& of);
 
   HashRing ring;
   std::vector<double> shares;   // By NodeIndex.
-  std::vector<double> of_fair;  // Each share by the fair one.
+  std::vector<double> of_fair;  // Each share divided by the fair share.
   double max_over_mean = 0;
   double min_over_mean = 0;
 };
 
-// What goes from one node to another.
+// The total of all transfers from one node to another.
 struct Move {
   std::string from;
   std::string to;
@@ -46,8 +46,8 @@ struct Moves {
 
   size_t replicas;
   double share = 0;         // Of the circle; beyond 1 if keys are copied twice.
-  std::vector<Move> pairs;  // By from, then by to.
-  std::vector<RangeTransfer> transfers;  // Arc by arc, as Diff has them.
+  std::vector<Move> pairs;  // Sorted by (from, to).
+  std::vector<RangeTransfer> transfers;  // The result of Diff.
 };
 
 struct Change {

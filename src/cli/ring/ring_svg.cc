@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The report as a picture: the circle on the left, from twelve o'clock on
-// clockwise, and the nodes on the right, each with a bar in its colour.
+// Prints the report as SVG. The circle is on the left and runs clockwise from
+// twelve o'clock. The nodes are on the right, each with a bar in its colour.
 //
 //   2 nodes, 320 points
 //      .--aaa--.        a  [=======|==]  54 %      | is the fair share
@@ -37,7 +37,7 @@ constexpr double kPi = 3.14159265358979323846;
 
 // --- Colours -----------------------------------------------------------------
 
-// One of the three parts of the colour of this hue, in turns, and lightness.
+// Converts HSL to the RGB channel that `shift` selects. `hue` is in turns.
 int ColourPart(double hue, double lightness, double shift) {
   constexpr double kSaturation = 0.62;
   const double chroma = (1 - std::abs(2 * lightness - 1)) * kSaturation;
@@ -47,8 +47,8 @@ int ColourPart(double hue, double lightness, double shift) {
   return static_cast<int>(std::lround(255 * (lightness + chroma * part)));
 }
 
-// The golden ratio keeps the hues of neighbours, and of few nodes, far apart;
-// lightness helps whom hues do not.
+// Steps of the golden ratio keep consecutive hues far apart. Varying the
+// lightness helps colour-blind readers.
 std::string ColourOf(size_t member) {
   constexpr double kLightness[] = {0.46, 0.58, 0.35};
   const double hue = 0.58 + 0.618033988749895 * static_cast<double>(member);
@@ -70,8 +70,8 @@ struct Band {
   size_t CircleArc::*owner;
 };
 
-// The part of a band between two places that are a quarter turn apart at most.
-// What is a degree or less needs no curves.
+// Appends a part of a band of at most a quarter turn. Parts below one degree
+// are drawn with straight edges.
 void AppendSector(double begin, double end, const Band& band,
                   std::string* path) {
   const double outer = band.radius + band.width / 2;
@@ -102,7 +102,7 @@ void AppendArc(const CircleArc& arc, const Band& band, std::string* path) {
   }
 }
 
-// All arcs of one owner that move, or all that stay, are one path.
+// Prints up to two paths per owner: the arcs that stay, and those that move.
 void PrintBand(const Circle& circle, const Band& band, bool pales,
                const std::vector<std::string>& ids, std::ostream& out) {
   std::vector<std::string> moving(ids.size());
@@ -154,11 +154,11 @@ void PrintCircle(const RingReport& report, const Circle& circle,
 
 // --- The nodes ---------------------------------------------------------------
 
-// A node as it is on one side of the change; the weight 0: not there.
+// A node before or after the change. Weight 0 means that it is not a member.
 struct Side {
   uint32_t weight = 0;
   double share = 0;
-  double fair = 0;  // What its share would be.
+  double fair = 0;  // Its weight divided by the total weight.
 };
 
 struct Row {
@@ -187,11 +187,11 @@ std::vector<Row> RowsOf(const RingReport& report,
   return rows;
 }
 
-// Too many nodes to label: leaves those that change, and the most and the least
-// loaded, in this order.
+// Above kRowsMax nodes, the picture lists only the changed, the most loaded and
+// the least loaded nodes, in that order.
 constexpr size_t kRowsMax = 240;
 constexpr size_t kExtremes = 50;
-void LeaveExtremes(std::vector<Row>* rows) {
+void KeepExtremes(std::vector<Row>* rows) {
   const auto rank = [](const Row& row) {
     const bool changes = row.before.weight != row.after.weight;
     const double load =
@@ -203,9 +203,9 @@ void LeaveExtremes(std::vector<Row>* rows) {
   rows->erase(rows->begin() + kExtremes, rows->end() - kExtremes);
 }
 
-// How the rows are set: few and large in one column, or many and small.
-struct Setting {
-  explicit Setting(size_t rows)
+// A few large rows in one column, or many small rows in several columns.
+struct Layout {
+  explicit Layout(size_t rows)
       : small(rows > kLargeMax),
         columns(small ? (rows + kSmallMax - 1) / kSmallMax : 1),
         per_column((rows + columns - 1) / columns),
@@ -215,7 +215,7 @@ struct Setting {
         column(small ? 316 : 560),
         label_max(small ? 20 : 22) {}
 
-  // In one column.
+  // Maximum rows per column.
   static constexpr size_t kLargeMax = 25;
   static constexpr size_t kSmallMax = 48;
 
@@ -247,7 +247,7 @@ std::string ValueOf(const Row& row, bool changes) {
   return absl::StrCat(before, " &#8594; ", after);
 }
 
-// The weight, if it says anything.
+// Returns the weight's label, which is empty for an unchanged weight of 1.
 std::string WeightOf(const Row& row) {
   const uint32_t before = row.before.weight;
   const uint32_t after = row.after.weight;
@@ -257,19 +257,19 @@ std::string WeightOf(const Row& row) {
   return weight == 1 ? "" : absl::StrCat(" &#215;", weight);
 }
 
-void PrintRow(const Row& row, const std::string& id, const Setting& setting,
+void PrintRow(const Row& row, const std::string& id, const Layout& layout,
               bool changes, double scale, double x, double y,
               std::ostream& out) {
-  const double bar_x = x + setting.label;
-  const double height = setting.height * 0.68;
+  const double bar_x = x + layout.label;
+  const double height = layout.height * 0.68;
   const std::string colour = ColourOf(row.member);
   const std::string weight = WeightOf(row);
-  const char* const style = setting.small ? "s" : "l";
-  const double base = y + setting.height * 0.56;
-  const size_t room = setting.label_max - (weight.empty() ? 0 : 4);
+  const char* const style = layout.small ? "s" : "l";
+  const double base = y + layout.height * 0.56;
+  const size_t room = layout.label_max - (weight.empty() ? 0 : 4);
   const std::string shown = Shown(id);
   out << "<g><title>" << XmlText(shown) << "</title>\n";
-  PrintText(x, base, style, XmlText(Fitted(shown, room)) + weight, out);
+  PrintText(x, base, style, XmlText(Ellipsize(shown, room)) + weight, out);
   const auto bar = [&](double top, double tall, double share,
                        const char* more) {
     out << absl::StreamFormat(
@@ -288,12 +288,12 @@ void PrintRow(const Row& row, const std::string& id, const Setting& setting,
                               bar_x + row.after.fair * scale, y - 1,
                               y + height + 1);
   }
-  PrintText(bar_x + setting.bar + 6, base, style, ValueOf(row, changes), out);
+  PrintText(bar_x + layout.bar + 6, base, style, ValueOf(row, changes), out);
   out << "</g>\n";
 }
 
 void PrintRows(const std::vector<Row>& rows,
-               const std::vector<std::string>& ids, const Setting& setting,
+               const std::vector<std::string>& ids, const Layout& layout,
                bool changes, std::ostream& out) {
   double longest = 0;
   for (const Row& row : rows) {
@@ -301,41 +301,41 @@ void PrintRows(const std::vector<Row>& rows,
         std::max({longest, row.before.share, row.after.share, row.after.fair});
   }
   for (size_t i = 0; i < rows.size(); ++i) {
-    const size_t column = i / setting.per_column;
-    const size_t line = i % setting.per_column;
-    PrintRow(rows[i], ids[rows[i].member], setting, changes,
-             setting.bar / longest,
-             kRowsX + static_cast<double>(column) * setting.column,
-             kRowsY + static_cast<double>(line) * setting.height, out);
+    const size_t column = i / layout.per_column;
+    const size_t line = i % layout.per_column;
+    PrintRow(rows[i], ids[rows[i].member], layout, changes,
+             layout.bar / longest,
+             kRowsX + static_cast<double>(column) * layout.column,
+             kRowsY + static_cast<double>(line) * layout.height, out);
   }
 }
 
-// Who gives how much to whom, where there is room for it below the rows.
+// Lists the moves between pairs of nodes, if they fit below the rows.
 void PrintPairs(const std::vector<Move>& pairs,
                 const std::vector<std::string>& ids, size_t rows,
                 std::ostream& out) {
-  if (rows + 2 + pairs.size() > Setting::kLargeMax) return;
-  const Setting setting(rows);
-  double y = kRowsY + static_cast<double>(rows + 2) * setting.height;
+  if (rows + 2 + pairs.size() > Layout::kLargeMax) return;
+  const Layout layout(rows);
+  double y = kRowsY + static_cast<double>(rows + 2) * layout.height;
   const auto node = [&](double x, const std::string& id) {
     const auto at = std::lower_bound(ids.begin(), ids.end(), id);
     out << absl::StreamFormat(
         "<rect x=\"%g\" y=\"%g\" width=\"11\" height=\"11\" fill=\"%s\"/>\n", x,
         y - 10.5, ColourOf(static_cast<size_t>(at - ids.begin())));
-    PrintText(x + 17, y, "l", XmlText(Fitted(Shown(id), 22)), out);
+    PrintText(x + 17, y, "l", XmlText(Ellipsize(Shown(id), 22)), out);
   };
   for (const Move& pair : pairs) {
     node(kRowsX, pair.from);
-    PrintText(kRowsX + setting.label, y, "l", "&#8594;", out);
-    node(kRowsX + setting.label + 30, pair.to);
-    PrintText(kRowsX + setting.label + setting.bar + 6, y, "l",
+    PrintText(kRowsX + layout.label, y, "l", "&#8594;", out);
+    node(kRowsX + layout.label + 30, pair.to);
+    PrintText(kRowsX + layout.label + layout.bar + 6, y, "l",
               absl::StrFormat("%s in %d arcs", Percent(pair.share), pair.arcs),
               out);
-    y += setting.height;
+    y += layout.height;
   }
 }
 
-// --- All of it ---------------------------------------------------------------
+// --- The document ------------------------------------------------------------
 
 std::string Summary(const RingView& view) {
   return absl::StrFormat("%d nodes, %d points, max/mean %.3f, min/mean %.3f",
@@ -384,11 +384,11 @@ void PrintSvg(const RingReport& report, std::ostream& out) {
   const std::vector<std::string> ids = MembersOf(before, after);
   std::vector<Row> rows = RowsOf(report, ids);
   const bool all = rows.size() <= kRowsMax;
-  if (!all) LeaveExtremes(&rows);
-  const Setting setting(rows.size());
+  if (!all) KeepExtremes(&rows);
+  const Layout layout(rows.size());
 
   const double width =
-      kRowsX + 30 + static_cast<double>(setting.columns) * setting.column;
+      kRowsX + 30 + static_cast<double>(layout.columns) * layout.column;
   PrintHead(report, width, out);
   PrintCircle(report, CircleOf(before, after), ids, out);
   PrintText(
@@ -399,7 +399,7 @@ void PrintSvg(const RingReport& report, std::ostream& out) {
                                          ids.size()),
                    "a bar is a share, its tick the fair share"),
       out);
-  PrintRows(rows, ids, setting, changes, out);
+  PrintRows(rows, ids, layout, changes, out);
   if (report.change.has_value() && all)
     PrintPairs(report.change->moves.pairs, ids, rows.size(), out);
   out << "</svg>\n";

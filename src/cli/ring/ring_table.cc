@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The report as tables for the eye.
+// Prints the report as text tables.
 
 #include <algorithm>
 #include <cstddef>
@@ -21,7 +21,7 @@ inline namespace v0_1 {
 namespace cli {
 namespace {
 
-// printf counts bytes, and a terminal does not.
+// Pads by characters. printf would pad by bytes and misalign UTF-8.
 std::string Padded(std::string shown, size_t width) {
   const size_t has = Width(shown);
   if (has < width) shown.append(width - has, ' ');

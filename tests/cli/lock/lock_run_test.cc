@@ -226,7 +226,7 @@ TEST_F(LockRunTest, ACommandOutOfReachIsTold) {
   const pid_t command = std::stoi(run.said());
   StopForTooLong(run);
   run.AwaitSaying("process " + std::to_string(command) +
-                  " goes on WITHOUT the lock");
+                  " keeps running WITHOUT the lock");
   EXPECT_EQ(kill(command, SIGKILL), 0);
   EXPECT_EQ(run.Status(), 76);
 }
@@ -255,7 +255,7 @@ TEST_F(LockRunTest, WhoWaitsForTheLockToBeGivenBackMayBeEnded) {
   std::ofstream(go).close();
   while (!run->HasEnded()) run->Send(SIGTERM);
   EXPECT_EQ(run->Status(), 7);
-  EXPECT_THAT(run->said(), HasSubstr("could not be given back"));
+  EXPECT_THAT(run->said(), HasSubstr("could not be released"));
   close(writing);
 }
 

@@ -69,8 +69,8 @@ TEST(MembersFileTest, BadLinesAreRefusedWithTheirPlace) {
   const std::string weight =
       " is not a whole number from 1 to 4294967295" + form;
   ExpectErrors({
-      {"", "there are no members in it"},
-      {"\n # nobody\n", "there are no members in it"},
+      {"", "the file lists no members"},
+      {"\n # nobody\n", "the file lists no members"},
       {"a\nb 0", "line 2, column 1: weight \"0\" of node \"b\"" + weight},
       {"a\n b -1", "line 2, column 2: weight \"-1\" of node \"b\"" + weight},
       {"b +1", "line 1, column 1: weight \"+1\" of node \"b\"" + weight},
@@ -82,29 +82,29 @@ TEST(MembersFileTest, BadLinesAreRefusedWithTheirPlace) {
        "line 1, column 1: \"a 1 east west\" has 4 fields, and the limit is 3" +
            form},
       {"a\nb\n\n a 2",
-       "line 4, column 2: node \"a\" is there already, at line 1, column 1"},
+       "line 4, column 2: node \"a\" is already defined at line 1, column 1"},
       {long_word, "line 1, column 1: id \"" + std::string(64, 'x') +
                       "\"... has 256 bytes; it must have 1 to 255"},
       {"a 1 " + long_word, "line 1, column 1: zone \"" + std::string(64, 'x') +
                                "\"... of node \"a\" has 256 bytes; the limit "
                                "is 255"},
       {std::string("a\nb\0c", 5),
-       "line 2, column 2: control character \"\\x00\"; an id that has one can "
-       "stand in JSON"},
+       "line 2, column 2: control character \"\\x00\"; use JSON for an id "
+       "that contains one"},
       {"a\rb\n",
-       "line 1, column 2: control character \"\\x0d\"; an id that has one can "
-       "stand in JSON"},
+       "line 1, column 2: control character \"\\x0d\"; use JSON for an id "
+       "that contains one"},
       {"\x7f"
        "ELF",
-       "line 1, column 1: control character \"\\x7f\"; an id that has one can "
-       "stand in JSON"},
+       "line 1, column 1: control character \"\\x7f\"; use JSON for an id "
+       "that contains one"},
   });
 }
 
 TEST(MembersFileTest, BadJsonIsRefusedWithItsPlaceFieldAndValue) {
   const std::string number = "; it must be a whole number from 1 to 4294967295";
   ExpectErrors({
-      {"[]", "there are no members in it"},
+      {"[]", "the file lists no members"},
       {"{}", "line 1, column 2: the object has no field \"nodes\""},
       {R"([{"id":"a"},3])",
        "line 1, column 14: node 2 is 3; it must be an object"},
@@ -153,7 +153,7 @@ TEST(MembersFileTest, BadJsonIsRefusedWithItsPlaceFieldAndValue) {
       {R"({"vnodes_per_weight":0})",
        "line 1, column 23: the object: vnodes_per_weight is 0" + number},
       {"[{\"id\":\"a\"},\n{\"id\":\"a\"}]",
-       "line 2, column 1: node \"a\" is there already, at line 1, column 2"},
+       "line 2, column 1: node \"a\" is already defined at line 1, column 2"},
       {std::string("[{\"id\":\"a\"}]\0[", 14),
        "line 1, column 13: control character \"\\x00\""},
   });
@@ -203,7 +203,7 @@ TEST(MembersFileTest, AnyTruncationOrChangedByteOfAFileIsReadOrRefused) {
         const auto file = cli::ParseMembers(changed);
         if (file.ok()) {
           EXPECT_FALSE(file->nodes.empty());
-        } else if (file.status().message() != "there are no members in it") {
+        } else if (file.status().message() != "the file lists no members") {
           EXPECT_EQ(file.status().message().substr(0, 5), "line ");
         }
       }

@@ -66,7 +66,7 @@ class RingCommandTest : public ::testing::Test {
 
   void AskForD() {
     command_.added = {"d 4"};
-    command_.reweighed = {"b 3"};
+    command_.reweighted = {"b 3"};
     command_.removed = {"a"};
   }
 
@@ -187,13 +187,13 @@ TEST_F(RingCommandTest, TheWholeCircleMovesWhenTheOnlyNodeIsReplaced) {
 TEST_F(RingCommandTest, ANodeMayLeaveAndComeBackChanged) {
   command_.removed = {"b"};
   command_.added = {"b 1 north"};
-  command_.reweighed = {"b 5"};
+  command_.reweighted = {"b 5"};
   const Json json = RunJson();
   EXPECT_EQ(json["after"]["nodes"][1]["weight"], 5);
   EXPECT_EQ(json["after"]["nodes"][1]["zone"], "north");
   command_.removed.clear();
   command_.added.clear();
-  command_.reweighed = {"b 3"};
+  command_.reweighted = {"b 3"};
   EXPECT_EQ(RunJson()["after"]["nodes"][1]["zone"], "west");
 }
 
@@ -289,24 +289,26 @@ TEST_F(RingCommandTest, BytesThatAreNotUtf8AreHexInJson) {
 
 TEST_F(RingCommandTest, WhatIsWrongIsNamed) {
   command_.removed = {"nobody"};
-  EXPECT_EQ(Error(),
-            "the change: node \"nobody\" is removed, but is not a member");
+  EXPECT_EQ(
+      Error(),
+      "the change: node \"nobody\" cannot be removed: it is not a member");
   command_.removed = {"a", "b", "c"};
-  EXPECT_THAT(Error(), HasSubstr("the change: nodes: there are 0"));
+  EXPECT_THAT(Error(), HasSubstr("the change: the ring has 0 nodes"));
   command_.removed.clear();
   command_.added = {"d 0"};
   EXPECT_THAT(Error(), HasSubstr("--add: weight \"0\" of node \"d\""));
   command_.added = {"a"};
-  EXPECT_THAT(Error(), HasSubstr("node \"a\" is added, but is a member"));
+  EXPECT_THAT(Error(),
+              HasSubstr("node \"a\" cannot be added: it is already a member"));
   command_.added.clear();
-  command_.reweighed = {"b"};
+  command_.reweighted = {"b"};
   EXPECT_THAT(Error(), HasSubstr("--reweight: a new weight is 'id weight'"));
-  command_.reweighed.clear();
+  command_.reweighted.clear();
   command_.replicas = 0;
   EXPECT_EQ(Error(), "--replicas is 0; it must be at least 1");
   command_.replicas = 1;
   command_.placement = "maglev";
-  EXPECT_EQ(Error(), "there is no placement \"maglev\"");
+  EXPECT_EQ(Error(), "unknown placement \"maglev\"");
   command_.placement = "trivet";
   EXPECT_EQ(Error(), "");
   command_.members_file = File("bad", "a x\n");
@@ -329,7 +331,8 @@ TEST_F(RingCommandTest, InputsHaveLimits) {
   EXPECT_EQ(Error(), error);
   command_.keys_file.clear();
   command_.members_file = "/dev/zero";
-  EXPECT_EQ(Error(), "/dev/zero: it is too long; the limit is 268435456 bytes");
+  EXPECT_EQ(Error(),
+            "/dev/zero: the file is too large; the limit is 268435456 bytes");
 }
 
 TEST_F(RingCommandTest, MovesFollowZones) {

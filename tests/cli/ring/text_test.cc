@@ -51,14 +51,14 @@ TEST(TextTest, ErrorsQuoteTheBeginningOnly) {
 }
 
 TEST(TextTest, FittedKeepsBothEnds) {
-  EXPECT_EQ(cli::Fitted("0123456789", 10), "0123456789");
-  EXPECT_EQ(cli::Fitted("0123456789a", 10), "01234...9a");
+  EXPECT_EQ(cli::Ellipsize("0123456789", 10), "0123456789");
+  EXPECT_EQ(cli::Ellipsize("0123456789a", 10), "01234...9a");
   const std::string accents =
       "\xC3\xA9\xC3\xA9\xC3\xA9\xC3\xA9\xC3\xA9\xC3\xA9"
       "\xC3\xA9\xC3\xA9\xC3\xA9\xC3\xA9\xC3\xA9\xC3\xA9";
   EXPECT_EQ(cli::Width(accents), 12U);
-  EXPECT_TRUE(cli::IsUtf8(cli::Fitted(accents, 9)));
-  EXPECT_EQ(cli::Width(cli::Fitted(accents, 9)), 9U);
+  EXPECT_TRUE(cli::IsUtf8(cli::Ellipsize(accents, 9)));
+  EXPECT_EQ(cli::Width(cli::Ellipsize(accents, 9)), 9U);
 }
 
 TEST(TextTest, XmlHasNoMarkupFromNames) {

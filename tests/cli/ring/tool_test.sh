@@ -79,16 +79,16 @@ while IFS='|' read -r text error; do
   [ "$(wc -l <err)" -eq 1 ] || fail "'$text' said: $(cat err)"
   grep -q "^trivet: bad: $error" err || fail "'$text' said: $(cat err)"
 done <<'TABLE'
-|there are no members in it
-# nobody\n|there are no members in it
+|the file lists no members
+# nobody\n|the file lists no members
 \377\376a|line 1, column 1: the file is damaged UTF-16
 a\nb x\n|line 2, column 1: weight "x" of node "b"
-a\nb\na\n|line 3, column 1: node "a" is there already, at line 1, column 1
+a\nb\na\n|line 3, column 1: node "a" is already defined at line 1, column 1
 a\000b\000|line 1, column 1: the file is UTF-16
 \037\213\010\n|line 1, column 1: control character "\\x1f"
-[]|there are no members in it
+[]|the file lists no members
 [{"id":"a","weight":2.5}]|line 1, column 24: node 1: weight is 2.5
-[\n{"id":"a"},\n{"id":"a"}]|line 3, column 1: node "a" is there already
+[\n{"id":"a"},\n{"id":"a"}]|line 3, column 1: node "a" is already defined
 {"nodes":[{"id":"a"}],"colour":1}|line 1, column 30: the object has the unknown
 [{"id":"a"}|line 1, column 11: invalid JSON
 TABLE
