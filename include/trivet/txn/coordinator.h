@@ -1,28 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Coordinator: runs transactions over the host's transport and log.
+// Coordinator: runs two-phase commits over the host's transport and log. See
+// src/txn/README.md for a guide.
 //
 //   auto coordinator =
 //       Coordinator::Open(&executor, &net, &log, "bank-1", {});
 //   absl::StatusOr<Outcome> outcome =
 //       (*coordinator)->Run({{"shard-a", debit}, {"shard-b", credit}});
 //
-// Callbacks run on the executor, one at a time, never inside the call that they
-// answer.
+// Callbacks run on the executor, one at a time, and never inside the call that
+// registered them.
 //
 // Thread safety: thread-safe.
 //
-// Destruction: every callback that is still owed is called first, by the
-// destructor itself: a RunDone whose transaction is unfinished with kCancelled.
-// Such a transaction may still commit; whoever opens the log next finishes it
-// and lists it in Untold(). When the destructor has returned, no callback runs
-// and no host interface is called any more; what host interfaces complete later
-// is ignored. It waits only for calls to the host that run on other threads at
-// that moment, never for I/O, and may be run inside a callback or inside a call
-// to a host interface.
+// Destruction: the destructor itself runs all pending callbacks. The RunDone of
+// an unfinished transaction gets kCancelled. That transaction may still commit;
+// the next coordinator to open the log then finishes it and lists it in
+// Untold(). After the destructor returns, no callback runs, no host interface
+// is called, and late completions are ignored. The destructor waits for host
+// calls in progress on other threads, but never for I/O. It may run inside a
+// callback or inside a call to a host interface.
 //
-// After fork() the child's copy refuses, inside the call, and sends and writes
-// nothing for the parent. Open one with a log of its own in the child.
+// After fork(), the child's copy sends and writes nothing. Its calls fail with
+// kFailedPrecondition or do nothing, and run their callbacks inline. The child
+// must open a new coordinator with a separate log.
 
 #ifndef TRIVET_TXN_COORDINATOR_H_
 #define TRIVET_TXN_COORDINATOR_H_
@@ -48,33 +49,33 @@ namespace trivet {
 inline namespace v0_1 {
 
 struct RunOptions {
-  std::optional<absl::Duration>
-      prepare_timeout;  // Instead of the coordinator's.
+  // Overrides CoordinatorOptions::prepare_timeout for this transaction.
+  std::optional<absl::Duration> prepare_timeout;
 };
 
 class TRIVET_EXPORT Coordinator {
  public:
   using RunDone = absl::AnyInvocable<void(absl::StatusOr<Outcome>) &&>;
 
-  // Claims `log`, replays it and resumes whatever it left unfinished. Blocks on
-  // the log. Does not own its arguments; all must outlive the coordinator.
+  // Claims `log`, replays it and resumes unfinished commits. Blocks on the log.
+  // Does not own the pointer arguments, which must outlive the coordinator.
   //
-  // `name` is the coordinator's, not the process's: where several processes
-  // stand by for one another they share the name and the log, each passes the
-  // fencing token of its lease as options.epoch, and the log stops whoever was
-  // deposed. The lease may be wrong at any time; the log may not. A name has 1
-  // to 479 bytes.
+  // `name` is the coordinator's transport address, 1 to 479 bytes. A
+  // coordinator and its standbys share the name and the log, and each passes
+  // its lease's fencing token as options.epoch. The log fences off a deposed
+  // coordinator, so safety depends only on the log, not on the lease.
   //
-  // An empty log gets its identity here, and from then on opens under this name
-  // only. A log that was lost must not be replaced by an empty one while
-  // participants may still be in doubt about it: they will ask for the lost
-  // one, and nobody answers in its place.
+  // An empty log gets an id here and from then on opens only under `name`. Do
+  // not replace a lost log with an empty one while participants may be in
+  // doubt: a coordinator ignores inquiries about another log's transactions.
   //
-  // kAborted: a later epoch has claimed the log. kDataLoss: the log holds bytes
-  // that are not this coordinator's records, but another's, or a participant's,
-  // or nobody's; or it gave out an epoch a second time. kUnimplemented: a newer
-  // trivet wrote it. kInvalidArgument: name, options, also together with the
-  // log's RecordSizeMax. Otherwise what Claim says.
+  // Returns any error of LogStore::Claim, or:
+  //   kInvalidArgument  `name` or `options` is invalid, or `options` needs
+  //                     records larger than the log's RecordSizeMax.
+  //   kAborted          A later epoch has claimed the log.
+  //   kDataLoss         The log is damaged, belongs to a participant or another
+  //                     coordinator, or has issued the same epoch twice.
+  //   kUnimplemented    A newer version of trivet wrote the log.
   static absl::StatusOr<std::unique_ptr<Coordinator>> Open(
       Executor* executor, Transport* transport, LogStore* log, std::string name,
       CoordinatorOptions options);
@@ -83,45 +84,55 @@ class TRIVET_EXPORT Coordinator {
   Coordinator(const Coordinator&) = delete;
   Coordinator& operator=(const Coordinator&) = delete;
 
-  // Runs one transaction and reports its outcome on the executor. kAbort is an
-  // answer, not an error; so is "unknown". An error means that nothing was
-  // begun: kInvalidArgument (no branches or too many, a participant without a
-  // name or with a name longer than 512 bytes, two branches of one participant,
-  // work too large, a time-out that is not positive), kResourceExhausted,
-  // kFailedPrecondition (stopped, or draining); except kCancelled, see above.
+  // Runs one transaction and calls `done` on the executor. An abort or an
+  // unknown decision is an Outcome, not an error. A commit is reported once it
+  // is durable, possibly before the participants have applied it.
+  //
+  // Every error except kCancelled means that the transaction never began:
+  //   kInvalidArgument     There are no branches or more than max_branches; a
+  //                        name is empty, repeated or longer than 512 bytes;
+  //                        work exceeds max_work_bytes; or the timeout is not
+  //                        positive and finite.
+  //   kResourceExhausted   max_in_flight transactions are in flight.
+  //   kFailedPrecondition  The coordinator has stopped or is draining.
+  //   kCancelled           The coordinator was destroyed; see Destruction.
   void RunAsync(std::vector<Branch> branches, RunDone done);
   void RunAsync(std::vector<Branch> branches, RunOptions options, RunDone done);
 
-  // The same, blocking the calling thread.
+  // Like RunAsync, but blocks until the outcome is available.
   // REQUIRES: executor->MayBlock().
   absl::StatusOr<Outcome> Run(std::vector<Branch> branches);
 
-  // What became of a transaction: kCommit while that is retained, nullopt while
-  // undecided, else kNotFound, which alone is evidence of nothing: keep a
-  // request key of your own in the work. For an id of two or more branches
-  // whose Outcome was unknown, not forgotten, and asked of a later epoch, it
-  // means abort. kInvalidArgument: an id of another coordinator, or of another
-  // log than this one's.
+  // Returns kCommit for a commit that is still retained, nullopt for an
+  // undecided transaction, and kNotFound otherwise. Returns kInvalidArgument if
+  // `id` belongs to another coordinator or log.
+  //
+  // kNotFound does not prove an abort, because finished commits are dropped
+  // too. To make retries safe, put your own request key in the work. kNotFound
+  // does mean abort if the transaction had two or more branches, its Outcome
+  // had no decision, Forget was not called for it, and the log has since been
+  // reopened.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id) const;
 
-  // Commits that are retained because this process told nobody of them, and the
-  // way to let one go. Forgetting an undecided id does nothing, nor does
-  // forgetting an unknown one.
+  // Untold returns the commits recovered from the log, which this coordinator
+  // has not reported to any caller. Each is retained until Forget releases it.
+  // Forget ignores undecided and unknown ids.
   std::vector<TxnId> Untold() const;
   void Forget(const TxnId& id);
 
-  // The host calls this with every envelope addressed to this coordinator.
-  // Bytes that do not decode are dropped and counted. Never blocks; some of the
-  // coordinator's work is done inside.
+  // Handles an envelope addressed to this coordinator. The host must call it
+  // for each one. Undecodable bytes are dropped and counted. Never blocks, but
+  // may run protocol steps on the calling thread.
   void Receive(Envelope envelope);
 
-  // Begins nothing more; `done` when nothing is left in flight: every outcome
-  // was reported and every commit was acknowledged by all that voted for it, or
-  // the coordinator stopped.
+  // Refuses new transactions from now on. Calls `done` once every outcome has
+  // been reported, and either every yes-voter has acknowledged its commits or
+  // the coordinator has stopped. There is no timeout.
   void Drain(absl::AnyInvocable<void() &&> done);
 
-  // OK, or why the coordinator stopped for good (fenced, or its log failed). A
-  // stopped coordinator sends nothing; open it again.
+  // Returns OK, or the reason why the coordinator stopped permanently: kAborted
+  // if it was fenced, otherwise the log's error. A stopped coordinator sends
+  // nothing. To recover, destroy it and call Open again.
   absl::Status Health() const;
 
   TxnCounters Counters() const;

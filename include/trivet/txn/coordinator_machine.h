@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // CoordinatorMachine: the coordinator's half of presumed-abort two-phase
-// commit, as a pure state machine. It runs many transactions; each goes
+// commit, as a state machine without I/O. Each transaction has these states:
 //
 //   Begun ----> Preparing --every vote in, none no--> Deciding
 //                   |                                     | CommitDecided
@@ -11,14 +11,16 @@
 //                                                         v
 //                                             Ended, forgotten
 //
-// The decision is P1 and P2 and ... and PN over the votes of its N
-// participants: commit if and only if every one voted yes or read-only.
+// A transaction commits if and only if every participant votes yes or read-only
+// in time.
 //
-// Invariants, asserted wherever an effect leaves:
-//   C1  From CommitDecided durable until Ended, no abort goes to a yes-voter.
+// Invariants (C4 holds by construction; the others are asserted):
+//   C1  No abort is sent to a yes-voter between a durable CommitDecided and
+//       Ended.
 //   C2  No DecisionNotice(kCommit) is sent before CommitDecided is durable.
-//   C3  An unknown id means abort only to a participant, only after the claim's
-//       replay, and only for numbers that were begun, in epochs up to this one.
+//   C3  Abort is presumed for an unknown id only in replies to participants,
+//       after replay, and for a number already begun in this or an earlier
+//       epoch.
 //   C4  Nothing is sent under an epoch before LogStore::Claim returned it.
 //   C5  Only the first vote of a participant counts.
 //
@@ -28,10 +30,10 @@
 //   // append todo.writes, send todo.messages, report todo.finished; then
 //   machine.Step(now, Appended{ticket, index}, &todo);    // and so on
 //
-// Every row of its table is in src/txn/DESIGN.md, and a script in
-// tests/txn/scripts shows it.
+// src/txn/DESIGN.md has the full state table, and tests/txn/scripts has an
+// example of each row.
 //
-// Thread safety: thread-compatible: one thread at a time.
+// Thread safety: thread-compatible.
 
 #ifndef TRIVET_TXN_COORDINATOR_MACHINE_H_
 #define TRIVET_TXN_COORDINATOR_MACHINE_H_
@@ -59,23 +61,26 @@ namespace trivet {
 inline namespace v0_1 {
 
 struct TRIVET_EXPORT CoordinatorOptions {
-  // A lease's fencing token, where several processes share the log; only from a
-  // backend whose fence is kMonotonic, generation 0, and for one Open only.
-  // nullopt: one more than the last.
+  // The epoch at which to claim the log. nullopt means the last epoch plus one.
+  // If several processes share the log, pass the value of a lease's fencing
+  // token. The token must have generation 0 and come from a kMonotonic backend.
+  // Each token is valid for one Open.
   std::optional<Epoch> epoch;
 
-  absl::Duration prepare_timeout = absl::Seconds(5);  // Then abort.
+  // A transaction aborts if a vote is still missing after this long.
+  absl::Duration prepare_timeout = absl::Seconds(5);
+  // Bounds of the backoff for resending prepare requests and commit notices.
   absl::Duration resend_min = absl::Milliseconds(100);
   absl::Duration resend_max = absl::Seconds(10);
   size_t max_in_flight = 65536;     // 1 to 2^24.
-  size_t max_work_bytes = 1 << 20;  // Of one branch; at most 2^30.
+  size_t max_work_bytes = 1 << 20;  // Per branch; at most 2^30.
 
-  // Of one transaction; 1 to 65536. The log must take a record with all their
-  // names, max_branches * 514 + 1024 bytes at most, or the coordinator stops;
-  // Open refuses one whose RecordSizeMax is less.
+  // Branches per transaction, 1 to 65536. A commit record names all yes-voters,
+  // so Open requires a RecordSizeMax of at least max_branches * 514 + 1024
+  // bytes. A log that rejects a record stops the coordinator.
   size_t max_branches = 1024;
 
-  // kInvalidArgument names the field, its value and the limit.
+  // Returns kInvalidArgument with the invalid field, its value and the limit.
   absl::Status Validate() const;
 };
 
@@ -86,44 +91,46 @@ class TRIVET_EXPORT CoordinatorMachine {
     std::string work;
   };
 
-  // --- What can happen -----------------------------------------------------
+  // --- Events ---------------------------------------------------------------
   struct Begun {
-    uint64_t call = 0;  // The caller's name for it until it has a number.
+    uint64_t call = 0;  // Chosen by the caller; echoed in Finished or Refused.
     MonotonicTime deadline;
     std::vector<Share> shares;
   };
-  struct AbortRequested {  // Too late once all votes are in. Looks at all that
-    uint64_t call = 0;     // is in flight.
+  // Ignored once all votes are in. Takes time linear in the number of
+  // transactions.
+  struct AbortRequested {
+    uint64_t call = 0;
   };
-  struct ForgetRequested {  // Let a commit go that nobody was told of.
+  struct ForgetRequested {  // See Coordinator::Forget.
     TxnNumber number;
   };
   using Ticked = ::trivet::Ticked;
   using Event = std::variant<Begun, AbortRequested, ForgetRequested, Received,
                              Appended, Ticked>;
 
-  // --- What the machine wants done ------------------------------------------
+  // --- Effects --------------------------------------------------------------
   struct Finished {
     uint64_t call = 0;
     TxnNumber number;
-    std::optional<Decision> decision;  // Final; nullopt: unknown, see Outcome.
+    std::optional<Decision> decision;  // nullopt if unknown; see Outcome.
     std::string reason;
   };
   struct Refused {
     uint64_t call = 0;
-    absl::Status status;  // Never begun, as at Coordinator::RunAsync.
+    absl::Status status;  // Why it never began; see Coordinator::RunAsync.
   };
   struct TRIVET_EXPORT Effects : TxnEffects {
     std::vector<Finished> finished;
     std::vector<Refused> refused;
 
-    void Clear();  // Keeps the memory.
+    void Clear();  // Keeps the vectors' capacity.
   };
 
-  // Resumes from the records that Claim visited, oldest first; none starts
-  // afresh. The first Step, whatever its event, resends every undelivered
-  // commit, or gives a new log its LogIdentity.
-  // REQUIRES: options.Validate().ok(); self.name has a '#'.
+  // `recovered` holds the records that Claim visited, oldest first, and is
+  // empty for a new log. The first Step, with any event, resends every
+  // undelivered commit or writes a new log's LogIdentity.
+  // REQUIRES: options.Validate().ok(), and self.name contains '#'.
   CoordinatorMachine(RoleIdentity self, CoordinatorOptions options,
                      uint64_t jitter_seed,
                      absl::Span<const LoggedRecord> recovered);
@@ -131,20 +138,20 @@ class TRIVET_EXPORT CoordinatorMachine {
   CoordinatorMachine(CoordinatorMachine&&) noexcept;
   CoordinatorMachine& operator=(CoordinatorMachine&&) noexcept;
 
-  // Advances by one event and appends what it wants done to `effects`. After a
-  // stop it answers callers and does nothing else.
+  // Handles one event and appends the resulting effects to `effects`. A stopped
+  // machine emits only Finished and Refused.
   // REQUIRES: `now` does not decrease from step to step.
   void Step(MonotonicTime now, Event&& event, Effects* effects);
 
-  // Step(Ticked{}) is due no later than this. InfiniteFuture: nothing pending;
-  // InfinitePast: no Step was made yet.
+  // Returns when Step(Ticked{}) is next due: InfinitePast before the first
+  // Step, and InfiniteFuture if no timer is pending.
   MonotonicTime NextWakeup() const;
 
-  // Transactions that are undecided, or committed and not yet acknowledged by
-  // every yes-voter.
+  // Returns the number of transactions that are undecided, or committed but not
+  // yet acknowledged by every yes-voter.
   size_t in_flight() const;
 
-  // As Coordinator::OutcomeOf and Coordinator::Untold.
+  // See Coordinator::OutcomeOf and Coordinator::Untold.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(TxnNumber number) const;
   std::vector<TxnNumber> Untold() const;
 

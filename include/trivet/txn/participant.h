@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Participant: lets one resource take part in transactions.
+// Participant: lets one Resource take part in transactions. See
+// src/txn/README.md for a guide.
 //
 //   auto shard = Participant::Open(&executor, &net, &log, &tables, "shard-a",
 //                                  {});
@@ -9,14 +10,14 @@
 //
 // Thread safety: thread-safe.
 //
-// Destruction: when the destructor has returned, no host interface is called
-// any more, the resource included; what host interfaces complete later is
-// ignored. It waits only for calls to the host that run on other threads at
-// that moment, never for I/O, and may be run inside a call to the resource or
-// to another host interface. What it leaves unfinished is finished by the next
-// Open on the log.
+// Destruction: after the destructor returns, neither the resource nor any other
+// host interface is called, and late completions are ignored. The destructor
+// waits for host calls in progress on other threads, but never for I/O. It may
+// run inside a call to the resource or another host interface. The next Open on
+// the log resumes unfinished transactions.
 //
-// After fork() the child's copy does nothing, and its Health() says so.
+// After fork(), the child's copy does nothing, and its Health() returns
+// kFailedPrecondition.
 
 #ifndef TRIVET_TXN_PARTICIPANT_H_
 #define TRIVET_TXN_PARTICIPANT_H_
@@ -43,18 +44,22 @@ inline namespace v0_1 {
 
 class TRIVET_EXPORT Participant {
  public:
-  // Claims `log`, replays it, inquires after what is in doubt and applies again
-  // what may not have been applied. Blocks on the log. Does not own its
-  // arguments; all must outlive the participant. `name` has 1 to 512 bytes.
+  // Claims `log` and replays it. The participant then inquires about in-doubt
+  // transactions and repeats every Apply that may not have finished. Blocks on
+  // the log. Does not own the pointer arguments, which must outlive the
+  // participant. `name` is its transport address, 1 to 512 bytes.
   //
-  // A log that was lost must not be replaced by an empty one: what it had voted
-  // for is forgotten then. If a coordinator notices, the participant stops.
+  // An empty log is bound to `name`. Do not replace a lost log with an empty
+  // one: the participant would forget its yes votes, and it stops if it
+  // receives a commit for one of them.
   //
-  // An empty log becomes this participant's. kAborted: a later epoch has
-  // claimed the log. kDataLoss: the log holds bytes that are not this
-  // participant's records, but another's, or a coordinator's, or nobody's.
-  // kUnimplemented: a newer trivet wrote it. kInvalidArgument: name, options,
-  // also together with the log's RecordSizeMax. Otherwise what Claim says.
+  // Returns any error of LogStore::Claim, or:
+  //   kInvalidArgument  `name` or `options` is invalid, or `options` needs
+  //                     records larger than the log's RecordSizeMax.
+  //   kAborted          A later epoch has claimed the log.
+  //   kDataLoss         The log is damaged, or belongs to a coordinator or
+  //                     another participant.
+  //   kUnimplemented    A newer version of trivet wrote the log.
   static absl::StatusOr<std::unique_ptr<Participant>> Open(
       Executor* executor, Transport* transport, LogStore* log,
       Resource* resource, std::string name, ParticipantOptions options);
@@ -63,41 +68,49 @@ class TRIVET_EXPORT Participant {
   Participant(const Participant&) = delete;
   Participant& operator=(const Participant&) = delete;
 
-  // The host calls this with every envelope addressed to this participant.
-  // Bytes that do not decode, and messages that speak for a coordinator of
-  // another address than the sender's, are dropped and counted. Never blocks;
-  // some of the participant's work is done inside.
+  // Handles an envelope addressed to this participant. The host must call it
+  // for each one. Undecodable bytes, and messages that name a coordinator other
+  // than the sender, are dropped and counted. Never blocks, but may run
+  // protocol steps on the calling thread.
   void Receive(Envelope envelope);
 
-  // Transactions waiting for a coordinator. The operator's view of 2PC's one
-  // weakness: while one is listed, its resource stays pinned.
+  // InDoubt returns the transactions that voted yes here and still await the
+  // decision. Monitor it: the resource must keep each of them prepared.
   struct Doubt {
     TxnId id;
-    absl::Duration age;  // Since this process voted, or was started.
+    absl::Duration age;  // Since the vote, or since Open if recovered.
   };
   std::vector<Doubt> InDoubt() const;
 
-  // Decides in the coordinator's place: a heuristic outcome, which may turn out
-  // mixed, and is then reported until forgotten by another call. For operators,
-  // when the coordinator's log is gone for good. kNotFound: not in doubt.
+  // Decides an in-doubt transaction without its coordinator (a heuristic
+  // decision). This breaks atomicity if the coordinator decided otherwise. It
+  // is meant for operators, when the coordinator's log is permanently lost.
   //
-  // OK means that it was taken up; it is applied once it is durable. Another
-  // call for the same id forgets it, whatever its `decision`;
-  // kFailedPrecondition as long as the coordinator has not answered, who may
-  // come back and must not be misled. Also kFailedPrecondition: stopped.
+  // OK means that the request was queued. Once the decision is durable, it is
+  // applied and appears in Verdicts(). If the coordinator's decision arrives
+  // first, the request is ignored.
+  //
+  // For an id in Verdicts(), Resolve removes the entry and ignores `decision`.
+  // The coordinator must have answered first, because the participant needs the
+  // entry to handle a late commit.
+  //   kNotFound            `id` is neither in doubt nor in Verdicts().
+  //   kFailedPrecondition  The participant stopped, or `id` is in Verdicts()
+  //                        and the coordinator has not answered.
   absl::Status Resolve(const TxnId& id, Decision decision);
 
-  // What operators decided and have not forgotten.
+  // Verdicts returns the durable heuristic decisions that have not been
+  // removed. If `answer` differs from `decision`, the outcome is mixed.
   struct Verdict {
     TxnId id;
     Decision decision = Decision::kAbort;  // The operator's.
-    std::optional<Decision> answer;        // The coordinator's, once known: if
-  };                                       // it differs, the outcome is mixed.
+    std::optional<Decision> answer;        // The coordinator's, once known.
+  };
   std::vector<Verdict> Verdicts() const;
 
-  // OK, or why the participant stopped for good (fenced, its log failed, or a
-  // log of its own was lost earlier). A stopped participant sends nothing and
-  // calls its resource no more; open it again.
+  // Returns OK, or the reason why the participant stopped permanently: kAborted
+  // if it was fenced, kDataLoss if a commit revealed that its previous log was
+  // lost, otherwise the log's error. A stopped participant sends nothing and no
+  // longer calls its resource. To recover, destroy it and call Open again.
   absl::Status Health() const;
 
   TxnCounters Counters() const;

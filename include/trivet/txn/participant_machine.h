@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ParticipantMachine: the participant's half of presumed-abort two-phase
-// commit, as a pure state machine.
+// commit, as a state machine without I/O.
 //
 //   PrepareRequest --> Voting -- host votes no or read-only --> forgotten
 //                        | host votes yes
@@ -17,7 +17,7 @@
 //        forgotten <-- a horizon above it durable --  Done    DecisionAck once
 //                                                             Resolved(commit)
 //                                                             is durable
-// Invariants, asserted wherever an effect leaves:
+// Invariants (P5 holds by construction; the others are asserted):
 //   P1  VoteReply(kYes) is sent only after Prepared is durable.
 //   P2  In doubt, the machine never decides by itself, however long it takes.
 //   P3  DecisionAck is sent only after Resolved is durable. Otherwise a crash
@@ -26,12 +26,12 @@
 //   P4  A PrepareRequest below the coordinator's horizon, or for an id already
 //       resolved, is never passed to the host.
 //   P5  A horizon is durable before any Resolved below it is trimmed.
-//   P6  Nothing is let go before Apply came back OK.
+//   P6  A branch is not forgotten before Apply has returned OK.
 //
-// Every row of its table is in src/txn/DESIGN.md, and a script in
-// tests/txn/scripts shows it.
+// src/txn/DESIGN.md has the full state table, and tests/txn/scripts has an
+// example of each row.
 //
-// Thread safety: thread-compatible: one thread at a time.
+// Thread safety: thread-compatible.
 
 #ifndef TRIVET_TXN_PARTICIPANT_MACHINE_H_
 #define TRIVET_TXN_PARTICIPANT_MACHINE_H_
@@ -58,50 +58,56 @@ namespace trivet {
 inline namespace v0_1 {
 
 struct TRIVET_EXPORT ParticipantOptions {
+  // Bounds of the backoff for asking a coordinator for a decision or a horizon.
   absl::Duration inquire_min = absl::Milliseconds(500);
   absl::Duration inquire_max = absl::Seconds(30);
+  // Bounds of the backoff for retrying a failed Resource::Apply.
   absl::Duration apply_retry_min = absl::Milliseconds(50);
   absl::Duration apply_retry_max = absl::Seconds(10);
-  absl::Duration horizon_delay = absl::Seconds(1);  // Before it costs a force.
-  absl::Duration orphan_scan = absl::Seconds(30);   // ListPrepared this often.
-  size_t max_in_flight = 65536;  // 1 to 2^24; beyond, votes no.
+  // How long a horizon may wait to share a forced append before it gets its
+  // own.
+  absl::Duration horizon_delay = absl::Seconds(1);
+  // The interval between calls of Resource::ListPrepared.
+  absl::Duration orphan_scan = absl::Seconds(30);
+  // Unfinished branches, 1 to 2^24. At the limit, the participant votes no.
+  size_t max_in_flight = 65536;
 
-  // Of one branch; at most 2^30. The log must take a record with 1024 bytes
-  // more, or the participant stops; Open refuses one whose RecordSizeMax is
-  // less.
+  // Per branch; at most 2^30. Larger work gets a no vote. Open requires a
+  // RecordSizeMax of at least max_work_bytes + 1024 bytes. A log that rejects a
+  // record stops the participant.
   size_t max_work_bytes = 1 << 20;
 
-  // kInvalidArgument names the field, its value and the limit.
+  // Returns kInvalidArgument with the invalid field, its value and the limit.
   absl::Status Validate() const;
 };
 
 class TRIVET_EXPORT ParticipantMachine {
  public:
-  // --- What can happen -----------------------------------------------------
+  // --- Events ---------------------------------------------------------------
   struct Voted {  // The host answered Prepare.
     TxnKey txn;
     Vote vote;
   };
-  struct ApplyReturned {  // The host carried it out, durably, or failed to.
+  struct ApplyReturned {  // The host answered Apply. OK means durable.
     TxnKey txn;
     absl::Status status;
   };
   struct Listed {  // The host answered list_prepared.
     absl::StatusOr<std::vector<TxnKey>> prepared;
   };
-  struct ResolveRequested {  // An operator decides what nobody else can.
+  struct ResolveRequested {  // An operator's heuristic decision.
     TxnKey txn;              // Ignored unless in doubt.
     Decision decision = Decision::kAbort;
   };
-  struct ForgetRequested {  // The operator has seen what became of it.
-    TxnKey txn;             // Ignored until the coordinator has answered too.
+  struct ForgetRequested {  // Removes an entry from Verdicts().
+    TxnKey txn;             // Ignored until the coordinator has answered.
   };
   using Ticked = ::trivet::Ticked;
   using Event =
       std::variant<Received, Voted, ApplyReturned, Listed, ResolveRequested,
                    ForgetRequested, Appended, Ticked>;
 
-  // --- What the machine wants done ------------------------------------------
+  // --- Effects --------------------------------------------------------------
   struct Prepare {
     TxnKey txn;
     std::string work;
@@ -109,21 +115,21 @@ class TRIVET_EXPORT ParticipantMachine {
   struct Apply {
     TxnKey txn;
     Decision decision = Decision::kAbort;
-    std::string work;  // As prepared; empty for an abort of what is unknown.
+    std::string work;  // As prepared; empty when aborting an unknown id.
   };
   struct TRIVET_EXPORT Effects : TxnEffects {
-    std::vector<Prepare> prepares;  // Ask the host to vote.
-    std::vector<Apply> applies;     // Have the host commit or abort.
-    bool list_prepared = false;     // Ask the host what it holds prepared.
+    std::vector<Prepare> prepares;  // See Resource::Prepare.
+    std::vector<Apply> applies;     // See Resource::Apply.
+    bool list_prepared = false;     // See Resource::ListPrepared.
 
-    void Clear();  // Keeps the memory.
+    void Clear();  // Keeps the vectors' capacity.
   };
 
-  // As CoordinatorMachine. The first Step, whatever its event, inquires after
-  // everything in doubt and applies again what may not have been applied, or
-  // gives a new log its LogOwner.
-  // REQUIRES: options.Validate().ok(); what is recovered, unless it is nothing,
-  // has a LogOwner, of self.name and nobody else.
+  // `recovered` holds the records that Claim visited, oldest first. The first
+  // Step, with any event, inquires about in-doubt transactions and repeats
+  // every Apply that may not have finished, or writes a new log's LogOwner.
+  // REQUIRES: options.Validate().ok(). Unless `recovered` is empty, it contains
+  // a LogOwner, and every LogOwner in it names self.name.
   ParticipantMachine(const RoleIdentity& self, ParticipantOptions options,
                      uint64_t jitter_seed,
                      absl::Span<const LoggedRecord> recovered);
@@ -131,20 +137,20 @@ class TRIVET_EXPORT ParticipantMachine {
   ParticipantMachine(ParticipantMachine&&) noexcept;
   ParticipantMachine& operator=(ParticipantMachine&&) noexcept;
 
-  // As CoordinatorMachine. A stopped one does nothing at all.
+  // See CoordinatorMachine. A stopped machine ignores all events.
   void Step(MonotonicTime now, Event&& event, Effects* effects);
   MonotonicTime NextWakeup() const;
 
-  // Voted yes, and does not know the decision.
+  // A transaction that voted yes here and still awaits the decision.
   struct Doubt {
     TxnKey txn;
-    MonotonicTime since;  // After a restart: since its first step.
+    MonotonicTime since;  // The time of the vote, or of the first Step.
   };
   std::vector<Doubt> InDoubt() const;
   bool IsInDoubt(const TxnKey& txn) const;
 
-  // Transactions that an operator decided and has not forgotten. Where the
-  // coordinator's answer, once known, differs, the outcome is mixed.
+  // A durable heuristic decision that has not been removed. If `answer` differs
+  // from `decision`, the outcome is mixed.
   struct Verdict {
     TxnKey txn;
     Decision decision = Decision::kAbort;  // The operator's.
@@ -152,9 +158,9 @@ class TRIVET_EXPORT ParticipantMachine {
   };
   std::vector<Verdict> Verdicts() const;
 
-  // Branches that the host has not finished with.
+  // Returns the number of branches that the host has not finished.
   size_t in_flight() const;
-  // Finished ones that are kept until a horizon passes them.
+  // Returns the number of finished branches kept until a horizon passes them.
   size_t remembered() const;
 
  private:

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Resource: what a transaction changes. The host implements it; there is one in
+// Resource: the data that a transaction changes, such as tables, files or
+// balances. The host implements it. See src/txn/README.md and
 // examples/03_transfer_money.
 //
 //   participant                     resource
-//        | -- Prepare(id, work) ------> |   reserve, write down, sync
+//        | -- Prepare(id, work) ------> |   reserve, persist, sync
 //        | <------------------ kYes --- |
-//        |        ...                   |   keep it whatever happens
-//        | -- Apply(id, decision) ----> |   do it, or undo it
+//        |        ...                   |   stay prepared, even after a crash
+//        | -- Apply(id, decision) ----> |   commit or roll back
 //        | <-------------------- OK --- |
 
 #ifndef TRIVET_TXN_RESOURCE_H_
@@ -25,39 +26,39 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// The thing being changed: the host's tables, files, balances.
+// The Participant calls these methods from any thread, with none of its mutexes
+// held. Calls for one transaction never overlap; calls for different ones may.
+// A method must start its work and return, because blocking stalls all of the
+// participant's transactions.
 //
-// Called by the Participant, never with a lock of its own held. Calls for one
-// transaction never overlap; calls for different ones may, from any thread.
-// `done` is called exactly once, on any thread, possibly inside the call. A yes
-// and an OK mean: durable.
-//
-// A call must not block, or every transaction of the participant waits: start
-// the work and return. `done` must not be called with a lock held that a call
-// needs, because it may lead to further calls. It may be called, or destroyed,
-// when the participant is gone already. Once both the resource and the executor
-// that it answers through are destroyed, no `done` is left.
+// Call `done` exactly once, on any thread or inside the call. Report kYes or OK
+// only once the result is durable. `done` may re-enter the resource, so do not
+// call it while holding a mutex that these methods need. It is safe to call or
+// destroy `done` after the participant is destroyed. No `done` may outlive both
+// the resource and the executor on which the resource completes its calls.
 class TRIVET_EXPORT Resource {
  public:
   virtual ~Resource() = default;
 
-  // Lists what it holds prepared for this participant. Called at Open and now
-  // and then: what the participant knows nothing of (prepared, then crashed
-  // before it could be written down) is aborted. An error is asked again later.
+  // Lists the transactions that are prepared for this participant. Called at
+  // Open and then every ParticipantOptions::orphan_scan. The participant aborts
+  // listed ids that it does not know, which a crash before it logged the vote
+  // leaves behind. An error is retried at the next scan.
   virtual void ListPrepared(
       absl::AnyInvocable<void(absl::StatusOr<std::vector<TxnId>>) &&> done) = 0;
 
-  // Gets ready to go either way, then votes. A yes promises that Apply will
-  // succeed with either decision, even after a restart of this process. After a
-  // no, nothing stays prepared and Apply is not called. May be called again for
-  // an id whose first answer was lost in a crash: then it adopts or replaces
-  // what it holds prepared for the id.
+  // Prepares `work` and votes. kYes promises that Apply will succeed with
+  // either decision, even after a restart. After kNo or kReadOnly, nothing may
+  // stay prepared, and Apply is not called. If a crash loses the vote, Prepare
+  // may be called again for the same id, and must then reuse or replace the
+  // prepared state.
   virtual void Prepare(const TxnId& id, std::string work,
                        absl::AnyInvocable<void(Vote) &&> done) = 0;
 
-  // Carries out the decision. May be called again after a crash, with the work
-  // that was prepared, and must then change nothing. Aborting an unknown id is
-  // OK; `work` is empty then. An error is retried with backoff.
+  // Commits or aborts the prepared `work`. Must be idempotent: after a crash it
+  // may be called again with the same work. Aborting an unknown id must
+  // succeed. `work` is empty if the participant has no record of the id. An
+  // error is retried with backoff.
   virtual void Apply(const TxnId& id, Decision decision, std::string work,
                      absl::AnyInvocable<void(absl::Status) &&> done) = 0;
 };

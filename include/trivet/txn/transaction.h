@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The vocabulary of two-phase commit, shared by both roles.
+// The value types that coordinators and participants share.
 //
 //   TxnId id = outcome.id;                 // "bank-1#9f3c/3.17"
 //   if (outcome.decision == Decision::kCommit) Ship(id.ToString());
@@ -24,9 +24,9 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// Counts the transactions of one coordinator. `epoch` is what LogStore::Claim
-// returned and `sequence` counts the transactions since, so a number is never
-// used twice, not even for a transaction that left no trace in the log.
+// Numbers the transactions of one coordinator. `epoch` comes from
+// LogStore::Claim, and `sequence` counts from 1 within it. A number is never
+// reused, even if its transaction wrote nothing to the log.
 struct TxnNumber {
   uint64_t epoch = 0;
   uint64_t sequence = 0;
@@ -47,13 +47,13 @@ struct TxnNumber {
   }
 };
 
-// Names one transaction in the world.
+// Identifies a transaction globally.
 struct TRIVET_EXPORT TxnId {
-  std::string coordinator;  // The coordinator's name, '#', its log's own id.
+  std::string coordinator;  // The coordinator's name, '#', and its log's id.
   TxnNumber number;
 
-  // "bank-1#9f3c/3.17", and back. Everything before the last '/' is the
-  // coordinator. kInvalidArgument: not of that form.
+  // Convert to and from the form "bank-1#9f3c/3.17". Everything before the last
+  // '/' is the coordinator. Parse returns kInvalidArgument for any other form.
   std::string ToString() const;
   static absl::StatusOr<TxnId> Parse(std::string_view text);
 
@@ -82,12 +82,12 @@ struct Vote {
   enum Kind {
     kYes,       // Prepared: will commit or abort on demand, even after a crash.
     kNo,        // Will not commit. The transaction aborts.
-    kReadOnly,  // Nothing to decide here; leaves the protocol now.
+    kReadOnly,  // Changed nothing and does not need the decision.
   };
-  static constexpr size_t kReasonBytesMax = 256;  // Longer ones are cut.
+  static constexpr size_t kReasonBytesMax = 256;  // Longer ones are truncated.
 
   Kind kind = kNo;
-  std::string reason;  // Of a no, for people.
+  std::string reason;  // Explains a kNo; becomes Outcome::reason.
 
   Vote() = default;
   Vote(Kind k, std::string why = {}) : kind(k), reason(std::move(why)) {}
@@ -95,13 +95,15 @@ struct Vote {
 
 enum class Decision { kCommit, kAbort };
 
-// How a transaction ended, for whoever began it. Commit if and only if every
-// participant voted yes or read-only.
+// The result of a transaction. It commits only if every participant voted yes
+// or read-only.
 struct Outcome {
   TxnId id;
-  std::optional<Decision> decision;  // nullopt: the log failed under it; ask
-                                     // OutcomeOf(id) once it is open again.
-  std::string reason;                // Why it aborted, from a vote or from us.
+  // nullopt if the log failed while writing the decision. Reopen the
+  // coordinator and call OutcomeOf(id).
+  std::optional<Decision> decision;
+  // Why it did not commit: a no vote's reason, or the coordinator's own.
+  std::string reason;
 };
 
 }  // namespace v0_1

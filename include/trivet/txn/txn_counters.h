@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a Coordinator or a Participant has sent, written and thrown away since
-// it was opened. trivet logs nothing; a host that wants to know asks for these.
+// TxnCounters: a Coordinator's or Participant's traffic since Open. trivet
+// writes no diagnostic log, so poll Counters() to monitor a role.
 //
 // Thread safety: a value.
 
@@ -20,25 +20,24 @@ struct TxnCounters {
   uint64_t envelopes_sent = 0;
   uint64_t messages_sent = 0;
   uint64_t envelopes_received = 0;
-  uint64_t messages_received = 0;  // Those taken; not what was dropped below.
+  uint64_t messages_received = 0;  // Excludes dropped messages.
 
-  // Several records share an append, which is forced if one of them has to be.
+  // Several records share an append, which is forced if any of them is.
   uint64_t appends = 0;
   uint64_t records_forced = 0;
   uint64_t records_lazy = 0;
 
-  // Envelopes dropped because they are not for this role, and messages dropped
-  // because their sender or their coordinator is not who it must be: a wrong
-  // route, a stranger, or a coordinator whose log was replaced.
+  // Envelopes dropped for a wrong destination, plus messages dropped for a
+  // wrong sender or coordinator. Causes are bad routing, a foreign sender, or a
+  // coordinator with a replaced log.
   uint64_t misaddressed = 0;
 
-  // Envelopes of which a part was dropped: bytes that are not trivet's, that
-  // were damaged on the way, or that a newer trivet sent.
+  // Envelopes that were at least partly undecodable: foreign data, damage in
+  // transit, or messages from a newer version of trivet.
   uint64_t malformed = 0;
 
-  // Messages, and ids that a Resource listed, dropped because of a name that is
-  // empty or longer than 512 bytes, or one too many: more than 65,536 different
-  // ones since Open.
+  // Messages and ListPrepared ids dropped because a name was empty, longer than
+  // 512 bytes, or beyond the limit of 65,536 distinct names since Open.
   uint64_t bad_names = 0;
 };
 

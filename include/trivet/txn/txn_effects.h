@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a transaction machine is told, and what it asks of the world.
+// The events and effects that both transaction machines share.
 //
-// Effects are independent. Nothing here says "send this after that is durable":
-// a machine holds a message back until the Appended event for the record it
-// depends on, and only then emits it. Whoever performs them has one rule:
+// Effects are independent of each other. If a message depends on a durable
+// record, the machine emits it only after that record's Appended event. A
+// driver therefore has one rule:
 //
 //   Perform the effects of a step in any order, or lose them in a crash. Log
 //   writes keep their ticket order, also from step to step.
 //
-// It may Step many events, collect their effects in one TxnEffects, and make
-// one append and one envelope per peer of them: that is group commit. The whole
-// loop of a host that has no threads is in examples/04_own_event_loop.
+// For group commit, a driver may collect the effects of many steps in one
+// TxnEffects, then make one append and one envelope per peer.
+// examples/04_own_event_loop has a complete single-threaded driver.
 //
 // Thread safety: values.
 
@@ -34,13 +34,14 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// Who a machine is.
+// Identifies the coordinator or participant that a machine runs.
 struct RoleIdentity {
-  // A participant's address; a coordinator's address, '#', and the id of its
-  // log: that of the LogIdentity in the log, or a new one if the log is empty.
+  // For a participant, its address. For a coordinator, its full name: the
+  // address, '#', and the id in the log's LogIdentity (a new id if the log is
+  // empty).
   std::string name;
-  PeerId self{};    // The same, interned.
-  Epoch epoch = 0;  // What LogStore::Claim returned.
+  PeerId self{};    // `name`, interned.
+  Epoch epoch = 0;  // The result of LogStore::Claim.
 };
 
 // A record read back at recovery.
@@ -49,18 +50,19 @@ struct LoggedRecord {
   TxnRecord record;
 };
 
-// --- Events both roles know -------------------------------------------------
+// --- Events of both roles ----------------------------------------------------
 
-// A message arrived. A machine believes `from`: it must be the sender that the
-// transport vouches for. A participant hears a coordinator by its full name.
+// A message arrived. The machine trusts `from`, so it must be the sender that
+// the transport reported. A coordinator is identified by its full name.
 struct Received {
   PeerId from{};
   TxnMessage message;
 };
 
-// The append that carried `ticket` completed: the record stands at `index`.
-// kAborted: fenced, and not written. Other errors: unknown. One for every
-// LogWrite, in ticket order; what comes out of order is ignored.
+// The write with `ticket` completed, and `index` is that record's position.
+// kAborted means that the writer is fenced and the record was not written.
+// After any other error it may have been written. Deliver one Appended per
+// LogWrite, in ticket order; events out of order are ignored.
 struct Appended {
   uint64_t ticket = 0;
   absl::StatusOr<LogIndex> index;
@@ -68,13 +70,12 @@ struct Appended {
 
 struct Ticked {};
 
-// --- Effects both roles have ------------------------------------------------
+// --- Effects of both roles ---------------------------------------------------
 
-// A record to append. Of the writes of one TxnEffects a driver makes one
-// append, forced if any of them is. Success of a lazy one says nothing of
-// durability.
+// A record to append. A driver combines the writes of one TxnEffects into one
+// append, forced if any of them is. A successful lazy write may not be durable.
 struct LogWrite {
-  uint64_t ticket = 0;  // Rising, from step to step.
+  uint64_t ticket = 0;  // Increases with every write, across steps.
   Durability durability = Durability::kForced;
   TxnRecord record;
 };
@@ -88,15 +89,16 @@ struct TRIVET_EXPORT TxnEffects {
   std::vector<LogWrite> writes;
   std::vector<Outgoing> messages;
 
-  // Records before this index are not needed any more; 0: nothing new.
+  // Records before this index may be trimmed. 0 means no change.
   LogIndex trim_before = 0;
 
-  // Why the machine stopped, for good. What stands beside it here may still be
-  // performed or lost; answers to callers are given. It writes and sends
-  // nothing more: claim the log again and build a new machine.
+  // Set when the machine stops permanently. The driver must still report
+  // results to callers, and may perform or drop the other effects. The machine
+  // writes and sends nothing more. To recover, claim the log again and build a
+  // new machine.
   std::optional<absl::Status> stopped;
 
-  void Clear();  // Keeps the memory.
+  void Clear();  // Keeps the vectors' capacity.
 };
 
 }  // namespace v0_1

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The messages of presumed-abort two-phase commit, and their bytes.
+// The messages of presumed-abort two-phase commit.
 //
 //   coordinator                          participant
 //        | -- PrepareRequest(work) ----------> |
@@ -8,15 +8,15 @@
 //        | -- DecisionNotice ----------------> |
 //        | <--------------------- DecisionAck -|   (commit only)
 //        | <----------------- DecisionInquiry -|   (participant in doubt)
-//        | <----------------- HorizonRequest - |   (nothing heard for long)
+//        | <----------------- HorizonRequest - |   (no recent horizon)
 //        | -- HorizonNotice -----------------> |
 //
-// Anything may be lost, doubled, late or out of order: every row of the
-// protocol (src/txn/DESIGN.md) is safe against that.
+// The protocol (src/txn/DESIGN.md) tolerates lost, duplicated, delayed and
+// reordered messages.
 //
-// A payload is a sequence of versioned frames, so that a driver can put all it
-// has for one peer into one envelope. The codec, which knows names, is
-// src/txn/codec.h. Bytes are stable (tests/golden/txn_message_v1).
+// A payload is a sequence of versioned frames, so one envelope can carry many
+// messages. The encoding (src/txn/codec.h) spells out names and is stable
+// (tests/golden/txn_message_v1).
 //
 // Thread safety: values.
 
@@ -34,12 +34,13 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// A role's name, interned by whoever drives the machine: names go on the wire
-// and to disk, PeerIds never leave the process. A coordinator's name is the
-// full one, with its log's id; a participant's is its address.
+// A role's name, interned by the machine's driver. A PeerId is valid only
+// within the process; messages and records are encoded with names. A
+// coordinator's name includes its log's id. A participant's name is its
+// address.
 enum class PeerId : uint32_t {};
 
-// A transaction as a machine knows it.
+// A TxnId with the coordinator's name interned.
 struct TxnKey {
   PeerId coordinator{};
   TxnNumber number;
@@ -58,41 +59,41 @@ struct TxnKey {
   }
 };
 
-// To a participant: get ready to go either way, then vote. `horizon`: the
-// coordinator needs nothing more of this participant about any smaller number.
-// A participant refuses what is below it, so a late duplicate of finished work
-// cannot be mistaken for new work.
+// Asks a participant to prepare `work` and vote. The coordinator needs nothing
+// more from this participant for numbers below `horizon`. The participant
+// refuses requests below the horizon, so that it cannot mistake a late
+// duplicate for new work.
 struct PrepareRequest {
   TxnKey txn;
   TxnNumber horizon;
   std::string work;
 };
 
-// The answer. Only the first vote of a participant counts.
+// Answers a PrepareRequest. Only a participant's first vote counts.
 struct VoteReply {
   TxnKey txn;
   Vote vote;
 };
 
-// What was decided. Commits are repeated until acknowledged; an abort is said
-// once, and again to whoever asks.
+// Announces the decision. A commit is resent until acknowledged. An abort is
+// sent once, and again in reply to each inquiry.
 struct DecisionNotice {
   TxnKey txn;
   Decision decision = Decision::kAbort;
 };
 
-// Of a commit: it will survive a restart of the participant.
+// Confirms that a commit decision is durable at the participant.
 struct DecisionAck {
   TxnKey txn;
 };
 
-// From a participant that voted yes and heard no decision.
+// Asks for the decision. Sent by a participant that is in doubt.
 struct DecisionInquiry {
   TxnKey txn;
 };
 
-// From a participant that remembers finished transactions and has heard no
-// horizon that lets it forget them.
+// Asks for a HorizonNotice. Sent by a participant that needs a newer horizon to
+// forget its finished transactions.
 struct HorizonRequest {
   PeerId coordinator{};
 };

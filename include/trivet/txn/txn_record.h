@@ -1,32 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What each role must remember across a crash.
+// The log records from which each role recovers after a crash.
 //
-//   coordinator   LogIdentity    forced, the first of a new log, kept for ever
+//   coordinator   LogIdentity    forced, first in a new log, always retained
 //                 CommitDecided  forced, before any DecisionNotice(kCommit)
 //                 Ended          lazy, after the last DecisionAck, once the
-//                                caller was told
-//                 Forgotten      lazy, the host let an untold commit go
-//   participant   LogOwner       lazy, the first of a new log, kept for ever
+//                                outcome was reported
+//                 Forgotten      lazy, after Coordinator::Forget
+//   participant   LogOwner       lazy, first in a new log, always retained
 //                 Prepared       forced, before VoteReply(kYes)
-//                 Resolved       of a commit forced, before DecisionAck;
-//                                of an abort lazy, once the host undid its work
-//                 Applied        lazy, once the host carried out a commit or an
+//                 Resolved       commit: forced, before DecisionAck
+//                                abort: lazy, after the host rolled back
+//                 Applied        lazy, after the host applied a commit or an
 //                                operator's decision
-//                 HorizonPassed  forced, before what it lets go is trimmed;
-//                                rides in the next forced append
+//                 HorizonPassed  forced, before records below it are trimmed;
+//                                shares the next forced append
 //                 Heuristic      forced, before an operator's decision is
 //                                applied
-//                 Forgotten      lazy, the operator let a heuristic go
+//                 Forgotten      lazy, after an operator removed a verdict
 //
 // Aborts are never logged by the coordinator: no record means abort. The epoch
 // itself is made durable by LogStore::Claim.
 //
-// A record may stand in a log twice, and the beginning of a log may be missing:
-// live records are appended again before what stands before them is trimmed.
+// Replay must tolerate duplicate records and a missing prefix, because
+// compaction appends the live records again and then trims the log.
 //
-// Bytes, in src/txn/codec.h, are versioned and stable
-// (tests/golden/txn_record_v1); names are written in full.
+// The encoding (src/txn/codec.h) spells out names, and is versioned and stable
+// (tests/golden/txn_record_v1).
 //
 // Thread safety: values.
 
@@ -44,9 +44,9 @@
 namespace trivet {
 inline namespace v0_1 {
 
-// The log's own name: 32 hexadecimal digits, drawn when the log was new, so
-// that a lost or recreated log cannot reuse a transaction's name. Coordinator
-// includes a checksum of its own name in them.
+// The id of a coordinator's log: 32 hexadecimal digits, chosen when the log is
+// new, so that a recreated log cannot reuse transaction ids. Coordinator builds
+// it from random digits and a checksum of its name.
 struct LogIdentity {
   std::string id;
 };
@@ -64,7 +64,7 @@ struct Prepared {
   TxnKey txn;
   std::string work;
 };
-struct Resolved {  // What the coordinator said.
+struct Resolved {  // The coordinator's decision.
   TxnKey txn;
   Decision decision = Decision::kAbort;
 };
@@ -75,13 +75,13 @@ struct HorizonPassed {
   PeerId coordinator{};
   TxnNumber horizon;
 };
-struct Heuristic {  // What an operator said.
+struct Heuristic {  // An operator's decision.
   TxnKey txn;
   Decision decision = Decision::kAbort;
 };
 
-// Whose log it is, so that nobody goes on with another participant's. Lazy is
-// enough: nothing that follows it can be durable without it.
+// Names the log's participant, so that no other participant can open it. A lazy
+// write suffices, because no later record can be durable without it.
 struct LogOwner {
   std::string participant;
 };
