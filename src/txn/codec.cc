@@ -30,8 +30,8 @@ namespace {
 
 constexpr uint8_t kVersion = 1;
 
-// --- What each struct consists of, for writing and for reading alike. The
-// pointer only picks the overload: T is the struct, const or not.
+// The fields of each struct in wire order, shared by the writer and the reader.
+// The pointer only selects the overload; T is the struct, const or not.
 template <typename T>
 auto FieldsOf(T& m, const PrepareRequest*) {
   return std::tie(m.txn, m.horizon, m.work);
@@ -147,7 +147,7 @@ class FieldReader {
   FieldReader(std::string_view bytes, Resolver resolve)
       : bytes_(bytes), resolve_(resolve) {}
 
-  // False: not the bytes of such a struct, or they name somebody unknown.
+  // Returns false if the bytes are malformed or the resolver rejects a name.
   template <typename Struct>
   bool ReadAll(Struct* fields) {
     std::apply([this](auto&... field) { (this->Read(&field), ...); },
@@ -187,7 +187,8 @@ class FieldReader {
   }
   void Read(std::vector<PeerId>* list) {
     const uint64_t count = bytes_.Varint();
-    if (count > bytes_.remaining()) return bytes_.Fail();  // A byte each.
+    // Each name takes at least one byte, which bounds the allocation.
+    if (count > bytes_.remaining()) return bytes_.Fail();
     list->resize(static_cast<size_t>(count));
     for (PeerId& peer : *list) Read(&peer);
   }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The bytes of messages and records, version 1.
+// The encoding of messages and records, version 1.
 //
 //   payload  frame frame ...
 //   frame    u8 version | u8 type | u32 size | u32 crc | body    little-endian;
@@ -9,11 +9,11 @@
 //   body     varints (LEB128) and strings (varint length, bytes); every body
 //            about a transaction begins with coordinator, epoch, sequence
 //
-// Types are numbered from 1 in the order of TxnMessage and TxnRecord. A body
-// must be used up exactly. Lengths are checked against what is there before
-// anything is allocated.
+// Types are numbered from 1 in the order of TxnMessage and TxnRecord, so new
+// types must go at the end. A body must have no trailing bytes. Lengths are
+// checked against the remaining input before any allocation.
 //
-// Thread safety: functions of their arguments.
+// Thread safety: the functions have no shared state.
 
 #ifndef TRIVET_SRC_TXN_CODEC_H_
 #define TRIVET_SRC_TXN_CODEC_H_
@@ -38,26 +38,28 @@ namespace internal {
 TRIVET_EXPORT void AppendFrame(const TxnMessage& message,
                                const PeerTable& peers, std::string* payload);
 
-// Says who the coordinator named in a frame is. nullopt: nobody that the frame
-// may speak of; it is dropped. Called before anything else is believed.
+// Maps the coordinator named in a frame to its PeerId, or returns nullopt to
+// drop the frame. Called before the frame's other fields are read.
 using CoordinatorResolver =
     absl::FunctionRef<std::optional<PeerId>(std::string_view full_name)>;
 
 struct DecodedPayload {
   std::vector<TxnMessage> messages;
-  size_t dropped = 0;  // Frames; a damaged one takes the rest along, as one.
+  // Dropped frames. A damaged frame and everything after it count as one.
+  size_t dropped = 0;
 };
 
-// Decodes what a peer sent, frame by frame. A frame of an unknown version or
-// type is dropped by itself if its checksum is right.
+// Decodes a payload frame by frame. A frame with a valid checksum but an
+// unknown version or type is skipped.
 TRIVET_EXPORT DecodedPayload DecodePayload(std::string_view payload,
                                            CoordinatorResolver resolve);
 
 TRIVET_EXPORT std::string EncodeRecord(const TxnRecord& record,
                                        const PeerTable& peers);
 
-// Names are interned without a bound: the log is ours.
-// kUnimplemented: written by a newer trivet. kDataLoss: not a trivet record.
+// Interns names without a limit, because the log is trusted. Returns
+// kUnimplemented for a record from a newer trivet, and kDataLoss for a
+// malformed one.
 TRIVET_EXPORT absl::StatusOr<TxnRecord> DecodeRecord(std::string_view bytes,
                                                      PeerTable* peers);
 

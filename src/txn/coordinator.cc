@@ -58,7 +58,7 @@ bool BelongsToCoordinator(const TxnRecord& record) {
          std::holds_alternative<Forgotten>(record);
 }
 
-// nullptr: a record of the log, not of a transaction.
+// Returns nullptr if the record is not about a transaction.
 const TxnKey* TxnOf(const TxnRecord& record) {
   if (const auto* r = std::get_if<CommitDecided>(&record)) return &r->txn;
   if (const auto* r = std::get_if<Ended>(&record)) return &r->txn;
@@ -66,26 +66,27 @@ const TxnKey* TxnOf(const TxnRecord& record) {
   return nullptr;
 }
 
-// Whether `self` can have written all of `records`. Commits of a coordinator of
-// another name would be sent as its own, and whoever hears of a commit that it
-// never voted for stops. An epoch that was given out before would give out ids
-// a second time. A store that scans after it has claimed may show what a later
-// owner has written by then.
-absl::Status CheckOwn(const std::vector<LoggedRecord>& records,
-                      const RoleIdentity& self, const PeerTable& peers) {
+// Checks that `self` could have written all of `records`. Resending another
+// coordinator's commits would stop the participants (PA-21). A record from the
+// epoch just claimed means that ids would be reused. A record from a later
+// epoch is not damage: a store that scans after claiming may show a successor's
+// writes.
+absl::Status CheckLogOwner(const std::vector<LoggedRecord>& records,
+                           const RoleIdentity& self, const PeerTable& peers) {
   for (const LoggedRecord& logged : records) {
     const TxnKey* const txn = TxnOf(logged.record);
     if (txn == nullptr) continue;
     if (txn->coordinator != self.self) {
-      return absl::DataLossError(absl::StrCat(
-          "record ", logged.index, " is of ",
-          internal::Quoted(peers.Name(txn->coordinator)), ", this is ",
-          internal::Quoted(self.name), "; is this another's log?"));
+      return absl::DataLossError(
+          absl::StrCat("record ", logged.index, " belongs to ",
+                       internal::Quoted(peers.Name(txn->coordinator)),
+                       ", not to ", internal::Quoted(self.name),
+                       "; check the name and the log's location"));
     }
     const Epoch epoch = txn->number.epoch;
     if (epoch < self.epoch) continue;
     const std::string text =
-        absl::StrCat("record ", logged.index, " is of epoch ", epoch,
+        absl::StrCat("record ", logged.index, " has epoch ", epoch,
                      ", but the epoch just claimed is ", self.epoch);
     return epoch > self.epoch ? absl::AbortedError(text)
                               : absl::DataLossError(text);
@@ -93,7 +94,7 @@ absl::Status CheckOwn(const std::vector<LoggedRecord>& records,
   return absl::OkStatus();
 }
 
-// The id of the log that holds `records`: a new one if there are none.
+// Returns the log id in `records`, or a new id if the log is empty.
 absl::StatusOr<std::string> IdentityOf(const std::vector<LoggedRecord>& records,
                                        const std::string& owner) {
   std::optional<std::string> id;
@@ -101,17 +102,17 @@ absl::StatusOr<std::string> IdentityOf(const std::vector<LoggedRecord>& records,
     const auto* identity = std::get_if<LogIdentity>(&logged.record);
     if (identity == nullptr) continue;
     if (id.has_value() && *id != identity->id) {
-      return absl::DataLossError(absl::StrCat("record ", logged.index,
-                                              " gives it the id ", identity->id,
-                                              ", one before gave it ", *id));
+      return absl::DataLossError(
+          absl::StrCat("record ", logged.index, " has log id ", identity->id,
+                       ", but an earlier record has ", *id));
     }
     id = identity->id;
   }
   if (id.has_value()) return *std::move(id);
   if (records.empty()) return internal::NewLogId(owner);
-  return absl::DataLossError(
-      absl::StrCat("of its ", records.size(), " records, from ",
-                   records.front().index, " on, none is its identity"));
+  return absl::DataLossError(absl::StrCat(
+      "no identity record among its ", records.size(), " records from index ",
+      records.front().index, "; the log is damaged"));
 }
 
 }  // namespace
@@ -142,15 +143,15 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   void Perform(Effects& effects) override;
   void Report(Effects& effects);
   void CheckDrained();
-  static absl::Status Check(const std::vector<Branch>& branches,
-                            const RunOptions& options);
-  void Answer(RunDone done, absl::StatusOr<Outcome> outcome);
+  static absl::Status CheckArguments(const std::vector<Branch>& branches,
+                                     const RunOptions& options);
+  void Complete(RunDone done, absl::StatusOr<Outcome> outcome);
 
   const RoleIdentity self_;
   const CoordinatorOptions options_;
 
   absl::Mutex calls_mu_;
-  Calls calls_ ABSL_GUARDED_BY(calls_mu_);  // Begun and not answered.
+  Calls calls_ ABSL_GUARDED_BY(calls_mu_);  // Awaiting their outcome.
   uint64_t next_call_ ABSL_GUARDED_BY(calls_mu_) = 1;
   bool draining_ ABSL_GUARDED_BY(calls_mu_) = false;
   std::vector<Callback> drains_ ABSL_GUARDED_BY(calls_mu_);
@@ -158,9 +159,9 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
 
 // --- Calls ------------------------------------------------------------------
 
-// What the machine, which knows no names, cannot check or say.
-absl::Status Coordinator::Impl::Check(const std::vector<Branch>& branches,
-                                      const RunOptions& options) {
+// Checks names and the timeout, which the machine never sees.
+absl::Status Coordinator::Impl::CheckArguments(
+    const std::vector<Branch>& branches, const RunOptions& options) {
   std::unordered_set<std::string_view> participants;
   for (size_t i = 0; i < branches.size(); ++i) {
     const Branch& branch = branches[i];
@@ -171,9 +172,10 @@ absl::Status Coordinator::Impl::Check(const std::vector<Branch>& branches,
       return status;
     }
     if (!participants.insert(branch.participant).second) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "branches[", i, "].participant: a second branch of ",
-          internal::Quoted(branch.participant), "; put its work into one"));
+      return absl::InvalidArgumentError(
+          absl::StrCat("branches[", i, "].participant: duplicate participant ",
+                       internal::Quoted(branch.participant),
+                       "; merge its work into one branch"));
     }
   }
   if (options.prepare_timeout.has_value() &&
@@ -186,7 +188,8 @@ absl::Status Coordinator::Impl::Check(const std::vector<Branch>& branches,
   return absl::OkStatus();
 }
 
-void Coordinator::Impl::Answer(RunDone done, absl::StatusOr<Outcome> outcome) {
+void Coordinator::Impl::Complete(RunDone done,
+                                 absl::StatusOr<Outcome> outcome) {
   CallBack([done = std::move(done), outcome = std::move(outcome)]() mutable {
     std::move(done)(std::move(outcome));
   });
@@ -195,8 +198,8 @@ void Coordinator::Impl::Answer(RunDone done, absl::StatusOr<Outcome> outcome) {
 void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
                                  RunOptions options, RunDone done) {
   if (IsForked()) return std::move(done)(Health());
-  if (absl::Status status = Check(branches, options); !status.ok()) {
-    return Answer(std::move(done), std::move(status));
+  if (absl::Status status = CheckArguments(branches, options); !status.ok()) {
+    return Complete(std::move(done), std::move(status));
   }
   CoordinatorMachine::Begun begun;
   begun.deadline = executor()->Now() +
@@ -218,7 +221,7 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
       calls_.emplace(begun.call, std::exchange(done, nullptr));
     }
   }
-  if (!refused.ok()) return Answer(std::move(done), std::move(refused));
+  if (!refused.ok()) return Complete(std::move(done), std::move(refused));
   Enqueue(std::move(begun));
 }
 
@@ -227,8 +230,9 @@ absl::StatusOr<std::optional<Decision>> Coordinator::Impl::OutcomeOf(
   if (IsForked()) return Health();
   if (id.coordinator != self_.name) {
     return absl::InvalidArgumentError(
-        absl::StrCat("id is of ", internal::Quoted(id.coordinator),
-                     "; this is ", internal::Quoted(self_.name)));
+        absl::StrCat("the transaction belongs to coordinator ",
+                     internal::Quoted(id.coordinator), ", not to ",
+                     internal::Quoted(self_.name)));
   }
   return Inspect([&](const CoordinatorMachine& machine) {
     return machine.OutcomeOf(id.number);
@@ -251,8 +255,8 @@ void Coordinator::Impl::Forget(const TxnId& id) {
 }
 
 void Coordinator::Impl::Receive(Envelope&& envelope) {
-  std::optional<PeerId> from;  // Interned once something is for us.
-  TakeEnvelope(
+  std::optional<PeerId> from;  // Interned at the first frame that names us.
+  HandleEnvelope(
       envelope,
       [&](std::string_view coordinator) -> std::optional<PeerId> {
         if (coordinator != self_.name) {
@@ -277,16 +281,16 @@ void Coordinator::Impl::Drain(Callback done) {
     if (IsOpen()) drains_.push_back(std::exchange(done, nullptr));
   }
   if (done != nullptr) return CallBack(std::move(done));
-  Enqueue(Ticked{});  // So that somebody looks.
+  Enqueue(Ticked{});  // Triggers CheckDrained.
 }
 
 // --- Effects ----------------------------------------------------------------
 
 void Coordinator::Impl::Perform(Effects& effects) {
-  // Callbacks only queue up, so they are safe from whatever happens below; and
-  // who hears of an unknown outcome finds out why from Health(). What stands
-  // beside the stop was wanted before it: its records are refused by the log,
-  // not by us, so that their callers hear of it.
+  // Stop first, so that Health() explains an unknown outcome by the time its
+  // callback runs. Report only queues callbacks, so they survive if a host call
+  // destroys the coordinator. Writes in the same batch as a stop still go to
+  // the log: their failure is the event that completes their callers.
   if (effects.stopped.has_value()) {
     Stop(*effects.stopped);
   }
@@ -303,13 +307,13 @@ void Coordinator::Impl::Report(Effects& effects) {
     return std::move(taken.mapped());
   };
   for (CoordinatorMachine::Refused& refused : effects.refused) {
-    Answer(take(refused.call), std::move(refused.status));
+    Complete(take(refused.call), std::move(refused.status));
   }
   for (CoordinatorMachine::Finished& finished : effects.finished) {
     RunDone done = take(finished.call);
-    Answer(std::move(done), Outcome{{self_.name, finished.number},
-                                    finished.decision,
-                                    std::move(finished.reason)});
+    Complete(std::move(done), Outcome{{self_.name, finished.number},
+                                      finished.decision,
+                                      std::move(finished.reason)});
   }
 }
 
@@ -318,7 +322,7 @@ void Coordinator::Impl::CheckDrained() {
     const internal::MutexLock lock(&calls_mu_);
     if (drains_.empty() || !calls_.empty()) return;
   }
-  // Nothing is begun any more, so what is in flight only gets less.
+  // While draining, this count can only decrease.
   const size_t in_flight = Inspect(
       [](const CoordinatorMachine& machine) { return machine.in_flight(); });
   if (in_flight > 0 && Health().ok()) return;
@@ -330,7 +334,8 @@ void Coordinator::Impl::CheckDrained() {
   for (Callback& done : drains) CallBack(std::move(done));
 }
 
-// Once closed nothing is added but what callbacks add, which Close runs too.
+// After the first Close only callbacks can queue more callbacks, and Close runs
+// those too.
 void Coordinator::Impl::Shutdown() {
   Close();
   Calls calls;
@@ -341,9 +346,9 @@ void Coordinator::Impl::Shutdown() {
     drains.swap(drains_);
   }
   for (auto& [call, done] : calls) {
-    Answer(std::move(done),
-           absl::CancelledError("the coordinator was destroyed; the "
-                                "transaction may still commit"));
+    Complete(std::move(done),
+             absl::CancelledError("the coordinator was destroyed; the "
+                                  "transaction may still commit"));
   }
   for (Callback& done : drains) CallBack(std::move(done));
   Close();
@@ -357,8 +362,8 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
   if (absl::Status status = options.Validate(); !status.ok()) return status;
   if (options.epoch == Epoch{0}) {
     return absl::InvalidArgumentError(
-        "CoordinatorOptions.epoch is 0, which is no token; leave it unset for "
-        "one more than the last");
+        "CoordinatorOptions.epoch is 0; pass a fencing token, or leave it "
+        "unset to claim the next epoch");
   }
   if (absl::Status status = internal::CheckName("name", name, kNameBytesMax);
       !status.ok()) {
@@ -377,18 +382,18 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
       log, options.epoch.value_or(0), owner, BelongsToCoordinator, &table);
   if (!claimed.ok()) return claimed.status();
   absl::StatusOr<std::string> id = IdentityOf(claimed->records, name);
-  if (!id.ok()) return internal::UnfitLog(owner, id.status());
+  if (!id.ok()) return internal::LogReplayError(owner, id.status());
 
   RoleIdentity self;
   self.name = absl::StrCat(name, "#", *id);
   self.self = table.Intern(self.name);
   self.epoch = claimed->epoch;
-  if (const absl::Status own = CheckOwn(claimed->records, self, table);
+  if (const absl::Status own = CheckLogOwner(claimed->records, self, table);
       !own.ok()) {
-    return internal::UnfitLog(owner, own);
+    return internal::LogReplayError(owner, own);
   }
   if (internal::NamesAnotherOwner(*id, name)) {
-    return internal::UnfitLog(
+    return internal::LogReplayError(
         owner, absl::DataLossError(absl::StrCat(
                    "it belongs to a coordinator with another name; open it "
                    "under that name, which precedes \"#",
@@ -400,7 +405,7 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
   if (const auto make = internal::StepHooksOfThisThread().coordinator) {
     hook = make(self, options, seed, claimed->records, table);
   }
-  // Not make_shared: timers hold weak pointers.
+  // With make_shared, the timers' weak pointers would pin the memory.
   std::shared_ptr<Impl> impl(
       new Impl({executor, transport, log, std::move(name)}, std::move(self),
                std::move(table), options, std::move(machine), std::move(hook)));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The rows of the table in src/txn/DESIGN.md are named where they are kept:
-// CO-1 and so on.
+// Labels such as CO-1 refer to rows of the state table in src/txn/DESIGN.md.
 
 #include "trivet/txn/coordinator_machine.h"
 
@@ -34,8 +33,8 @@ namespace trivet {
 inline namespace v0_1 {
 
 using internal::BackoffDelay;
-using internal::CoordinatorNote;
 using internal::CoordinatorTxn;
+using internal::CoordinatorWriteTag;
 using internal::Member;
 
 class CoordinatorMachine::Impl : private internal::CoordinatorState {
@@ -53,12 +52,12 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     out_ = effects;
     if (!std::exchange(started_, true)) Start();
     std::visit(
-        [this](auto&& happened) {
-          On(std::forward<decltype(happened)>(happened));
+        [this](auto&& alternative) {
+          On(std::forward<decltype(alternative)>(alternative));
         },
         std::move(event));
     if (stopped_) return;  // CO-26
-    if (log_.CompactionIsDue(/*rides=*/false)) Compact();
+    if (log_.CompactionIsDue(/*piggyback=*/false)) Compact();
     if (const LogIndex trim = log_.TrimBefore(); trim > trimmed_) {
       trimmed_ = out_->trim_before = trim;
     }
@@ -86,7 +85,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   std::vector<TxnNumber> Untold() const {
     std::vector<TxnNumber> untold;
     table_.ForEach([&](TxnNumber number, const CoordinatorTxn& txn) {
-      if (txn.decided_durable && !txn.LetGo()) untold.push_back(number);
+      if (txn.decided_durable && !txn.ReportedOrForgotten())
+        untold.push_back(number);
     });
     return untold;
   }
@@ -99,7 +99,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   void Start() {
     if (identity_ticket_ == 0) {  // CO-20
       Write(Durability::kForced, LogIdentity{LogId()},
-            {CoordinatorNote::kLogIdentity, {}}, &identity_ticket_);
+            {CoordinatorWriteTag::kLogIdentity, {}}, &identity_ticket_);
     }
     table_.ForEach([this](TxnNumber number, CoordinatorTxn& txn) {  // CO-19
       ResendCommit(number, &txn);
@@ -116,7 +116,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     ++in_flight_;
     txn->call = begun.call;
     txn->deadline = begun.deadline;
-    txn->silent = begun.shares.size();
+    txn->missing_votes = begun.shares.size();
     txn->members.reserve(begun.shares.size());
     for (Share& share : begun.shares) {
       Member& member = txn->members.emplace_back();
@@ -133,7 +133,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
           absl::StrCat("the coordinator has stopped: ", stopped_->ToString()));
     }
     if (begun.shares.empty()) {
-      return absl::InvalidArgumentError("branches is empty; at least 1");
+      return absl::InvalidArgumentError(
+          "branches is empty; at least 1 is required");
     }
     if (begun.shares.size() > options_.max_branches) {
       return absl::InvalidArgumentError(
@@ -155,7 +156,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     if (std::adjacent_find(names.begin(), names.end()) != names.end()) {
       return absl::InvalidArgumentError(
           absl::StrCat("branches has ", names.size(),
-                       " entries, two of them of one participant; one each"));
+                       " entries with a duplicate participant; merge its work "
+                       "into one branch"));
     }
     if (in_flight_ >= options_.max_in_flight) {
       return absl::ResourceExhaustedError(absl::StrCat(
@@ -165,11 +167,11 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     return absl::OkStatus();
   }
 
-  // Asks whoever is silent, and arms the timer for asking again. A coordinator
-  // whose name is not durable yet only waits: a crash would leave participants
-  // in doubt about a name that nobody will bear again.
+  // Requests the missing votes and arms the resend timer. Sends nothing until
+  // the log id is durable: a crash could otherwise leave participants in doubt
+  // about a coordinator name that no longer exists.
   void RequestVotes(TxnNumber number, CoordinatorTxn* txn) {
-    MonotonicTime again = MonotonicTime::InfiniteFuture();
+    MonotonicTime resend_at = MonotonicTime::InfiniteFuture();
     if (identity_durable_) {
       for (const Member& member : txn->members) {
         if (member.vote) continue;
@@ -177,9 +179,9 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
              PrepareRequest{Key(number), Horizon(member.participant),
                             member.work});
       }
-      again = NextResend(txn);
+      resend_at = NextResend(txn);
     }
-    Arm(number, txn, std::min(txn->deadline, again));
+    Arm(number, txn, std::min(txn->deadline, resend_at));
   }
 
   // --- Votes ---------------------------------------------------------------
@@ -197,14 +199,14 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     Member* const member = txn == nullptr ? nullptr : txn->Find(from);
     if (txn != nullptr && txn->state == State::kPreparing) {
       const bool first = member != nullptr && !member->vote;
-      if (first) Count(number, txn, member, reply.vote);
+      if (first) CountVote(number, txn, member, reply.vote);
     } else if (reply.vote.kind == Vote::kYes) {
-      Answer(from, number, txn, member);
+      AnswerInquiry(from, number, txn, member);
     }
   }
 
-  void Count(TxnNumber number, CoordinatorTxn* txn, Member* member,
-             const Vote& vote) {
+  void CountVote(TxnNumber number, CoordinatorTxn* txn, Member* member,
+                 const Vote& vote) {
     // C5: only the first vote of a participant counts.
     TRIVET_INVARIANT(!member->vote, "C5");
     member->vote = vote.kind;
@@ -213,11 +215,11 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
           number, txn,
           vote.reason.empty() ? "a participant voted no" : vote.reason);
     }
-    --txn->silent;  // CO-2
-    if (txn->silent == 0) Decide(number, txn);
+    --txn->missing_votes;  // CO-2
+    if (txn->missing_votes == 0) Decide(number, txn);
   }
 
-  // Every vote is in, and none is no.
+  // REQUIRES: every member has voted yes or read-only.
   void Decide(TxnNumber number, CoordinatorTxn* txn) {
     CommitDecided record{Key(number), {}};
     for (const Member& member : txn->members) {
@@ -226,14 +228,14 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       }
     }
     txn->unacked = record.yes_voters.size();
-    if (txn->unacked == 0) {  // CO-3: there is nobody left to tell.
-      Tell(number, txn, Decision::kCommit, "");
+    if (txn->unacked == 0) {  // CO-3: all voted read-only.
+      ReportOutcome(number, txn, Decision::kCommit, "");
       return Drop(number, txn);
     }
     txn->state = State::kDeciding;  // CO-9
     Disarm(txn);
     Write(Durability::kForced, std::move(record),
-          {CoordinatorNote::kCommitDecided, number}, &txn->decided_ticket);
+          {CoordinatorWriteTag::kCommitDecided, number}, &txn->decided_ticket);
   }
 
   // --- Aborts --------------------------------------------------------------
@@ -250,11 +252,11 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     Abort(*found, table_.Find(*found), "abort requested");  // CO-5
   }
 
-  // Nothing is logged: no record means abort. Whoever may have voted yes is
-  // told once, and inquires if that is lost.
+  // Logs nothing, because no record means abort. Possible yes-voters are
+  // notified once, and inquire if the notice is lost.
   void Abort(TxnNumber number, CoordinatorTxn* txn, std::string reason) {
-    Tell(number, txn, Decision::kAbort, std::move(reason));
-    if (identity_durable_) {  // Otherwise nobody has heard of it.
+    ReportOutcome(number, txn, Decision::kAbort, std::move(reason));
+    if (identity_durable_) {  // Otherwise no request was sent.
       for (const Member& member : txn->members) {
         if (!member.vote || member.vote == Vote::kYes) {
           SendAbort(member.participant, number, txn, &member);
@@ -264,22 +266,22 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     Drop(number, txn);
   }
 
-  // --- The log answers -----------------------------------------------------
+  // --- Log completions ------------------------------------------------------
 
   void On(const Appended& appended) {
-    const std::optional<CoordinatorNote> note =
+    const std::optional<CoordinatorWriteTag> tag =
         log_.TakeAppended(appended.ticket, appended.index.value_or(0));
-    if (!note) return;
-    // Whoever waits for its CommitDecided is Deciding until it is here.
+    if (!tag) return;
+    // A transaction stays in kDeciding until its CommitDecided completes.
     CoordinatorTxn* const deciding =
-        note->kind == CoordinatorNote::kCommitDecided
-            ? table_.Find(note->number)
+        tag->kind == CoordinatorWriteTag::kCommitDecided
+            ? table_.Find(tag->number)
             : nullptr;
     if (!appended.index.ok() || stopped_) {
-      return OnLostAppend(appended.index.status(), note->number, deciding);
+      return OnAppendFailed(appended.index.status(), tag->number, deciding);
     }
-    if (note->kind == CoordinatorNote::kLogIdentity) OnIdentityDurable();
-    if (deciding != nullptr) OnDecisionDurable(note->number, deciding);
+    if (tag->kind == CoordinatorWriteTag::kLogIdentity) OnIdentityDurable();
+    if (deciding != nullptr) OnDecisionDurable(tag->number, deciding);
   }
 
   void OnIdentityDurable() {
@@ -293,7 +295,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   void OnDecisionDurable(TxnNumber number, CoordinatorTxn* txn) {
     txn->state = State::kCommitting;
     txn->decided_durable = true;
-    Tell(number, txn, Decision::kCommit, "");
+    ReportOutcome(number, txn, Decision::kCommit, "");
     for (Member& member : txn->members) {
       member.work = std::string();
       if (member.vote == Vote::kReadOnly) Unpin(member.participant, number);
@@ -301,21 +303,23 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     ResendCommit(number, txn);
   }
 
-  // `txn`, if there is one, is Deciding on this append.
-  void OnLostAppend(const absl::Status& status, TxnNumber number,
-                    CoordinatorTxn* txn) {
+  // `txn` is the transaction waiting for this append, or null.
+  void OnAppendFailed(const absl::Status& status, TxnNumber number,
+                      CoordinatorTxn* txn) {
     if (!stopped_) Stop(status);
     if (txn == nullptr) return;
-    if (absl::IsAborted(status)) {  // CO-12: its only attempt was refused.
-      Tell(number, txn, Decision::kAbort, "the coordinator was deposed");
+    if (absl::IsAborted(status)) {  // CO-12: fenced, so never written.
+      ReportOutcome(number, txn, Decision::kAbort,
+                    "the coordinator was deposed");
       Drop(number, txn);
-    } else {  // CO-13: it may be in the log, or not.
-      Tell(number, txn, std::nullopt, "the log failed; the outcome is unknown");
+    } else {  // CO-13: the record may have been written.
+      ReportOutcome(number, txn, std::nullopt,
+                    "the log failed; the outcome is unknown");
     }
   }
 
-  // For good. What is Preparing can never commit, because its CommitDecided was
-  // never issued. What is Deciding hears of its own append later.
+  // Aborts the transactions in kPreparing, which have issued no CommitDecided.
+  // Those in kDeciding are reported when their own append completes.
   void Stop(const absl::Status& why) {
     stopped_ = why;
     out_->stopped = why;
@@ -325,14 +329,14 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     });
     for (const TxnNumber number : preparing) {
       CoordinatorTxn* const txn = table_.Find(number);
-      Tell(number, txn, Decision::kAbort, "the coordinator stopped");
+      ReportOutcome(number, txn, Decision::kAbort, "the coordinator stopped");
       Drop(number, txn);
     }
   }
 
   // --- Committing ----------------------------------------------------------
 
-  // Tells every yes-voter that has not acknowledged, now and again later.
+  // Notifies the yes-voters that have not acknowledged, and arms the timer.
   void ResendCommit(TxnNumber number, CoordinatorTxn* txn) {
     for (const Member& member : txn->members) {
       if (member.vote == Vote::kYes && !member.acked) {
@@ -361,7 +365,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   }
 
   void EndIfDone(TxnNumber number, CoordinatorTxn* txn) {
-    if (txn->unacked > 0 || !txn->LetGo()) return;
+    if (txn->unacked > 0 || !txn->ReportedOrForgotten()) return;
     Write(Durability::kLazy, Ended{Key(number)}, {}, nullptr);
     Drop(number, txn);
   }
@@ -378,27 +382,28 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     EndIfDone(forget.number, txn);
   }
 
-  // --- Questions -----------------------------------------------------------
+  // --- Inquiries ------------------------------------------------------------
 
   void OnMessage(PeerId from, const DecisionInquiry& inquiry) {
     if (inquiry.txn.coordinator != self_.self) return;
     const TxnNumber number = inquiry.txn.number;
     CoordinatorTxn* const txn = table_.Find(number);
-    Answer(from, number, txn, txn == nullptr ? nullptr : txn->Find(from));
+    AnswerInquiry(from, number, txn,
+                  txn == nullptr ? nullptr : txn->Find(from));
   }
 
-  // To an inquiry or a late yes.
-  void Answer(PeerId to, TxnNumber number, const CoordinatorTxn* txn,
-              const Member* member) {
+  // A late yes vote counts as an inquiry.
+  void AnswerInquiry(PeerId to, TxnNumber number, const CoordinatorTxn* txn,
+                     const Member* member) {
     if (txn == nullptr) {
-      // CO-18: I am deposed, or was never asked to begin it.
+      // CO-18: the number is a successor's, or has not been used yet.
       if (number >= table_.Next()) return;
       SendAbort(to, number, nullptr, nullptr);      // CO-17
     } else if (txn->state != State::kCommitting) {  // CO-8
       // Undecided, so there is no answer yet.
     } else if (member != nullptr && member->vote == Vote::kYes) {
       SendCommit(to, number, *txn);  // CO-15
-    } else {  // CO-16: its branch left when it voted read-only.
+    } else {  // CO-16: the sender has no part in the commit.
       SendAbort(to, number, txn, member);
     }
   }
@@ -408,7 +413,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     Send(from, HorizonNotice{self_.self, Horizon(from)});  // CO-23
   }
 
-  // What only participants are told.
+  // Messages meant for participants are ignored.
   void OnMessage(PeerId, const PrepareRequest&) {}
   void OnMessage(PeerId, const DecisionNotice&) {}
   void OnMessage(PeerId, const HorizonNotice&) {}
@@ -426,7 +431,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
         RequestVotes(number, txn);  // CO-7
       } else {
         Abort(number, txn,  // CO-6
-              absl::StrCat("timed out: ", txn->silent, " of ",
+              absl::StrCat("timed out: ", txn->missing_votes, " of ",
                            txn->members.size(), " votes are missing"));
       }
     }
@@ -457,7 +462,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     Send(to, DecisionNotice{Key(number), Decision::kCommit});
   }
 
-  // `txn` and `member`: null if there is none.
+  // `txn` and `member` may be null.
   void SendAbort(PeerId to, TxnNumber number, const CoordinatorTxn* txn,
                  const Member* member) {
     const bool yes_voter = member != nullptr && member->vote == Vote::kYes;
@@ -469,9 +474,9 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     Send(to, DecisionNotice{Key(number), Decision::kAbort});
   }
 
-  void Write(Durability durability, TxnRecord record, CoordinatorNote note,
+  void Write(Durability durability, TxnRecord record, CoordinatorWriteTag tag,
              uint64_t* live_ticket) {
-    uint64_t ticket = log_.Issue(note);
+    uint64_t ticket = log_.Issue(tag);
     out_->writes.push_back({ticket, durability, std::move(record)});
     if (live_ticket != nullptr) {
       *live_ticket = ticket;
@@ -499,14 +504,14 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     log_.EndCopies();
   }
 
-  // Tells the caller. Every way to an outcome comes here once.
-  void Tell(TxnNumber number, CoordinatorTxn* txn,
-            std::optional<Decision> decision, std::string reason) {
-    txn->told = true;
+  // Called exactly once for each transaction that this machine began.
+  void ReportOutcome(TxnNumber number, CoordinatorTxn* txn,
+                     std::optional<Decision> decision, std::string reason) {
+    txn->reported = true;
     out_->finished.push_back({txn->call, number, decision, std::move(reason)});
   }
 
-  // Forgets the transaction and lets its records go.
+  // Erases the transaction and retires its log records.
   void Drop(TxnNumber number, CoordinatorTxn* txn) {
     for (const Member& member : txn->members) {
       Unpin(member.participant, number);
@@ -523,7 +528,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   std::optional<absl::Status> stopped_;
   LogIndex trimmed_ = 1;
 
-  // Of the step that is being made.
+  // Valid during Step.
   MonotonicTime now_;
   Effects* out_ = nullptr;
 };

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The coordinator's memory, rebuilt from the records that Claim visited. Row
-// CO-19: every CommitDecided without Ended is Committing, whoever was told.
+// Rebuilds the coordinator's state from its log. Every CommitDecided without an
+// Ended resumes as Committing, even if it was already reported (CO-19).
 //
-// A record may stand there twice, and the beginning of the log may be missing:
-// an Ended or a Forgotten without its CommitDecided says nothing.
+// Compaction can duplicate records and trim a prefix, so an Ended or Forgotten
+// without its CommitDecided is ignored.
 
 #include <cstddef>
 #include <utility>
@@ -32,7 +32,7 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// All that the log says of one transaction. Indexes: of the last copy; 0: none.
+// The records of one transaction. An index is that of the last copy, or 0.
 struct Facts {
   LogIndex decided = 0;
   LogIndex forgotten = 0;
@@ -42,7 +42,7 @@ struct Facts {
 
 void Restore(const CommitDecided& record, CoordinatorTxn* txn) {
   txn->state = CoordinatorTxn::State::kCommitting;
-  txn->decided_durable = true;  // Visited is durable.
+  txn->decided_durable = true;  // Claim visits only durable records.
   txn->unacked = record.yes_voters.size();
   for (const PeerId voter : record.yes_voters) {
     Member& member = txn->members.emplace_back();
@@ -63,7 +63,7 @@ CoordinatorState::CoordinatorState(RoleIdentity self, size_t max_in_flight,
 
 void CoordinatorState::Replay(absl::Span<const LoggedRecord> recovered) {
   absl::btree_map<TxnNumber, Facts> facts;
-  std::vector<LiveRecords<CoordinatorNote>::Found> live;
+  std::vector<LiveRecords<CoordinatorWriteTag>::Found> live;
   LogIndex identity = 0;
   for (const LoggedRecord& logged : recovered) {
     if (std::holds_alternative<LogIdentity>(logged.record)) {
@@ -78,9 +78,9 @@ void CoordinatorState::Replay(absl::Span<const LoggedRecord> recovered) {
     }
   }
   for (const auto& [number, fact] : facts) {
-    const bool nobody_waits =
+    const bool finished =
         fact.ended || fact.record == nullptr || fact.record->yes_voters.empty();
-    if (nobody_waits) continue;
+    if (finished) continue;
     CoordinatorTxn* const txn = table_.Recover(number);
     Restore(*fact.record, txn);
     ++in_flight_;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a CoordinatorMachine remembers, and how it is rebuilt from a log.
+// The in-memory state of a CoordinatorMachine.
 //
 //   table_   number -> transaction: state, members, their votes and acks
 //   pins_    participant -> the numbers that hold its horizon back
-//   timers_  when to ask or to tell again
+//   timers_  resend times and vote deadlines
 //   log_     which records are live
 //
 // Thread safety: thread-compatible.
@@ -48,22 +48,22 @@ struct CoordinatorTxn {
 
   State state = State::kPreparing;
   bool decided_durable = false;
-  bool told = false;       // The caller knows, from this process.
-  bool forgotten = false;  // The host said that nobody has to be told.
-  uint32_t attempt = 0;    // Of asking or telling.
+  bool reported = false;   // This machine has reported the outcome.
+  bool forgotten = false;  // The host has called Forget.
+  uint32_t attempt = 0;    // Sends so far, for the backoff.
   uint64_t call = 0;
   MonotonicTime deadline;
   MonotonicTime due = MonotonicTime::InfiniteFuture();
   std::vector<Member> members;
-  size_t silent = 0;   // Members without a vote.
+  size_t missing_votes = 0;
   size_t unacked = 0;  // Yes-voters without an ack.
 
-  uint64_t decided_ticket = 0;  // Of the live records; 0: there is none.
+  uint64_t decided_ticket = 0;  // Tickets of live records, or 0.
   uint64_t forgotten_ticket = 0;
 
-  bool LetGo() const { return told || forgotten; }
+  bool ReportedOrForgotten() const { return reported || forgotten; }
 
-  // nullptr: not a member. Few are members, so a scan is quickest.
+  // Returns nullptr for a non-member. Members are few, so a scan is fastest.
   Member* Find(PeerId participant) {
     for (Member& member : members) {
       if (member.participant == participant) return &member;
@@ -72,10 +72,10 @@ struct CoordinatorTxn {
   }
 };
 
-// Why a record was written.
-struct CoordinatorNote {
-  enum Kind { kNothingWaits, kLogIdentity, kCommitDecided };
-  Kind kind = kNothingWaits;
+// Identifies the state that waits for a write to complete.
+struct CoordinatorWriteTag {
+  enum Kind { kNone, kLogIdentity, kCommitDecided };
+  Kind kind = kNone;
   TxnNumber number;
 };
 
@@ -86,14 +86,12 @@ class CoordinatorState {
 
   TxnKey Key(TxnNumber number) const { return {self_.self, number}; }
 
-  // What stands behind the last '#' of the full name.
   std::string LogId() const {
     return self_.name.substr(self_.name.rfind('#') + 1);
   }
 
-  // The smallest number that still concerns `participant`: one that is
-  // undecided, or a commit it voted yes to and has not acknowledged; else the
-  // next to begin.
+  // Returns the smallest number with a branch at `participant` that is
+  // undecided or awaits its ack. Returns the next number if there is none.
   TxnNumber Horizon(PeerId participant) const {
     const auto it = pins_.find(participant);
     if (it == pins_.end() || it->second.empty()) return table_.Next();
@@ -120,7 +118,7 @@ class CoordinatorState {
   TxnTable<CoordinatorTxn> table_;
   absl::flat_hash_map<PeerId, absl::btree_set<TxnNumber>> pins_;
   TimerQueue<TxnNumber> timers_;
-  LiveRecords<CoordinatorNote> log_;
+  LiveRecords<CoordinatorWriteTag> log_;
   size_t in_flight_ = 0;
   uint64_t identity_ticket_ = 0;
   bool identity_durable_ = false;

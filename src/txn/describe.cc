@@ -17,7 +17,7 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// Says what kind of struct it is, and its fields.
+// Formats a struct as its type name followed by its fields.
 class Describer {
  public:
   explicit Describer(const PeerTable& peers) : peers_(peers) {}

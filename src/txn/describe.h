@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Messages and records as people read them, on one line:
+// Formats messages and records as one line of text:
 //
 //   PrepareRequest id=bank-1#9f3c/1.7 horizon=1.5 work="credit 40"
 //   VoteReply id=bank-1#9f3c/1.7 no reason="account closed"
 //   CommitDecided id=bank-1#9f3c/1.7 yes-voters=shard-a,shard-b
 //
-// The scripts in tests/txn/scripts, the simulator's traces and the tool
-// `trivet` all use it.
+// The scripts in tests/txn/scripts and the simulator's traces use this format.
 //
-// Thread safety: functions of their arguments.
+// Thread safety: the functions have no shared state.
 
 #ifndef TRIVET_SRC_TXN_DESCRIBE_H_
 #define TRIVET_SRC_TXN_DESCRIBE_H_
@@ -35,7 +34,7 @@ TRIVET_EXPORT std::string Describe(const TxnMessage& message,
 TRIVET_EXPORT std::string Describe(const TxnRecord& record,
                                    const PeerTable& peers);
 
-// `text` in double quotes, with anything odd escaped as in C.
+// Returns `text` in double quotes, with C escapes.
 TRIVET_EXPORT std::string Literal(const std::string& text);
 
 }  // namespace internal

@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LiveRecords: which records of a role's log are still needed, when the needed
-// ones have to be written again, and what the log may trim.
+// LiveRecords: tracks which log records are still needed, and decides when to
+// compact and how far to trim.
 //
 //        trim_before                                    last appended
 //             v                                               v
 //   . . . . . L d d L d d d d d d d d d d d d d d L d d d L d d | i i
 //   trimmed     retained: L live, d dead                        | in flight
 //
-// A live record holds everything after it in the log. When the oldest one has
-// fallen far behind the end, all live ones are written again, in one forced
-// append; once that is durable the old copies are dead. Until then, and while
-// records are in flight, nothing that they may replace is let go.
+// Only a prefix can be trimmed, so one live record retains all later ones. When
+// the oldest falls far behind the end, the machine compacts: it rewrites all
+// live records in one forced append. The originals stay live until the last
+// copy is durable.
 //
-// `Note` is what its machine wants to be reminded of when a record was
-// appended.
+// A `Tag` is attached to each write and returned when the write completes.
 //
 // Thread safety: thread-compatible.
 
@@ -37,54 +36,53 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-template <typename Note>
+template <typename Tag>
 class LiveRecords {
  public:
-  // A record that Claim visited and that is still needed. Its ticket goes to
-  // `*ticket`, where a machine keeps those it will have to retire.
+  // A live record found by replay. Adopt stores its new ticket in `*ticket`.
   struct Found {
     LogIndex index;
     uint64_t* ticket;
   };
 
-  // Adopts what replay found, in any order; `last` is the log's last index.
+  // Registers recovered records, in any order. `last` is the log's last index.
   void Adopt(std::vector<Found> found, LogIndex last) {
     std::sort(found.begin(), found.end(),
               [](const Found& a, const Found& b) { return a.index < b.index; });
     for (const Found& record : found) {
-      *record.ticket = Issue(Note{});
+      *record.ticket = Issue(Tag{});
       entries_.back().index = record.index;
     }
     unappended_ = next_;
     last_index_ = last;
   }
 
-  // A ticket for a record that is about to be written. Tickets rise from 1.
-  uint64_t Issue(Note note) {
-    entries_.push_back(Entry{0, true, std::move(note)});
+  // Returns the ticket for a new write. Tickets count from 1.
+  uint64_t Issue(Tag tag) {
+    entries_.push_back(Entry{0, true, std::move(tag)});
     ++live_;
     return next_++;
   }
 
-  // The record is not needed any more. Forgets the ticket; 0 is none.
+  // Marks the record as dead and zeroes `*ticket`. Ignores ticket 0.
   void Retire(uint64_t* ticket) {
     const uint64_t retired = std::exchange(*ticket, 0);
-    if (retired >= first_) Kill(retired);
+    if (retired >= first_) MarkDead(retired);
     DropDead();
   }
 
-  // Takes note that the record stands at `index`, and returns what was to be
-  // remembered of it. nullopt: not the ticket whose turn it is.
-  std::optional<Note> TakeAppended(uint64_t ticket, LogIndex index) {
+  // Stores the index of a completed write and returns its tag. Returns nullopt
+  // unless `ticket` is the oldest write in flight.
+  std::optional<Tag> TakeAppended(uint64_t ticket, LogIndex index) {
     if (ticket != unappended_ || ticket >= next_) return std::nullopt;
     Entry& entry = entries_[ticket - first_];
     entry.index = index;
     last_index_ = std::max(last_index_, index);
-    std::optional<Note> note = std::move(entry.note);
+    std::optional<Tag> tag = std::move(entry.tag);
     ++unappended_;
     if (ticket == copies_last_) EndCompaction();
     DropDead();
-    return note;
+    return tag;
   }
 
   // Nothing before this index is needed.
@@ -94,20 +92,20 @@ class LiveRecords {
     return entries_.front().index;
   }
 
-  // The oldest live record is further behind than `lag_` says, and than
-  // kFactor times as many records as are live. `rides`: the copies would go
-  // with what is forced anyway. They cost no sync then, so they may come
-  // sooner.
-  bool CompactionIsDue(bool rides) const {
+  // Returns whether the oldest live record lags by more than both the minimum
+  // in `lag_` and kFactor times the live count. `piggyback` means that the step
+  // already forces a write. The copies then cost no extra sync, so a lower
+  // minimum applies.
+  bool CompactionIsDue(bool piggyback) const {
     return copies_last_ == 0 && first_ < unappended_ &&
            last_index_ - entries_.front().index >
-               std::max(rides ? lag_.min_riding : lag_.min,
+               std::max(piggyback ? lag_.min_riding : lag_.min,
                         LogLag::kFactor * live_);
   }
 
-  // Between these two the machine issues a copy of every live record, also of
-  // those in flight, and keeps the copies' tickets instead. At least one: whose
-  // the log is.
+  // Between these calls the machine must issue a copy of every live record,
+  // including those in flight, and keep the new tickets. There is always at
+  // least one: LogIdentity or LogOwner.
   void BeginCopies() { copies_first_ = next_; }
   void EndCopies() { copies_last_ = next_ - 1; }
 
@@ -117,17 +115,17 @@ class LiveRecords {
   struct Entry {
     LogIndex index;  // 0: in flight.
     bool live;
-    Note note;
+    Tag tag;
   };
 
-  void Kill(uint64_t ticket) {
+  void MarkDead(uint64_t ticket) {
     Entry& entry = entries_[ticket - first_];
     if (std::exchange(entry.live, false)) --live_;
   }
 
-  // The copies are durable, so what was issued before them is dead.
+  // The copies are durable, so all earlier records are dead.
   void EndCompaction() {
-    for (uint64_t t = first_; t < copies_first_; ++t) Kill(t);
+    for (uint64_t t = first_; t < copies_first_; ++t) MarkDead(t);
     copies_last_ = 0;
   }
 
@@ -139,9 +137,9 @@ class LiveRecords {
   }
 
   const LogLag lag_ = LogLag::Current();
-  std::deque<Entry> entries_;  // Of the tickets from first_ up to next_.
+  std::deque<Entry> entries_;  // For tickets in [first_, next_).
   uint64_t first_ = 1;
-  uint64_t unappended_ = 1;  // Those before it have an index.
+  uint64_t unappended_ = 1;  // The oldest ticket without an index.
   uint64_t next_ = 1;
   uint64_t live_ = 0;
   uint64_t copies_first_ = 0;

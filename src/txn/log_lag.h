@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LogLag: how far a role's oldest live record may fall behind the end of its
-// log before all live ones are written again (see live_records.h).
+// LogLag: how many records the oldest live record may fall behind the end of
+// the log before compaction (see live_records.h).
 //
-// It is no option of a host. But a short history, as the simulator has them,
-// writes its logs anew only if that happens much sooner than a host would want.
+// It is not a public option. The simulator lowers it so that short histories
+// exercise compaction.
 
 #ifndef TRIVET_SRC_TXN_LOG_LAG_H_
 #define TRIVET_SRC_TXN_LOG_LAG_H_
@@ -18,17 +18,17 @@ inline namespace v0_1 {
 namespace internal {
 
 struct LogLag {
-  static constexpr uint64_t kFactor = 4;  // Of as many as are live, at least.
+  static constexpr uint64_t kFactor = 4;  // Times the number of live records.
 
   uint64_t min = 1024;
-  uint64_t min_riding = 64;  // With what is forced anyway, at no sync's cost.
+  uint64_t min_riding = 64;  // Applies if the step already forces a write.
 
-  // For a machine that is built now, by this thread.
+  // Returns the lag for machines that the calling thread constructs.
   TRIVET_EXPORT static LogLag Current();
 };
 
-// While one exists, machines that its thread builds have this lag; of several,
-// the newest's. For tests alone.
+// For tests: overrides LogLag::Current() on this thread while in scope.
+// Overrides may nest.
 class TRIVET_EXPORT ShortLogLag {
  public:
   explicit ShortLogLag(LogLag lag);

@@ -28,8 +28,9 @@ absl::Status CheckRecordSize(const LogStore& log, std::string_view field,
                              size_t value, size_t record_size) {
   if (record_size <= log.RecordSizeMax()) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
-      Sv(field), " is ", value, ", which takes records of ", record_size,
-      " bytes; RecordSizeMax of the log is ", log.RecordSizeMax()));
+      Sv(field), " is ", value, ", which needs records of ", record_size,
+      " bytes; RecordSizeMax of the log is ", log.RecordSizeMax(),
+      "; lower the option or raise the log's limit"));
 }
 
 absl::StatusOr<ClaimedLog> ClaimLog(LogStore* log, Epoch wanted,
@@ -45,8 +46,10 @@ absl::StatusOr<ClaimedLog> ClaimLog(LogStore* log, Epoch wanted,
           absl::StrCat("record ", index, ": ", record.status().message()));
     }
     if (!belongs(*record)) {
-      return absl::DataLossError(absl::StrCat(
-          "record ", index, " is of the other role; is this another's log?"));
+      return absl::DataLossError(
+          absl::StrCat("record ", index,
+                       " was written by the other role; a coordinator and a "
+                       "participant need separate logs"));
     }
     claimed.records.push_back({index, *std::move(record)});
     return absl::OkStatus();
@@ -61,7 +64,7 @@ absl::StatusOr<ClaimedLog> ClaimLog(LogStore* log, Epoch wanted,
   return claimed;
 }
 
-absl::Status UnfitLog(std::string_view owner, const absl::Status& why) {
+absl::Status LogReplayError(std::string_view owner, const absl::Status& why) {
   return absl::Status(
       why.code(), absl::StrCat("the log of ", Sv(owner), ": ", why.message()));
 }

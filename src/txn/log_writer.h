@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A driver's way to its log: claims it at the start, and then turns the log
-// writes of a machine into appends and their completions into events.
+// A driver's access to its log. ClaimLog reads it at Open. LogWriter turns a
+// machine's writes into appends, and their completions into events.
 //
 //   LogWrite #7 #8 #9  --one Append-->  LogStore  --done(last = 42)-->
 //                                       Appended #7 at 40, #8 at 41, #9 at 42
 //
-// Thread safety: LogWriter is thread-compatible; a completion comes on whatever
-// thread the store answers on.
+// Thread safety: LogWriter is thread-compatible. Completions run on the thread
+// that the store chooses.
 
 #ifndef TRIVET_SRC_TXN_LOG_WRITER_H_
 #define TRIVET_SRC_TXN_LOG_WRITER_H_
@@ -31,8 +31,8 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// kInvalidArgument: `field`, as in "CoordinatorOptions.max_branches", has a
-// value for which `log` would have to take larger records than it does.
+// Returns kInvalidArgument if `log` cannot hold a record of `record_size`
+// bytes. The message names the option `field` and its `value` as the cause.
 TRIVET_EXPORT absl::Status CheckRecordSize(const LogStore& log,
                                            std::string_view field, size_t value,
                                            size_t record_size);
@@ -42,25 +42,26 @@ struct ClaimedLog {
   std::vector<LoggedRecord> records;
 };
 
-// Claims `log` and decodes what is in it. `owner`, as in `coordinator "bank"`,
-// is for the errors; a record of which `belongs` is false is kDataLoss.
+// Claims `log` and decodes its records. Returns kDataLoss if `belongs` rejects
+// one. `owner`, such as `coordinator "bank"`, appears in error messages.
 TRIVET_EXPORT absl::StatusOr<ClaimedLog> ClaimLog(
     LogStore* log, Epoch wanted, std::string_view owner,
     bool (*belongs)(const TxnRecord& record), PeerTable* peers);
 
-// The error of a log whose records cannot all be `owner`'s.
-TRIVET_EXPORT absl::Status UnfitLog(std::string_view owner,
-                                    const absl::Status& why);
+// Prefixes the message of `why` with the log's `owner`.
+TRIVET_EXPORT absl::Status LogReplayError(std::string_view owner,
+                                          const absl::Status& why);
 
 class TRIVET_EXPORT LogWriter {
  public:
   using Completed = absl::AnyInvocable<void(std::vector<Appended>) &&>;
 
-  // Does not own `log`. `epoch` is what Claim returned.
+  // Does not own `log`. `epoch` is the result of Claim.
   LogWriter(LogStore* log, Epoch epoch) : log_(log), epoch_(epoch) {}
 
-  // Appends `writes`, of which there is at least one, with one append, forced
-  // if any of them is. `completed` gets one Appended for each, in order.
+  // Makes one append of `writes`, forced if any of them is. `completed` gets
+  // one Appended per write, in order.
+  // REQUIRES: `writes` is not empty.
   void Write(const std::vector<LogWrite>& writes, const SharedPeers& peers,
              Completed completed);
 

@@ -21,12 +21,13 @@ inline namespace v0_1 {
 namespace internal {
 
 size_t Mailer::Send(const std::vector<Outgoing>& messages,
-                    const SharedPeers& peers, absl::FunctionRef<bool()> go_on) {
+                    const SharedPeers& peers,
+                    absl::FunctionRef<bool()> keep_sending) {
   std::vector<Envelope> envelopes =
       peers.Read([&](const PeerTable& table) { return Pack(messages, table); });
   size_t sent = 0;
   for (Envelope& envelope : envelopes) {
-    if (!go_on()) break;
+    if (!keep_sending()) break;
     transport_->Send(std::move(envelope));
     ++sent;
   }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Mailer: puts all that a machine has for one peer into one envelope.
+// Mailer: batches a machine's messages into envelopes by peer, and sends them.
 //
 // Thread safety: thread-compatible.
 
@@ -25,20 +25,21 @@ namespace internal {
 
 class TRIVET_EXPORT Mailer {
  public:
-  // An envelope is not larger, unless a single message is.
+  // Only an envelope with a single message may exceed this size.
   static constexpr size_t kEnvelopeBytesMax = size_t{256} << 10;
 
-  // Whether the peers' names are addresses, or have an id behind them.
+  // A coordinator's name ends in a log id, which is not part of its address.
   enum class Peers { kParticipants, kCoordinators };
 
   // Does not own `transport`.
   Mailer(Transport* transport, std::string from, Peers peers)
       : transport_(transport), from_(std::move(from)), peers_(peers) {}
 
-  // Sends `messages`, each peer's in order, and returns in how many envelopes.
-  // Asks `go_on` before each, because the one before may have ended it all.
+  // Sends each peer's messages in order and returns the number of envelopes.
+  // Checks `keep_sending` before each envelope, because a call to the transport
+  // may destroy the role.
   size_t Send(const std::vector<Outgoing>& messages, const SharedPeers& peers,
-              absl::FunctionRef<bool()> go_on);
+              absl::FunctionRef<bool()> keep_sending);
 
  private:
   std::vector<Envelope> Pack(const std::vector<Outgoing>& messages,

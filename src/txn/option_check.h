@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OptionCheck: checks the fields of an options struct one by one, and keeps the
-// first complaint: which field, its value, the limit.
+// OptionCheck: validates the fields of an options struct and keeps the first
+// error, which names the field, its value and the limit.
 //
 // Thread safety: thread-compatible.
 
@@ -28,17 +28,16 @@ class OptionCheck {
 
   void Positive(const char* field, absl::Duration value) {
     if (value <= absl::ZeroDuration() || value == absl::InfiniteDuration()) {
-      Complain(field, absl::FormatDuration(value), "positive and finite");
+      Fail(field, absl::FormatDuration(value), "positive and finite");
     }
   }
 
-  // A backoff: both positive, the first at most the second.
   void Backoff(const char* min_field, absl::Duration min, const char* max_field,
                absl::Duration max) {
     Positive(min_field, min);
     Positive(max_field, max);
     if (min > max) {
-      Complain(
+      Fail(
           min_field, absl::FormatDuration(min),
           absl::StrCat("at most ", max_field, ", ", absl::FormatDuration(max)));
     }
@@ -46,15 +45,15 @@ class OptionCheck {
 
   void Count(const char* field, size_t value, size_t min, size_t max) {
     if (value < min || value > max) {
-      Complain(field, absl::StrCat(value), absl::StrCat(min, " to ", max));
+      Fail(field, absl::StrCat(value), absl::StrCat(min, " to ", max));
     }
   }
 
   absl::Status status() const { return status_; }
 
  private:
-  void Complain(const char* field, const std::string& value,
-                const std::string& limit) {
+  void Fail(const char* field, const std::string& value,
+            const std::string& limit) {
     status_.Update(absl::InvalidArgumentError(absl::StrCat(
         struct_name_, ".", field, " is ", value, ", must be ", limit)));
   }

@@ -46,26 +46,27 @@ bool BelongsToParticipant(const TxnRecord& record) {
          !std::holds_alternative<Ended>(record);
 }
 
-// Whether `records` are those of participant `name`. With another's it would
-// ask that one's coordinators in the wrong name, take "abort" for an answer,
-// and undo what was committed.
-absl::Status CheckOwn(const std::vector<LoggedRecord>& records,
-                      const std::string& name) {
+// Checks that `records` belong to participant `name`. With another
+// participant's log it would inquire under the wrong name, receive an abort
+// (CO-16), and roll back a committed branch.
+absl::Status CheckLogOwner(const std::vector<LoggedRecord>& records,
+                           const std::string& name) {
   bool owned = false;
   for (const LoggedRecord& logged : records) {
     const auto* owner = std::get_if<LogOwner>(&logged.record);
     if (owner == nullptr) continue;
     if (owner->participant != name) {
       return absl::DataLossError(absl::StrCat(
-          "record ", logged.index, " says that it is the log of participant ",
-          internal::Quoted(owner->participant), "; is this another's log?"));
+          "record ", logged.index, " assigns the log to participant ",
+          internal::Quoted(owner->participant),
+          "; check the name and the log's location"));
     }
     owned = true;
   }
   if (owned || records.empty()) return absl::OkStatus();
-  return absl::DataLossError(
-      absl::StrCat("of its ", records.size(), " records, from ",
-                   records.front().index, " on, none says whose they are"));
+  return absl::DataLossError(absl::StrCat(
+      "no owner record among its ", records.size(), " records from index ",
+      records.front().index, "; the log is damaged"));
 }
 
 }  // namespace
@@ -90,14 +91,14 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
   void Apply(Machine::Apply apply);
   std::vector<TxnKey> KeysOf(const std::vector<TxnId>& ids);
 
-  // What a resource calls when it is done: has `answer(result)` handled as an
-  // event, if there is still somebody to handle it.
-  template <typename Answer>
-  auto Answers(Answer answer) {
+  // Returns a `done` callback for the resource. It enqueues the event that
+  // `to_event` makes of the result, unless the participant has been destroyed.
+  template <typename ToEvent>
+  auto MakeCompletion(ToEvent to_event) {
     return [weak = weak_from_this(),
-            answer = std::move(answer)](auto result) mutable {
+            to_event = std::move(to_event)](auto result) mutable {
       const auto self = std::static_pointer_cast<Impl>(weak.lock());
-      if (self != nullptr) self->Enqueue(answer(*self, std::move(result)));
+      if (self != nullptr) self->Enqueue(to_event(*self, std::move(result)));
     };
   }
 
@@ -107,7 +108,7 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
 // --- Calls ------------------------------------------------------------------
 
 void Participant::Impl::Receive(Envelope&& envelope) {
-  TakeEnvelope(
+  HandleEnvelope(
       envelope,
       [&](std::string_view coordinator) -> std::optional<PeerId> {
         if (internal::AddressOf(coordinator) != envelope.from) {
@@ -168,8 +169,8 @@ absl::Status Participant::Impl::Resolve(const TxnId& id, Decision decision) {
       if (!verdict.answer.has_value()) {
         return absl::FailedPreconditionError(
             absl::StrCat(id.ToString(),
-                         " was decided here, and its coordinator has not "
-                         "answered yet"));
+                         " is already resolved; its verdict cannot be removed "
+                         "until the coordinator answers"));
       }
       Enqueue(Machine::ForgetRequested{key});
       return absl::OkStatus();
@@ -194,7 +195,7 @@ void Participant::Impl::Perform(Effects& effects) {
 
 void Participant::Impl::ListPrepared() {
   using Ids = absl::StatusOr<std::vector<TxnId>>;
-  resource_->ListPrepared(Answers([](Impl& self, Ids ids) {
+  resource_->ListPrepared(MakeCompletion([](Impl& self, Ids ids) {
     if (!ids.ok()) return Machine::Listed{ids.status()};
     return Machine::Listed{self.KeysOf(*ids)};
   }));
@@ -202,17 +203,17 @@ void Participant::Impl::ListPrepared() {
 
 void Participant::Impl::Prepare(Machine::Prepare prepare) {
   resource_->Prepare(peers().IdOf(prepare.txn), std::move(prepare.work),
-                     Answers([txn = prepare.txn](Impl&, Vote vote) {
+                     MakeCompletion([txn = prepare.txn](Impl&, Vote vote) {
                        return Machine::Voted{txn, std::move(vote)};
                      }));
 }
 
 void Participant::Impl::Apply(Machine::Apply apply) {
-  resource_->Apply(peers().IdOf(apply.txn), apply.decision,
-                   std::move(apply.work),
-                   Answers([txn = apply.txn](Impl&, absl::Status status) {
-                     return Machine::ApplyReturned{txn, std::move(status)};
-                   }));
+  resource_->Apply(
+      peers().IdOf(apply.txn), apply.decision, std::move(apply.work),
+      MakeCompletion([txn = apply.txn](Impl&, absl::Status status) {
+        return Machine::ApplyReturned{txn, std::move(status)};
+      }));
 }
 
 std::vector<TxnKey> Participant::Impl::KeysOf(const std::vector<TxnId>& ids) {
@@ -252,8 +253,9 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
   absl::StatusOr<internal::ClaimedLog> claimed =
       internal::ClaimLog(log, 0, owner, BelongsToParticipant, &table);
   if (!claimed.ok()) return claimed.status();
-  if (const absl::Status own = CheckOwn(claimed->records, name); !own.ok()) {
-    return internal::UnfitLog(owner, own);
+  if (const absl::Status own = CheckLogOwner(claimed->records, name);
+      !own.ok()) {
+    return internal::LogReplayError(owner, own);
   }
 
   const Epoch epoch = claimed->epoch;
@@ -264,7 +266,7 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
   if (const auto make = internal::StepHooksOfThisThread().participant) {
     hook = make(self, options, seed, claimed->records, table);
   }
-  // Not make_shared: timers hold weak pointers.
+  // With make_shared, the timers' weak pointers would pin the memory.
   std::shared_ptr<Impl> impl(
       new Impl({executor, transport, log, std::move(name)}, resource, epoch,
                std::move(table), std::move(machine), std::move(hook)));

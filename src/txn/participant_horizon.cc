@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// When a participant lets go of what it remembers: once the host has applied
-// it and a horizon above it is durable. And what a step does besides: writing
-// live records again, trimming the log.
+// The participant's garbage collection: horizons, compaction and trimming. A
+// branch is dropped once it is applied and a horizon above it is durable.
 
 #include <algorithm>
 #include <cstdint>
@@ -52,7 +51,7 @@ void ParticipantState::Drop(const TxnKey& txn, LocalBranch* branch) {
   log_.Retire(&branch->heuristic_ticket);
   log_.Retire(&branch->resolved_ticket);
   log_.Retire(&branch->forgotten_ticket);
-  if (listing_) dropped_meanwhile_.insert(txn);
+  if (listing_) dropped_during_scan_.insert(txn);
   branches_.erase(txn);
 }
 
@@ -66,94 +65,95 @@ std::vector<TxnKey> ParticipantState::SortedKeys() const {
 
 // --- Horizons ---------------------------------------------------------------
 
-Peer* ParticipantState::Hear(PeerId coordinator, TxnNumber horizon) {
+Peer* ParticipantState::ObserveHorizon(PeerId coordinator, TxnNumber horizon) {
   Peer* const peer = &peers_[coordinator];
-  peer->heard_since_armed = true;
-  peer->asks = 0;
-  if (horizon <= peer->heard) return peer;
-  peer->heard = horizon;
-  if (!std::exchange(peer->in_ahead_list, true)) ahead_.push_back(coordinator);
-  ArmHorizon(*peer);
+  peer->received_since_armed = true;
+  peer->requests = 0;
+  if (horizon <= peer->received) return peer;
+  peer->received = horizon;
+  if (!std::exchange(peer->dirty, true)) dirty_peers_.push_back(coordinator);
+  ArmHorizonWrite(*peer);
   return peer;
 }
 
-// A horizon rides in the next forced append; alone only if something waits for
-// it and nothing forced follows for a while.
-void ParticipantState::ArmHorizon(const Peer& peer) {
-  if (peer.heard > peer.issued && peer.HeardIsWanted()) {
+// A horizon normally shares the next forced append. It gets its own only if it
+// is needed and no forced write follows within horizon_delay.
+void ParticipantState::ArmHorizonWrite(const Peer& peer) {
+  if (peer.received > peer.issued && peer.NeedsHorizonWrite()) {
     horizon_at_ = std::min(horizon_at_, now_ + options_.horizon_delay);
   }
 }
 
 void ParticipantState::WriteHorizons() {  // PA-26
-  for (const PeerId coordinator : std::exchange(ahead_, {})) {
+  for (const PeerId coordinator : std::exchange(dirty_peers_, {})) {
     Peer* const peer = &peers_[coordinator];
-    peer->in_ahead_list = false;
+    peer->dirty = false;
     peer->refused = false;
-    peer->issued = peer->heard;
-    ParticipantNote note;
-    note.kind = ParticipantNote::kHorizon;
-    note.txn = {coordinator, peer->heard};
-    note.replaces = peer->horizon_ticket;
-    Write(Durability::kForced, HorizonPassed{coordinator, peer->heard}, note,
+    peer->issued = peer->received;
+    ParticipantWriteTag tag;
+    tag.kind = ParticipantWriteTag::kHorizon;
+    tag.txn = {coordinator, peer->received};
+    tag.replaces = peer->horizon_ticket;
+    Write(Durability::kForced, HorizonPassed{coordinator, peer->received}, tag,
           &peer->horizon_ticket);
   }
   horizon_at_ = MonotonicTime::InfiniteFuture();
 }
 
-void ParticipantState::OnHorizonDurable(ParticipantNote note) {
-  Peer* const peer = &peers_[note.txn.coordinator];
-  log_.Retire(&note.replaces);
-  peer->durable = std::max(peer->durable, note.txn.number);
-  LetGoPassed(note.txn.coordinator, peer);
+void ParticipantState::OnHorizonDurable(ParticipantWriteTag tag) {
+  Peer* const peer = &peers_[tag.txn.coordinator];
+  log_.Retire(&tag.replaces);
+  peer->durable = std::max(peer->durable, tag.txn.number);
+  DropBelowHorizon(tag.txn.coordinator, peer);
 }
 
 void ParticipantState::CheckFinished(const TxnKey& txn, LocalBranch* branch) {
   if (!branch->Finished()) return;
   Peer* const peer = &peers_[txn.coordinator];
   peer->finished.insert(txn.number);
-  ArmHorizon(*peer);
-  ArmAsk(txn.coordinator, peer);
-  LetGoPassed(txn.coordinator, peer);
+  ArmHorizonWrite(*peer);
+  ArmHorizonRequest(txn.coordinator, peer);
+  DropBelowHorizon(txn.coordinator, peer);
 }
 
-void ParticipantState::LetGoPassed(PeerId coordinator, Peer* peer) {  // PA-27
-  // P5: a horizon is durable before what it lets go is trimmed.
+void ParticipantState::DropBelowHorizon(PeerId coordinator,
+                                        Peer* peer) {  // PA-27
+  // P5: a horizon is durable before records below it are trimmed.
   const TxnNumber passed = peer->durable;
   while (!peer->finished.empty() && *peer->finished.begin() < passed) {
     const TxnKey txn{coordinator, *peer->finished.begin()};
     peer->finished.erase(peer->finished.begin());
     LocalBranch* const branch = Find(txn);
-    // P6: nothing is let go before Apply came back OK.
+    // P6: a branch is not forgotten before Apply has returned OK.
     TRIVET_INVARIANT(branch->applied, "P6");
     Drop(txn, branch);
   }
 }
 
-void ParticipantState::ArmAsk(PeerId coordinator, Peer* peer) {
-  if (peer->ask_at != MonotonicTime::InfiniteFuture()) return;
-  if (!peer->WaitsToHear()) return;
-  peer->heard_since_armed = false;
-  peer->ask_at =
-      Later(options_.inquire_min, options_.inquire_max, peer->asks++);
-  asks_.Arm(peer->ask_at, coordinator, AskIsCurrent());
+void ParticipantState::ArmHorizonRequest(PeerId coordinator, Peer* peer) {
+  if (peer->request_at != MonotonicTime::InfiniteFuture()) return;
+  if (!peer->NeedsNewerHorizon()) return;
+  peer->received_since_armed = false;
+  peer->request_at = AfterBackoff(options_.inquire_min, options_.inquire_max,
+                                  peer->requests++);
+  horizon_requests_.Arm(peer->request_at, coordinator, RequestIsCurrent());
 }
 
 void ParticipantState::TickHorizons() {
   PeerId coordinator;
-  while (asks_.PopDue(now_, AskIsCurrent(), &coordinator)) {
+  while (horizon_requests_.PopDue(now_, RequestIsCurrent(), &coordinator)) {
     Peer* const peer = &peers_[coordinator];
-    peer->ask_at = MonotonicTime::InfiniteFuture();
-    if (peer->WaitsToHear() && !peer->heard_since_armed) {
+    peer->request_at = MonotonicTime::InfiniteFuture();
+    if (peer->NeedsNewerHorizon() && !peer->received_since_armed) {
       Send(coordinator, HorizonRequest{coordinator});  // PA-29
     }
-    ArmAsk(coordinator, peer);
+    ArmHorizonRequest(coordinator, peer);
   }
   if (horizon_at_ <= now_) WriteHorizons();
 }
 
 MonotonicTime ParticipantState::NextHorizonWakeup() {
-  return std::min(asks_.Earliest(AskIsCurrent()), horizon_at_);
+  return std::min(horizon_requests_.Earliest(RequestIsCurrent()), horizon_at_);
 }
 
 // --- Effects ----------------------------------------------------------------
@@ -163,8 +163,8 @@ void ParticipantState::Send(PeerId to, TxnMessage message) {
 }
 
 void ParticipantState::Write(Durability durability, TxnRecord record,
-                             ParticipantNote note, uint64_t* live_ticket) {
-  uint64_t ticket = log_.Issue(note);
+                             ParticipantWriteTag tag, uint64_t* live_ticket) {
+  uint64_t ticket = log_.Issue(tag);
   effects_->writes.push_back({ticket, durability, std::move(record)});
   forced_ = forced_ || durability == Durability::kForced;
   if (live_ticket != nullptr) {
@@ -174,7 +174,7 @@ void ParticipantState::Write(Durability durability, TxnRecord record,
   }
 }
 
-// PA-30. What the host has finished with needs its Prepared no more.
+// PA-30. An applied branch no longer needs its Prepared.
 void ParticipantState::Compact() {
   log_.BeginCopies();
   const auto copy = [this](TxnRecord record, uint64_t* ticket) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The rows of the table in src/txn/DESIGN.md are named where they are kept:
-// PA-1 and so on.
+// Labels such as PA-1 refer to rows of the state table in src/txn/DESIGN.md.
 
 #include "trivet/txn/participant_machine.h"
 
@@ -32,7 +31,7 @@ namespace trivet {
 inline namespace v0_1 {
 
 using internal::LocalBranch;
-using internal::ParticipantNote;
+using internal::ParticipantWriteTag;
 using internal::Peer;
 
 class ParticipantMachine::Impl : private internal::ParticipantState {
@@ -49,8 +48,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     out_ = effects;
     if (!std::exchange(started_, true)) Start();
     std::visit(
-        [this](auto&& happened) {
-          On(std::forward<decltype(happened)>(happened));
+        [this](auto&& alternative) {
+          On(std::forward<decltype(alternative)>(alternative));
         },
         std::move(event));
     if (stopped_) return;
@@ -107,7 +106,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       if (!branch->answer) Inquire(key, branch);  // It has voted yes.
       if (branch->state == State::kApplying) Apply(key, branch);
     }
-    for (auto& [coordinator, peer] : peers_) ArmAsk(coordinator, &peer);
+    for (auto& [coordinator, peer] : peers_)
+      ArmHorizonRequest(coordinator, &peer);
   }
 
   // --- Requests and votes --------------------------------------------------
@@ -119,16 +119,16 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   void OnMessage(PeerId from, PrepareRequest& request) {
     const TxnKey& txn = request.txn;
     if (from != txn.coordinator) return;
-    Peer* const peer = Hear(from, request.horizon);
+    Peer* const peer = ObserveHorizon(from, request.horizon);
     if (const LocalBranch* const branch = Find(txn); branch != nullptr) {
-      return OnPrepareAgain(txn, *branch);
+      return OnDuplicatePrepare(txn, *branch);
     }
     if (txn.number < peer->durable) {  // PA-18
       return SendVote(txn, {Vote::kNo, "finished long ago"});
     }
-    if (txn.number < peer->heard) {  // PA-19: not to be used yet.
+    if (txn.number < peer->received) {  // PA-19
       peer->refused = true;
-      return ArmHorizon(*peer);
+      return ArmHorizonWrite(*peer);
     }
     if (in_flight_ >= options_.max_in_flight) {  // PA-2
       return SendVote(txn, {Vote::kNo, absl::StrCat("max_in_flight is ",
@@ -141,18 +141,18 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
                                                options_.max_work_bytes)});
     }
     // P4: no Prepare reaches the host below the horizon or for a resolved id.
-    TRIVET_INVARIANT(txn.number >= peer->heard, "P4");
+    TRIVET_INVARIANT(txn.number >= peer->received, "P4");
     LocalBranch* const branch = Add(txn);  // PA-1
     branch->work = request.work;
     out_->prepares.push_back({txn, std::move(request.work)});
   }
 
-  void OnPrepareAgain(const TxnKey& txn, const LocalBranch& branch) {
+  void OnDuplicatePrepare(const TxnKey& txn, const LocalBranch& branch) {
     if (branch.state == State::kInDoubt) {
       SendYes(txn, branch);  // PA-8
     } else if (branch.Aborting()) {
       SendVote(txn, {Vote::kNo, "aborting"});  // PA-7
-    }  // PA-16: resolved. PA-31: on its way to a vote.
+    }  // No reply if already decided (PA-16) or about to vote (PA-31).
   }
 
   void On(Voted voted) {
@@ -166,7 +166,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (branch->answer) return Apply(txn, branch);  // PA-6
     branch->state = State::kLogging;                // PA-3
     Write(Durability::kForced, Prepared{txn, branch->work},
-          {ParticipantNote::kPrepared, txn}, &branch->prepared_ticket);
+          {ParticipantWriteTag::kPrepared, txn}, &branch->prepared_ticket);
   }
 
   // --- Decisions -----------------------------------------------------------
@@ -179,12 +179,12 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     }
     if (branch->answer) {
       if (notice.decision != *branch->answer) return;  // PA-17: stale.
-      return OnDecisionAgain(notice.txn, *branch);
+      return OnDuplicateDecision(notice.txn, *branch);
     }
     switch (branch->state) {
       case State::kVoting:
       case State::kLogging:
-        // PA-6. PA-31: a commit is not possible yet, and will be said again.
+        // PA-6. A commit is ignored here; the coordinator resends it (PA-31).
         if (notice.decision == Decision::kAbort) {
           SetAnswer(branch, Decision::kAbort);
         }
@@ -195,8 +195,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
           WriteResolved(notice.txn, branch);
         }
         return Apply(notice.txn, branch);  // PA-10
-      case State::kRuling:
-        return SetAnswer(branch, notice.decision);  // PA-13: it waits.
+      case State::kOverriding:
+        return SetAnswer(branch, notice.decision);  // PA-13: logged later.
       case State::kApplying:
       case State::kDone:
         SetAnswer(branch, notice.decision);
@@ -210,22 +210,22 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     branch->inquire_at = MonotonicTime::InfiniteFuture();
   }
 
-  // What the coordinator answered, if it did. An abort needs no durable record:
-  // no memory means abort again.
+  // Logs the coordinator's decision, if known. An abort is lazy: if the record
+  // is lost, a new inquiry yields abort again.
   void WriteResolved(const TxnKey& txn, LocalBranch* branch) {
     if (!branch->answer) return;
     const bool commit = branch->answer == Decision::kCommit;
     Write(commit ? Durability::kForced : Durability::kLazy,
-          Resolved{txn, *branch->answer}, {ParticipantNote::kResolved, txn},
+          Resolved{txn, *branch->answer}, {ParticipantWriteTag::kResolved, txn},
           &branch->resolved_ticket);
   }
 
-  void OnDecisionAgain(const TxnKey& txn, const LocalBranch& branch) {
+  void OnDuplicateDecision(const TxnKey& txn, const LocalBranch& branch) {
     if (branch.answer_durable)
       Acknowledge(txn, branch.answer_durable);  // PA-15
   }
 
-  // Of an id without a branch that could have voted yes.
+  // Handles a decision for an unknown id or an orphan.
   void OnUnknownDecision(const TxnKey& txn, Decision decision) {
     if (decision == Decision::kAbort) return;  // PA-22
     if (txn.number < peers_[txn.coordinator].durable) {
@@ -233,31 +233,31 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     }
     Stop(absl::DataLossError(absl::StrCat(  // PA-21
         "transaction ", txn.number.epoch, ".", txn.number.sequence,
-        " was committed with this participant's vote, of which its log knows "
-        "nothing: the log is not the one it voted with")));
+        " was committed with this participant's vote, but its log has no "
+        "record of it; the log was lost or replaced")));
   }
 
   // --- Applying ------------------------------------------------------------
 
-  // Asks the host to carry out what was decided.
   void Apply(const TxnKey& txn, LocalBranch* branch) {
-    const bool told = branch->answer == branch->decision();
-    // P2: in doubt, never decide alone: the coordinator or an operator did, or
-    // nobody ever heard a yes.
-    TRIVET_INVARIANT(told || branch->verdict_durable, "P2");
+    const bool matches_answer = branch->answer == branch->decision();
+    // P2: the coordinator or an operator decided, or no yes vote was sent.
+    TRIVET_INVARIANT(matches_answer || branch->verdict_durable, "P2");
     branch->state = State::kApplying;
     branch->retry_at = MonotonicTime::InfiniteFuture();
-    branch->with_host = true;
+    branch->apply_pending = true;
     out_->applies.push_back({txn, branch->decision(), branch->work});
   }
 
   void On(const ApplyReturned& returned) {
     const TxnKey& txn = returned.txn;
     LocalBranch* const branch = Find(txn);
-    if (branch == nullptr || !std::exchange(branch->with_host, false)) return;
+    if (branch == nullptr || !std::exchange(branch->apply_pending, false))
+      return;
     if (!returned.status.ok()) {  // PA-14
-      branch->retry_at = Later(options_.apply_retry_min,
-                               options_.apply_retry_max, branch->retries++);
+      branch->retry_at =
+          AfterBackoff(options_.apply_retry_min, options_.apply_retry_max,
+                       branch->retries++);
       return timers_.Arm(branch->retry_at, txn, IsCurrent());
     }
     if (branch->orphan) return Drop(txn, branch);  // PA-23
@@ -281,18 +281,18 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   }
 
   void ArmInquiry(const TxnKey& txn, LocalBranch* branch) {
-    branch->inquire_at =
-        Later(options_.inquire_min, options_.inquire_max, branch->inquiries++);
+    branch->inquire_at = AfterBackoff(
+        options_.inquire_min, options_.inquire_max, branch->inquiries++);
     timers_.Arm(branch->inquire_at, txn, IsCurrent());
   }
 
   void On(ResolveRequested resolve) {  // PA-12
     LocalBranch* const branch = Find(resolve.txn);
     if (branch == nullptr || branch->state != State::kInDoubt) return;
-    branch->state = State::kRuling;
+    branch->state = State::kOverriding;
     branch->verdict = resolve.decision;
     Write(Durability::kForced, Heuristic{resolve.txn, resolve.decision},
-          {ParticipantNote::kHeuristic, resolve.txn},
+          {ParticipantWriteTag::kHeuristic, resolve.txn},
           &branch->heuristic_ticket);
   }
 
@@ -307,28 +307,27 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     CheckFinished(forget.txn, branch);
   }
 
-  // --- The log answers -----------------------------------------------------
+  // --- Log completions ------------------------------------------------------
 
-  // A branch that waits for its Prepared or its Heuristic is there, Logging or
-  // Ruling, until that is.
+  // A branch is never dropped while its Prepared or Heuristic is in flight.
   void On(const Appended& appended) {
-    const std::optional<ParticipantNote> note =
+    const std::optional<ParticipantWriteTag> tag =
         log_.TakeAppended(appended.ticket, appended.index.value_or(0));
-    if (!note) return;
+    if (!tag) return;
     if (!appended.index.ok()) {
       // PA-24: the record may or may not be in the log.
       return Stop(appended.index.status());
     }
-    switch (note->kind) {
-      case ParticipantNote::kPrepared:
-        return OnPreparedDurable(note->txn, Find(note->txn));
-      case ParticipantNote::kResolved:
-        return OnResolvedAppended(note->txn, Find(note->txn));
-      case ParticipantNote::kHeuristic:
-        return OnVerdictDurable(note->txn, Find(note->txn));
-      case ParticipantNote::kHorizon:
-        return OnHorizonDurable(*note);
-      case ParticipantNote::kNothingWaits:
+    switch (tag->kind) {
+      case ParticipantWriteTag::kPrepared:
+        return OnPreparedDurable(tag->txn, Find(tag->txn));
+      case ParticipantWriteTag::kResolved:
+        return OnResolvedAppended(tag->txn, Find(tag->txn));
+      case ParticipantWriteTag::kHeuristic:
+        return OnVerdictDurable(tag->txn, Find(tag->txn));
+      case ParticipantWriteTag::kHorizon:
+        return OnHorizonDurable(*tag);
+      case ParticipantWriteTag::kNone:
         return;
     }
   }
@@ -341,7 +340,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     ArmInquiry(txn, branch);
   }
 
-  // `branch`: null if it was an abort's, which nothing waits for.
+  // `branch` may be null: an aborted branch does not wait for its Resolved.
   void OnResolvedAppended(const TxnKey& txn, LocalBranch* branch) {
     if (branch == nullptr) return;
     if (branch->answer == Decision::kCommit) {  // An abort's is lazy.
@@ -370,31 +369,32 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     scan_at_ = MonotonicTime::InfiniteFuture();
   }
 
-  // PA-23: what the host holds prepared and we know nothing of: it crashed, or
-  // we did, before that could be written down, so nobody heard a yes.
+  // PA-23: an orphan is prepared in the resource but unknown here. A crash came
+  // before Prepared was durable, so no yes was sent and aborting is safe.
   void On(Listed listed) {
     if (!std::exchange(listing_, false)) return;
     scan_at_ = now_ + options_.orphan_scan;
     if (listed.prepared.ok()) {
       for (const TxnKey& txn : *listed.prepared) {
-        // One that was let go while the list was made was not an orphan.
-        if (Find(txn) != nullptr || dropped_meanwhile_.contains(txn)) continue;
+        // A branch dropped during the scan may be listed but is not an orphan.
+        if (Find(txn) != nullptr || dropped_during_scan_.contains(txn))
+          continue;
         LocalBranch* const branch = Add(txn);
         branch->orphan = true;
         branch->answer = Decision::kAbort;
         Apply(txn, branch);
       }
     }
-    dropped_meanwhile_.clear();
+    dropped_during_scan_.clear();
   }
 
   // --- Horizons ------------------------------------------------------------
 
   void OnMessage(PeerId from, const HorizonNotice& notice) {
-    if (from == notice.coordinator) Hear(from, notice.horizon);
+    if (from == notice.coordinator) ObserveHorizon(from, notice.horizon);
   }
 
-  // What only coordinators are told.
+  // Messages meant for coordinators are ignored.
   void OnMessage(PeerId, const VoteReply&) {}
   void OnMessage(PeerId, const DecisionAck&) {}
   void OnMessage(PeerId, const DecisionInquiry&) {}
@@ -425,13 +425,14 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   void SendYes(const TxnKey& txn, const LocalBranch& branch) {
     const bool durable = branch.state == State::kInDoubt;
-    // P1: a yes vote leaves only after Prepared is durable.
+    // P1: a yes vote is sent only after Prepared is durable.
     TRIVET_INVARIANT(durable, "P1");
     SendVote(txn, Vote::kYes);
   }
 
   void Acknowledge(const TxnKey& txn, bool resolved_is_durable) {
-    // P3: an ack leaves only after Resolved is durable, or a horizon above it.
+    // P3: an ack is sent only after Resolved, or a horizon above it, is
+    // durable.
     TRIVET_INVARIANT(resolved_is_durable, "P3");
     Send(txn.coordinator, DecisionAck{txn});
   }
@@ -439,7 +440,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   bool started_ = false;
   bool stopped_ = false;
   MonotonicTime scan_at_ = MonotonicTime::InfiniteFuture();
-  Effects* out_ = nullptr;  // Of the step that is being made.
+  Effects* out_ = nullptr;  // Valid during Step.
 };
 
 void TxnEffects::Clear() {

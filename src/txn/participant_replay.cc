@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The participant's memory, rebuilt from the records that Claim visited.
+// Rebuilds the participant's state from its log.
 //
-// A record may stand there twice, and the beginning of the log may be missing.
-// What is missing was let go, or was written again further on. So of an id
-// whose Prepared is nowhere, the host has finished: Prepared is written again
-// as long as Apply has not come back OK.
+// Compaction can duplicate records and trim a prefix. It copies Prepared until
+// Apply has returned OK, so a transaction without a Prepared has been applied.
 
 #include <cstddef>
 #include <cstdint>
@@ -39,7 +37,7 @@ struct LastCopy {
   LogIndex index = 0;
 };
 
-// All that the log says of one transaction.
+// The records of one transaction.
 struct BranchFacts {
   LastCopy<Prepared> prepared;
   LastCopy<Resolved> resolved;
@@ -83,8 +81,8 @@ struct Collect {
   void operator()(const Ended&) const {}
 };
 
-// nullptr: nothing but the end of something that was let go.
-std::unique_ptr<LocalBranch> Conclude(const BranchFacts& facts) {
+// Returns nullptr if only the last records of a dropped branch remain.
+std::unique_ptr<LocalBranch> RestoreBranch(const BranchFacts& facts) {
   const Prepared* const prepared = facts.prepared.record;
   const Resolved* const resolved = facts.resolved.record;
   const Heuristic* const heuristic = facts.heuristic.record;
@@ -98,7 +96,7 @@ std::unique_ptr<LocalBranch> Conclude(const BranchFacts& facts) {
   branch->verdict_durable = heuristic != nullptr;
   branch->forgotten = facts.forgotten.record != nullptr;
   const bool decided = branch->answer || branch->verdict;
-  const bool undone =  // An abort is resolved after it was applied.
+  const bool undone =  // Resolved(abort) is written after Apply.
       !branch->verdict && branch->answer == Decision::kAbort;
   branch->applied = decided && (prepared == nullptr || facts.applied || undone);
   branch->state = !decided          ? LocalBranch::State::kInDoubt
@@ -124,28 +122,27 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
   for (const LoggedRecord& logged : recovered) {
     std::visit(Collect{&facts, logged.index}, logged.record);
   }
-  std::vector<LiveRecords<ParticipantNote>::Found> live;
+  std::vector<LiveRecords<ParticipantWriteTag>::Found> live;
   const auto keep = [&live](const auto& last, uint64_t* ticket) {
     if (last.record != nullptr) live.push_back({last.index, ticket});
   };
   keep(facts.owner, &owner_ticket_);
   for (const auto& [coordinator, last] : facts.horizons) {
     Peer& peer = peers_[coordinator];
-    peer.heard = peer.issued = peer.durable = last.record->horizon;
+    peer.received = peer.issued = peer.durable = last.record->horizon;
     keep(last, &peer.horizon_ticket);
   }
   for (const auto& [key, fact] : facts.txns) {
-    std::unique_ptr<LocalBranch> branch = Conclude(fact);
+    std::unique_ptr<LocalBranch> branch = RestoreBranch(fact);
     if (branch == nullptr) continue;
     Peer& peer = peers_[key.coordinator];
     const bool is_passed = key.number < peer.durable;
-    // Below the horizon nobody waits for a decision: it was abort; or it was a
-    // commit, applied and let go, and a copy of Prepared stayed behind because
-    // an append of copies was cut short. What the host still holds is aborted
-    // with what it lists (PA-23).
+    // A branch below the horizon cannot be in doubt. Either it aborted, or it
+    // committed and an interrupted compaction left a stray copy of Prepared.
+    // The orphan scan aborts it if the resource still holds it (PA-23).
     if (is_passed && branch->state == LocalBranch::State::kInDoubt) continue;
     if (branch->Finished()) {
-      if (is_passed) continue;  // It was let go.
+      if (is_passed) continue;
       peer.finished.insert(key.number);
     }
     if (branch->state != LocalBranch::State::kDone) ++in_flight_;

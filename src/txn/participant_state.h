@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a ParticipantMachine remembers, how it is rebuilt from a log, and when
-// it is let go. What is decided when stands in participant_machine.cc.
+// The in-memory state of a ParticipantMachine, with its replay and garbage
+// collection. The protocol's transitions are in participant_machine.cc.
 //
-//   branches_  id -> branch: state, work, what was decided, by whom
+//   branches_  id -> branch: state, work, decisions
 //   peers_     coordinator -> its horizon, and the branches that wait for one
 //   log_       which records are live
 //
@@ -45,39 +45,40 @@ namespace internal {
 // This participant's part in one transaction.
 struct LocalBranch {
   enum class State {
-    kVoting,    // The host is preparing.
-    kLogging,   // It said yes; Prepared is in flight.
-    kInDoubt,   // Yes was voted.
-    kRuling,    // An operator's Heuristic is in flight.
-    kApplying,  // Decided; the host carries it out, or will be asked again.
-    kDone,      // It has; kept until a horizon passes it.
+    kVoting,      // The host is preparing.
+    kLogging,     // The host voted yes; Prepared is in flight.
+    kInDoubt,     // The yes vote was sent.
+    kOverriding,  // An operator's Heuristic is in flight.
+    kApplying,    // Apply is running or awaits a retry.
+    kDone,        // Applied; kept until a horizon passes it.
   };
   State state = State::kVoting;
-  bool orphan = false;  // The host holds it and we know nothing of it.
+  bool orphan = false;  // Known only from ListPrepared.
   std::string work;     // Until kDone.
 
-  std::optional<Decision> answer;   // What the coordinator said.
-  bool answer_durable = false;      // Of a commit only; an abort's is lazy.
-  std::optional<Decision> verdict;  // What an operator said.
+  std::optional<Decision> answer;   // The coordinator's decision.
+  bool answer_durable = false;      // Set only for a commit.
+  std::optional<Decision> verdict;  // An operator's decision.
   bool verdict_durable = false;
   bool forgotten = false;  // By the operator.
 
-  bool with_host = false;  // Apply was asked for and has not come back.
+  bool apply_pending = false;  // Apply has not returned yet.
   bool applied = false;
 
-  MonotonicTime since;  // In doubt.
+  MonotonicTime since;  // When the branch became in doubt.
   MonotonicTime inquire_at = MonotonicTime::InfiniteFuture();
   MonotonicTime retry_at = MonotonicTime::InfiniteFuture();
   uint32_t inquiries = 0;
   uint32_t retries = 0;
 
-  uint64_t prepared_ticket = 0;  // Of the live records; 0: there is none.
+  uint64_t prepared_ticket = 0;  // Tickets of live records, or 0.
   uint64_t heuristic_ticket = 0;
   uint64_t resolved_ticket = 0;
   uint64_t forgotten_ticket = 0;
 
-  // What is to be applied, or was. An operator's word cannot be taken back.
-  // REQUIRES: somebody has decided.
+  // Returns the decision to apply. An operator's decision is irrevocable, so it
+  // takes precedence.
+  // REQUIRES: `verdict` or `answer` is set.
   Decision decision() const {
     TRIVET_INVARIANT(verdict || answer, "P2");
     return verdict ? *verdict : *answer;
@@ -87,7 +88,7 @@ struct LocalBranch {
     return state != State::kDone && !verdict && answer == Decision::kAbort;
   }
 
-  // Waits for nothing but a horizon.
+  // Returns whether the branch can be dropped once a horizon passes it.
   bool Finished() const {
     const bool answered =
         answer && (answer == Decision::kAbort || answer_durable);
@@ -95,36 +96,37 @@ struct LocalBranch {
   }
 };
 
-// A coordinator, as this participant knows it.
+// The participant's state for one coordinator.
 struct Peer {
-  TxnNumber heard;    // The largest horizon it sent,
-  TxnNumber issued;   // and what of that is in the log, perhaps,
-  TxnNumber durable;  // and for certain.
+  TxnNumber received;  // The largest horizon received.
+  TxnNumber issued;    // The largest horizon handed to the log.
+  TxnNumber durable;   // The largest horizon known to be durable.
   uint64_t horizon_ticket = 0;
-  bool in_ahead_list = false;
+  bool dirty = false;
 
-  absl::btree_set<TxnNumber> finished;  // They wait for `durable` to pass.
-  bool refused = false;  // A request waits for it: it is below `heard` only.
+  absl::btree_set<TxnNumber> finished;  // Dropped once below `durable`.
+  bool refused = false;  // A PrepareRequest went unanswered (PA-19).
 
-  MonotonicTime ask_at = MonotonicTime::InfiniteFuture();
-  uint32_t asks = 0;
-  bool heard_since_armed = false;
+  MonotonicTime request_at = MonotonicTime::InfiniteFuture();
+  uint32_t requests = 0;
+  bool received_since_armed = false;
 
-  // Whether anything is let go, or refused for good, once `heard` is durable.
-  bool HeardIsWanted() const {
-    return refused || (!finished.empty() && *finished.begin() < heard);
+  // Returns whether making `received` durable would drop a branch or allow a no
+  // vote.
+  bool NeedsHorizonWrite() const {
+    return refused || (!finished.empty() && *finished.begin() < received);
   }
-  bool WaitsToHear() const {
-    return !finished.empty() && *finished.rbegin() >= heard;
+  bool NeedsNewerHorizon() const {
+    return !finished.empty() && *finished.rbegin() >= received;
   }
 };
 
-// Why a record was written.
-struct ParticipantNote {
-  enum Kind { kNothingWaits, kPrepared, kResolved, kHeuristic, kHorizon };
-  Kind kind = kNothingWaits;
+// Identifies the state that waits for a write to complete.
+struct ParticipantWriteTag {
+  enum Kind { kNone, kPrepared, kResolved, kHeuristic, kHorizon };
+  Kind kind = kNone;
   TxnKey txn;             // kHorizon: the coordinator, and its horizon.
-  uint64_t replaces = 0;  // kHorizon: the ticket of the one before.
+  uint64_t replaces = 0;  // kHorizon: the previous horizon's ticket.
 };
 
 class ParticipantState {
@@ -135,9 +137,9 @@ class ParticipantState {
                    uint64_t jitter_seed,
                    absl::Span<const LoggedRecord> recovered);
 
-  // --- Steps: every one stands between these two ---------------------------
+  // --- Steps ----------------------------------------------------------------
   void BeginStep(MonotonicTime now, TxnEffects* effects);
-  void EndStep();  // Compacts, lets horizons ride along, and trims.
+  void EndStep();  // Compacts, adds horizons to a forced append, and trims.
 
   // --- Branches ------------------------------------------------------------
   LocalBranch* Find(const TxnKey& txn) const {
@@ -145,9 +147,9 @@ class ParticipantState {
     return it == branches_.end() ? nullptr : it->second.get();
   }
   LocalBranch* Add(const TxnKey& txn);
-  // Forgets it and lets its records go.
+  // Erases the branch and retires its log records.
   void Drop(const TxnKey& txn, LocalBranch* branch);
-  // Every id, in a fixed order, where a hash table's would change runs.
+  // Sorted, because hash order would make runs irreproducible.
   std::vector<TxnKey> SortedKeys() const;
 
   auto IsCurrent() const {
@@ -158,14 +160,13 @@ class ParticipantState {
     };
   }
 
-  // --- Horizons ------------------------------------------------------------
-  // Takes note of a horizon that a coordinator sent.
-  Peer* Hear(PeerId coordinator, TxnNumber horizon);
-  void OnHorizonDurable(ParticipantNote note);
-  // Has the peer's horizon written soon if something waits for it.
-  void ArmHorizon(const Peer& peer);
-  // Has the peer asked for a horizon later on if something waits for one.
-  void ArmAsk(PeerId coordinator, Peer* peer);
+  // --- Horizons -------------------------------------------------------------
+  Peer* ObserveHorizon(PeerId coordinator, TxnNumber horizon);
+  void OnHorizonDurable(ParticipantWriteTag tag);
+  // Schedules a HorizonPassed write if one is needed.
+  void ArmHorizonWrite(const Peer& peer);
+  // Schedules a HorizonRequest if finished branches need a newer horizon.
+  void ArmHorizonRequest(PeerId coordinator, Peer* peer);
   // To be called whenever the branch may have become Finished().
   void CheckFinished(const TxnKey& txn, LocalBranch* branch);
   void TickHorizons();
@@ -173,48 +174,49 @@ class ParticipantState {
 
   // --- Effects -------------------------------------------------------------
   void Send(PeerId to, TxnMessage message);
-  // `live_ticket`: where the branch or peer keeps it; null: it need not live.
-  void Write(Durability durability, TxnRecord record, ParticipantNote note,
+  // Stores the ticket in `*live_ticket`. If that is null, the record is dead at
+  // once.
+  void Write(Durability durability, TxnRecord record, ParticipantWriteTag tag,
              uint64_t* live_ticket);
-  MonotonicTime Later(absl::Duration delay_min, absl::Duration delay_max,
-                      uint32_t attempt) {
+  MonotonicTime AfterBackoff(absl::Duration delay_min, absl::Duration delay_max,
+                             uint32_t attempt) {
     return now_ + BackoffDelay(delay_min, delay_max, attempt, random_.Next());
   }
 
   const std::string name_;
   const ParticipantOptions options_;
   absl::flat_hash_map<TxnKey, std::unique_ptr<LocalBranch>> branches_;
-  size_t in_flight_ = 0;          // Those that are not kDone.
-  std::map<PeerId, Peer> peers_;  // Ordered, and its elements stay in place.
-  TimerQueue<TxnKey> timers_;     // Inquiries, and Apply again.
-  LiveRecords<ParticipantNote> log_;
+  size_t in_flight_ = 0;          // Branches that are not kDone.
+  std::map<PeerId, Peer> peers_;  // Ordered, with stable addresses.
+  TimerQueue<TxnKey> timers_;     // Inquiries and Apply retries.
+  LiveRecords<ParticipantWriteTag> log_;
   uint64_t owner_ticket_ = 0;
 
-  bool listing_ = false;  // The host is making a list of what it holds.
-  absl::flat_hash_set<TxnKey> dropped_meanwhile_;
+  bool listing_ = false;  // ListPrepared is in progress.
+  absl::flat_hash_set<TxnKey> dropped_during_scan_;
 
-  MonotonicTime now_;  // Of the step that is being made.
+  MonotonicTime now_;  // Valid during a step.
 
  private:
   void Replay(absl::Span<const LoggedRecord> recovered);
   void WriteHorizons();
-  void LetGoPassed(PeerId coordinator, Peer* peer);
+  void DropBelowHorizon(PeerId coordinator, Peer* peer);
   void Compact();
 
-  auto AskIsCurrent() const {
+  auto RequestIsCurrent() const {
     return [this](const TimerQueue<PeerId>::Timer& timer) {
-      return peers_.at(timer.key).ask_at == timer.when;
+      return peers_.at(timer.key).request_at == timer.when;
     };
   }
 
   SplitMix64 random_;
-  TimerQueue<PeerId> asks_;    // HorizonRequests.
-  std::vector<PeerId> ahead_;  // Whose `heard` is ahead of `issued`.
+  TimerQueue<PeerId> horizon_requests_;
+  std::vector<PeerId> dirty_peers_;  // Peers with `received` > `issued`.
   MonotonicTime horizon_at_ = MonotonicTime::InfiniteFuture();
   LogIndex trimmed_ = 1;
 
-  TxnEffects* effects_ = nullptr;  // Of the step that is being made.
-  bool forced_ = false;            // It has a forced write.
+  TxnEffects* effects_ = nullptr;  // Valid during a step.
+  bool forced_ = false;            // This step has a forced write.
 };
 
 }  // namespace internal

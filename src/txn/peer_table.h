@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PeerTable: the names of roles as small numbers, so that a machine compares,
-// stores and sends integers. A name is never let go: a driver that takes names
-// from strangers asks InternBounded, which bounds what they can make it keep.
+// PeerTable: interns role names, so that machines handle only integers. Names
+// are never removed, so those from the network must go through InternBounded.
 //
 // Thread safety: thread-compatible.
 
@@ -24,8 +23,8 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// Where envelopes for the role `full_name` go: what is before its last '#', or
-// all of it if there is none.
+// Returns the transport address in `full_name`: the part before the last '#',
+// or all of it if there is none.
 inline std::string_view AddressOf(std::string_view full_name) {
   return full_name.substr(0, full_name.rfind('#'));
 }
@@ -38,19 +37,19 @@ class PeerTable {
   PeerTable() = default;
   PeerTable(const PeerTable&) = delete;
   PeerTable& operator=(const PeerTable&) = delete;
-  PeerTable(PeerTable&&) noexcept = default;  // Moves no name.
+  PeerTable(PeerTable&&) noexcept = default;  // Keeps the views in ids_ valid.
 
-  // For names of the host's and the log's: never refuses.
+  // For trusted names, from the host or the log. Never fails.
   PeerId Intern(std::string_view name) {
     if (const auto known = Find(name)) return *known;
     const auto id = static_cast<PeerId>(names_.size());
     names_.emplace_back(name);
-    ids_.emplace(names_.back(), id);  // A view: a deque moves no element.
+    ids_.emplace(names_.back(), id);  // A deque never moves its elements.
     return id;
   }
 
-  // For names from the network. nullopt: the name is new, and empty, too long
-  // or one too many.
+  // For names from the network. Returns nullopt for a new name if it is empty
+  // or too long, or if the table is full.
   std::optional<PeerId> InternBounded(std::string_view name) {
     if (const auto known = Find(name)) return known;
     if (name.empty() || name.size() > kNameBytesMax ||

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SharedPeers: the PeerTable of a driver, which takes envelopes on any thread
-// while its runner writes records and messages.
+// SharedPeers: a PeerTable behind a mutex. A driver decodes envelopes on any
+// thread while the pump's runner encodes records and messages.
 //
 // Thread safety: thread-safe.
 
@@ -46,7 +46,7 @@ class SharedPeers {
     return {table_.Name(txn.coordinator), txn.number};
   }
 
-  // Has `use` look at the table, which stands still meanwhile.
+  // Calls `use` with the table, under a reader lock.
   template <typename Use>
   auto Read(Use use) const {
     const ReaderMutexLock lock(&mu_);

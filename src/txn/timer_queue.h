@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TimerQueue: when is which transaction due next?
+// TimerQueue: a min-heap of timers with lazy cancellation.
 //
-// Nothing is ever cancelled. Whoever arms a timer remembers its time; an entry
-// that is not what its owner remembers is stale, and is dropped when it comes
-// to the top, or when most are stale. So memory is bounded by what is current,
-// not by what was armed.
+// The owner stores each timer's due time, and cancels the timer by changing
+// that time. A stale entry is dropped when it reaches the top or when the heap
+// has doubled, so memory stays proportional to the number of current timers.
 //
 // Thread safety: thread-compatible.
 
@@ -31,7 +30,8 @@ class TimerQueue {
     Key key;
   };
 
-  // `is_current` is a predicate of Timer. The owner remembers `when` already.
+  // `is_current(timer)` returns false for a stale timer.
+  // REQUIRES: the owner has already stored `when`.
   template <typename IsCurrent>
   void Arm(MonotonicTime when, const Key& key, IsCurrent is_current) {
     if (when == MonotonicTime::InfiniteFuture()) return;
@@ -40,7 +40,7 @@ class TimerQueue {
     if (timers_.size() > size_max_) DropStale(is_current);
   }
 
-  // The earliest timer that `is_current`. InfiniteFuture: there is none.
+  // Returns the earliest current timer's time, or InfiniteFuture.
   template <typename IsCurrent>
   MonotonicTime Earliest(IsCurrent is_current) {
     while (!timers_.empty() && !is_current(timers_.front())) Pop();
@@ -48,7 +48,7 @@ class TimerQueue {
                            : timers_.front().when;
   }
 
-  // Takes out the earliest timer that is current and due at `now`. False: none.
+  // Pops the earliest current timer. Returns false if none is due at `now`.
   template <typename IsCurrent>
   bool PopDue(MonotonicTime now, IsCurrent is_current, Key* key) {
     if (Earliest(is_current) > now || timers_.empty()) return false;
@@ -60,7 +60,7 @@ class TimerQueue {
   size_t size() const { return timers_.size(); }
 
  private:
-  struct Later {  // Equal times in the order of keys: runs repeat exactly.
+  struct Later {  // Breaks ties by key, so that runs are reproducible.
     bool operator()(const Timer& a, const Timer& b) const {
       return a.when != b.when ? b.when < a.when : b.key < a.key;
     }
@@ -71,7 +71,7 @@ class TimerQueue {
     timers_.pop_back();
   }
 
-  // A scan of all, after at least as many were armed.
+  // Amortized O(1) per Arm, because the heap must double between scans.
   template <typename IsCurrent>
   void DropStale(IsCurrent is_current) {
     const auto stale = [&](const Timer& timer) { return !is_current(timer); };

@@ -42,7 +42,7 @@ absl::StatusOr<TxnId> TxnId::Parse(std::string_view text) {
     if (dot != std::string_view::npos &&
         ParseNumber(number.substr(0, dot), &id.number.epoch) &&
         ParseNumber(number.substr(dot + 1), &id.number.sequence) &&
-        id.ToString() == text) {  // Not "007".
+        id.ToString() == text) {  // Rejects leading zeros.
       return id;
     }
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TxnDriver: what the drivers of both roles have in common. It performs the
-// effects that both machines have, takes envelopes apart, and counts.
+// TxnDriver: the base of both roles' drivers. It performs the shared effects,
+// decodes envelopes and keeps the counters.
 //
 // Thread safety: thread-safe.
 
@@ -45,7 +45,7 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// What a role stands on, and its address.
+// A role's host interfaces and its address.
 struct TxnPorts {
   Executor* executor;
   Transport* transport;
@@ -53,7 +53,8 @@ struct TxnPorts {
   std::string address;
 };
 
-// kInvalidArgument: nothing, or more than `bytes_max`. `what` is for the text.
+// Returns kInvalidArgument if `name` is empty or longer than `bytes_max`.
+// `what` names the argument in the message.
 inline absl::Status CheckName(std::string_view what, std::string_view name,
                               size_t bytes_max) {
   if (name.empty()) {
@@ -67,8 +68,7 @@ inline absl::Status CheckName(std::string_view what, std::string_view name,
   return absl::OkStatus();
 }
 
-// Differs from role to role and from start to start, and is the same in a
-// simulation that is run again.
+// Differs between roles and restarts, but is reproducible in a simulation.
 inline uint64_t JitterSeed(std::string_view address, Epoch epoch) {
   return SplitMix64::Mix(SplitMix64::Mix(epoch) ^ Crc32c(address));
 }
@@ -95,7 +95,8 @@ class TxnDriver : public Pump<Machine> {
   absl::Status Health() const {
     if (this->IsForked()) {
       return absl::FailedPreconditionError(
-          "it belongs to the process that forked this one");
+          "this coordinator or participant was opened before fork(); open a "
+          "new one with its own log in the child");
     }
     const MutexLock lock(&mu_);
     return health_;
@@ -126,8 +127,8 @@ class TxnDriver : public Pump<Machine> {
     counters_.*counter += by;
   }
 
-  // What both machines want done, apart from stopping. First in Perform: the
-  // calls out may destroy the driver.
+  // Performs the writes, messages and trim. Must precede any other host call in
+  // Perform: a host call may destroy the role, and Write does not check IsOpen.
   void WriteAndSend(const TxnEffects& effects) {
     if (!effects.writes.empty()) Write(effects.writes);
     if (!effects.messages.empty()) Send(effects.messages);
@@ -141,18 +142,18 @@ class TxnDriver : public Pump<Machine> {
     health_ = why;
   }
 
-  // Takes an envelope apart. `resolve` as for DecodePayload; `event` makes an
-  // event of each message.
+  // Decodes an envelope and enqueues `to_event(message)` for each message.
+  // `resolve` is a CoordinatorResolver.
   template <typename Resolve, typename ToEvent>
-  void TakeEnvelope(const Envelope& envelope, Resolve resolve,
-                    ToEvent to_event) {
+  void HandleEnvelope(const Envelope& envelope, Resolve resolve,
+                      ToEvent to_event) {
     if (this->IsForked()) return;
     Count(&TxnCounters::envelopes_received);
     if (envelope.to != address_) {
       Count(&TxnCounters::misaddressed);
       return;
     }
-    size_t refused = 0;  // Frames that decoded and are dropped nevertheless.
+    size_t refused = 0;  // Frames that `resolve` rejected and counted.
     DecodedPayload decoded = DecodePayload(
         envelope.payload,
         [&](std::string_view coordinator) -> std::optional<PeerId> {
@@ -207,8 +208,8 @@ class TxnDriver : public Pump<Machine> {
   StepHook<Machine> hook_;
   const std::string address_;
   SharedPeers peers_;
-  LogWriter log_writer_;  // The runner's.
-  Mailer mailer_;         // The runner's.
+  LogWriter log_writer_;  // Used only by the pump's runner.
+  Mailer mailer_;         // Used only by the pump's runner.
 
   mutable absl::Mutex mu_;
   absl::Status health_ ABSL_GUARDED_BY(mu_);

@@ -2,9 +2,9 @@
 //
 // TxnTable: a coordinator's transactions, by number.
 //
-// Those of the machine's own epoch stand in a window of consecutive sequence
-// numbers and are found without hashing. Recovered ones, and those that have
-// been left behind by the window, stand in a map.
+// Transactions of the current epoch are in a sliding window indexed by sequence
+// number. Recovered transactions, and stragglers that the window has passed,
+// are in a map.
 //
 // Thread safety: thread-compatible.
 
@@ -29,8 +29,8 @@ namespace internal {
 template <typename Txn>
 class TxnTable {
  public:
-  // `window_max`: how far apart the oldest and the newest transaction in the
-  // window may be, so that one that takes for ever does not make it grow.
+  // `window_max` limits the window's length, so that a stuck transaction cannot
+  // make it grow without bound.
   TxnTable(Epoch epoch, size_t window_max)
       : epoch_(epoch), window_max_(window_max) {}
 
@@ -50,14 +50,14 @@ class TxnTable {
     return added;
   }
 
-  // Adds one of an earlier epoch.
+  // Adds a transaction from an earlier epoch.
   Txn* Recover(TxnNumber number) {
     std::unique_ptr<Txn>& added = others_[number];
     added = std::make_unique<Txn>();
     return added.get();
   }
 
-  // nullptr: not there.
+  // Returns nullptr if there is no such transaction.
   Txn* Find(TxnNumber number) const {
     if (number.epoch == epoch_ && number.sequence >= first_) {
       const uint64_t at = number.sequence - first_;

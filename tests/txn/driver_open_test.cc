@@ -96,7 +96,7 @@ TEST_F(DriverOpenTest, RefusesALogOfSmallerRecordsThanItsOptionsNeed) {
       Text(
           Coordinator::Open(&executor_, &net_, &log, "bank", options).status()),
       AllOf(HasSubstr("INVALID_ARGUMENT: CoordinatorOptions.max_branches is "
-                      "1024, which takes records of 527360 bytes"),
+                      "1024, which needs records of 527360 bytes"),
             HasSubstr("RecordSizeMax of the log is 524288")));
   options.max_branches = 1018;
   EXPECT_TRUE(Coordinator::Open(&executor_, &net_, &log, "bank", options).ok());
@@ -275,7 +275,8 @@ TEST_F(DriverOpenTest, TheLogOfTheOtherRoleIsRefused) {
   log_.Plant(records(Prepared{records.Key(1), "debit"}));
   const absl::Status status = OpenCoordinator();
   EXPECT_EQ(status.code(), absl::StatusCode::kDataLoss);
-  EXPECT_THAT(Text(status), HasSubstr("record 2 is of the other role"));
+  EXPECT_THAT(Text(status),
+              HasSubstr("record 2 was written by the other role"));
 }
 
 TEST_F(DriverOpenTest, NoRecordOfTheOtherRoleIsPassedOver) {
@@ -290,7 +291,7 @@ TEST_F(DriverOpenTest, NoRecordOfTheOtherRoleIsPassedOver) {
     EXPECT_THAT(
         Text(Participant::Open(&executor_, &net_, &log, &resource_, "shard", {})
                  .status()),
-        HasSubstr("record 2 is of the other role"));
+        HasSubstr("record 2 was written by the other role"));
   }
   for (const TxnRecord& record :
        {TxnRecord(LogOwner{"shard"}), TxnRecord(Prepared{txn, "debit"}),
@@ -303,7 +304,7 @@ TEST_F(DriverOpenTest, NoRecordOfTheOtherRoleIsPassedOver) {
     log.Plant(records(record));
     EXPECT_THAT(
         Text(Coordinator::Open(&executor_, &net_, &log, "bank", {}).status()),
-        HasSubstr("record 2 is of the other role"));
+        HasSubstr("record 2 was written by the other role"));
   }
 }
 
@@ -323,8 +324,8 @@ TEST_F(DriverOpenTest, TheLogOfACoordinatorOfAnotherNameIsRefused) {
     EXPECT_EQ(status.code(), absl::StatusCode::kDataLoss);
     EXPECT_THAT(Text(status),
                 AllOf(HasSubstr("the log of coordinator \"till\""),
-                      HasSubstr("record 2 is of \"bank#0123"),
-                      HasSubstr("this is \"till#0123")));
+                      HasSubstr("record 2 belongs to \"bank#0123"),
+                      HasSubstr("not to \"till#0123")));
     EXPECT_EQ(executor_.RunUntilIdle(), 0u);
   }
 }
@@ -340,8 +341,7 @@ TEST_F(DriverOpenTest, PA33_TheLogOfAParticipantOfAnotherNameIsRefused) {
   EXPECT_THAT(
       Text(status),
       AllOf(HasSubstr("the log of participant \"other\""),
-            HasSubstr(
-                "record 1 says that it is the log of participant \"shard\"")));
+            HasSubstr("record 1 assigns the log to participant \"shard\"")));
   EXPECT_EQ(resource_.lists, 1) << "the refused one asked nothing";
   EXPECT_TRUE(OpenParticipant().ok());
   EXPECT_THAT(log_.Records(), SizeIs(1)) << "it says so already";
@@ -364,9 +364,8 @@ TEST_F(DriverOpenTest, PA33_NoVoteSurvivesWithoutTheNameOfWhoGaveIt) {
   EXPECT_EQ(status.code(), absl::StatusCode::kDataLoss);
   EXPECT_THAT(
       Text(status),
-      AllOf(
-          HasSubstr("participant \"b\""),
-          HasSubstr("record 1 says that it is the log of participant \"a\"")));
+      AllOf(HasSubstr("participant \"b\""),
+            HasSubstr("record 1 assigns the log to participant \"a\"")));
   world.OpenShard("a");
   EXPECT_THAT(shard.role->InDoubt(), SizeIs(1));
 }
@@ -403,7 +402,7 @@ TEST_F(DriverOpenTest, PA33_RecordsOfNobodyAndOfTwoAreDataLoss) {
   absl::Status status = OpenParticipant();
   EXPECT_EQ(status.code(), absl::StatusCode::kDataLoss);
   EXPECT_THAT(Text(status), AllOf(HasSubstr("the log of participant \"shard\""),
-                                  HasSubstr("none says whose they are")));
+                                  HasSubstr("no owner record among its")));
   log_.Plant(records(LogOwner{"shard"}));
   log_.Plant(records(LogOwner{"shard"}));  // Compaction.
   EXPECT_TRUE(OpenParticipant().ok());
@@ -411,9 +410,8 @@ TEST_F(DriverOpenTest, PA33_RecordsOfNobodyAndOfTwoAreDataLoss) {
   log_.Plant(records(LogOwner{"other"}));
   status = OpenParticipant();
   EXPECT_EQ(status.code(), absl::StatusCode::kDataLoss);
-  EXPECT_THAT(
-      Text(status),
-      HasSubstr("record 4 says that it is the log of participant \"other\""));
+  EXPECT_THAT(Text(status),
+              HasSubstr("record 4 assigns the log to participant \"other\""));
 }
 
 // It would give out ids that were given out before.
@@ -434,7 +432,7 @@ TEST_F(DriverOpenTest, ALogThatGivesOutAnEpochAgainIsRefused) {
   const absl::Status status = OpenCoordinator();
   EXPECT_EQ(status.code(), absl::StatusCode::kDataLoss);
   EXPECT_THAT(Text(status),
-              HasSubstr("record 2 is of epoch 1, but the epoch just claimed is "
+              HasSubstr("record 2 has epoch 1, but the epoch just claimed is "
                         "1"));
   EXPECT_TRUE(OpenCoordinator().ok()) << "the next epoch is a new one";
 }

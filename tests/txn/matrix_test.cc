@@ -163,7 +163,7 @@ std::vector<StateCase> ParticipantStates() {
       {"Aborting an orphan",
        "participant b orphan_scan=24h\n"
        "record 1 LogOwner participant=b\ntick\nlisted bank#1/2.5\n"},
-      {"Ruling: abort", ruling},
+      {"Overriding: abort", ruling},
       {"ruled abort, no answer",
        ruling + "appended #4\nreturned bank#1/2.5\nappended #5\n"},
       {"ruled abort, answered commit",
