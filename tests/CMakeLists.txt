@@ -30,6 +30,7 @@ endif()
 
 # What holds the whole tree together.
 add_subdirectory(tidy)
+add_subdirectory(guides)
 add_subdirectory(header)
 add_subdirectory(must_not_compile)
 if(TRIVET_INSTALL)

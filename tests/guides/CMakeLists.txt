@@ -1,0 +1,14 @@
+# SPDX-License-Identifier: Apache-2.0
+# The code that the modules' guides show.
+if(TARGET trivet_ring)
+  trivet_test(NAME ring_guide_test SOURCES ring_guide_test.cc
+              DEPS trivet::ring absl::strings)
+endif()
+if(TARGET trivet_sqlite)
+  trivet_test(NAME lock_guide_test SOURCES lock_guide_test.cc
+              DEPS trivet::backends trivet::thread SQLite3::SQLite3)
+endif()
+if(TARGET trivet_txn)
+  trivet_test(NAME txn_guide_test SOURCES txn_guide_test.cc
+              DEPS trivet::txn trivet::thread trivet::inprocess trivet::file)
+endif()
