@@ -7,6 +7,7 @@
 #   sh cmake/dev.sh test      run the quick tests
 #   sh cmake/dev.sh install [PREFIX]   install libraries and tool (/usr/local)
 #   sh cmake/dev.sh package   make a .deb and a .tar.gz in build/release
+#   sh cmake/dev.sh docs      build the API reference in build/docs
 #   sh cmake/dev.sh bench     compare ring lookups with the alternatives
 #       --quick               the same table from fewer rounds
 #       --full                all ring benchmarks, with charts
@@ -161,6 +162,13 @@ package() {
   (cd build/release && cpack)
 }
 
+docs() {
+  deps doxygen
+  rm -rf build/docs
+  doxygen cmake/docs/Doxyfile
+  say "the API reference is build/docs/index.html"
+}
+
 # measure PROGRAM ROUNDS SECONDS: writes build/bench/PROGRAM.json.
 measure() {
   say "measuring: $1"
@@ -205,6 +213,7 @@ case $command in
   test) test_ ;;
   install) install_ "$@" ;;
   package) package ;;
+  docs) docs ;;
   tidy) tidy "$@" ;;
   bench) bench "$@" ;;
   check) check "$@" ;;
