@@ -6,7 +6,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -26,14 +28,12 @@ constexpr size_t kSectors = size_t{1} << kSectorBits;
 
 // Returns an id that is not in the ring.
 std::string UnusedId(const HashRing& ring) {
-  const auto is_before = [](const RingNode& node, const std::string& id) {
-    return node.id < id;
-  };
+  // Compatible placements do not sort their nodes.
+  std::set<std::string_view> ids;
+  for (const RingNode& node : ring.nodes()) ids.insert(node.id);
   for (size_t i = 0;; ++i) {
     std::string id = std::to_string(i);
-    const auto at = std::lower_bound(ring.nodes().begin(), ring.nodes().end(),
-                                     id, is_before);
-    if (at == ring.nodes().end() || at->id != id) return id;
+    if (ids.count(id) == 0) return id;
   }
 }
 

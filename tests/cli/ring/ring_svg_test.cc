@@ -112,6 +112,13 @@ TEST(RingArcsTest, NamesThatLookLikeAnInventedOneDoNoHarm) {
   LengthsOf(cli::CircleOf(ring, ring));
 }
 
+TEST(RingArcsTest, UnsortedNodesAllGetTheirArcs) {
+  HashRingOptions options;
+  options.placement = Placement::kNginx;
+  const HashRing ring = *HashRing::Builder(options).Add("1").Add("0").Build();
+  EXPECT_EQ(LengthsOf(cli::CircleOf(ring, ring)).size(), 2U);
+}
+
 TEST(RingSvgTest, EveryNodeHasItsBarAndItsColour) {
   const std::string svg = Svg(Ring(3, 160), nullptr);
   EXPECT_THAT(svg, HasSubstr("<svg xmlns=\"http://www.w3.org/2000/svg\""));
