@@ -251,18 +251,21 @@ absl::Status Database::Named(const absl::Status& status) const {
 
 absl::StatusOr<SqlRow> Database::Run(std::string_view sql,
                                      std::initializer_list<SqlValue> values) {
+  const auto fail = [this](const absl::Status& cause) {
+    absl::Status status = Named(cause);
+    error_.Update(status);
+    return status;
+  };
   auto found = statements_.find(sql);
   if (found == statements_.end()) {
     absl::StatusOr<SqlStatement> statement =
         SqlStatement::Prepare(connection_, sql);
-    if (!statement.ok()) return Named(statement.status());
+    if (!statement.ok()) return fail(statement.status());
     found = statements_.emplace(sql, *std::move(statement)).first;
   }
   absl::StatusOr<SqlRow> row = found->second.Run(values);
   if (row.ok()) return row;
-  absl::Status status = Named(row.status());
-  if (error_.ok()) error_ = status;
-  return status;
+  return fail(row.status());
 }
 
 // In WAL mode, a commit with synchronous = NORMAL is visible to all processes

@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/adapters/sqlite/database.h"
 #include "src/adapters/sqlite/machine_clock.h"
 #include "tests/adapters/sqlite/sqlite_fixture.h"
 #include "tests/support/fork.h"
@@ -368,6 +369,15 @@ TEST_F(SqliteLockBackendTest, AForkedChildOpensNothingWhileItsParentDid) {
       InChild([&] { return absl::IsFailedPrecondition(opens(path_)); }));
   second.reset();
   EXPECT_TRUE(InChild([&] { return opens(path_).ok() && opens(other).ok(); }));
+}
+
+TEST_F(SqliteLockBackendTest, AFailedPrepareFailsItsTransaction) {
+  auto database = internal::Database::Open(path_, [](int) { return false; });
+  ASSERT_TRUE(database.ok()) << database.status();
+  ASSERT_TRUE((*database)->Begin(/*durable=*/false).ok());
+  const absl::Status failed = (*database)->Run("DELETE FROM missing").status();
+  EXPECT_FALSE(failed.ok());
+  EXPECT_EQ((*database)->error(), failed);
 }
 
 TEST(MachineClock, IsOneAndTheSameForAllProcessesOfAMachine) {
