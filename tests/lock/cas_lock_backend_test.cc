@@ -239,7 +239,7 @@ TEST_F(CasLockBackendTest, EndlessConflictsEnd) {
   };
   const Grant grant = Acquire(a_, "a");
   EXPECT_TRUE(absl::IsUnavailable(grant.status()));
-  EXPECT_THAT(std::string(grant.status().message()), HasSubstr("writing"));
+  EXPECT_THAT(std::string(grant.status().message()), HasSubstr("writes"));
 }
 
 TEST_F(CasLockBackendTest, AConflictAfterTheDeadlineIsTheLast) {
