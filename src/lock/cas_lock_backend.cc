@@ -21,7 +21,6 @@
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/call_gate.h"
-#include "src/internal/crc32c.h"
 #include "src/internal/mutex_lock.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/cas_register.h"
