@@ -15,12 +15,12 @@ inline namespace v0_1 {
 namespace testing {
 namespace {
 
-constexpr size_t kKept = 100;
+constexpr size_t kViolationsKept = 100;
 
 }  // namespace
 
 void Violations::Add(std::string_view property, std::string_view what) {
-  if (count_++ < kKept) {
+  if (count_++ < kViolationsKept) {
     list_.push_back(
         absl::StrCat(internal::Sv(property), ": ", internal::Sv(what)));
   }
