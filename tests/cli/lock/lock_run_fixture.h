@@ -31,7 +31,7 @@ namespace trivet {
 
 using Words = std::vector<std::string>;
 
-// From here on the system lets this process and its children end nobody.
+// Installs a seccomp filter: this process and its children can no longer kill.
 inline void ForbidToKill() {
   sock_filter rules[] = {
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
@@ -160,7 +160,7 @@ class LockRunTest : public ::testing::Test {
     return Run({"/bin/sh", "-c", script}, options, terminal);
   }
 
-  // Without SQLite's lock on writing, which nobody else could have then.
+  // Stops the process at a moment when it does not hold the SQLite write lock.
   void Stop(const Process& process) const {
     const int writing = KeepFromWriting();
     process.Send(SIGSTOP);
@@ -172,7 +172,7 @@ class LockRunTest : public ::testing::Test {
   // For longer than its lease of a second lives, while the command goes on.
   void StopForTooLong(const Process& process) {
     Stop(process);
-    EXPECT_EQ(RunShell("true")->Status(), 0);  // Somebody else had it.
+    EXPECT_EQ(RunShell("true")->Status(), 0);  // Takes over the lock.
     process.Send(SIGCONT);
   }
 
