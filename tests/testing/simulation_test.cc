@@ -375,5 +375,15 @@ TEST(Simulation, OnEventLooksAfterEveryEvent) {
   EXPECT_EQ(looks, pair.sim.events());
 }
 
+TEST(SimulationRestartTest, AHostWithoutBootRestarts) {
+  testing::Simulation sim(1, testing::FaultOptions());
+  testing::SimHost& host = sim.AddHost("service");
+  host.Crash();
+  host.Restart();
+  bool ran = false;
+  host.executor()->Post([&] { ran = true; });
+  EXPECT_TRUE(sim.RunUntil([&] { return ran; }, absl::Seconds(1)).ok());
+}
+
 }  // namespace
 }  // namespace trivet

@@ -88,6 +88,7 @@ void Node::Start() {
   started_at_point_ = crash_points_;
   world_->trace().Add(world_->now(), TraceKind::kStart, name_, {}, starts_, 0);
   processes_.push_back(std::make_unique<Process>(this));
+  if (!HasProgram()) return;
   Process* const process = processes_.back().get();
   process->Run([this, process] {
     std::shared_ptr<void> program = boot_(*host_);
