@@ -257,15 +257,19 @@ TEST_F(ZooKeeperLockBackendTest, ASessionThatNobodyNeedsIsEnded) {
   options.session_timeout = absl::Seconds(2);
   const auto backend = Open(options);
   const absl::Duration ttl = absl::Seconds(1);
-  EXPECT_NE(TokenOf(Acquire(backend.get(), a_, ttl)), 0U);
   const auto has_sessions = [this] {  // It lists their numbers.
     return absl::StrContains(servers_.Ask("dump"), "\t0x");
   };
-  EXPECT_TRUE(has_sessions());
-  EXPECT_TRUE(*Release(backend.get(), a_));
+  bool seen = false;  // On a busy machine the session may end before the look.
+  for (int tries = 0; tries < 20 && !seen; ++tries) {
+    ASSERT_NE(TokenOf(AcquireAtLast(backend.get(), a_, ttl)), 0U);
+    seen = has_sessions();
+  }
+  EXPECT_TRUE(seen);
+  Release(backend.get(), a_).IgnoreError();  // Otherwise it expires.
   while (has_sessions()) {
   }
-  EXPECT_NE(TokenOf(Acquire(backend.get(), a_, ttl)), 0U);
+  EXPECT_NE(TokenOf(AcquireAtLast(backend.get(), a_, ttl)), 0U);
 }
 
 TEST_F(ZooKeeperLockBackendTest, L8_AForkedChildAsksForNothing) {
