@@ -101,6 +101,7 @@ class QuorumLockBackend::Impl
     size_t agreed = 0;
     size_t refused = 0;
     size_t failed = 0;
+    size_t failed_permanently = 0;
     absl::Duration shortest = absl::InfiniteDuration();
     absl::Status error;  // The first.
   };
@@ -281,6 +282,7 @@ void QuorumLockBackend::Impl::OnReply(const CallPtr& call, size_t member,
     const internal::MutexLock lock(&mu_);
     if (!reply.ok()) {
       if (call->failed++ == 0) call->error = reply.status();
+      if (internal::IsPermanent(reply.status())) ++call->failed_permanently;
     } else if (const Grant& grant = *reply; !grant.has_value()) {
       ++call->refused;
     } else {
@@ -317,6 +319,10 @@ std::optional<Reply> QuorumLockBackend::Impl::Tally(const Call& call,
     return Reply(LeaseGrant{{}, call.shortest});
   }
   if (call.refused > refusals_max) return Reply(std::nullopt);
+  if (call.failed_permanently > refusals_max) {
+    return internal::Permanent(
+        UnknownOutcome(call, "no majority can agree any more"));
+  }
   if (call.refused + call.failed > refusals_max) {
     return UnknownOutcome(call, "no majority can agree any more");
   }

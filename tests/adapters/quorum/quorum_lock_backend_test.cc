@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/lock/backend_checks.h"
 #include "tests/adapters/quorum/quorum_fixture.h"
 #include "tests/adapters/quorum/scripted_member.h"
 #include "trivet/host/executor.h"
@@ -420,6 +421,16 @@ TEST_F(QuorumLockBackendTest, WhatIsOutOfBoundsIsNamedAndAskedOfNobody) {
   Make(3);
   EXPECT_THAT(ask({"1", "a", ""}, absl::ZeroDuration()), HasSubstr("positive"));
   EXPECT_EQ(Count(Op::kAcquire), 0);
+}
+
+TEST_F(QuorumFixture, AMajorityOfPermanentErrorsEndsAWait) {
+  const ToldPtr minority = Acquire();
+  AnswerAll({Failed(), absl::UnavailableError("down")});
+  EXPECT_TRUE(minority->IsUnknown());
+  EXPECT_FALSE(internal::IsPermanent(minority->reply.status()));
+  const ToldPtr majority = Acquire("b");
+  AnswerAll({Failed(), Failed()});
+  EXPECT_TRUE(internal::IsPermanent(majority->reply.status()));
 }
 
 }  // namespace
