@@ -13,6 +13,7 @@ trivet_library(
           lease_table.cc
           lock_backend.cc
           lock_client.cc
+          observation.cc
   PUBLIC_DEPS trivet::host absl::any_invocable
               absl::status absl::statusor absl::time
   PRIVATE_DEPS absl::cord absl::flat_hash_map absl::strings absl::synchronization)

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -14,6 +13,7 @@
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
 #include "src/internal/wait.h"
+#include "src/lock/backend_checks.h"
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_client_impl.h"
 #include "trivet/host/executor.h"
@@ -69,8 +69,7 @@ std::shared_ptr<LockClient::Impl> Lease::Session::OpenClient() const {
 
 absl::Status Lease::Session::WithLockName(const absl::Status& status) const {
   if (status.ok()) return status;
-  return absl::Status(status.code(), "lock " + internal::Quoted(key.lock) +
-                                         ": " + std::string(status.message()));
+  return internal::WithContext("lock " + internal::Quoted(key.lock), status);
 }
 
 FencingToken Lease::Session::token() const {

@@ -6,8 +6,12 @@
 #include <memory>
 #include <utility>
 #include <variant>
+#include <vector>
 
+#include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "src/internal/invariant.h"
+#include "src/lock/observation.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lease_machine.h"
 
@@ -20,12 +24,17 @@ namespace {
 // next tick follows at once.
 constexpr int kSessionsPerTick = 128;
 
+bool IsWait(LeaseState state) {
+  return state == LeaseState::kAcquiring || state == LeaseState::kWaiting;
+}
+
 }  // namespace
 
 void LeaseTable::Effects::Clear() {
   changes.clear();
   requests.clear();
   removed.clear();
+  observations.clear();
 }
 
 void LeaseTable::Step(MonotonicTime now, Event&& event, Effects* effects) {
@@ -38,10 +47,15 @@ void LeaseTable::Step(MonotonicTime now, Event&& event, Effects* effects) {
     TRIVET_INVARIANT(is_new, "REQUIRES: a new session");
     entry->index = wakeups_.size();
     wakeups_.push_back(entry);
+    entry->since = now;
+    Observe({entry->session, Observation::Kind::kWait}, effects);
     StepEntry(now, entry, opened->started, effects);
   } else if (auto* const routed = std::get_if<SessionEvent>(&event)) {
     const auto found = entries_.find(routed->session);
     if (found == entries_.end()) return;
+    if (found->second->machine.state() == LeaseState::kHeld) {
+      ObserveRenewal(now, *routed, effects);
+    }
     StepEntry(now, found->second.get(), std::move(routed->event), effects);
   } else {
     for (int i = 0; i < kSessionsPerTick && NextWakeup() <= now; ++i) {
@@ -63,8 +77,9 @@ void LeaseTable::StepEntry(MonotonicTime now, Entry* entry,
   scratch_.Clear();
   machine.Step(now, std::move(event), &scratch_);
   for (const LeaseMachine::Request& request : scratch_.requests) {
-    effects->requests.push_back({entry->session, request});
+    effects->requests.push_back({entry->session, request, now});
   }
+  ObserveChange(now, entry, state_before, effects);
   if (machine.state() != state_before ||
       machine.valid_until() != valid_before) {
     effects->changes.push_back({entry->session, machine.state(),
@@ -77,6 +92,56 @@ void LeaseTable::StepEntry(MonotonicTime now, Entry* entry,
   }
   entry->wakeup = machine.NextWakeup();
   Sift(entry);
+}
+
+// --- Observations ------------------------------------------------------------
+
+void LeaseTable::Observe(Observation observation, Effects* effects) {
+  observation.AddTo(&counters_);
+  effects->observations.push_back(std::move(observation));
+}
+
+void LeaseTable::ObserveRenewal(MonotonicTime now, const SessionEvent& event,
+                                Effects* effects) {
+  const auto* const renewed = std::get_if<LeaseMachine::Renewed>(&event.event);
+  if (renewed == nullptr) return;
+  absl::Status result = renewed->reply.status();
+  if (result.ok() && !renewed->reply->has_value()) {
+    result = absl::FailedPreconditionError("the store has ended the lease");
+  }
+  Observe({event.session, Observation::Kind::kRenewal, now - event.sent_at,
+           std::move(result)},
+          effects);
+}
+
+void LeaseTable::ObserveChange(MonotonicTime now, Entry* entry,
+                               LeaseState before, Effects* effects) {
+  using Kind = Observation::Kind;
+  const LeaseState after = entry->machine.state();
+  const bool wait_ended = IsWait(before) && !IsWait(after);
+  const bool lease_ended = before == LeaseState::kHeld && after != before;
+  if (!wait_ended && !lease_ended) return;
+  Kind kind = wait_ended ? Kind::kGiveUp : Kind::kRelease;
+  if (after == LeaseState::kHeld) kind = Kind::kGrant;
+  if (after == LeaseState::kLost) kind = Kind::kLoss;
+  Observe({entry->session, kind, now - std::exchange(entry->since, now),
+           scratch_.why, entry->machine.fencing_token()},
+          effects);
+}
+
+std::vector<Observation> LeaseTable::FinalObservations(
+    MonotonicTime now) const {
+  std::vector<Observation> all;
+  for (const Entry* const entry : wakeups_) {
+    const absl::Duration duration = now - entry->since;
+    if (entry->machine.state() == LeaseState::kHeld) {
+      all.push_back({entry->session, Observation::Kind::kRelease, duration});
+    } else if (IsWait(entry->machine.state())) {
+      all.push_back({entry->session, Observation::Kind::kGiveUp, duration,
+                     absl::CancelledError("the LockClient was destroyed")});
+    }
+  }
+  return all;
 }
 
 // --- The heap ----------------------------------------------------------------

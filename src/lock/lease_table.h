@@ -22,11 +22,13 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
+#include "src/lock/observation.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lease_machine.h"
 #include "trivet/lock/lease_options.h"
+#include "trivet/lock/lock_observer.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -45,6 +47,7 @@ class TRIVET_EXPORT LeaseTable {
   struct SessionEvent {
     SessionId session;
     LeaseMachine::Event event;
+    MonotonicTime sent_at = {};  // For a reply: Request::sent_at.
   };
   struct Ticked {};
   using Event = std::variant<Opened, SessionEvent, Ticked>;
@@ -53,6 +56,7 @@ class TRIVET_EXPORT LeaseTable {
   struct Request {
     SessionId session;
     LeaseMachine::Request request;
+    MonotonicTime sent_at;
   };
   // A session's new state, after a step that changed its state or validity.
   struct Change {
@@ -66,6 +70,7 @@ class TRIVET_EXPORT LeaseTable {
     std::vector<Change> changes;
     std::vector<Request> requests;
     std::vector<SessionId> removed;
+    std::vector<Observation> observations;
 
     void Clear();
   };
@@ -77,6 +82,10 @@ class TRIVET_EXPORT LeaseTable {
   MonotonicTime NextWakeup() const;
 
   size_t size() const { return entries_.size(); }
+  const LockCounters& counters() const { return counters_; }
+
+  // How each open wait and lease ends if the client is destroyed at `now`.
+  std::vector<Observation> FinalObservations(MonotonicTime now) const;
 
  private:
   struct Entry {
@@ -86,12 +95,18 @@ class TRIVET_EXPORT LeaseTable {
     SessionId session;
     LeaseMachine machine;
     MonotonicTime wakeup = MonotonicTime::InfiniteFuture();
-    size_t index = 0;  // In wakeups_.
+    MonotonicTime since;  // When the wait or the lease began.
+    size_t index = 0;     // In wakeups_.
   };
 
   void StepEntry(MonotonicTime now, Entry* entry, LeaseMachine::Event&& event,
                  Effects* effects);
   void Remove(Entry* entry);
+  void Observe(Observation observation, Effects* effects);
+  void ObserveRenewal(MonotonicTime now, const SessionEvent& event,
+                      Effects* effects);
+  void ObserveChange(MonotonicTime now, Entry* entry, LeaseState before,
+                     Effects* effects);
 
   // wakeups_ is a binary min-heap of all entries. Each entry stores its index,
   // so a changed wake-up moves the entry and leaves no stale one behind.
@@ -100,6 +115,7 @@ class TRIVET_EXPORT LeaseTable {
   void Sift(Entry* entry);
 
   LeaseOptions options_;
+  LockCounters counters_;
   absl::flat_hash_map<SessionId, std::unique_ptr<Entry>> entries_;
   std::vector<Entry*> wakeups_;
   LeaseMachine::Effects scratch_;

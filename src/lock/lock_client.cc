@@ -24,12 +24,14 @@
 #include "src/internal/wait.h"
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_client_impl.h"
+#include "src/lock/observation.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lease_machine.h"
 #include "trivet/lock/lease_options.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_observer.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -66,10 +68,11 @@ class LockClient::Impl::Reply {
   using Result = decltype(ReplyEvent::reply);
 
   Reply(std::weak_ptr<Impl> impl, std::shared_ptr<Lease::Session> session,
-        uint64_t request)
+        const LeaseTable::Request& request)
       : impl_(std::move(impl)),
         session_(std::move(session)),
-        request_(request) {}
+        request_(request.request.id),
+        sent_at_(request.sent_at) {}
   Reply(Reply&&) noexcept = default;
   Reply& operator=(Reply&&) = delete;
   // NOLINTNEXTLINE(bugprone-exception-escape): bad_alloc ends the process.
@@ -85,12 +88,13 @@ class LockClient::Impl::Reply {
     const auto impl = impl_.lock();
     if (impl == nullptr) return;
     impl->Enqueue(LeaseTable::SessionEvent{
-        session->id, ReplyEvent{request_, std::move(result)}});
+        session->id, ReplyEvent{request_, std::move(result)}, sent_at_});
   }
 
   std::weak_ptr<Impl> impl_;
   std::shared_ptr<Lease::Session> session_;
   const uint64_t request_;
+  const MonotonicTime sent_at_;
 };
 
 // The jitter seed is deterministic so that simulations are reproducible.
@@ -98,6 +102,7 @@ LockClient::Impl::Impl(Executor* executor, LockBackend* backend,
                        std::string owner, const LockClientOptions& options)
     : Pump(executor, LeaseTable(options.lease)),
       backend_(backend),
+      observer_(options.observer),
       owner_(std::move(owner)),
       ttl_(options.lease.ttl),
       request_timeout_(options.lease.request_timeout),
@@ -141,6 +146,13 @@ void LockClient::Impl::Refuse(absl::Status status, LockDone done) {
 }
 
 void LockClient::Impl::Perform(LeaseTable::Effects& effects) {
+  if (observer_ != nullptr) {
+    for (const internal::Observation& seen : effects.observations) {
+      CallBack([observer = observer_, seen, session = Find(seen.session)] {
+        seen.ReportTo(observer, session->key.lock);
+      });
+    }
+  }
   for (const LeaseTable::Change& change : effects.changes) {
     for (auto& callback : Find(change.session)->Apply(change)) {
       CallBack(std::move(callback));
@@ -163,20 +175,20 @@ void LockClient::Impl::Send(const LeaseTable::Request& request) {
   const auto self = std::static_pointer_cast<Impl>(shared_from_this());
   auto session = Find(request.session);
   const LeaseKey& key = session->key;
-  const auto [id, method, deadline] = request.request;
-  switch (method) {
+  const MonotonicTime deadline = request.request.deadline;
+  switch (request.request.method) {
     case LeaseMachine::Method::kAcquire:
       return backend_->Acquire(
           key, ttl_, deadline,
-          Reply<LeaseMachine::Acquired>(self, std::move(session), id));
+          Reply<LeaseMachine::Acquired>(self, std::move(session), request));
     case LeaseMachine::Method::kRenew:
       return backend_->Renew(
           key, ttl_, deadline,
-          Reply<LeaseMachine::Renewed>(self, std::move(session), id));
+          Reply<LeaseMachine::Renewed>(self, std::move(session), request));
     case LeaseMachine::Method::kRelease:
       return backend_->Release(
           key, deadline,
-          Reply<LeaseMachine::Released>(self, std::move(session), id));
+          Reply<LeaseMachine::Released>(self, std::move(session), request));
     case LeaseMachine::Method::kAwaitRelease:
       if (!traits_.notifies) return;  // L6: the retry timer polls.
       return backend_->AwaitRelease(
@@ -209,6 +221,15 @@ std::vector<std::shared_ptr<Lease::Session>> LockClient::Impl::AllSessions() {
 // closed pump, which may have dropped the release of a destroyed or lost Lease.
 void LockClient::Impl::Shutdown() {
   Close();
+  if (observer_ != nullptr) {
+    const auto last =
+        Inspect([now = executor()->Now()](const LeaseTable& table) {
+          return table.FinalObservations(now);
+        });
+    for (const internal::Observation& seen : last) {
+      seen.ReportTo(observer_, Find(seen.session)->key.lock);
+    }
+  }
   for (const auto& session : AllSessions()) {
     session->Orphan();
     backend_->Release(session->key, executor()->Now() + request_timeout_,
@@ -252,6 +273,12 @@ LockClient::~LockClient() {
   } else {
     impl_->Shutdown();
   }
+}
+
+LockCounters LockClient::Counters() const {
+  if (impl_->IsForked()) return {};
+  return impl_->Inspect(
+      [](const LeaseTable& table) { return table.counters(); });
 }
 
 void LockClient::Waiting::Cancel() {

@@ -32,6 +32,7 @@
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/lock/lock_observer.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -112,6 +113,7 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   absl::Status CheckName(std::string_view lock) const;
   using Pump::CallBack;
   using Pump::executor;
+  using Pump::Inspect;
   using Pump::IsOpen;
 
  private:
@@ -124,6 +126,7 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   std::vector<std::shared_ptr<Lease::Session>> AllSessions();
 
   LockBackend* const backend_;
+  LockObserver* const observer_;  // May be null.
   const std::string owner_;
   const absl::Duration ttl_;
   const absl::Duration request_timeout_;

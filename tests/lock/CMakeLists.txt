@@ -6,7 +6,8 @@ trivet_test(
           lease_script_test.cc lease_set_test.cc lease_table_test.cc
           lock_backend_test.cc lock_client_every_fault_test.cc
           lock_client_lifetime_test.cc lock_client_release_test.cc
-          lock_client_test.cc lock_client_thread_test.cc support/lease_script.cc
+          lock_client_test.cc lock_client_thread_test.cc lock_observer_test.cc
+          support/lease_script.cc
   DEPS trivet::lock trivet::memory trivet::thread absl::flat_hash_set
        absl::strings
   LABELS script

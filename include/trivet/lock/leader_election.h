@@ -26,6 +26,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -81,6 +82,13 @@ class TRIVET_EXPORT LeaderElection {
   // call.
   void ResignAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status Resign();  // REQUIRES: executor->MayBlock().
+
+  // Returns a future or an awaitable; see trivet/host/completion.h.
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto ResignAsync(const Token& token) {
+    return token.template Start<absl::Status>(
+        [this](auto done) { this->ResignAsync(std::move(done)); });
+  }
 
   // CheckLeading returns OK if this candidate is certainly the leader now, and
   // otherwise kFailedPrecondition with the reason. term() returns the leader's

@@ -66,6 +66,13 @@ class TRIVET_EXPORT LeaseSet {
   void ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status Release();  // REQUIRES: executor->MayBlock().
 
+  // Returns a future or an awaitable; see trivet/host/completion.h.
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto ReleaseAsync(const Token& token) {
+    return token.template Start<absl::Status>(
+        [this](auto done) { this->ReleaseAsync(std::move(done)); });
+  }
+
  private:
   friend class LockAllCall;
   explicit LeaseSet(std::vector<Lease> leases) : leases_(std::move(leases)) {}
@@ -101,6 +108,16 @@ TRIVET_EXPORT LockAllWaiting LockAllAsync(LockClient* client,
 TRIVET_EXPORT absl::StatusOr<LeaseSet> LockAll(LockClient* client,
                                                std::vector<std::string> locks,
                                                absl::Duration timeout);
+
+// Returns a future or an awaitable; see trivet/host/completion.h.
+template <typename Token, typename = typename Token::IsCompletionToken>
+auto LockAllAsync(LockClient* client, std::vector<std::string> locks,
+                  absl::Duration timeout, const Token& token) {
+  return token.template Start<absl::StatusOr<LeaseSet>>(
+      [client, names = std::move(locks), timeout](LockAllDone done) {
+        return LockAllAsync(client, names, timeout, std::move(done));
+      });
+}
 
 }  // namespace v0_1
 }  // namespace trivet

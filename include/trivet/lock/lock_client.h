@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LockClient: distributed locks for application code.
+// LockClient: distributed locks on your own executor and backend. For a client
+// that owns both, see Locks in trivet/adapters/backends/locks.h.
 //
 //   auto locks = LockClient::Create(&executor, &backend, "worker-7", {});
 //   absl::StatusOr<Lease> lease =
@@ -50,6 +51,7 @@
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lease_options.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_observer.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -88,6 +90,13 @@ class TRIVET_EXPORT Lease {
   void ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status Release();  // REQUIRES: executor->MayBlock().
 
+  // Returns a future or an awaitable; see trivet/host/completion.h.
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto ReleaseAsync(const Token& token) {
+    return token.template Start<absl::Status>(
+        [this](auto done) { this->ReleaseAsync(std::move(done)); });
+  }
+
  private:
   friend class LockClient;
   class Session;
@@ -100,6 +109,9 @@ struct LockClientOptions {
 
   // The weakest acceptable fence. Use kMonotonic if the tokens protect data.
   FenceStrength require_fence = FenceStrength::kNone;
+
+  // Optional. Not owned; must outlive the client.
+  LockObserver* observer = nullptr;
 };
 
 class TRIVET_EXPORT LockClient {
@@ -147,6 +159,26 @@ class TRIVET_EXPORT LockClient {
   // Other errors are those of LockAsync.
   void TryLockAsync(std::string_view lock, TryLockDone done);
   absl::StatusOr<std::optional<Lease>> TryLock(std::string_view lock);
+
+  // These return a future or an awaitable; see trivet/host/completion.h.
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto LockAsync(std::string_view lock, absl::Duration timeout,
+                 const Token& token) {
+    return token.template Start<absl::StatusOr<Lease>>(
+        [this, name = std::string(lock), timeout](LockDone done) {
+          return LockAsync(name, timeout, std::move(done));
+        });
+  }
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto TryLockAsync(std::string_view lock, const Token& token) {
+    return token.template Start<absl::StatusOr<std::optional<Lease>>>(
+        [this, name = std::string(lock)](TryLockDone done) {
+          TryLockAsync(name, std::move(done));
+        });
+  }
+
+  // Does no I/O. In a forked child, all counters are 0.
+  LockCounters Counters() const;
 
  private:
   friend class Lease;  // Lease::Session uses Impl.

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Completion tokens. Pass one to an ...Async function in place of its callback:
+//
+//   std::future<absl::StatusOr<Lease>> pending =
+//       locks->LockAsync("invoices", absl::Seconds(30), kFuture);
+//
+//   kFuture                     returns a std::future
+//   Await(executor)             returns an awaitable, in C++20
+//   Cancellable(either, stop)   also obeys a std::stop_token, in C++20
+//
+// Thread safety: tokens are immutable values.
+
+#ifndef TRIVET_HOST_COMPLETION_H_
+#define TRIVET_HOST_COMPLETION_H_
+
+#include <future>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+
+#ifdef __cpp_impl_coroutine
+#include <coroutine>
+#endif
+#if __cplusplus >= 202002L && __has_include(<stop_token>)
+#include <stop_token>
+#endif
+
+namespace trivet {
+inline namespace v0_1 {
+
+struct FutureToken {
+  using IsCompletionToken = void;
+
+  template <typename Result, typename Call>
+  std::future<Result> Start(Call call) const {
+    std::promise<Result> promise;
+    std::future<Result> future = promise.get_future();
+    call([promise = std::move(promise)](Result result) mutable {
+      promise.set_value(std::move(result));
+    });
+    return future;
+  }
+};
+
+// Starts the operation at once. Waiting for the future on one of the executor's
+// threads can deadlock.
+inline constexpr FutureToken kFuture;
+
+#ifdef __cpp_impl_coroutine
+// Starts the operation at co_await, in any type of coroutine. The coroutine
+// resumes as a separate task of `executor`, so it delays no callback. The
+// coroutine and the executor must exist until then.
+class Await {
+ public:
+  using IsCompletionToken = void;
+
+  explicit Await(Executor* executor) : executor_(executor) {}
+
+  template <typename Result, typename Call>
+  [[nodiscard]] auto Start(Call call) const {
+    return Awaitable<Result, Call>{executor_, std::move(call), std::nullopt};
+  }
+
+ private:
+  template <typename Result, typename Call>
+  struct Awaitable {
+    bool await_ready() const noexcept { return false; }
+    void await_suspend(std::coroutine_handle<> coroutine) {
+      // The coroutine may resume and destroy *this before the call returns.
+      Call start = std::move(call);
+      start([this, coroutine](Result value) {
+        result = std::move(value);
+        executor->Post([coroutine] { coroutine.resume(); });
+      });
+    }
+    // NOLINTNEXTLINE(bugprone-unchecked-optional-access): set before resuming.
+    Result await_resume() { return *std::move(result); }
+
+    Executor* executor;
+    Call call;
+    std::optional<Result> result;
+  };
+
+  Executor* executor_;
+};
+#endif
+
+#ifdef __cpp_lib_jthread
+// For LockAsync and LockAllAsync: a stop request ends the wait with kCancelled.
+// It does not release a lock that was already granted.
+template <typename Token>
+class Cancellable {
+ public:
+  using IsCompletionToken = void;
+
+  Cancellable(Token token, std::stop_token stop)
+      : token_(token), stop_(std::move(stop)) {}
+
+  template <typename Result, typename Call>
+  auto Start(Call call) const {
+    using Listener = std::optional<std::stop_callback<Executor::Task>>;
+    return token_.template Start<Result>([call = std::move(call),
+                                          stop = stop_](auto done) {
+      const auto listener = std::make_shared<Listener>();  // Lives with `done`.
+      auto waiting =
+          call([listener, done = std::move(done)](Result result) mutable {
+            done(std::move(result));
+          });
+      listener->emplace(stop, [waiting]() mutable { waiting.Cancel(); });
+    });
+  }
+
+ private:
+  Token token_;
+  std::stop_token stop_;
+};
+#endif
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_HOST_COMPLETION_H_

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// LockObserver and LockCounters: what a LockClient does, for logs and metrics.
+//
+//   struct LossLog : LockObserver {
+//     void OnLoss(std::string_view, const absl::Status& why,
+//                 absl::Duration) override {
+//       std::puts(why.ToString().c_str());
+//     }
+//   } losses;
+//   LockClientOptions options;
+//   options.observer = &losses;
+//
+// Each acquisition takes one of these paths to its end, also if the client is
+// destroyed:
+//
+//   OnWait --+--> OnGiveUp
+//            +--> OnGrant --> OnRenewal ... --+--> OnRelease
+//                                             +--> OnLoss
+
+#ifndef TRIVET_LOCK_LOCK_OBSERVER_H_
+#define TRIVET_LOCK_LOCK_OBSERVER_H_
+
+#include <cstdint>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/lock/fencing_token.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+// Totals since the client was created. See LockClient::Counters.
+struct LockCounters {
+  uint64_t waits = 0;  // Acquisitions begun, contended or not.
+  uint64_t grants = 0;
+  uint64_t give_ups = 0;  // Waits that timed out, failed or were cancelled.
+  uint64_t releases = 0;
+  uint64_t losses = 0;
+  uint64_t renewals = 0;  // Replies to renewals, failed ones included.
+  uint64_t failed_renewals = 0;
+  absl::Duration wait_time;     // Summed over grants and give_ups.
+  absl::Duration renewal_time;  // Summed over renewals.
+
+  uint64_t waiting() const { return waits - grants - give_ups; }
+  uint64_t held() const { return grants - releases - losses; }
+};
+
+// Override the methods that you need. They run like the client's other
+// callbacks: on the executor or in the client's destructor, one at a time. They
+// must not block. An observer of several clients must be thread-safe.
+class TRIVET_EXPORT LockObserver {
+ public:
+  virtual ~LockObserver() = default;
+
+  virtual void OnWait(std::string_view /*lock*/) {}
+  virtual void OnGrant(std::string_view /*lock*/, FencingToken /*token*/,
+                       absl::Duration /*waited*/) {}
+  virtual void OnGiveUp(std::string_view /*lock*/, const absl::Status& /*why*/,
+                        absl::Duration /*waited*/) {}
+
+  // `result` is OK, the backend's error, or kFailedPrecondition if the store
+  // had ended the lease.
+  virtual void OnRenewal(std::string_view /*lock*/,
+                         const absl::Status& /*result*/,
+                         absl::Duration /*latency*/) {}
+
+  virtual void OnRelease(std::string_view /*lock*/, absl::Duration /*held*/) {}
+  virtual void OnLoss(std::string_view /*lock*/, const absl::Status& /*why*/,
+                      absl::Duration /*held*/) {}
+};
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_LOCK_LOCK_OBSERVER_H_

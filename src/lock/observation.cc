@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/lock/observation.h"
+
+#include <string_view>
+
+#include "trivet/lock/lock_observer.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+void Observation::AddTo(LockCounters* counters) const {
+  switch (kind) {
+    case Kind::kWait:
+      ++counters->waits;
+      break;
+    case Kind::kGrant:
+    case Kind::kGiveUp:
+      ++(kind == Kind::kGrant ? counters->grants : counters->give_ups);
+      counters->wait_time += duration;
+      break;
+    case Kind::kRenewal:
+      ++counters->renewals;
+      if (!status.ok()) ++counters->failed_renewals;
+      counters->renewal_time += duration;
+      break;
+    case Kind::kRelease:
+      ++counters->releases;
+      break;
+    case Kind::kLoss:
+      ++counters->losses;
+      break;
+  }
+}
+
+void Observation::ReportTo(LockObserver* observer,
+                           std::string_view lock) const {
+  switch (kind) {
+    case Kind::kWait:
+      return observer->OnWait(lock);
+    case Kind::kGrant:
+      return observer->OnGrant(lock, token, duration);
+    case Kind::kGiveUp:
+      return observer->OnGiveUp(lock, status, duration);
+    case Kind::kRenewal:
+      return observer->OnRenewal(lock, status, duration);
+    case Kind::kRelease:
+      return observer->OnRelease(lock, duration);
+    case Kind::kLoss:
+      return observer->OnLoss(lock, status, duration);
+  }
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Observation: one event in the life of a lease, for counters and observers.
+
+#ifndef TRIVET_SRC_LOCK_OBSERVATION_H_
+#define TRIVET_SRC_LOCK_OBSERVATION_H_
+
+#include <cstdint>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_observer.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+struct Observation {
+  enum class Kind { kWait, kGrant, kGiveUp, kRenewal, kRelease, kLoss };
+
+  void AddTo(LockCounters* counters) const;
+  void ReportTo(LockObserver* observer, std::string_view lock) const;
+
+  uint64_t session;
+  Kind kind;
+  absl::Duration duration = {};  // Of the wait, the renewal or the lease.
+  absl::Status status = {};
+  FencingToken token = {};
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_LOCK_OBSERVATION_H_
