@@ -29,6 +29,9 @@ endif()
 if(NOT TRIVET_WITH_POSTGRES STREQUAL "OFF")
   find_package(PostgreSQL 14 QUIET)  # The version of libpq.
 endif()
+if(NOT TRIVET_WITH_PROMETHEUS STREQUAL "OFF")
+  find_package(prometheus-cpp CONFIG QUIET)
+endif()
 
 if(TRIVET_BUILD_TESTS)
   find_package(GTest CONFIG QUIET)

@@ -95,9 +95,9 @@ run_tests() {
     "build/$name/Testing/Temporary/LastTest.log"
 }
 
-# network_stores ON|OFF: prints the CMake options of the stores with a server.
+# network_stores ON|OFF: prints the CMake options of the adapters for servers.
 network_stores() {
-  printf -- "-DTRIVET_WITH_%s=$1 " REDIS ZOOKEEPER ETCD POSTGRES
+  printf -- "-DTRIVET_WITH_%s=$1 " REDIS ZOOKEEPER ETCD POSTGRES PROMETHEUS
 }
 
 # build_test ON|OFF: builds build/test with or without network stores and

@@ -12,7 +12,8 @@ bench_packages="$core_packages libbenchmark-dev nlohmann-json3-dev pkg-config
                 libmemcached-dev"
 ci_packages="$test_packages $release_packages $bench_packages file dpkg-dev
              clang clang-format clang-tidy-22 libclang-rt-dev llvm libgrpc++-dev
-             libprotobuf-dev protobuf-compiler protobuf-compiler-grpc"
+             libprotobuf-dev protobuf-compiler protobuf-compiler-grpc
+             prometheus-cpp-dev"
 check_packages="$ci_packages ccache clang-tidy-19 spin python3-minimal
                 g++-aarch64-linux-gnu g++-s390x-linux-gnu qemu-user-static"
 # The servers' libraries, and other clients of the same stores. The package
@@ -36,7 +37,7 @@ dev.sh: $1. Please install by hand:
     Google Benchmark; optionally libmemcached and pkg-config; gnuplot for --full
   for 'tidy' and 'check' as well:
     clang with its sanitizer run-time, llvm, clang-tidy 19 and 22, spin,
-    Python 3, hiredis, libpq, gRPC and protobuf
+    Python 3, hiredis, libpq, OpenSSL, gRPC, protobuf and prometheus-cpp
 On Debian, as root:
   apt-get install --no-install-recommends $2
 Then run: TRIVET_DEPS=present sh cmake/dev.sh ...

@@ -109,14 +109,12 @@ std::unique_ptr<trivet::LockClient> MakeClient(trivet::Executor* executor,
 }
 
 absl::Status FinishTheJob(trivet::LockClient& locks, Record& record) {
-  // [readme]
   // Waits for whoever has it, and renews it until `lease` is destroyed.
   const absl::StatusOr<trivet::Lease> lease =
       locks.Lock("job", absl::Seconds(30));
   if (!lease.ok()) return lease.status();
   // The record refuses a token lower than the highest that it has seen.
   return record.Write(lease->fencing_token(), record.text() + ", second half");
-  // [/readme]
 }
 
 const char* Outcome(const absl::Status& written) {

@@ -59,6 +59,7 @@ trivet_client_adapter(zookeeper "" "")  # Needs no client library.
 trivet_client_adapter(etcd "gRPC::grpc++;protobuf::protoc"
                       "libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc")
 trivet_client_adapter(postgres PostgreSQL::PostgreSQL libpq-dev)
+trivet_client_adapter(prometheus prometheus-cpp::core prometheus-cpp-dev)
 if(TARGET trivet_lock)
   add_subdirectory(backends)
 else()

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "trivet/adapters/prometheus/lock_metrics.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
@@ -68,6 +69,7 @@ void Try(const RingNode& node);
 // Lock.
 extern LockBackend &backend, &one, &two, &three;
 extern std::unique_ptr<LockClient> locks;
+extern prometheus::Registry& registry;
 extern Lease lease;
 extern FencingGate gate;
 extern FencingToken token;

@@ -63,8 +63,9 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
         "trivet/lock/fencing_token.h", "trivet/lock/lock_backend.h",
         "trivet/lock/lock_observer.h", "trivet/txn/resource.h",
         "trivet/txn/transaction.h",    "trivet/txn/txn_observer.h"};
-    if (room == "adapters/backends" && StartsWith(header, "trivet/adapters/")) {
-      return true;  // It opens them all.
+    if (room == "adapters/backends" &&
+        (StartsWith(target, "adapters/") || target == "lock")) {
+      return true;  // It opens them all, and a client over them.
     }
     // What the stores share.
     return target == "host" || target == "adapters/net" ||
@@ -166,10 +167,10 @@ Violations CheckMachines(const Source& source) {
 Violations CheckForbiddenWords(const Source& source) {
   if (!IsLibrary(source)) return {};
   std::vector<std::string> words = {
-      R"(\bthrow\b)",        R"(\b(u|nano)?sleep(_for|_until)?\s*\()",
-      R"(\bSleepFor\b)",     R"(\babsl::Now\b)",
-      R"(\bsystem_clock\b)", R"(\bCLOCK_REALTIME\b)",
-      R"(\bgettimeofday\b)", R"(\b(std::)?time\((nullptr|NULL|0|&\w+)\))"};
+      R"(\bthrow\b)",          R"(\b(u|nano)?sleep(_for|_until)?\s*\()",
+      R"(\babsl::SleepFor\b)", R"(\babsl::Now\b)",
+      R"(\bsystem_clock\b)",   R"(\bCLOCK_REALTIME\b)",
+      R"(\bgettimeofday\b)",   R"(\b(std::)?time\((nullptr|NULL|0|&\w+)\))"};
   if (!source.IsBelow("src/cli")) {
     words.push_back(R"(\bstd::(cout|cerr|clog)\b)");
   }
@@ -235,8 +236,8 @@ Violations CheckTestsDoNotSleep(const Source& source) {
   }
   if (!source.IsBelow("tests") && !source.IsBelow("examples")) return {};
   return FindWords(source, source.code,
-                   {R"(\b(u|nano)?sleep(_for|_until)?\s*\()", R"(\bSleepFor\b)",
-                    R"(\bsystem_clock\b)"},
+                   {R"(\b(u|nano)?sleep(_for|_until)?\s*\()",
+                    R"(\babsl::SleepFor\b)", R"(\bsystem_clock\b)"},
                    "tests live in virtual time; tests/support/real_time waits");
 }
 

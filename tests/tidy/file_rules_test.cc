@@ -85,7 +85,7 @@ const Planted kPlanted[] = {
     {"ForbiddenWordsAreAbsent", "src/lock/a.cc",
      "std::this_thread::sleep_for(d);\n", "'sleep_for("},
     {"ForbiddenWordsAreAbsent", "src/lock/a.cc", "absl::SleepFor(d);\n",
-     "'SleepFor'"},
+     "'absl::SleepFor'"},
     {"ForbiddenWordsAreAbsent", "src/lock/a.cc", "absl::Now();\n",
      "'absl::Now'"},
     {"ForbiddenWordsAreAbsent", "src/lock/a.cc", "time(nullptr);\n",

@@ -12,8 +12,9 @@ endforeach()
 list(TRANSFORM stores PREPEND trivet::)
 trivet_library(
   NAME backends
-  SOURCES backend_url.cc open_lock_backend.cc
+  SOURCES backend_url.cc holder.cc locked_worker.cc locks.cc
+          open_lock_backend.cc stop_state.cc
   HEADERS adapters/backends
-  PUBLIC_DEPS trivet::lock ${stores}
-  PRIVATE_DEPS absl::strings)
+  PUBLIC_DEPS trivet::lock trivet::thread ${stores}
+  PRIVATE_DEPS absl::cleanup absl::strings)
 target_compile_definitions(trivet_backends PRIVATE ${definitions})

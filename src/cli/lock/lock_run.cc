@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <csignal>
 #include <memory>
 #include <optional>
@@ -19,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/adapters/backends/holder.h"
 #include "src/cli/lock/child.h"
 #include "src/cli/lock/reporter.h"
 #include "src/cli/lock/store.h"
@@ -38,13 +38,6 @@ namespace cli {
 namespace {
 
 constexpr absl::Duration kBackendTimeoutMax = absl::Seconds(10);
-
-// Returns "host:pid", the owner name that `trivet lock status` shows.
-std::string Owner() {
-  std::array<char, 257> host = {};
-  if (gethostname(host.data(), host.size() - 1) != 0) return "trivet";
-  return absl::StrCat(host.data(), ":", getpid());
-}
 
 LockClientOptions OptionsOf(const LockRun& run) {
   LockClientOptions options;
@@ -66,12 +59,14 @@ class Supervisor {
         executor_(*executor),
         reporter_(*reporter) {}
 
-  int Run(const LockBackend& backend, LockClient* locks) {
+  int Run(LockBackend& backend, LockClient* locks) {
     absl::StatusOr<Lease> lease = Lock(locks);
     reporter_.PrintWarnings(backend);
     if (ended_by_ != 0) return 128 + ended_by_;  // ~LockClient cancels.
     if (lease.ok()) return RunWith(*std::move(lease));
-    const int status = ReportError(reporter_, lease.status());
+    const int status = ReportError(
+        reporter_,
+        internal::WithHolder(lease.status(), run_.lock, &backend, executor_));
     return absl::IsDeadlineExceeded(lease.status()) ? kLockTimedOut : status;
   }
 
@@ -241,8 +236,9 @@ int RunUnderLock(const LockRun& run) {
   const absl::StatusOr<std::unique_ptr<LockBackend>> backend =
       OpenStore(run.store, executor->get());
   if (!backend.ok()) return ReportError(reporter, backend.status());
-  const absl::StatusOr<std::unique_ptr<LockClient>> locks = LockClient::Create(
-      executor->get(), backend->get(), Owner(), OptionsOf(run));
+  const absl::StatusOr<std::unique_ptr<LockClient>> locks =
+      LockClient::Create(executor->get(), backend->get(),
+                         internal::DefaultOwner(), OptionsOf(run));
   if (!locks.ok()) return ReportError(reporter, locks.status());
   return Supervisor(run, *signals, executor->get(), &reporter)
       .Run(**backend, locks->get());

@@ -83,6 +83,7 @@ TEST_F(LockRunTest, SomebodyElseHasIt) {
     const auto second = RunShell("echo me too", options);
     EXPECT_EQ(second->Status(), 75);
     EXPECT_THAT(second->said(), HasSubstr("lock \"job\""));
+    EXPECT_THAT(second->said(), HasSubstr(std::to_string(first->pid())));
   }
   const auto waiting = RunShell("echo at last");
   first->Send(SIGTERM);

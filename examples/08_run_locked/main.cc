@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs a job in one process at a time. The lock is in ./locks.db; pass a URL
+// such as redis://HOST to share it between machines.
+//
+//   $ ./run_locked
+//   OK
+
+#include <filesystem>
+#include <fstream>
+#include <ios>
+#include <iostream>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "trivet/adapters/backends/locks.h"
+
+absl::Status WriteReport(const trivet::HeldLock& held) {
+  std::ofstream report("report.txt", std::ios::app);
+  for (int page = 1; page <= 3 && !held.StopRequested(); ++page) {
+    report << "page " << page << ", token " << held.fencing_token().value
+           << "\n";
+  }
+  return report.flush() ? absl::OkStatus()
+                        : absl::UnknownError("cannot write report.txt");
+}
+
+absl::Status Run(const std::string& url) {
+  // [readme]
+  const auto locks = trivet::Locks::Open(url);  // sqlite:///..., redis://...
+  if (!locks.ok()) return locks.status();
+  return (*locks)->RunLocked("report", absl::Seconds(30), WriteReport);
+  // [/readme]
+}
+
+int main(int argc, char** argv) {
+  const std::string file = std::filesystem::absolute("locks.db");
+  const absl::Status status = Run(argc > 1 ? argv[1] : "sqlite://" + file);
+  std::cout << status << "\n";
+  return status.ok() ? 0 : 1;
+}

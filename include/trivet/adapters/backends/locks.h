@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Locks: distributed locks from a URL. It owns its threads and its connection.
+//
+//   const auto locks = Locks::Open("redis://redis.internal");
+//   if (!locks.ok()) return locks.status();
+//   return (*locks)->RunLocked(
+//       "invoices", absl::Seconds(30), [&](const HeldLock& held) {
+//         return WriteInvoice(invoice, held.fencing_token());
+//       });
+//
+// Open one for the process and share it. open_lock_backend.h lists the URLs. In
+// a forked child the copy fails every request with kFailedPrecondition.
+//
+// Thread safety: all classes here are thread-safe. Blocking methods abort the
+// process on a thread of Locks::executor().
+
+#ifndef TRIVET_ADAPTERS_BACKENDS_LOCKS_H_
+#define TRIVET_ADAPTERS_BACKENDS_LOCKS_H_
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+namespace internal {
+class TRIVET_EXPORT StopState;
+}  // namespace internal
+
+// The lock, as the work under it sees it. Valid until the work returns.
+class TRIVET_EXPORT HeldLock {
+ public:
+  HeldLock(const HeldLock&) = delete;
+  HeldLock& operator=(const HeldLock&) = delete;
+
+  // As in Lease. Pass the token to every resource that you write to.
+  FencingToken fencing_token() const { return lease_.fencing_token(); }
+  absl::Status CheckHeld() const { return lease_.CheckHeld(); }
+
+  // Whether the work should return now: its lease is lost or about to expire,
+  // or its LockedWorker is being destroyed. Once true, it stays true.
+  bool StopRequested() const;
+
+  // Sleeps for `duration`. Returns false as soon as a stop is requested.
+  bool SleepFor(absl::Duration duration) const;
+
+  // Calls `callback` once when a stop is requested: on another thread, or
+  // inside this call if one already was. It must not block. It may run while
+  // the work is returning, so it must not refer to the work's local variables.
+  // It never runs after RunLocked has returned.
+  void OnStop(absl::AnyInvocable<void() &&> callback) const;
+
+ private:
+  friend class Locks;
+  HeldLock(const Lease& lease, internal::StopState& stop)
+      : lease_(lease), stop_(stop) {}
+
+  const Lease& lease_;
+  internal::StopState& stop_;
+};
+
+struct LocksOptions {
+  std::string owner;  // Shown to other clients. Empty: "HOST:PID".
+  LockClientOptions client;
+
+  // If renewals fail, work is asked to stop this long before its lease expires.
+  // Not negative. At most a third of the ttl is used.
+  absl::Duration stop_before = absl::Seconds(5);
+};
+
+class TRIVET_EXPORT Locks {
+ public:
+  using Work = absl::FunctionRef<absl::Status(const HeldLock&)>;
+
+  // Fails like OpenLockBackend and LockClient::Create. Does not wait for a
+  // server: the first request reports connection errors.
+  static absl::StatusOr<std::unique_ptr<Locks>> Open(std::string_view url,
+                                                     LocksOptions options = {});
+
+  // For settings that a URL cannot express, such as a password function.
+  static absl::StatusOr<std::unique_ptr<Locks>> Open(
+      std::unique_ptr<LockBackend> backend, LocksOptions options = {});
+
+  // Waits up to a second for the store to confirm outstanding releases.
+  // REQUIRES: no Lease, LockedWorker or suspended coroutine still uses this.
+  ~Locks();
+
+  Locks(const Locks&) = delete;
+  Locks& operator=(const Locks&) = delete;
+
+  // As in LockClient. After a time-out, Lock spends up to a second more on
+  // finding the holder, and names it in the error.
+  absl::StatusOr<Lease> Lock(std::string_view lock, absl::Duration timeout);
+  absl::StatusOr<std::optional<Lease>> TryLock(std::string_view lock);
+
+  // Waits up to `timeout` for `lock`, runs `work` on this thread, and releases
+  // the lock, also if `work` throws. Returns the error of Lock or of `work`. If
+  // `work` returns OK after it was asked to stop or after its lease ended,
+  // returns kAborted, because the work may be incomplete.
+  absl::Status RunLocked(std::string_view lock, absl::Duration timeout,
+                         Work work);
+
+  // The parts, owned by this object. The client has the asynchronous calls and
+  // the counters, and serves LockAll and LeaderElection.
+  LockClient* client() const;
+  LockBackend* backend() const;
+  Executor* executor() const;
+
+ private:
+  friend class LockedWorker;
+  struct Impl;
+  explicit Locks(std::shared_ptr<Impl> impl);
+  absl::Status RunWithLease(Lease lease, internal::StopState& stop, Work work);
+
+  std::shared_ptr<Impl> impl_;
+};
+
+// Runs `work` on its own thread whenever this process holds `lock`. Give each
+// process a worker for the same lock, and one of them works at a time.
+class TRIVET_EXPORT LockedWorker {
+ public:
+  // When `work` returns, the worker releases the lock, waits for `pause` and
+  // competes again. It does the same after any error. `work` must not throw.
+  // `locks` must outlive the worker.
+  LockedWorker(Locks* locks, std::string lock,
+               std::function<absl::Status(const HeldLock&)> work,
+               absl::Duration pause = absl::Seconds(1));
+
+  // Asks the work to stop, waits for it, and releases the lock.
+  // REQUIRES: not called by the work.
+  ~LockedWorker();
+
+  LockedWorker(const LockedWorker&) = delete;
+  LockedWorker& operator=(const LockedWorker&) = delete;
+
+  // For health checks: the error of the latest attempt, as from RunLocked. OK
+  // while the work runs, and after a wait that found another holder. An
+  // unreachable store shows within 15 seconds.
+  absl::Status status() const;
+
+ private:
+  class Impl;
+  std::shared_ptr<Impl> impl_;
+};
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_BACKENDS_LOCKS_H_

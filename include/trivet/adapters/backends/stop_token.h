@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// StopTokenOf: connects work under a lock to code that takes a std::stop_token.
+// Declares nothing before C++20.
+
+#ifndef TRIVET_ADAPTERS_BACKENDS_STOP_TOKEN_H_
+#define TRIVET_ADAPTERS_BACKENDS_STOP_TOKEN_H_
+
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/config.h"
+
+#if __cplusplus >= 202002L && __has_include(<stop_token>)
+#include <stop_token>
+#endif
+
+namespace trivet {
+inline namespace v0_1 {
+
+#ifdef __cpp_lib_jthread
+// Returns a token that is stopped when the work is asked to stop.
+inline std::stop_token StopTokenOf(const HeldLock& held) {
+  std::stop_source source;
+  held.OnStop([source]() mutable { source.request_stop(); });
+  return source.get_token();
+}
+#endif
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_BACKENDS_STOP_TOKEN_H_
