@@ -6,6 +6,7 @@ trivet_library(
           redis_connection.cc
           redis_fence.cc
           redis_info.cc
+          redis_keys.cc
           redis_lock_backend.cc
           redis_notifications.cc
           redis_reply.cc

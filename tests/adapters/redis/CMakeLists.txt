@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # What needs no server. The rest stands in servers/.
-trivet_test(NAME redis_nonsense_test SOURCES redis_nonsense_test.cc
+trivet_test(NAME redis_nonsense_test
+            SOURCES redis_keys_test.cc redis_nonsense_test.cc
             DEPS trivet::redis hiredis::hiredis)
 # With the adapter's own source: the linker, which puts the test's functions in
 # the place of hiredis's, reaches into no shared library.

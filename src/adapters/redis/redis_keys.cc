@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/redis/redis_keys.h"
+
+#include <array>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+// Returns the smallest number whose decimal digits hash to `slot`.
+int TagOf(int slot) {
+  static const auto tags = [] {
+    std::array<int, kRedisSlots> found;
+    found.fill(-1);
+    for (int number = 0, missing = kRedisSlots; missing > 0; ++number) {
+      int& tag = found[static_cast<size_t>(RedisSlotOf(absl::StrCat(number)))];
+      if (tag >= 0) continue;
+      tag = number;
+      --missing;
+    }
+    return found;
+  }();
+  return tags[static_cast<size_t>(slot)];
+}
+
+}  // namespace
+
+int RedisSlotOf(std::string_view key) {
+  const size_t open = key.find('{');
+  const size_t close = key.find('}', open);
+  if (close != key.npos && close > open + 1) {
+    key = key.substr(open + 1, close - open - 1);
+  }
+  int crc = 0;  // CRC-16/XMODEM.
+  for (const char byte : key) {
+    crc ^= static_cast<unsigned char>(byte) << 8;
+    for (int bit = 0; bit < 8; ++bit) {
+      crc = (crc << 1) ^ ((crc & 0x8000) != 0 ? 0x11021 : 0);
+    }
+  }
+  return crc % kRedisSlots;
+}
+
+std::vector<std::string> RedisKeys::Of(const std::string& lock,
+                                       size_t count) const {
+  std::string prefix = kRedisPrefix;
+  if (cluster) absl::StrAppend(&prefix, "{", TagOf(RedisSlotOf(lock)), "}:");
+  std::vector<std::string> keys(count);
+  keys[0] = plain ? lock : absl::StrCat(prefix, "lease:", lock);
+  keys[1] = absl::StrCat(prefix, plain ? "plain-fence:" : "fence:", lock);
+  if (count > 2) keys[2] = absl::StrCat(prefix, "generation");
+  if (count > 3) keys[3] = absl::StrCat(prefix, "high-water");
+  return keys;
+}
+
+std::string RedisKeys::ChannelPrefix() const {
+  return absl::StrCat(kRedisPrefix, plain ? "plain-released:" : "released:");
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

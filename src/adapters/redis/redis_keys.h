@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RedisKeys: the names of a lock's keys and channel. README.md has the layout.
+//
+// In a cluster, a script's keys must share a slot. A lock's slot is that of its
+// name taken as a key. trivet's keys start with a hash tag for that slot, so
+// braces in the name that follows have no further effect.
+
+#ifndef TRIVET_SRC_ADAPTERS_REDIS_REDIS_KEYS_H_
+#define TRIVET_SRC_ADAPTERS_REDIS_REDIS_KEYS_H_
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+inline constexpr char kRedisPrefix[] = "trivet:";
+inline constexpr int kRedisSlots = 16384;
+
+// As CLUSTER KEYSLOT.
+TRIVET_EXPORT int RedisSlotOf(std::string_view key);
+
+struct TRIVET_EXPORT RedisKeys {
+  // Returns the first `count` of: lease, fence, generation, high-water mark.
+  // REQUIRES: `count` is 2 to 4.
+  std::vector<std::string> Of(const std::string& lock, size_t count) const;
+
+  // The lock's name follows this.
+  std::string ChannelPrefix() const;
+
+  bool plain;
+  bool cluster;
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_REDIS_REDIS_KEYS_H_
