@@ -31,9 +31,10 @@ set(needs_ZOOKEEPER "no client library")
 set(needs_ETCD "gRPC and protobuf")
 set(needs_POSTGRES "libpq")
 set(needs_PROMETHEUS "prometheus-cpp")
-foreach(client SQLITE REDIS ZOOKEEPER ETCD POSTGRES PROMETHEUS)
+set(needs_OPENSSL "OpenSSL, for TLS to Redis and ZooKeeper")
+foreach(client SQLITE REDIS ZOOKEEPER ETCD POSTGRES PROMETHEUS OPENSSL)
   set(TRIVET_WITH_${client} AUTO CACHE STRING
-      "Build this adapter, which needs ${needs_${client}}: ON, OFF, or AUTO (if it can be built)")
+      "Build this part, which needs ${needs_${client}}: ON, OFF, or AUTO (if it can be built)")
   set_property(CACHE TRIVET_WITH_${client} PROPERTY STRINGS AUTO ON OFF)
   if(NOT TRIVET_WITH_${client} MATCHES "^(AUTO|ON|OFF)$")
     message(FATAL_ERROR "TRIVET_WITH_${client} is '${TRIVET_WITH_${client}}'; "

@@ -7,7 +7,7 @@
 core_packages="cmake ninja-build g++ libabsl-dev libxxhash-dev libsqlite3-dev"
 tool_packages="$core_packages libcli11-dev nlohmann-json3-dev"
 test_packages="$tool_packages libgmock-dev git"
-release_packages="$tool_packages libhiredis-dev libpq-dev"
+release_packages="$tool_packages libhiredis-dev libpq-dev libssl-dev"
 bench_packages="$core_packages libbenchmark-dev nlohmann-json3-dev pkg-config
                 libmemcached-dev"
 ci_packages="$test_packages $release_packages $bench_packages file dpkg-dev

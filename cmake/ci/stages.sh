@@ -165,8 +165,8 @@ nemesis() {
   TRIVET_NEMESIS_SECONDS=$seconds "$1" --gtest_filter='*.NothingIsViolated' \
     >"$log" || { cat "$log"; exit 1; }
   sed -n '/^nemesis of/,/^\[/{/^\[/!p;}' "$log"
-  figure "$(sed -n 's/^\(nemesis of [a-z]*\),.*/\1/p' "$log"), $seconds s" \
-    "$(sed -n 's/^nemesis of.*: //p' "$log")" "60 s, 0 violations"
+  sed -n "s/^\(nemesis of [^,]*\),.*: \(.*\)/\1, $seconds s|\2|60 s, 0 violations/p" \
+    "$log" >>build/figures.txt
 }
 
 # Histories that nobody has seen before, of every scenario.
@@ -365,9 +365,9 @@ alone() {
   run_tests "$at" "$at" -LE slow
 }
 ring() { alone ring ring; }
-# With the stores that are here, and as on a machine without client libraries.
+# With the stores but without TLS, and then without any client library.
 lock() {
-  alone lock lock
+  alone lock lock -DTRIVET_WITH_OPENSSL=OFF
   alone lock-bare lock -DTRIVET_WITH_SQLITE=OFF $(network_stores OFF)
 }
 txn() { alone txn txn; }

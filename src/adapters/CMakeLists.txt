@@ -11,9 +11,7 @@ foreach(adapter memory quorum)
   endif()
 endforeach()
 
-# Each network store compiles these in.
-set(net_sources ../net/dialer.cc ../net/endpoint.cc ../net/name_lookup.cc
-                ../net/poll_loop.cc ../net/socket.cc)
+add_subdirectory(net)
 
 # trivet_client_adapter(NAME TARGETS DEBIAN)
 # Adds a lock adapter if its client library is available. TARGETS are the
@@ -39,11 +37,6 @@ function(trivet_client_adapter name targets debian)
   endif()
   if(NOT reason)
     add_subdirectory(${name})
-    # Several archives contain these files. As separate objects they are linked
-    # once; inside unity objects they would be defined twice.
-    file(GLOB shared ${CMAKE_CURRENT_SOURCE_DIR}/net/*.cc)
-    set_source_files_properties(${shared} TARGET_DIRECTORY trivet_${name}
-                                PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
     separate_arguments(debian)
     set_property(GLOBAL APPEND PROPERTY TRIVET_DEBIAN_CLIENTS ${debian})
   elseif(with STREQUAL "ON")
@@ -65,10 +58,4 @@ if(TARGET trivet_lock)
 else()
   trivet_not_built(backends adapters/backends
                    "configure trivet with lock in -DTRIVET_MODULES")
-endif()
-# Without a network store, no target compiles net/.
-if(NOT TARGET trivet_redis AND NOT TARGET trivet_zookeeper
-   AND NOT TARGET trivet_etcd AND NOT TARGET trivet_postgres)
-  set_property(GLOBAL APPEND PROPERTY TRIVET_ROOMS_LEFT_OUT
-                                      ${CMAKE_CURRENT_SOURCE_DIR}/net)
 endif()

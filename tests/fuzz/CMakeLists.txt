@@ -61,11 +61,9 @@ if(TARGET trivet_txn)
 endif()
 if(TARGET trivet_file)
   # Its own sources: what is below its surface is nobody's to call.
-  get_target_property(sources trivet_file SOURCES)
-  list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/src/adapters/file/)
   trivet_fuzz(
     file_log
-    SOURCES ${sources}
+    SOURCES $<TARGET_OBJECTS:trivet_file>
     DEPS test_memory_disk trivet::host)
   trivet_fuzz(register_record DEPS trivet::file)
 endif()

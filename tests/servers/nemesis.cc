@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <ctime>
+#include <iostream>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,6 +25,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/internal/backoff.h"
+#include "src/internal/random.h"
 #include "tests/servers/fake_dns.h"
 #include "tests/servers/nemesis_client.h"
 #include "tests/servers/tcp_proxy.h"
@@ -117,6 +119,8 @@ class Run {
       }
     }
     for (Client& client : clients_) Start(&client);
+    const MonotonicTime ready_by = Now() + kEndsWithin;
+    while (result_.admitted == 0 && Now() < ready_by) ServeFor(kFaultMin);
     const MonotonicTime end = Now() + duration;
     while (Now() < end && !failed_) {
       ServeFor(Random(absl::ZeroDuration(), kPauseMax));
@@ -266,6 +270,7 @@ class Run {
   // Begins one fault, lets some time pass, and ends it.
   void Strike() {
     std::vector<NemesisSubject::Fault> faults = subject_->faults();
+    const size_t own_faults = faults.size();
     // Who holds a lock is worth the most.
     size_t victim = 0;
     for (int tries = 0; tries < 3; ++tries) {
@@ -306,7 +311,11 @@ class Run {
                         close(client.socket);
                         Start(&client);
                       }});
-    NemesisSubject::Fault& fault = faults[random_.Next() % faults.size()];
+    // Each of the subject's own faults comes once before chance decides.
+    const size_t chosen = own_faults_tried_ < own_faults
+                              ? own_faults_tried_++
+                              : random_.Next() % faults.size();
+    NemesisSubject::Fault& fault = faults[chosen];
     ++result_.faults[fault.name];
     const MonotonicTime begun_at = Now();
     fault.begin();
@@ -341,6 +350,7 @@ class Run {
   Resource resources_[kNemesisLocks];
   std::vector<Client> clients_;
   std::vector<Resource::Belief> losses_;  // Of data.
+  size_t own_faults_tried_ = 0;
   bool ending_ = false;
   bool failed_ = false;
 };
@@ -362,6 +372,15 @@ std::string NemesisResult::ToString() const {
 NemesisResult RunNemesis(NemesisSubject* subject, absl::Duration duration,
                          uint64_t seed) {
   return Run(subject, seed).Go(duration);
+}
+
+void ExpectNoViolations(const char* name, NemesisSubject* subject) {
+  const uint64_t seed = internal::RandomSeed();
+  const NemesisResult result = RunNemesis(subject, NemesisDuration(), seed);
+  std::cout << "nemesis of " << name << ", seed " << seed << ": "
+            << result.ToString() << std::flush;
+  EXPECT_TRUE(result.violations.empty());
+  EXPECT_GT(result.admitted, 0);
 }
 
 absl::Duration NemesisDuration() {

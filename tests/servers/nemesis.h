@@ -86,6 +86,10 @@ struct NemesisResult {
 NemesisResult RunNemesis(NemesisSubject* subject, absl::Duration duration,
                          uint64_t seed);
 
+// Runs the nemesis for NemesisDuration(), prints the result under `name`, and
+// fails the test on a violation.
+void ExpectNoViolations(const char* name, NemesisSubject* subject);
+
 // As the environment variable TRIVET_NEMESIS_SECONDS has it, or a few seconds.
 absl::Duration NemesisDuration();
 

@@ -27,6 +27,11 @@ namespace {
 constexpr char kStarted[] = "ZKAuditProvider";
 constexpr char kJoined[] = "- broadcast";
 
+// Debian's zookeeper.jar omits netty-codec, which TLS needs.
+constexpr char kClassPath[] =
+    "/usr/share/java/slf4j-simple.jar:/usr/share/java/zookeeper.jar:"
+    "/usr/share/java/netty-codec.jar";
+
 constexpr char kStates[] = "Peer state changed: ";
 
 }  // namespace
@@ -79,8 +84,7 @@ void ZooKeeperServers::Configure() {
         std::make_unique<ServerProcess>(std::vector<std::string>{
             "/usr/bin/java", "-Xmx128m", "-XX:TieredStopAtLevel=1",
             "-XX:+UseSerialGC", "-Dzookeeper.forceSync=no",
-            "-Dznode.container.checkIntervalMs=100", "-cp",
-            "/usr/share/java/slf4j-simple.jar:/usr/share/java/zookeeper.jar",
+            "-Dznode.container.checkIntervalMs=100", "-cp", kClassPath,
             "org.apache.zookeeper.server.quorum.QuorumPeerMain",
             folder + "/zoo.cfg"});
   }

@@ -24,6 +24,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/internal/mutex_lock.h"
@@ -58,6 +59,18 @@ class SharedState {
  private:
   absl::Mutex mu_;
 };
+
+// Polls the state of another process that sends no event for it. False, and the
+// test has failed: `goal` never held.
+inline bool Eventually(absl::FunctionRef<bool()> goal) {
+  constexpr absl::Duration kStep = absl::Milliseconds(20);
+  const absl::Time end = absl::Now() + kPatience;
+  for (; absl::Now() < end; absl::SleepFor(kStep)) {
+    if (goal()) return true;
+  }
+  ADD_FAILURE() << "polled in vain for " << absl::FormatDuration(kPatience);
+  return false;
+}
 
 // Something that happens once.
 class Event {

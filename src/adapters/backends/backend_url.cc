@@ -12,8 +12,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
@@ -160,6 +162,17 @@ absl::StatusOr<BackendUrl> ParseBackendUrl(std::string_view text) {
   }
   url.scheme = absl::AsciiStrToLower(Sv(scheme));
   text.remove_prefix(1);
+  std::string joined;
+  if (url.scheme == "http" || url.scheme == "https") {
+    // etcd's lists of endpoints repeat the scheme.
+    const std::string next = absl::StrCat(",", url.scheme, "://");
+    joined = absl::StrReplaceAll(Sv(TakeUntil(&text, "?")),
+                                 {{"/" + next, ","}, {next, ","}});
+    if (absl::StrContains(joined, "://")) {
+      return UrlError("mixes schemes; use https:// for all endpoints");
+    }
+    text = joined.append(text);
+  }
   absl::Status status;
   if (text.substr(0, 2) == "//") {
     text.remove_prefix(2);

@@ -15,7 +15,7 @@ set_source_files_properties(${made}/etcd_messages.pb.cc PROPERTIES COMPILE_OPTIO
 
 trivet_library(
   NAME etcd
-  SOURCES ${net_sources}
+  SOURCES $<TARGET_OBJECTS:trivet_net>
           etcd_calls.cc
           etcd_client.cc
           etcd_connector.cc
@@ -23,6 +23,7 @@ trivet_library(
           etcd_lock_backend.cc
           etcd_notifications.cc
           etcd_queue.cc
+          etcd_settings.cc
           etcd_versioned_store.cc
           etcd_watches.cc
           ${made}/etcd_messages.pb.cc

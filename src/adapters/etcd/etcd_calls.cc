@@ -23,11 +23,11 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/adapters/net/dialer.h"
 #include "src/adapters/net/endpoint.h"
 #include "src/internal/mutex_lock.h"
 
@@ -40,11 +40,6 @@ namespace {
 // request, so a lock released just before exit would otherwise stay held for
 // its ttl.
 constexpr absl::Duration kShutdownTimeout = absl::Seconds(1);
-
-std::string HostAndPort(const std::string& host, int port) {
-  return absl::StrContains(host, ':') ? absl::StrCat("[", host, "]:", port)
-                                      : absl::StrCat(host, ":", port);
-}
 
 std::shared_ptr<grpc::Channel> MakeChannel(
     const std::string& endpoint, const std::string& address,
@@ -77,10 +72,12 @@ std::string BytesOf(const grpc::ByteBuffer& buffer) {
 }  // namespace
 
 EtcdConnection::EtcdConnection(
-    const Endpoint& endpoint, const std::string& address,
+    const Endpoint& endpoint, const Dialer::Winner& winner,
     const std::shared_ptr<grpc::ChannelCredentials>& credentials)
-    : endpoint_(HostAndPort(endpoint.host, endpoint.port)),
-      stub_(MakeChannel(endpoint_, HostAndPort(address, endpoint.port),
+    : endpoint_(endpoint.ToString()),
+      password_(winner.credentials.password),
+      stub_(MakeChannel(endpoint_,
+                        Endpoint{winner.address, endpoint.port}.ToString(),
                         credentials)) {}
 
 // Identifies an operation on the completion queue. A stream has two at a time.

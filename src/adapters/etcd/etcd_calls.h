@@ -26,6 +26,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/common/background_thread.h"
+#include "src/adapters/net/dialer.h"
 #include "src/adapters/net/endpoint.h"
 #include "trivet/config.h"
 
@@ -36,15 +37,17 @@ namespace internal {
 // A connection to one endpoint, made when it is first used.
 class EtcdConnection {
  public:
-  // Connects to `address`, one of the numeric addresses of `endpoint`.
-  EtcdConnection(const Endpoint& endpoint, const std::string& address,
+  // Connects to `winner`, one of the numeric addresses of `endpoint`.
+  EtcdConnection(const Endpoint& endpoint, const Dialer::Winner& winner,
                  const std::shared_ptr<grpc::ChannelCredentials>& credentials);
 
   const std::string& endpoint() const { return endpoint_; }
+  const std::string& password() const { return password_; }
   grpc::GenericStub& stub() { return stub_; }
 
  private:
   const std::string endpoint_;
+  const std::string password_;
   grpc::GenericStub stub_;
 };
 

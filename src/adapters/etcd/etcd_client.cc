@@ -2,18 +2,13 @@
 
 #include "src/adapters/etcd/etcd_client.h"
 
-#include <grpcpp/security/credentials.h>
 #include <grpcpp/support/status.h>
 #include <grpcpp/support/status_code_enum.h>
 
 #include <algorithm>
 #include <atomic>
-#include <cstddef>
 #include <cstdint>
-#include <fstream>
-#include <ios>
 #include <memory>
-#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,19 +18,18 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/common/background_thread.h"
 #include "src/adapters/etcd/etcd_calls.h"
+#include "src/adapters/etcd/etcd_settings.h"
 #include "src/adapters/etcd/etcd_watches.h"
-#include "src/adapters/net/endpoint.h"
+#include "src/adapters/net/credentials.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
+#include "src/lock/backend_checks.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 
 namespace trivet {
@@ -44,7 +38,6 @@ namespace internal {
 namespace {
 
 constexpr char kAuthenticate[] = "/etcdserverpb.Auth/Authenticate";
-constexpr size_t kPrefixMax = 512;
 
 // gRPC starts threads on first use and never stops some of them. A forked child
 // lacks those threads and would hang waiting for them.
@@ -53,78 +46,6 @@ bool IsForkedAfterGrpcUse() {
   const auto own = static_cast<int64_t>(ForkGeneration());
   int64_t user = -1;
   return !generation_of_user.compare_exchange_strong(user, own) && user != own;
-}
-
-bool IsEndpoint(const std::string& text) {
-  const size_t colon = text.rfind(':');
-  const bool has_host = colon != std::string::npos && colon > 0 &&
-                        (text[0] == '[' || text.find(':') == colon);
-  int port = 0;
-  return has_host && text.find_first_of("/@ ") == std::string::npos &&
-         absl::SimpleAtoi(text.substr(colon + 1), &port) && port > 0 &&
-         port <= 65535;
-}
-
-absl::Status Check(const EtcdOptions& options) {
-  if (options.endpoints.empty()) {
-    return absl::InvalidArgumentError("EtcdOptions.endpoints is empty");
-  }
-  for (const std::string& endpoint : options.endpoints) {
-    if (IsEndpoint(endpoint)) continue;
-    return absl::InvalidArgumentError(absl::StrCat(
-        "EtcdOptions.endpoints has ", Quoted(WithoutCredentials(endpoint)),
-        "; it must be HOST:PORT"));
-  }
-  if (options.username.empty() != options.password.empty()) {
-    return absl::InvalidArgumentError(
-        "EtcdOptions has only one of username and password; set both or "
-        "neither");
-  }
-  if (!options.tls &&
-      !(options.ca_file + options.cert_file + options.key_file).empty()) {
-    return absl::InvalidArgumentError(
-        "EtcdOptions has a file for TLS, but tls is false");
-  }
-  if (options.cert_file.empty() != options.key_file.empty()) {
-    return absl::InvalidArgumentError(
-        "EtcdOptions has only one of cert_file and key_file; set both or "
-        "neither");
-  }
-  absl::Status status =
-      CheckSize("EtcdOptions.prefix", options.prefix, 0, kPrefixMax);
-  status.Update(CheckDuration("EtcdOptions.answer_timeout",
-                              options.answer_timeout, absl::Milliseconds(1),
-                              absl::Minutes(1)));
-  return status;
-}
-
-// Reads a PEM file and checks that it has a `part` block. gRPC would report a
-// missing block only on connecting, with a misleading error.
-absl::Status ReadInto(const char* name, const std::string& path,
-                      const char* part, std::string* text) {
-  if (path.empty()) return absl::OkStatus();
-  std::ostringstream all;
-  all << std::ifstream(path, std::ios::binary).rdbuf();
-  *text = all.str();
-  if (absl::StrContains(*text, absl::StrCat(part, "-----"))) {
-    return absl::OkStatus();
-  }
-  return absl::InvalidArgumentError(absl::StrCat(
-      "EtcdOptions.", name, " is ", Quoted(path), ", which has no ", part));
-}
-
-absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> CredentialsOf(
-    const EtcdOptions& options) {
-  if (!options.tls) return grpc::InsecureChannelCredentials();
-  grpc::SslCredentialsOptions ssl;
-  absl::Status read =
-      ReadInto("ca_file", options.ca_file, "CERTIFICATE", &ssl.pem_root_certs);
-  read.Update(ReadInto("cert_file", options.cert_file, "CERTIFICATE",
-                       &ssl.pem_cert_chain));
-  read.Update(ReadInto("key_file", options.key_file, "PRIVATE KEY",
-                       &ssl.pem_private_key));
-  if (!read.ok()) return read;
-  return grpc::SslCredentials(ssl);
 }
 
 // Whether a new authentication token could fix the error.
@@ -154,6 +75,23 @@ bool ParseToken(const std::string& bytes,
                      absl::ascii_isprint);
 }
 
+// Returns "" unless a certificate was rejected. gRPC has no code for that.
+std::string AdviceOnTls(const grpc::Status& status,
+                        const EtcdOptions& options) {
+  const std::string text = absl::AsciiStrToLower(status.error_message());
+  if (absl::StrContains(text, "is not in peer certificate") ||
+      absl::StrContains(text, "hostname verification")) {
+    return "; connect to a host name that the server's certificate lists";
+  }
+  if (!absl::StrContains(text, "ssl handshake failed") &&
+      !absl::StrContains(text, "tls handshake failed")) {
+    return "";
+  }
+  return absl::StrCat(
+      "; check the client certificate, and that the server's CA is in ca_file ",
+      Quoted(options.ca_file, 512));
+}
+
 absl::StatusCode CodeOf(const grpc::Status& status) {
   if (IsTokenError(status)) return absl::StatusCode::kUnauthenticated;
   switch (status.error_code()) {
@@ -176,27 +114,23 @@ absl::StatusCode CodeOf(const grpc::Status& status) {
 
 absl::StatusOr<std::unique_ptr<EtcdClient>> EtcdClient::Open(
     const EtcdOptions& options) {
-  absl::Status valid = Check(options);
-  if (!valid.ok()) return valid;
+  const absl::StatusOr<EtcdOptions> valid = NormalizeEtcdOptions(options);
+  if (!valid.ok()) return valid.status();
   if (IsForkedAfterGrpcUse()) {
     return absl::FailedPreconditionError(
         "this process was forked from one that used etcd, and gRPC does not "
         "work after fork; call exec in the child, or fork before Open");
   }
   const SignalsBlocked blocked;
-  auto credentials = CredentialsOf(options);
-  if (!credentials.ok()) return credentials.status();
-  std::unique_ptr<EtcdClient> client(
-      new EtcdClient(options, *std::move(credentials)));
+  std::unique_ptr<EtcdClient> client(new EtcdClient(*valid));
   absl::Status started = client->calls_.Start();
   if (started.ok()) started = client->connector_.Start();
   if (!started.ok()) return started;
   return client;
 }
 
-EtcdClient::EtcdClient(const EtcdOptions& options,
-                       std::shared_ptr<grpc::ChannelCredentials> credentials)
-    : options_(options), connector_(options, std::move(credentials), &calls_) {}
+EtcdClient::EtcdClient(const EtcdOptions& options)
+    : options_(options), connector_(&options_, &calls_) {}
 
 absl::Status EtcdClient::InvalidResponse() {
   return absl::DataLossError("etcd: invalid response");
@@ -220,10 +154,9 @@ void EtcdClient::Send(PendingRequest pending) {
   {
     const MutexLock lock(&mu_);
     pending.token = token_;
+    pending.awaits_login = needs_login_;
   }
-  if (!options_.username.empty() && pending.token.empty()) {
-    return SendAfterLogin(std::move(pending));
-  }
+  if (pending.awaits_login) return SendAfterLogin(std::move(pending));
   EtcdCalls::Request request{pending.to, pending.method, pending.bytes,
                              pending.token, pending.deadline - PollLoop::Now()};
   calls_.SendUnary(std::move(request), [this, pending = std::move(pending)](
@@ -247,10 +180,11 @@ void EtcdClient::SendAfterLogin(PendingRequest pending) {
 void EtcdClient::HandleResponse(PendingRequest pending,
                                 const grpc::Status& status, std::string bytes) {
   if (status.ok()) return std::move(pending.done)(std::move(bytes));
-  if (IsTokenError(status) && !pending.token.empty() && !pending.token_is_new) {
+  if (IsTokenError(status) && !options_.username.empty() &&
+      !pending.token_is_new) {
     {
       const MutexLock lock(&mu_);
-      if (token_ == pending.token) token_.clear();
+      if (token_ == pending.token) needs_login_ = true;
     }
     pending.token_is_new = true;
     return Send(std::move(pending));
@@ -262,7 +196,7 @@ void EtcdClient::HandleResponse(PendingRequest pending,
     connector_.Drop(*pending.to);
   }
   // If authentication failed, the request itself was never sent.
-  const bool unsent = !options_.username.empty() && pending.token.empty();
+  const bool unsent = pending.awaits_login;
   const bool may_retry =
       learner || (unavailable && (unsent || pending.retry == Retry::kAllowed));
   if (may_retry && ++pending.failures < connector_.address_count() &&
@@ -276,7 +210,7 @@ void EtcdClient::Authenticate(
     const std::shared_ptr<EtcdConnection>& connection) {
   trivet_v0_1_etcd::AuthenticateRequest login;
   login.set_name(options_.username);
-  login.set_password(options_.password);
+  login.set_password(connection->password());
   const EtcdCalls::Request request{connection, kAuthenticate,
                                    login.SerializeAsString(), "",
                                    options_.answer_timeout};
@@ -291,7 +225,14 @@ void EtcdClient::HandleLogin(const std::shared_ptr<EtcdConnection>& connection,
                              const std::string& bytes) {
   trivet_v0_1_etcd::AuthenticateResponse response;
   absl::Status refused;
-  if (IsLoginRejected(status) && !IsFromLearner(status)) {
+  const bool is_off = absl::StrContains(status.error_message(),
+                                        "authentication is not enabled");
+  const bool succeeded = status.ok() || is_off;
+  bool has_old_password = false;
+  if (!succeeded && IsLoginRejected(status) && !IsFromLearner(status)) {
+    // A new connection loads the password again.
+    has_old_password = CredentialSource::Of(options_).password_changes();
+    if (has_old_password) connector_.Drop(*connection);
     refused = absl::UnauthenticatedError(
         absl::StrCat("etcd at ", connection->endpoint(),
                      " rejected the username or password"));
@@ -301,17 +242,20 @@ void EtcdClient::HandleLogin(const std::shared_ptr<EtcdConnection>& connection,
   std::vector<PendingRequest> waiting;
   {
     const MutexLock lock(&mu_);
-    if (refused.ok()) token_ = response.token();  // Empty if the call failed.
+    needs_login_ = !succeeded || !refused.ok();
+    token_ = needs_login_ ? "" : response.token();
     waiting.swap(awaiting_token_);
   }
   for (PendingRequest& pending : waiting) {
-    if (!refused.ok()) {
+    const bool retries =
+        has_old_password && !std::exchange(pending.password_is_new, true);
+    if (retries || (succeeded && refused.ok())) {
+      Send(std::move(pending));
+    } else if (!refused.ok()) {
       std::move(pending.done)(refused);
-    } else if (!status.ok()) {
+    } else {
       pending.to = connection;
       HandleResponse(std::move(pending), status, "");
-    } else {
-      Send(std::move(pending));
     }
   }
 }
@@ -325,13 +269,16 @@ absl::Status EtcdClient::StatusOf(const EtcdConnection& connection,
         "; etcd has reached its quota (--quota-backend-bytes). Run etcdctl "
         "compact, defrag and alarm disarm, and set --auto-compaction-retention";
   }
-  const bool is_secret = !options_.password.empty() &&
-                         absl::StrContains(message, options_.password);
-  return absl::Status(
+  const bool is_secret = !connection.password().empty() &&
+                         absl::StrContains(message, connection.password());
+  const std::string tls_advice = AdviceOnTls(status, options_);
+  const absl::Status error(
       CodeOf(status),
       absl::StrCat(
           "etcd at ", connection.endpoint(), ": ",
-          is_secret ? "message withheld: it contains the password" : message));
+          is_secret ? "message withheld: it contains the password" : message,
+          tls_advice));
+  return tls_advice.empty() ? error : Permanent(error);
 }
 
 uint64_t EtcdClient::Watch(const std::string& key, int64_t revision,

@@ -16,7 +16,6 @@
 #define TRIVET_SRC_ADAPTERS_ETCD_ETCD_CLIENT_H_
 
 #include <google/protobuf/message_lite.h>
-#include <grpcpp/security/credentials.h>
 #include <grpcpp/support/status.h>
 
 #include <cstddef>
@@ -103,14 +102,15 @@ class EtcdClient {
     Retry retry;
     size_t failures = 0;  // Endpoints that failed this request.
     bool token_is_new = false;
+    bool password_is_new = false;
+    bool awaits_login = false;
 
     // The connection and token of the latest attempt.
     std::shared_ptr<EtcdConnection> to = nullptr;
     std::string token = {};
   };
 
-  EtcdClient(const EtcdOptions& options,
-             std::shared_ptr<grpc::ChannelCredentials> credentials);
+  explicit EtcdClient(const EtcdOptions& options);
 
   void SendBytes(const char* method, std::string bytes, Retry retry,
                  Done<std::string> done);
@@ -126,7 +126,9 @@ class EtcdClient {
 
   const EtcdOptions options_;
   absl::Mutex mu_;
-  std::string token_ ABSL_GUARDED_BY(mu_);
+  bool needs_login_ ABSL_GUARDED_BY(mu_) = !options_.username.empty();
+  std::string token_
+      ABSL_GUARDED_BY(mu_);  // Empty while authentication is off.
   std::vector<PendingRequest> awaiting_token_ ABSL_GUARDED_BY(mu_);
   EtcdCalls calls_;
   EtcdConnector connector_;

@@ -2,7 +2,6 @@
 
 #include "src/adapters/etcd/etcd_connector.h"
 
-#include <grpcpp/security/credentials.h>
 #include <grpcpp/support/status.h>
 
 #include <cstddef>
@@ -14,6 +13,8 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_join.h"
 #include "src/adapters/etcd/etcd_calls.h"
+#include "src/adapters/etcd/etcd_settings.h"
+#include "src/adapters/net/credentials.h"
 #include "src/adapters/net/dialer.h"
 #include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
@@ -32,15 +33,13 @@ absl::Status Stopped() {
 
 }  // namespace
 
-EtcdConnector::EtcdConnector(
-    const EtcdOptions& options,
-    std::shared_ptr<grpc::ChannelCredentials> credentials, EtcdCalls* calls)
-    : endpoints_(ClusterEndpoints(options.endpoints)),
-      timeout_(options.answer_timeout),
-      credentials_(std::move(credentials)),
+EtcdConnector::EtcdConnector(const EtcdOptions* options, EtcdCalls* calls)
+    : endpoints_(ClusterEndpoints(options->endpoints)),
+      timeout_(options->answer_timeout),
+      options_(*options),
       calls_(calls),
-      dialer_("etcd at " + absl::StrJoin(options.endpoints, ","), endpoints_,
-              Dialer::Goal::kAddress) {}
+      dialer_("etcd at " + absl::StrJoin(options->endpoints, ","), endpoints_,
+              Dialer::Goal::kAddress, CredentialSource::Of(*options)) {}
 
 void EtcdConnector::Stop() {
   std::vector<Connected> waiting;
@@ -108,8 +107,12 @@ void EtcdConnector::Ready(int /*events*/) {
     if (waiting_.empty()) {
       is_idle = now >= keep_alive_at_;
     } else if (const auto winner = dialer_.Advance(now, timeout_)) {
-      connection_ = std::make_shared<EtcdConnection>(
-          endpoints_[winner->endpoint], winner->address, credentials_);
+      if (const auto tls = LoadChannelCredentials(options_); tls.ok()) {
+        connection_ = std::make_shared<EtcdConnection>(
+            endpoints_[winner->endpoint], *winner, *tls);
+      } else {  // The file may be in the middle of an update.
+        status = dialer_.Named(absl::UnavailableError(tls.status().message()));
+      }
       waiting.swap(waiting_);
     } else if (status = dialer_.status(); !status.ok()) {
       waiting.swap(waiting_);

@@ -9,7 +9,6 @@
 #ifndef TRIVET_SRC_ADAPTERS_ETCD_ETCD_CONNECTOR_H_
 #define TRIVET_SRC_ADAPTERS_ETCD_ETCD_CONNECTOR_H_
 
-#include <grpcpp/security/credentials.h>
 #include <grpcpp/support/status.h>
 
 #include <cstddef>
@@ -37,10 +36,9 @@ class EtcdConnector final : public PollLoop::Client {
  public:
   using Connected = absl::AnyInvocable<void(const absl::Status&) &&>;
 
-  // `calls` must be stopped before this is destroyed.
-  EtcdConnector(const EtcdOptions& options,
-                std::shared_ptr<grpc::ChannelCredentials> credentials,
-                EtcdCalls* calls);
+  // `options` must outlive this. `calls` must be stopped before this is
+  // destroyed.
+  EtcdConnector(const EtcdOptions* options, EtcdCalls* calls);
 
   absl::Status Start() { return loop_.Start({this}); }
 
@@ -67,7 +65,7 @@ class EtcdConnector final : public PollLoop::Client {
 
   const std::vector<Endpoint> endpoints_;
   const absl::Duration timeout_;
-  const std::shared_ptr<grpc::ChannelCredentials> credentials_;
+  const EtcdOptions& options_;
   EtcdCalls* const calls_;
 
   absl::Mutex mu_;

@@ -22,6 +22,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/net/background_call.h"
+#include "src/adapters/net/credentials.h"
 #include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/name_lookup.h"
 #include "src/adapters/net/poll_loop.h"
@@ -51,13 +53,35 @@ void Register(int epoll, int fd, uint32_t events) {
 }  // namespace
 
 Dialer::Dialer(std::string name, const std::vector<Endpoint>& endpoints,
-               Goal goal)
-    : name_(std::move(name)), goal_(goal), jitter_seed_(RandomSeed()) {
-  for (const Endpoint& endpoint : endpoints) {
+               Goal goal, CredentialSource credentials)
+    : name_(std::move(name)),
+      goal_(goal),
+      jitter_seed_(RandomSeed()),
+      source_(std::move(credentials)),
+      credentials_{source_.password, nullptr},
+      next_endpoints_(endpoints) {
+  AdoptEndpoints();
+}
+
+// An endpoint that stays keeps its addresses and their history.
+void Dialer::AdoptEndpoints() {
+  std::vector<Host> hosts;
+  std::vector<Candidate> candidates;
+  for (const Endpoint& endpoint : std::exchange(next_endpoints_, {})) {
+    const size_t before = candidates.size();
+    for (const Candidate& old : candidates_) {
+      if (hosts_[old.host].endpoint == endpoint) {
+        candidates.push_back({hosts.size(), old.address, old.failed_at});
+      }
+    }
     const auto literal = SocketAddress::OfLiteral(endpoint);
-    if (literal.has_value()) candidates_.push_back({hosts_.size(), *literal});
-    hosts_.push_back({endpoint, !literal.has_value()});
+    if (literal.has_value() && candidates.size() == before) {
+      candidates.push_back({hosts.size(), *literal});
+    }
+    hosts.push_back({endpoint, !literal.has_value()});
   }
+  hosts_ = std::move(hosts);
+  candidates_ = std::move(candidates);
 }
 
 Dialer::~Dialer() { EndRace(); }
@@ -75,11 +99,12 @@ std::optional<Dialer::Winner> Dialer::Advance(MonotonicTime now,
   epoll_wait(epoll_, &consumed, 1, 0);
   CollectLookups();
   wake_at_ = deadline_;
+  if (!AwaitCredentials(now)) return std::nullopt;
   Candidate* winner = FindConnected(now);
   if (winner == nullptr) winner = StartNext(now, timeout);
   if (winner != nullptr) {
-    Winner result{winner->host, winner->address.text,
-                  std::move(winner->socket)};
+    Winner result{winner->host, winner->address.text, std::move(winner->socket),
+                  hosts_[winner->host].endpoint.host, credentials_};
     winner_ = static_cast<size_t>(winner - candidates_.data());
     won_at_ = now;
     confirmed_ = false;
@@ -95,8 +120,38 @@ std::optional<Dialer::Winner> Dialer::Advance(MonotonicTime now,
   return std::nullopt;
 }
 
+// Returns whether the round has its credentials. A load that outlasts its round
+// serves the next one.
+bool Dialer::AwaitCredentials(MonotonicTime now) {
+  if (loading_ == nullptr) return true;
+  const auto loaded = loading_->result();
+  if (!loaded.has_value()) {
+    if (now >= deadline_) {
+      FailRound(absl::UnavailableError(
+                    "loading the password or the certificates takes too long"),
+                now);
+    }
+    return false;
+  }
+  loading_ = nullptr;
+  if (loaded->ok()) {
+    credentials_ = **loaded;
+  } else {
+    FailRound(loaded->status(), now);
+  }
+  return loaded->ok();
+}
+
 void Dialer::BeginRound(MonotonicTime now, absl::Duration timeout) {
   CollectLookups();  // Those that outlasted the previous round.
+  if (!next_endpoints_.empty()) AdoptEndpoints();
+  if (source_.may_block() && loading_ == nullptr) {
+    // kWait: a password function may use objects that die with the backend.
+    using Call = BackgroundCall<Credentials>;
+    loading_ = std::make_unique<Call>("cannot load the credentials",
+                                      Call::OnDestroy::kWait,
+                                      [this] { return source_.Load(); });
+  }
   in_round_ = true;
   failures_before_round_ = failures_;
   status_ = error_ = absl::OkStatus();
@@ -118,6 +173,7 @@ bool Dialer::BeginRace(MonotonicTime now, absl::Duration timeout) {
   for (const Host& host : hosts_) {
     if (host.lookup != nullptr) Register(epoll_, host.lookup->fd(), EPOLLIN);
   }
+  if (loading_ != nullptr) Register(epoll_, loading_->fd(), EPOLLIN);
   next_start_ = now;
   deadline_ = now + timeout;
   return true;
@@ -235,11 +291,9 @@ void Dialer::AvoidWinner() { candidates_[winner_].failed_at = ++failures_; }
 
 void Dialer::Rejected(const absl::Status& why, MonotonicTime now) {
   AvoidWinner();
-  if (!absl::IsUnavailable(why) ||
-      (Untried() == 0 && !AwaitsFirstAddresses())) {
-    return FailRound(why, now);
-  }
-  error_ = why;
+  if (!absl::IsUnavailable(why)) return FailRound(why, now);
+  if (!IsPermanent(error_)) error_ = why;
+  if (Untried() == 0 && !AwaitsFirstAddresses()) return FailRound(error_, now);
   wake_at_ = now;
 }
 

@@ -8,11 +8,11 @@
 //     |  +-- none is left -+   +------ Rejected -------+     |
 //     +------------------------- Lost -----------------------+
 //
-// A round looks up all names and then races their addresses with staggered
-// starts (RFC 8305), so a silent address delays the next one by 250 ms at most.
-// Addresses that failed recently start last. If a look-up is slow or fails, the
-// round uses that name's previous addresses. Pauses grow from 10 ms to 2 s,
-// with jitter.
+// A round loads the credentials, looks up all names and then races their
+// addresses with staggered starts (RFC 8305), so a silent address delays the
+// next one by 250 ms at most. Addresses that failed recently start last. If a
+// look-up is slow or fails, the round uses that name's previous addresses.
+// Pauses grow from 10 ms to 2 s, with jitter.
 //
 // Thread safety: thread-compatible.
 
@@ -25,10 +25,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/adapters/net/background_call.h"
+#include "src/adapters/net/credentials.h"
 #include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/name_lookup.h"
 #include "src/adapters/net/poll_loop.h"
@@ -59,10 +62,13 @@ class TRIVET_EXPORT Dialer {
     size_t endpoint;      // Its index.
     std::string address;  // SocketAddress::text.
     Socket socket;
+    std::string host;  // Of the endpoint.
+    Credentials credentials;
   };
 
   // `name` starts every error message. REQUIRES: there is an endpoint.
-  Dialer(std::string name, const std::vector<Endpoint>& endpoints, Goal goal);
+  Dialer(std::string name, const std::vector<Endpoint>& endpoints, Goal goal,
+         CredentialSource credentials = {});
   ~Dialer();
   Dialer(const Dialer&) = delete;
   Dialer& operator=(const Dialer&) = delete;
@@ -84,6 +90,11 @@ class TRIVET_EXPORT Dialer {
 
   // The established connection broke.
   void Lost(const absl::Status& why, MonotonicTime now);
+
+  // Replaces the endpoints from the next round on. REQUIRES: not empty.
+  void SetEndpoints(std::vector<Endpoint> endpoints) {
+    next_endpoints_ = std::move(endpoints);
+  }
 
   // Makes the latest winner the last choice.
   void AvoidWinner();
@@ -116,6 +127,8 @@ class TRIVET_EXPORT Dialer {
     Socket socket = {};      // While it is connecting.
   };
 
+  void AdoptEndpoints();
+  bool AwaitCredentials(MonotonicTime now);
   void BeginRound(MonotonicTime now, absl::Duration timeout);
   bool BeginRace(MonotonicTime now, absl::Duration timeout);
   void EndRace();
@@ -131,6 +144,10 @@ class TRIVET_EXPORT Dialer {
   const std::string name_;
   const Goal goal_;
   const uint64_t jitter_seed_;
+  const CredentialSource source_;
+  std::unique_ptr<BackgroundCall<Credentials>> loading_;
+  Credentials credentials_;
+  std::vector<Endpoint> next_endpoints_;
   std::vector<Host> hosts_;
   std::vector<Candidate> candidates_;
   uint64_t failures_ = 0;

@@ -14,7 +14,9 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "src/internal/random.h"
 
 namespace trivet {
@@ -30,6 +32,22 @@ Endpoint Endpoint::Parse(const std::string& text) {
     endpoint.port = 0;
   }
   return endpoint;
+}
+
+bool Endpoint::IsValid(const std::string& text) {
+  const size_t colon = text.rfind(':');
+  const bool has_host = colon != std::string::npos && colon > 0 &&
+                        (text[0] == '[' || text.find(':') == colon);
+  int number = 0;
+  return has_host && text.find_first_of("/@ ") == std::string::npos &&
+         absl::SimpleAtoi(text.substr(colon + 1), &number) && number > 0 &&
+         number <= 65535;
+}
+
+std::string Endpoint::ToString() const {
+  if (is_path) return host;
+  return absl::StrContains(host, ':') ? absl::StrCat("[", host, "]:", port)
+                                      : absl::StrCat(host, ":", port);
 }
 
 std::vector<Endpoint> ClusterEndpoints(

@@ -21,6 +21,12 @@ struct Endpoint {
   // Splits "HOST:PORT" or "[ADDRESS]:PORT". REQUIRES: the port is a number.
   static Endpoint Parse(const std::string& text);
 
+  // Whether `text` has one of these forms, with a port in 1..65535.
+  static bool IsValid(const std::string& text);
+
+  // The inverse of Parse; or the path.
+  std::string ToString() const;
+
   friend bool operator==(const Endpoint& a, const Endpoint& b) {
     return a.host == b.host && a.port == b.port && a.is_path == b.is_path;
   }

@@ -3,23 +3,17 @@
 #include "src/adapters/net/name_lookup.h"
 
 #include <netdb.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
-#include <memory>
-#include <optional>
 #include <string>
 #include <system_error>
-#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
+#include "src/adapters/net/background_call.h"
 #include "src/adapters/net/endpoint.h"
-#include "src/internal/mutex_lock.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -58,40 +52,9 @@ NameLookup::Result Resolve(const Endpoint& endpoint) {
 
 }  // namespace
 
-struct NameLookup::State {
-  void Finish(Result found) {
-    const MutexLock lock(&mu);
-    result = std::move(found);
-    if (event >= 0) eventfd_write(event, 1);
-  }
-
-  absl::Mutex mu;
-  int event = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);  // -1 once abandoned.
-  std::optional<Result> result;
-};
-
 NameLookup::NameLookup(const Endpoint& endpoint)
-    : state_(std::make_shared<State>()) {
-  const absl::Status started = state_->event < 0
-                                   ? LookupError(EAI_SYSTEM)
-                                   : thread_.Start([state = state_, endpoint] {
-                                       state->Finish(Resolve(endpoint));
-                                     });
-  if (!started.ok()) state_->Finish(started);
-}
-
-NameLookup::~NameLookup() {
-  const MutexLock lock(&state_->mu);
-  if (state_->event >= 0) close(std::exchange(state_->event, -1));
-  if (!state_->result.has_value()) thread_.Detach();
-}
-
-std::optional<NameLookup::Result> NameLookup::result() const {
-  const MutexLock lock(&state_->mu);
-  return state_->result;
-}
-
-int NameLookup::fd() const { return state_->event; }
+    : BackgroundCall("cannot look up its name", OnDestroy::kAbandon,
+                     [endpoint] { return Resolve(endpoint); }) {}
 
 }  // namespace internal
 }  // namespace v0_1

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <ctime>
+#include <memory>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -74,7 +75,19 @@ void PollLoop::Wake() {
 void PollLoop::Run() {
   std::vector<pollfd> fds;
   std::vector<MonotonicTime> deadlines;
+  const size_t permanent = clients_.size();
+  std::vector<std::shared_ptr<Client>> pinned;  // For one pass.
   while (!stopping_) {
+    pinned.clear();
+    clients_.resize(permanent);
+    for (const std::weak_ptr<Client>& added : added_) {
+      if (auto client = added.lock()) {
+        clients_.push_back(client.get());
+        pinned.push_back(std::move(client));
+      }
+    }
+    if (pinned.size() < added_.size())
+      added_.assign(pinned.begin(), pinned.end());
     fds.assign(1, {wake_, POLLIN, 0});
     deadlines.clear();
     for (Client* const client : clients_) {

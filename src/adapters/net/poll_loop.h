@@ -13,6 +13,8 @@
 #define TRIVET_SRC_ADAPTERS_NET_POLL_LOOP_H_
 
 #include <atomic>
+#include <memory>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -52,6 +54,12 @@ class PollLoop {
   // Call once. kResourceExhausted: a descriptor or thread cannot be created.
   absl::Status Start(std::vector<Client*> clients);
 
+  // Serves `client` too, for as long as it exists. REQUIRES: called before
+  // Start or on the loop's thread.
+  void Add(std::weak_ptr<Client> client) {
+    added_.push_back(std::move(client));
+  }
+
   // Joins the thread. REQUIRES: not on the loop's thread.
   void Stop();
 
@@ -68,6 +76,7 @@ class PollLoop {
   void Run();
 
   std::vector<Client*> clients_;
+  std::vector<std::weak_ptr<Client>> added_;
   int wake_ = -1;  // An eventfd.
   BackgroundThread thread_;
   std::atomic<bool> stopping_{false};

@@ -93,18 +93,6 @@ void Socket::Close() {
   if (fd_ >= 0) close(std::exchange(fd_, -1));
 }
 
-absl::Status Output::WriteTo(Socket* socket) {
-  while (written_ < bytes_.size()) {
-    const absl::StatusOr<size_t> sent =
-        socket->Write(std::string_view(bytes_).substr(written_));
-    if (!sent.ok() || *sent == 0) return sent.status();
-    written_ += *sent;
-  }
-  bytes_.clear();
-  written_ = 0;
-  return absl::OkStatus();
-}
-
 }  // namespace internal
 }  // namespace v0_1
 }  // namespace trivet

@@ -8,7 +8,6 @@
 #define TRIVET_SRC_ADAPTERS_NET_SOCKET_H_
 
 #include <cstddef>
-#include <string>
 #include <string_view>
 #include <utility>
 
@@ -51,21 +50,6 @@ class TRIVET_EXPORT Socket {
  private:
   explicit Socket(int fd) : fd_(fd) {}
   int fd_ = -1;
-};
-
-// A buffer of bytes to write to a socket.
-class Output {
- public:
-  void Add(std::string_view bytes) { bytes_.append(bytes); }
-  bool empty() const { return bytes_.empty(); }
-
-  // Writes as much as the socket accepts. kUnavailable: the connection is
-  // broken.
-  absl::Status WriteTo(Socket* socket);
-
- private:
-  std::string bytes_;  // Unsent from `written_` on.
-  size_t written_ = 0;
 };
 
 }  // namespace internal

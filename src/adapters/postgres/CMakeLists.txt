@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME postgres
-  SOURCES ${net_sources}
+  SOURCES $<TARGET_OBJECTS:trivet_net>
           postgres_client.cc
           postgres_connection.cc
           postgres_fence.cc

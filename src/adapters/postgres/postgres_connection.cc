@@ -112,8 +112,9 @@ absl::Status PostgresConnection::Disconnect(const absl::Status& why,
 void PostgresConnection::RefreshHosts() {
   PostgresTarget::Hosts hosts = target_.ListHosts();
   if (hosts.endpoints != hosts_.endpoints) {
-    dialer_ = std::make_unique<Dialer>(target_.name, hosts.endpoints,
-                                       Dialer::Goal::kAddress);
+    dialer_ =
+        std::make_unique<Dialer>(target_.name, hosts.endpoints,
+                                 Dialer::Goal::kAddress, target_.credentials);
   }
   hosts_ = std::move(hosts);
 }
@@ -339,8 +340,8 @@ PollLoop::Wait PostgresConnection::Next() const {
   wait.fd = PQsocket(connection_);
   wait.events = static_cast<short>(events_);  // NOLINT(google-runtime-int)
   wait.until =
-      last_activity_ + (is_idle() ? KeepAliveInterval(target_.answer_timeout)
-                                  : target_.answer_timeout);
+      last_activity_ +
+      (is_idle() ? KeepAliveInterval(target_.answer_timeout) : Timeout());
   if (!send_error_.ok()) wait.until = MonotonicTime::InfinitePast();
   return wait;
 }
@@ -353,7 +354,7 @@ PostgresConnection::Progress PostgresConnection::Advance(int events,
     // Reported below.
   } else if (state_ == State::kDown) {
     RefreshHosts();
-    const auto winner = dialer_->Advance(now, target_.answer_timeout);
+    const auto winner = dialer_->Advance(now, Timeout());
     if (!winner.has_value()) return progress;
     last_activity_ = now;
     status = Dial(*winner);
@@ -374,9 +375,9 @@ PostgresConnection::Progress PostgresConnection::Advance(int events,
     }
   }
   if (status.ok() && state_ != State::kDown && !is_idle() &&
-      now >= last_activity_ + target_.answer_timeout) {
-    status = absl::UnavailableError(absl::StrCat(
-        "no answer for ", absl::FormatDuration(target_.answer_timeout)));
+      now >= last_activity_ + Timeout()) {
+    status = absl::UnavailableError(
+        absl::StrCat("no answer for ", absl::FormatDuration(Timeout())));
   }
   if (!status.ok()) {
     progress.lost = Disconnect(status, now);

@@ -35,6 +35,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "src/adapters/net/dialer.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_result.h"
@@ -95,6 +96,9 @@ class PostgresConnection {
     const char* prepares;  // The SQL being prepared, or null.
   };
 
+  absl::Duration Timeout() const {
+    return is_up() ? target_.answer_timeout : target_.connect_timeout;
+  }
   void Close();
   absl::Status Disconnect(const absl::Status& why, MonotonicTime now);
   void RefreshHosts();

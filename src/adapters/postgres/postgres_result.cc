@@ -156,7 +156,16 @@ absl::Status ConnectError(const PGconn* connection) {
     const size_t end = std::min(text.find('\n', from), text.size());
     return PostgresError(state, text.substr(from + 7, end - from - 7));
   }
-  return absl::UnavailableError(OnOneLine(text));
+  absl::Status error = absl::UnavailableError(OnOneLine(text));
+  // Mistakes in the settings have no code. If libpq translates its message, the
+  // error is retried like any other.
+  for (const char* const words :
+       {"certificate verify failed", "does not match host name",
+        "root certificate file", "does not support SSL", "alert unknown ca",
+        "invalid sslmode", "definition of service"}) {
+    if (absl::StrContains(text, words)) return Permanent(error);
+  }
+  return error;
 }
 
 }  // namespace internal

@@ -23,6 +23,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "src/adapters/net/dialer.h"
+#include "src/adapters/postgres/postgres_keywords.h"
 #include "src/internal/argument_checks.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 
@@ -126,6 +127,11 @@ std::vector<std::string> GetParameterList(const Parameters& parameters,
 
 }  // namespace
 
+bool IsPostgresKeyword(const std::string& word) {
+  return TakeParameters(PQconninfoParse((word + "=1").c_str(), nullptr))
+             .count(word) > 0;
+}
+
 PostgresTarget::Hosts PostgresTarget::ListHosts() const {
   const Parameters effective = EffectiveParameters(parameters);
   Hosts hosts{{}, GetParameterList(effective, "host")};
@@ -158,6 +164,9 @@ PGconn* PostgresTarget::Connect(const Hosts& hosts,
     chosen["host"] = hosts.names[winner.endpoint];
     chosen["hostaddr"] = winner.address;  // So libpq looks up no name.
     chosen["port"] = absl::StrCat(hosts.endpoints[winner.endpoint].port);
+  }
+  if (credentials.password_changes()) {
+    chosen["password"] = winner.credentials.password;
   }
   return StartConnection(chosen);
 }
@@ -195,6 +204,17 @@ absl::StatusOr<PostgresTarget> PostgresTargetOf(
     return ConnectionStringError(
         "has an extra '@'; in a URI, write a password's '@' as %40");
   }
+  target.credentials = {GetParameter(given, "password"), options.password_file,
+                        options.password_function};
+  status = target.credentials.Check("PostgresOptions");
+  if (!status.ok()) return status;
+  // libpq leaves this parameter to callers of its non-blocking interface.
+  int seconds = 0;
+  target.connect_timeout =
+      absl::SimpleAtoi(GetParameter(given, "connect_timeout"), &seconds) &&
+              seconds > 0
+          ? absl::Seconds(seconds)
+          : options.answer_timeout;
   const std::string hosts = HostsOf(given, TakeParameters(PQconndefaults()));
   const std::vector<std::string> each = absl::StrSplit(hosts, ',');
   // A service file may name any host, so treat it as remote.

@@ -14,6 +14,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/adapters/net/credentials.h"
 #include "src/adapters/net/dialer.h"
 #include "src/adapters/net/endpoint.h"
 #include "trivet/adapters/postgres/postgres_options.h"
@@ -28,6 +29,8 @@ struct PostgresTarget {
   std::string name;                               // For error messages.
   std::string schema;
   absl::Duration answer_timeout;
+  absl::Duration connect_timeout;
+  CredentialSource credentials;
 
   // The hosts that libpq would try now, whether they come from `parameters`,
   // the environment or a service file. Looks up no name.

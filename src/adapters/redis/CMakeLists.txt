@@ -1,16 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME redis
-  SOURCES ${net_sources}
+  SOURCES $<TARGET_OBJECTS:trivet_net>
+          $<TARGET_OBJECTS:trivet_stream>
           redis_client.cc
           redis_connection.cc
+          redis_discovery.cc
           redis_fence.cc
           redis_info.cc
           redis_keys.cc
           redis_lock_backend.cc
           redis_notifications.cc
           redis_reply.cc
+          redis_router.cc
           redis_scripts.cc
+          redis_settings.cc
+          redis_topology.cc
   HEADERS adapters/redis
   PUBLIC_DEPS trivet::lock
-  PRIVATE_DEPS absl::strings absl::span hiredis::hiredis)
+  PRIVATE_DEPS absl::strings absl::span hiredis::hiredis ${tls_deps})

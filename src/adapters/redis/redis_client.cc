@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <deque>
-#include <iterator>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,11 +13,12 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
+#include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
+#include "src/adapters/redis/redis_settings.h"
 #include "src/internal/mutex_lock.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -38,30 +38,48 @@ void RunCompletions(std::vector<Completion> completions) {
 
 }  // namespace
 
-RedisClient::RedisClient(const RedisOptions* options, PollLoop* loop)
-    : loop_(loop), connection_(*options, RedisConnection::Kind::kCommands) {}
+RedisClient::RedisClient(const RedisOptions* options, const RedisTarget& target,
+                         PollLoop* loop)
+    : loop_(loop),
+      in_cluster_(target.role == RedisTarget::Role::kClusterNode),
+      connection_(*options, target, RedisConnection::Kind::kCommands) {}
 
-void RedisClient::Close() {
+void RedisClient::Close(const absl::Status& why) {
   std::vector<Completion> completions;
   {
     const MutexLock lock(&mu_);
-    closed_ = absl::UnavailableError("the backend is being destroyed");
+    closed_ = why;
+    wanted_ = false;
     Fail(&sent_, closed_, &completions);
     Fail(&unsent_, closed_, &completions);
   }
   RunCompletions(std::move(completions));
 }
 
-void RedisClient::Run(const RedisScript& script, std::vector<std::string> keys,
-                      std::vector<std::string> arguments, Done done) {
-  Request request{&script,
-                  {absl::StrCat(keys.size())},
-                  std::move(done),
-                  /*lease_id_at=*/1 + keys.size()};
-  request.words.reserve(1 + keys.size() + arguments.size());
-  for (auto* const words : {&keys, &arguments}) {
-    std::move(words->begin(), words->end(), std::back_inserter(request.words));
+void RedisClient::SetEndpoints(std::vector<Endpoint> endpoints) {
+  const MutexLock lock(&mu_);
+  connection_.SetEndpoints(std::move(endpoints));
+}
+
+void RedisClient::SwitchServer() {
+  std::vector<Completion> completions;
+  {
+    const MutexLock lock(&mu_);
+    if (!connection_.is_up()) return;
+    const absl::Status why = connection_.Disconnect(
+        absl::UnavailableError("trying another server"), PollLoop::Now());
+    Fail(&sent_, why, &completions);
   }
+  RunCompletions(std::move(completions));
+}
+
+std::string RedisClient::host() {
+  const MutexLock lock(&mu_);
+  return connection_.host();
+}
+
+void RedisClient::Run(RedisRequest command, Done done) {
+  Request request{std::move(command), std::move(done)};
   std::vector<Completion> completions;
   bool wake = false;
   {
@@ -71,6 +89,7 @@ void RedisClient::Run(const RedisScript& script, std::vector<std::string> keys,
       completions.push_back({std::move(request.done), status});
     } else if (!connection_.is_up()) {
       unsent_.push_back(std::move(request));
+      wake = !std::exchange(wanted_, true);
     } else {
       Send(std::move(request), &completions);
       if (!loop_->OnOwnThread()) {  // On that thread, Next flushes.
@@ -85,15 +104,22 @@ void RedisClient::Run(const RedisScript& script, std::vector<std::string> keys,
 }
 
 void RedisClient::Send(Request request, std::vector<Completion>* completions) {
-  const RedisScript& script = *request.script;
-  std::vector<std::string_view> words = {
-      request.send_text ? "EVAL" : "EVALSHA",
-      request.send_text ? script.text : script.sha1};
+  const RedisScript* const script = request.script;
+  std::vector<std::string_view> words;
+  words.reserve(request.words.size() + 3);
+  if (script != nullptr) {
+    words = {request.send_text ? "EVAL" : "EVALSHA",
+             request.send_text ? script->text : script->sha1};
+  }
   words.insert(words.end(), request.words.begin(), request.words.end());
-  words.push_back(connection_.run_id());
+  if (script != nullptr) words.push_back(connection_.run_id());
   absl::StatusOr<std::string> command = RedisCommand(words);
   if (!command.ok()) {
     return completions->push_back({std::move(request.done), command.status()});
+  }
+  if (request.asking) {
+    connection_.Send("*1\r\n$6\r\nASKING\r\n", sent_.size(), PollLoop::Now());
+    sent_.emplace_back();
   }
   connection_.Send(*command, sent_.size(), PollLoop::Now());
   sent_.push_back(std::move(request));
@@ -114,6 +140,7 @@ std::vector<std::string> RedisClient::warnings() {
 
 PollLoop::Wait RedisClient::Next() {
   const MutexLock lock(&mu_);
+  if (!wanted_) return {};
   connection_.Flush();
   return connection_.Next(sent_.size());
 }
@@ -122,7 +149,7 @@ void RedisClient::Ready(int events) {
   std::vector<Completion> completions;
   {
     const MutexLock lock(&mu_);
-    completions = Advance(events);
+    if (wanted_) completions = Advance(events);
   }
   RunCompletions(std::move(completions));
 }
@@ -132,28 +159,34 @@ std::vector<RedisClient::Completion> RedisClient::Advance(int events) {
   const MonotonicTime now = PollLoop::Now();
   RedisConnection::Progress progress =
       connection_.Advance(events, sent_.size(), now);
-  bool demoted = false;  // Another server has become the master.
+  absl::Status unusable;  // Why the connection must be replaced.
   for (RedisReply& reply : progress.replies) {
     Request request = std::move(sent_.front());
     sent_.pop_front();
-    if (request.script == nullptr) continue;
+    if (request.done == nullptr) continue;
     if (IsError(*reply, "NOSCRIPT") && !request.send_text &&
         progress.lost.ok()) {
       request.send_text = true;  // The script did not run.
       Send(std::move(request), &completions);
       continue;
     }
-    absl::Status status = StatusOf(*reply, request.words[request.lease_id_at]);
-    demoted = demoted || IsError(*reply, "READONLY");
-    if (status.ok()) {
+    std::string_view secret;
+    if (request.script != nullptr) secret = request.words[request.lease_id_at];
+    absl::Status status = StatusOf(*reply, secret);
+    if (IsError(*reply, "READONLY")) {
+      unusable = absl::UnavailableError("the server is a replica now");
+    } else if (IsError(*reply, "NOAUTH")) {
+      unusable = status = absl::UnavailableError("the login has expired");
+    }
+    if (status.ok() ||
+        (in_cluster_ && (IsError(*reply, "MOVED") || IsError(*reply, "ASK")))) {
       completions.push_back({std::move(request.done), std::move(reply)});
     } else {
       completions.push_back({std::move(request.done), std::move(status)});
     }
   }
-  if (demoted && progress.lost.ok()) {
-    progress.lost = connection_.Disconnect(
-        absl::UnavailableError("the server is a replica now"), now);
+  if (!unusable.ok() && progress.lost.ok()) {
+    progress.lost = connection_.Disconnect(unusable, now);
   }
   if (!progress.lost.ok()) {
     Fail(&sent_, progress.lost, &completions);

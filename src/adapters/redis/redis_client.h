@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisClient: runs scripts for any thread, pipelined on one connection.
+// RedisClient: runs commands for any thread, pipelined on one connection.
 //
 //   any thread ----Run---> RedisConnection --> Redis
 //                                                |
@@ -26,10 +26,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
+#include "src/adapters/redis/redis_settings.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
 
@@ -37,22 +39,36 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
+struct RedisRequest {
+  // If set, `words` are the key count, the keys and the arguments. The client
+  // appends the server's run_id. Otherwise they are a whole command.
+  const RedisScript* script = nullptr;
+  std::vector<std::string> words;
+  size_t lease_id_at = 0;  // In `words`. Errors do not show it.
+  bool asking = false;     // Follows an ASK redirection.
+};
+
 class RedisClient final : public PollLoop::Client {
  public:
   using Done = absl::AnyInvocable<void(absl::StatusOr<RedisReply>) &&>;
 
+  // Connects to a cluster node at the first request, and to others at once.
   // `options` and `loop` must outlive the client.
-  RedisClient(const RedisOptions* options, PollLoop* loop);
+  RedisClient(const RedisOptions* options, const RedisTarget& target,
+              PollLoop* loop);
 
-  // Fails all pending and future requests with kUnavailable.
-  // REQUIRES: the loop has stopped.
-  void Close();
+  // Fails all pending and future requests with `why`.
+  void Close(const absl::Status& why);
 
-  // Runs `script`, appending the server's run_id to `arguments`. Calls `done`
-  // once, on the loop's thread or inside the call, with no mutex held. Error
-  // replies and connection failures arrive as a Status.
-  void Run(const RedisScript& script, std::vector<std::string> keys,
-           std::vector<std::string> arguments, Done done);
+  // Calls `done` once, on the loop's thread or inside the call, with no mutex
+  // held. Connection failures and error replies arrive as a Status, except for
+  // a cluster's MOVED and ASK.
+  void Run(RedisRequest command, Done done);
+
+  // For a target with several servers. REQUIRES: on the loop's thread.
+  void SetEndpoints(std::vector<Endpoint> endpoints);
+  void SwitchServer();
+  std::string host();
 
   std::vector<std::string> warnings();
 
@@ -60,11 +76,8 @@ class RedisClient final : public PollLoop::Client {
   void Ready(int events) override;
 
  private:
-  struct Request {
-    const RedisScript* script = nullptr;  // Null for a PING.
-    std::vector<std::string> words;       // Key count, keys, arguments.
-    Done done;
-    size_t lease_id_at = 0;  // In `words`.
+  struct Request : RedisRequest {
+    Done done;               // Null for PING and ASKING.
     bool send_text = false;  // EVAL instead of EVALSHA.
   };
   struct Completion {
@@ -80,7 +93,9 @@ class RedisClient final : public PollLoop::Client {
                    std::vector<Completion>* completions);
 
   PollLoop* const loop_;
+  const bool in_cluster_;
   absl::Mutex mu_;
+  bool wanted_ ABSL_GUARDED_BY(mu_) = !in_cluster_;
   absl::Status closed_ ABSL_GUARDED_BY(mu_);
   RedisConnection connection_ ABSL_GUARDED_BY(mu_);
   std::deque<Request> sent_ ABSL_GUARDED_BY(mu_);

@@ -18,11 +18,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/net/dialer.h"
-#include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/net/socket.h"
+#include "src/adapters/net/stream.h"
 #include "src/adapters/redis/redis_info.h"
 #include "src/adapters/redis/redis_reply.h"
+#include "src/adapters/redis/redis_settings.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -31,27 +32,24 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-Endpoint EndpointOf(const RedisOptions& options) {
-  if (options.unix_socket.empty()) return {options.host, options.port};
-  return {options.unix_socket, 0, /*is_path=*/true};
-}
+using Role = RedisTarget::Role;
 
-std::string NameOf(const RedisOptions& options) {
-  if (!options.unix_socket.empty()) return "Redis at " + options.unix_socket;
-  return absl::StrCat("Redis at ", WithoutCredentials(options.host), ":",
-                      options.port);
-}
+// CLUSTER SLOTS of a cluster whose slots are scattered one by one.
+constexpr size_t kClusterReplyMax = size_t{16} << 20;
 
 }  // namespace
 
-RedisConnection::RedisConnection(const RedisOptions& options, Kind kind)
+RedisConnection::RedisConnection(const RedisOptions& options,
+                                 const RedisTarget& target, Kind kind)
     : options_(options),
+      target_(target),
       kind_(kind),
-      dialer_(NameOf(options), {EndpointOf(options)}, Dialer::Goal::kSocket) {}
+      dialer_(target.Name(), target.endpoints, Dialer::Goal::kSocket,
+              target.Login(options)) {}
 
 std::vector<std::string> RedisConnection::warnings() const {
   if (info_.eviction_warning.empty()) return {};
-  return {absl::StrCat(NameOf(options_), ": ", info_.eviction_warning)};
+  return {absl::StrCat(target_.Name(), ": ", info_.eviction_warning)};
 }
 
 bool RedisConnection::KeepAlive(size_t pending, MonotonicTime now) {
@@ -67,19 +65,12 @@ bool RedisConnection::KeepAlive(size_t pending, MonotonicTime now) {
 void RedisConnection::Send(std::string_view command, size_t pending,
                            MonotonicTime now) {
   if (pending == 0) last_activity_ = now;
-  output_.Add(command);
-}
-
-absl::Status RedisConnection::WriteOut() {
-  absl::Status status = handshake_.WriteTo(&socket_);
-  if (!status.ok() || !handshake_.empty() || state_ != State::kUp)
-    return status;
-  return output_.WriteTo(&socket_);
+  stream_.Send(command);
 }
 
 bool RedisConnection::Flush() {
   if (state_ != State::kUp) return true;
-  write_error_ = WriteOut();
+  if (write_error_.ok()) write_error_ = stream_.Flush();
   return write_error_.ok();
 }
 
@@ -89,26 +80,16 @@ PollLoop::Wait RedisConnection::Next(size_t pending) const {
     wait.until = MonotonicTime::InfinitePast();
     return wait;
   }
-  wait.fd = socket_.fd();
-  switch (state_) {
-    case State::kDown:
-      return dialer_.Next();
-    case State::kHandshake:
-      wait.events = handshake_.empty() ? POLLIN : POLLIN | POLLOUT;
-      break;
-    case State::kUp:
-      wait.events = output_.empty() ? POLLIN : POLLIN | POLLOUT;
-      // A new request does not wake the loop, so wake in time to notice its
-      // timeout.
-      if (pending == 0) {
-        wait.until = std::min(
-            PollLoop::Now() + options_.answer_timeout,
-            last_activity_ + KeepAliveInterval(options_.answer_timeout));
-        return wait;
-      }
-      break;
-  }
+  if (state_ == State::kDown) return dialer_.Next();
+  wait = stream_.Next();
   wait.until = last_activity_ + options_.answer_timeout;
+  if (is_up() && pending == 0) {
+    // A new request does not wake the loop, so wake in time to notice its
+    // timeout.
+    wait.until =
+        std::min(PollLoop::Now() + options_.answer_timeout,
+                 last_activity_ + KeepAliveInterval(options_.answer_timeout));
+  }
   return wait;
 }
 
@@ -120,10 +101,12 @@ RedisConnection::Progress RedisConnection::Advance(int events, size_t pending,
   if (state_ == State::kDown) {
     auto winner = dialer_.Advance(now, options_.answer_timeout);
     if (!winner.has_value()) return progress;
-    socket_ = std::move(winner->socket);
+    host_ = winner->host;
+    password_ = winner->credentials.password;
     last_activity_ = now;
     events = 0;  // They belong to the dialer's descriptor.
-    status = StartHandshake();
+    status = stream_.Open(&*winner);
+    if (status.ok()) status = StartHandshake();
   }
   if (status.ok() && (events & POLLIN) != 0) status = Receive(now, &progress);
   const size_t replies = kind_ == Kind::kCommands ? progress.replies.size() : 0;
@@ -136,49 +119,58 @@ RedisConnection::Progress RedisConnection::Advance(int events, size_t pending,
       (events & POLLIN) == 0) {
     status = absl::UnavailableError("the connection was cut");
   }
-  if (status.ok()) status = WriteOut();
+  if (status.ok()) status = stream_.Flush();
   const bool waits = pending > replies || state_ != State::kUp;
   if (status.ok() && waits && now >= last_activity_ + options_.answer_timeout) {
     status = absl::UnavailableError(absl::StrCat(
         "no answer for ", absl::FormatDuration(options_.answer_timeout)));
   }
   progress.came_up = !was_up && state_ == State::kUp;
-  if (!status.ok()) progress.lost = Disconnect(status, now);
+  if (!status.ok()) progress.lost = Disconnect(stream_.Explain(status), now);
   return progress;
 }
 
 // INFO precedes SELECT, which a Sentinel or a cluster rejects with an unclear
 // error.
 absl::Status RedisConnection::StartHandshake() {
+  const bool is_sentinel = target_.role == Role::kSentinel;
+  const std::string& user =
+      is_sentinel ? options_.sentinel_username : options_.username;
+  if (target_.role == Role::kClusterNode)
+    reader_ = RedisReader(kClusterReplyMax);
   std::vector<std::vector<std::string_view>> commands;
-  if (!options_.password.empty()) {
+  if (!password_.empty()) {
     commands.push_back({"AUTH"});
-    if (!options_.username.empty()) commands[0].push_back(options_.username);
-    commands[0].push_back(options_.password);
+    if (!user.empty()) commands[0].push_back(user);
+    commands[0].push_back(password_);
   }
   commands.push_back({"INFO"});
   const std::string database = absl::StrCat(options_.database);
-  if (options_.database != 0) commands.push_back({"SELECT", database});
-  handshake_ = Output();
+  if (options_.database != 0 && !is_sentinel)
+    commands.push_back({"SELECT", database});
   for (const std::vector<std::string_view>& command : commands) {
     absl::StatusOr<std::string> bytes = RedisCommand(command);
     if (!bytes.ok()) return bytes.status();
-    handshake_.Add(*bytes);
+    stream_.Send(*bytes);
   }
   handshake_replies_due_ = commands.size();
-  auth_due_ = !options_.password.empty();
+  auth_due_ = !password_.empty();
   info_due_ = true;
   state_ = State::kHandshake;
   return absl::OkStatus();
 }
 
 absl::Status RedisConnection::HandleHandshakeReply(const redisReply& reply) {
-  absl::Status status = StatusOf(reply, options_.password);
+  absl::Status status = StatusOf(reply, password_);
   const bool is_auth = std::exchange(auth_due_, false);
   if (!status.ok() && is_auth && !absl::IsUnavailable(status) &&
       !IsError(reply, "DENIED")) {
     // The server's message may quote the password.
     return absl::UnauthenticatedError("Redis refuses the user or the password");
+  }
+  if (IsError(reply, "NOAUTH") && target_.role == Role::kSentinel) {
+    return absl::UnauthenticatedError(
+        "a password is required; set sentinel_password");
   }
   if (status.ok() && !is_auth && std::exchange(info_due_, false)) {
     status = CheckServer(TextOf(reply).value_or(""));
@@ -188,10 +180,13 @@ absl::Status RedisConnection::HandleHandshakeReply(const redisReply& reply) {
 }
 
 absl::Status RedisConnection::CheckServer(std::string_view info) {
-  absl::StatusOr<RedisInfo> parsed = RedisInfo::Parse(info);
+  absl::StatusOr<RedisInfo> parsed = RedisInfo::Parse(info, target_.role);
   if (!parsed.ok()) return parsed.status();
-  // A replica still answers Inspect, so it is better than nothing.
-  if (parsed->is_replica && dialer_.HasAlternative()) {
+  // A lone replica still answers Inspect, and one in a cluster redirects.
+  const bool needs_master =
+      target_.role == Role::kSentinelMaster ||
+      (target_.role == Role::kSingleServer && dialer_.HasAlternative());
+  if (parsed->is_replica && needs_master) {
     return absl::UnavailableError("the server is a replica");
   }
   if (options_.strict && !parsed->eviction_warning.empty()) {
@@ -202,12 +197,11 @@ absl::Status RedisConnection::CheckServer(std::string_view info) {
 }
 
 absl::Status RedisConnection::Receive(MonotonicTime now, Progress* progress) {
-  char buffer[16 << 10];
-  absl::StatusOr<size_t> got = socket_.Read(buffer, sizeof buffer);
+  const absl::StatusOr<std::string_view> got = stream_.Receive();
   if (!got.ok()) return got.status();
-  if (*got == 0) return absl::OkStatus();
+  if (got->empty()) return absl::OkStatus();
   last_activity_ = now;
-  absl::Status status = reader_.Feed({buffer, *got});
+  absl::Status status = reader_.Feed(*got);
   while (status.ok()) {
     absl::StatusOr<RedisReply> reply = reader_.Next();
     if (!reply.ok()) return reply.status();
@@ -225,14 +219,13 @@ absl::Status RedisConnection::Receive(MonotonicTime now, Progress* progress) {
 absl::Status RedisConnection::Disconnect(const absl::Status& why,
                                          MonotonicTime now) {
   if (is_up()) {
+    if (target_.role != Role::kSingleServer) dialer_.AvoidWinner();
     dialer_.Lost(why, now);
   } else {
     dialer_.Rejected(why, now);
   }
-  socket_.Close();
+  stream_ = Stream();
   reader_ = RedisReader();
-  handshake_ = Output();
-  output_ = Output();
   write_error_ = absl::OkStatus();
   state_ = State::kDown;
   return dialer_.Named(why);

@@ -21,14 +21,17 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "src/adapters/net/dialer.h"
+#include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/adapters/net/socket.h"
+#include "src/adapters/net/stream.h"
 #include "src/adapters/redis/redis_info.h"
 #include "src/adapters/redis/redis_reply.h"
+#include "src/adapters/redis/redis_settings.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -45,7 +48,16 @@ class RedisConnection {
   };
 
   // `options` must outlive it.
-  RedisConnection(const RedisOptions& options, Kind kind);
+  RedisConnection(const RedisOptions& options, const RedisTarget& target,
+                  Kind kind);
+
+  // For the next connection. The current one stays.
+  void SetEndpoints(std::vector<Endpoint> endpoints) {
+    dialer_.SetEndpoints(std::move(endpoints));
+  }
+
+  // The host of the latest connection.
+  const std::string& host() const { return host_; }
 
   // Closes the connection. Returns `why` with the server's name.
   absl::Status Disconnect(const absl::Status& why, MonotonicTime now);
@@ -88,20 +100,20 @@ class RedisConnection {
   absl::Status HandleHandshakeReply(const redisReply& reply);
   absl::Status CheckServer(std::string_view info);
   absl::Status Receive(MonotonicTime now, Progress* progress);
-  absl::Status WriteOut();
 
   const RedisOptions& options_;
+  const RedisTarget target_;
   const Kind kind_;
   Dialer dialer_;
   State state_ = State::kDown;
 
-  Socket socket_;
+  Stream stream_;
+  std::string host_;
+  std::string password_;
   RedisReader reader_;
-  Output handshake_;
   size_t handshake_replies_due_ = 0;
   bool auth_due_ = false;  // The next reply is for AUTH.
   bool info_due_ = false;  // INFO has no reply yet.
-  Output output_;          // Written after the handshake.
   absl::Status write_error_;
   RedisInfo info_;
   MonotonicTime last_activity_;  // Timeouts count from here.

@@ -10,12 +10,15 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/adapters/redis/redis_settings.h"
 #include "src/internal/quoted.h"
 
 namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 namespace {
+
+using Role = RedisTarget::Role;
 
 // Returns the value of the line "name:value" in an INFO reply, or "".
 std::string FieldOf(std::string_view info, std::string_view name) {
@@ -27,9 +30,30 @@ std::string FieldOf(std::string_view info, std::string_view name) {
   return std::string(info.substr(from, end == info.npos ? end : end - from));
 }
 
+// Proxies that present a cluster report various modes, so CLUSTER SLOTS decides
+// whether a server is a cluster node.
+absl::Status CheckMode(const std::string& mode, RedisTarget::Role role) {
+  if (mode == "sentinel" && role != Role::kSentinel) {
+    return absl::UnimplementedError(
+        "this is the port of a Sentinel; use redis+sentinel://HOST:PORT/MASTER "
+        "or RedisOptions.sentinels");
+  }
+  if (mode == "cluster" && role != Role::kClusterNode) {
+    return absl::UnimplementedError(
+        "this is a node of a Redis Cluster; use redis+cluster://HOST:PORT or "
+        "RedisOptions.cluster_nodes");
+  }
+  if (mode != "sentinel" && role == Role::kSentinel) {
+    return absl::UnimplementedError(
+        "this server is not a Sentinel; their usual port is 26379");
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
-absl::StatusOr<RedisInfo> RedisInfo::Parse(std::string_view text) {
+absl::StatusOr<RedisInfo> RedisInfo::Parse(std::string_view text,
+                                           RedisTarget::Role role) {
   RedisInfo info;
   info.run_id = FieldOf(text, "run_id");
   if (info.run_id.empty()) {
@@ -38,14 +62,9 @@ absl::StatusOr<RedisInfo> RedisInfo::Parse(std::string_view text) {
   }
   std::string mode = FieldOf(text, "redis_mode");
   if (mode.empty()) mode = FieldOf(text, "server_mode");  // Valkey.
-  if (mode == "sentinel") {
-    return absl::UnimplementedError(
-        "this is the port of a Sentinel; use the address of the master");
-  }
-  if (mode == "cluster") {
-    return absl::UnimplementedError(
-        "this is a node of a Redis Cluster; use a single server");
-  }
+  absl::Status fit = CheckMode(mode, role);
+  if (!fit.ok()) return fit;
+  if (role == RedisTarget::Role::kSentinel) return info;
   const std::string version = FieldOf(text, "redis_version");
   int major = 0;
   if (absl::SimpleAtoi(version.substr(0, version.find('.')), &major) &&

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "src/adapters/redis/redis_settings.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -16,9 +17,10 @@ inline namespace v0_1 {
 namespace internal {
 
 struct RedisInfo {
-  // kUnimplemented: a Sentinel, a cluster node, or a version before 7.0.
+  // kUnimplemented: the server does not fit `role`, or is older than 7.0.
   // kUnavailable: `text` is not from Redis.
-  static absl::StatusOr<RedisInfo> Parse(std::string_view text);
+  static absl::StatusOr<RedisInfo> Parse(std::string_view text,
+                                         RedisTarget::Role role);
 
   std::string run_id;  // Changes with every start of the server.
   bool is_replica = false;

@@ -21,11 +21,12 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/adapters/redis/redis_client.h"
+#include "src/adapters/redis/redis_keys.h"
 #include "src/adapters/redis/redis_notifications.h"
 #include "src/adapters/redis/redis_reply.h"
+#include "src/adapters/redis/redis_router.h"
 #include "src/adapters/redis/redis_scripts.h"
-#include "src/internal/argument_checks.h"
+#include "src/adapters/redis/redis_settings.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
@@ -39,47 +40,13 @@ namespace trivet {
 inline namespace v0_1 {
 namespace {
 
+using internal::kRedisPrefix;
 using internal::PollLoop;
-using internal::RedisClient;
 using internal::RedisNotifications;
 using internal::RedisReply;
+using internal::RedisRouter;
 using internal::RedisScript;
 using Grant = std::optional<LeaseGrant>;
-
-constexpr char kReservedPrefix[] = "trivet:";
-
-absl::Status Check(const RedisOptions& options) {
-  if (options.tls) {
-    return absl::UnimplementedError(
-        "RedisOptions.tls: TLS is not supported for Redis; use a tunnel");
-  }
-  if (options.unix_socket.empty() &&
-      (options.port < 1 || options.port > 65535)) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "RedisOptions.port is ", options.port, "; it must be in 1..65535"));
-  }
-  if (options.host.empty() && options.unix_socket.empty()) {
-    return absl::InvalidArgumentError("RedisOptions.host is empty");
-  }
-  if (options.database < 0) {
-    return absl::InvalidArgumentError(absl::StrCat("RedisOptions.database is ",
-                                                   options.database,
-                                                   "; it must be 0 or more"));
-  }
-  if (options.password.empty() && !options.username.empty()) {
-    return absl::InvalidArgumentError(
-        "RedisOptions.username is given without a password");
-  }
-  if (options.fence_retention != absl::InfiniteDuration()) {
-    absl::Status status = internal::CheckDuration(
-        "RedisOptions.fence_retention", options.fence_retention,
-        absl::Seconds(1), internal::kStoreTtlMax);
-    if (!status.ok()) return status;
-  }
-  return internal::CheckDuration("RedisOptions.answer_timeout",
-                                 options.answer_timeout, absl::Milliseconds(1),
-                                 absl::Minutes(1));
-}
 
 int64_t InMilliseconds(absl::Duration ttl) {
   return absl::ToInt64Milliseconds(absl::Ceil(ttl, absl::Milliseconds(1)));
@@ -136,11 +103,14 @@ class RedisLockBackend::Impl : public internal::ForkGuard {
  public:
   explicit Impl(const RedisOptions& options)
       : options_(options),
-        client_(&options_, &loop_),
-        notifications_(&options_, &loop_, KeyPrefix("released:")) {}
+        notifications_(&options_, &loop_, keys_.ChannelPrefix()),
+        router_(&options_, &loop_,
+                [this](const internal::RedisTarget& masters) {
+                  notifications_.Follow(masters);
+                }) {}
   ~Impl() {
     loop_.Stop();
-    client_.Close();
+    router_.Close();
   }
 
   LockBackendTraits Traits() const {
@@ -152,23 +122,17 @@ class RedisLockBackend::Impl : public internal::ForkGuard {
     return traits;
   }
 
-  absl::Status Start() { return loop_.Start({&client_, &notifications_}); }
+  absl::Status Start() { return loop_.Start({&notifications_}); }
 
-  RedisClient& client() { return client_; }
+  RedisRouter& router() { return router_; }
   RedisNotifications& notifications() { return notifications_; }
-
-  bool IsPlain() const { return options_.layout == RedisLayout::kPlain; }
+  const internal::RedisKeys& keys() const { return keys_; }
 
   // Returns a random-looking generation, which Redis uses if it has none. It
   // has 63 bits so that it fits a signed SQL integer.
   uint64_t NewGeneration() {
     constexpr uint64_t kStep = 0x9e3779b97f4a7c15;  // Odd, for a full period.
     return (generations_ += kStep) >> 1;
-  }
-
-  // Returns the prefix of a per-lock key or channel in this layout.
-  std::string KeyPrefix(const char* what) const {
-    return absl::StrCat(kReservedPrefix, IsPlain() ? "plain-" : "", what);
   }
 
   // Runs `script` with the lease id and `more` as arguments. `read` converts
@@ -178,15 +142,9 @@ class RedisLockBackend::Impl : public internal::ForkGuard {
            std::vector<std::string> more, Read read, Done<T> done) {
     absl::Status status = Check(key, ttl);
     if (!status.ok()) return std::move(done)(std::move(status));
-    std::vector<std::string> keys(script.keys);
-    keys[0] =
-        IsPlain() ? key.lock : absl::StrCat(KeyPrefix("lease:"), key.lock);
-    keys[1] = absl::StrCat(KeyPrefix("fence:"), key.lock);
-    if (keys.size() > 2) keys[2] = absl::StrCat(kReservedPrefix, "generation");
-    if (keys.size() > 3) keys[3] = absl::StrCat(kReservedPrefix, "high-water");
     more.insert(more.begin(), key.lease_id);
     more.push_back(retention_);
-    client_.Run(script, std::move(keys), std::move(more),
+    router_.Run(script, keys_.Of(key.lock, script.keys), std::move(more),
                 [read, done = std::move(done)](
                     absl::StatusOr<RedisReply> reply) mutable {
                   if (!reply.ok()) return std::move(done)(reply.status());
@@ -198,29 +156,31 @@ class RedisLockBackend::Impl : public internal::ForkGuard {
   absl::Status Check(const LeaseKey& key, absl::Duration ttl) const {
     if (IsForked()) return CheckNotForked();
     absl::Status status = internal::CheckLease(Traits(), key, ttl);
-    if (IsPlain() && absl::StartsWith(key.lock, kReservedPrefix)) {
+    if (keys_.plain && absl::StartsWith(key.lock, kRedisPrefix)) {
       status.Update(absl::InvalidArgumentError(
           absl::StrCat("LeaseKey.lock is ", internal::Quoted(key.lock),
                        "; in the plain layout names that begin with \"",
-                       kReservedPrefix, "\" are reserved")));
+                       kRedisPrefix, "\" are reserved")));
     }
     return status;
   }
 
   const RedisOptions options_;
+  const internal::RedisKeys keys_{options_.layout == RedisLayout::kPlain,
+                                  !options_.cluster_nodes.empty()};
   const std::string retention_ =
       options_.fence_retention == absl::InfiniteDuration()
           ? ""
           : absl::StrCat(InMilliseconds(options_.fence_retention));
   std::atomic<uint64_t> generations_{internal::RandomSeed()};
   PollLoop loop_;
-  RedisClient client_;
   RedisNotifications notifications_;
+  RedisRouter router_;
 };
 
 absl::StatusOr<std::unique_ptr<RedisLockBackend>> RedisLockBackend::Open(
     const RedisOptions& options) {
-  absl::Status status = Check(options);
+  absl::Status status = internal::CheckRedisOptions(options);
   if (!status.ok()) return status;
   auto impl = std::make_unique<Impl>(options);
   absl::Status started = impl->Start();
@@ -239,7 +199,7 @@ LockBackendTraits RedisLockBackend::Traits() const { return impl_->Traits(); }
 
 std::vector<std::string> RedisLockBackend::SafetyWarnings() const {
   if (impl_->IsForked()) return {};
-  return impl_->client().warnings();
+  return impl_->router().warnings();
 }
 
 void RedisLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
@@ -270,7 +230,7 @@ void RedisLockBackend::Release(const LeaseKey& key, MonotonicTime,
   if (!impl_->IsForked()) impl_->notifications().GiveUp(key.lock, key.lease_id);
   impl_->Run<bool>(
       internal::ReleaseScript(), key, internal::kStoreTtlMax,
-      {absl::StrCat(impl_->KeyPrefix("released:"), key.lock)},
+      {absl::StrCat(impl_->keys().ChannelPrefix(), key.lock)},
       [](const redisReply& reply) -> absl::StatusOr<bool> {
         const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
         if (parts.size() == 1 && internal::IntOf(*parts[0]) == 1) return true;

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +21,7 @@
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_reply.h"
+#include "src/adapters/redis/redis_settings.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/strings.h"
 #include "trivet/adapters/redis/redis_options.h"
@@ -40,9 +42,15 @@ constexpr absl::Duration kExpiryMargin = absl::Milliseconds(2);
 
 RedisNotifications::RedisNotifications(const RedisOptions* options,
                                        PollLoop* loop, std::string prefix)
-    : loop_(loop),
-      prefix_(std::move(prefix)),
-      connection_(*options, RedisConnection::Kind::kSubscriber) {}
+    : options_(*options), loop_(loop), prefix_(std::move(prefix)) {}
+
+void RedisNotifications::Follow(const RedisTarget& masters) {
+  auto next = std::make_unique<RedisConnection>(
+      options_, masters, RedisConnection::Kind::kSubscriber);
+  const MutexLock guard(&mu_);
+  connection_.swap(next);
+  pending_ = 0;
+}
 
 void RedisNotifications::Await(std::string_view lock, std::string_view waiter,
                                ReleaseHint hint) {
@@ -57,7 +65,8 @@ void RedisNotifications::Await(std::string_view lock, std::string_view waiter,
       channel.missed_at = MonotonicTime::InfinitePast();
       channel.expires_at = now;
     }
-    if (is_new && connection_.is_up()) SendCommand("SUBSCRIBE", lock, now);
+    if (is_new && connection_ != nullptr && connection_->is_up())
+      SendCommand("SUBSCRIBE", lock, now);
   }
   loop_->Wake();
 }
@@ -101,14 +110,16 @@ void RedisNotifications::SendCommand(std::string_view command,
   const std::string channel = absl::StrCat(prefix_, Sv(lock));
   const absl::StatusOr<std::string> bytes = RedisCommand({command, channel});
   if (!bytes.ok()) return;  // Out of memory. Waiters still poll.
-  connection_.Send(*bytes, pending_++, now);
-  connection_.Flush();
+  connection_->Send(*bytes, pending_++, now);
+  connection_->Flush();
 }
 
 PollLoop::Wait RedisNotifications::Next() {
   const MutexLock lock(&mu_);
-  if (channels_.empty() && connection_.is_down()) return {};  // Connect lazily.
-  PollLoop::Wait wait = connection_.Next(pending_);
+  if (connection_ == nullptr) return {};
+  if (channels_.empty() && connection_->is_down())
+    return {};  // Connect lazily.
+  PollLoop::Wait wait = connection_->Next(pending_);
   for (const auto& [name, channel] : channels_) {
     const MonotonicTime next = channel.waiters.empty()
                                    ? channel.used_at + kIdleMax
@@ -124,11 +135,11 @@ void RedisNotifications::Ready(int events) {
   {
     const MutexLock lock(&mu_);
     const RedisConnection::Progress progress =
-        connection_.Advance(events, pending_, now);
+        connection_->Advance(events, pending_, now);
     if (!progress.lost.ok()) pending_ = 0;
     for (const RedisReply& reply : progress.replies)
       HandleReply(*reply, now, &hints);
-    if (progress.came_up && connection_.is_up()) {
+    if (progress.came_up && connection_->is_up()) {
       for (const auto& [name, channel] : channels_) {
         SendCommand("SUBSCRIBE", name, now);
       }
@@ -160,7 +171,7 @@ void RedisNotifications::HandleTimers(MonotonicTime now, ReleaseHints* hints) {
   for (auto at = channels_.begin(); at != channels_.end();) {
     Channel& channel = at->second;
     if (channel.waiters.empty() && channel.used_at + kIdleMax <= now) {
-      if (connection_.is_up()) SendCommand("UNSUBSCRIBE", at->first, now);
+      if (connection_->is_up()) SendCommand("UNSUBSCRIBE", at->first, now);
       at = channels_.erase(at);
       continue;
     }
@@ -170,7 +181,7 @@ void RedisNotifications::HandleTimers(MonotonicTime now, ReleaseHints* hints) {
     }
     ++at;
   }
-  if (connection_.KeepAlive(pending_, now)) ++pending_;
+  if (connection_->KeepAlive(pending_, now)) ++pending_;
 }
 
 }  // namespace internal

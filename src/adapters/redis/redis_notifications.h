@@ -20,6 +20,7 @@
 #define TRIVET_SRC_ADAPTERS_REDIS_REDIS_NOTIFICATIONS_H_
 
 #include <cstddef>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -31,6 +32,7 @@
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_reply.h"
+#include "src/adapters/redis/redis_settings.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -45,6 +47,10 @@ class RedisNotifications final : public PollLoop::Client {
   // must outlive this object.
   RedisNotifications(const RedisOptions* options, PollLoop* loop,
                      std::string prefix);
+
+  // Subscribes on one of `masters` from now on. A cluster delivers each message
+  // to all its nodes. REQUIRES: on the loop's thread, or before it starts.
+  void Follow(const RedisTarget& masters);
 
   // Adds `waiter` to the end of the queue for `lock`.
   void Await(std::string_view lock, std::string_view waiter, ReleaseHint hint);
@@ -82,10 +88,12 @@ class RedisNotifications final : public PollLoop::Client {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   static void WakeFirst(Channel* channel, ReleaseHints* hints);
 
+  const RedisOptions& options_;
   PollLoop* const loop_;
   const std::string prefix_;
   absl::Mutex mu_;
-  RedisConnection connection_ ABSL_GUARDED_BY(mu_);
+  // Null until Follow.
+  std::unique_ptr<RedisConnection> connection_ ABSL_GUARDED_BY(mu_);
   size_t pending_ ABSL_GUARDED_BY(mu_) = 0;  // Commands awaiting a reply.
   std::unordered_map<std::string, Channel> channels_
       ABSL_GUARDED_BY(mu_);  // By lock.

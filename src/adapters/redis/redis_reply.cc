@@ -20,6 +20,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/types/span.h"
+#include "src/adapters/redis/redis_keys.h"
 #include "src/internal/strings.h"
 
 namespace trivet {
@@ -27,8 +28,7 @@ inline namespace v0_1 {
 namespace internal {
 namespace {
 
-// No valid reply to this client's commands exceeds these limits.
-constexpr size_t kReplyMax = size_t{1} << 20;
+// The limit for a nested array. CLUSTER SLOTS may list every slot by itself.
 constexpr int kElementsMax = 64;
 
 // Maps the start of an error reply to a status code. An unlisted error is
@@ -51,6 +51,7 @@ constexpr ErrorWord kErrorWords[] = {
     {"DAMAGED", absl::StatusCode::kDataLoss},
     {"ERR DB index is out of range", absl::StatusCode::kInvalidArgument},
     {"ERR max number of clients reached", absl::StatusCode::kUnavailable},
+    {"ERR This instance has cluster support", absl::StatusCode::kUnimplemented},
     {"DENIED", absl::StatusCode::kPermissionDenied},
     {"CLUSTERDOWN", absl::StatusCode::kUnavailable},
     {"TRYAGAIN", absl::StatusCode::kUnavailable},
@@ -80,7 +81,8 @@ class BoundedArrays {
   static void Install(Create* create) {
     Original() = *create;
     *create = [](const redisReadTask* task, Count elements) -> void* {
-      return elements > kElementsMax ? nullptr : Original()(task, elements);
+      const Count limit = task->parent == nullptr ? kRedisSlots : kElementsMax;
+      return elements > limit ? nullptr : Original()(task, elements);
     };
   }
 
@@ -160,9 +162,9 @@ absl::Status RedisReader::Feed(std::string_view bytes) {
     reader_->fn = Bounded(*reader_->fn);
   }
   size_ += bytes.size();
-  if (size_ > kReplyMax) {
+  if (size_ > size_max_) {
     return absl::UnavailableError(
-        absl::StrCat("invalid Redis reply: more than ", kReplyMax, " bytes"));
+        absl::StrCat("invalid Redis reply: more than ", size_max_, " bytes"));
   }
   if (redisReaderFeed(reader_.get(), bytes.data(), bytes.size()) != REDIS_OK) {
     return absl::UnavailableError("out of memory for a reply");

@@ -46,6 +46,9 @@ bool IsError(const redisReply& reply, std::string_view word);
 // Splits a byte stream into replies. Thread-compatible.
 class TRIVET_EXPORT RedisReader {
  public:
+  RedisReader() = default;
+  explicit RedisReader(size_t size_max) : size_max_(size_max) {}
+
   // kUnavailable: the input is malformed or too large, or memory ran out.
   absl::Status Feed(std::string_view bytes);
 
@@ -57,6 +60,7 @@ class TRIVET_EXPORT RedisReader {
     void operator()(redisReader* reader) const { redisReaderFree(reader); }
   };
   std::unique_ptr<redisReader, Free> reader_;
+  size_t size_max_ = size_t{1} << 20;  // Of one reply.
   size_t size_ = 0;  // Bytes received since the last complete reply.
 };
 

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME zookeeper
-  SOURCES ${net_sources}
+  SOURCES $<TARGET_OBJECTS:trivet_net>
+          $<TARGET_OBJECTS:trivet_stream>
+          option_checks.cc
           session_life.cc
           zookeeper_client.cc
           zookeeper_connection.cc
@@ -11,4 +13,4 @@ trivet_library(
           zookeeper_wire.cc
   HEADERS adapters/zookeeper
   PUBLIC_DEPS trivet::lock
-  PRIVATE_DEPS absl::strings)
+  PRIVATE_DEPS absl::strings ${tls_deps})

@@ -5,7 +5,6 @@
 #include <sys/poll.h>
 
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -21,8 +20,11 @@
 #include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/net/socket.h"
+#include "src/adapters/net/stream.h"
+#include "src/adapters/net/tls.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/adapters/zookeeper/zookeeper_wire.h"
+#include "src/lock/backend_checks.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -42,14 +44,13 @@ constexpr absl::Duration kShortSessionReplyTimeout = absl::Seconds(1);
 
 ZooKeeperConnection::ZooKeeperConnection(const ZooKeeperOptions& options)
     : options_(options),
-      login_(options.username.empty()
-                 ? ""
-                 : absl::StrCat(options.username, ":", options.password)),
       dialer_("ZooKeeper at " +
                   WithoutCredentials(absl::StrJoin(options.servers, ",")),
-              ClusterEndpoints(options.servers), Dialer::Goal::kSocket) {}
+              ClusterEndpoints(options.servers), Dialer::Goal::kSocket,
+              CredentialsWithTls(options)) {}
 
 absl::Status ZooKeeperConnection::ConnectError() const {
+  if (IsPermanent(dialer_.status())) return dialer_.status();
   const bool exhausted = dialer_.failed_rounds() >= 2;
   return exhausted || !absl::IsUnavailable(status_) ? status_
                                                     : absl::OkStatus();
@@ -72,24 +73,27 @@ absl::Duration ZooKeeperConnection::Timeout() const {
 
 // --- Sending -----------------------------------------------------------------
 
-void ZooKeeperConnection::SendHandshake() {
+void ZooKeeperConnection::SendHandshake(const std::string& password) {
   session_.timeout = options_.session_timeout;
-  output_.Add(EncodeZooKeeperHandshake(session_));
+  stream_.Send(EncodeZooKeeperHandshake(session_));
   // The login must precede all requests.
-  if (!login_.empty()) output_.Add(EncodeZooKeeperLogin(login_));
+  if (!options_.username.empty()) {
+    stream_.Send(EncodeZooKeeperLogin(options_.username + ":" + password));
+  }
   state_ = State::kHandshake;
 }
 
 void ZooKeeperConnection::Send(ZooKeeperRequest request, MonotonicTime now) {
   if (pending_.empty()) active_at_ = now;
   const int32_t xid = NextXid();
-  output_.Add(EncodeZooKeeperRequest(xid, request, !login_.empty()));
+  stream_.Send(
+      EncodeZooKeeperRequest(xid, request, !options_.username.empty()));
   pending_.push_back({xid, std::move(request)});
 }
 
 void ZooKeeperConnection::Flush() {
   if (state_ == State::kUp && write_failed_.ok()) {
-    write_failed_ = output_.WriteTo(&socket_);
+    write_failed_ = stream_.Flush();
   }
 }
 
@@ -100,8 +104,7 @@ PollLoop::Wait ZooKeeperConnection::Next() const {
     return wait;
   }
   if (state_ == State::kDown) return dialer_.Next();
-  wait.fd = socket_.fd();
-  wait.events = output_.empty() ? POLLIN : POLLIN | POLLOUT;
+  wait = stream_.Next();
   if (state_ != State::kUp || !pending_.empty()) {
     wait.until = active_at_ + Timeout();
   }
@@ -120,13 +123,13 @@ ZooKeeperConnection::Progress ZooKeeperConnection::Advance(int events,
       if (!dialer_.status().ok()) status_ = dialer_.status();
       return progress;
     }
-    socket_ = std::move(winner->socket);
+    status = stream_.Open(&*winner);
     active_at_ = now;
-    SendHandshake();
+    SendHandshake(winner->credentials.password);
   } else if (status.ok() && events != 0) {  // Reading reports errors.
     status = Receive(now, &progress);
   }
-  if (status.ok()) status = output_.WriteTo(&socket_);
+  if (status.ok()) status = stream_.Flush();
   const bool waits = state_ != State::kUp || !pending_.empty();
   if (status.ok() && waits && now >= active_at_ + Timeout()) {
     status = absl::UnavailableError(
@@ -134,7 +137,7 @@ ZooKeeperConnection::Progress ZooKeeperConnection::Advance(int events,
     if (state_ != State::kUp) ++handshake_timeouts_;
   }
   if (!status.ok()) {
-    Disconnect(status, now);
+    Disconnect(stream_.Explain(status), now);
     FailPending(&progress);
   }
   return progress;
@@ -142,12 +145,11 @@ ZooKeeperConnection::Progress ZooKeeperConnection::Advance(int events,
 
 absl::Status ZooKeeperConnection::Receive(MonotonicTime now,
                                           Progress* progress) {
-  char buffer[16 << 10];
-  const absl::StatusOr<size_t> got = socket_.Read(buffer, sizeof buffer);
+  const absl::StatusOr<std::string_view> got = stream_.Receive();
   if (!got.ok()) return got.status();
-  if (*got == 0) return absl::OkStatus();
+  if (got->empty()) return absl::OkStatus();
   if (state_ == State::kUp) active_at_ = now;  // Not for handshakes.
-  messages_.Feed({buffer, *got});
+  messages_.Feed(*got);
   while (true) {
     std::string_view message;
     const absl::StatusOr<bool> complete = messages_.Next(&message);
@@ -224,9 +226,8 @@ void ZooKeeperConnection::Disconnect(const absl::Status& why,
   } else if (!is_down()) {
     dialer_.Rejected(why, now);
   }
-  socket_.Close();
+  stream_ = Stream();
   messages_ = ZooKeeperMessages();
-  output_ = Output();
   write_failed_ = absl::OkStatus();
   state_ = State::kDown;
 }
@@ -235,9 +236,8 @@ ZooKeeperConnection::PendingClose ZooKeeperConnection::AbandonSession(
     Progress* progress) {
   PendingClose closing;
   if (state_ == State::kUp) {
-    closing.output = std::exchange(output_, Output());
-    closing.output.Add(EncodeZooKeeperClose(NextXid()));
-    closing.socket = std::move(socket_);
+    closing = std::exchange(stream_, Stream());
+    closing.Send(EncodeZooKeeperClose(NextXid()));
   }
   Disconnect(absl::UnavailableError("the client abandoned the session"),
              MonotonicTime::InfinitePast());
@@ -251,16 +251,13 @@ ZooKeeperConnection::PendingClose ZooKeeperConnection::AbandonSession(
 void ZooKeeperConnection::FinishClose(PendingClose closing,
                                       absl::Duration timeout) {
   const MonotonicTime end = PollLoop::Now() + timeout;
-  while (closing.socket.fd() >= 0) {
+  while (closing.Next().fd >= 0 && closing.Flush().ok()) {
     const absl::Duration left = end - PollLoop::Now();
     if (left <= absl::ZeroDuration()) return;
-    pollfd wait = {closing.socket.fd(), POLLIN, 0};
-    if (!closing.output.empty()) wait.events |= POLLOUT;
+    pollfd wait = {closing.Next().fd, closing.Next().events, 0};
     poll(&wait, 1, static_cast<int>(absl::ToInt64Milliseconds(left)) + 1);
-    if (!closing.output.WriteTo(&closing.socket).ok()) return;
     // The server closes the connection once it has ended the session.
-    char discarded[4 << 10];
-    if (!closing.socket.Read(discarded, sizeof discarded).ok()) return;
+    if (!closing.Receive().ok()) return;
   }
 }
 

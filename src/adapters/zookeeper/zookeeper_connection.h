@@ -30,7 +30,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/net/dialer.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/adapters/net/socket.h"
+#include "src/adapters/net/stream.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/adapters/zookeeper/zookeeper_wire.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
@@ -50,7 +50,7 @@ class TRIVET_EXPORT ZooKeeperConnection {
   bool is_up() const { return state_ == State::kUp; }
 
   // Returns an error if requests should stop waiting for a connection: every
-  // server has failed twice, or the login was rejected.
+  // server has failed twice, or the login or a certificate was rejected.
   absl::Status ConnectError() const;
 
   // The id is 0 while there is no session.
@@ -80,11 +80,8 @@ class TRIVET_EXPORT ZooKeeperConnection {
   };
   Progress Advance(int events, MonotonicTime now);
 
-  // A detached socket and its unsent output, which ends with closeSession.
-  struct PendingClose {
-    Socket socket;
-    Output output;
-  };
+  // A detached connection whose output ends with closeSession.
+  using PendingClose = Stream;
   // Abandons the session and fails its pending requests. A new session may
   // start at once. Pass the result to FinishClose.
   PendingClose AbandonSession(Progress* progress);
@@ -100,7 +97,7 @@ class TRIVET_EXPORT ZooKeeperConnection {
 
   absl::Duration Timeout() const;
   int32_t NextXid() { return xid_ = xid_ % INT32_MAX + 1; }
-  void SendHandshake();
+  void SendHandshake(const std::string& password);
   absl::Status Receive(MonotonicTime now, Progress* progress);
   absl::Status HandleReply(std::string_view message, Progress* progress);
   absl::Status HandleHandshake(std::string_view message, Progress* progress);
@@ -108,7 +105,6 @@ class TRIVET_EXPORT ZooKeeperConnection {
   void FailPending(Progress* progress);
 
   const ZooKeeperOptions& options_;
-  const std::string login_;  // "user:password", or empty.
   Dialer dialer_;
 
   ZooKeeperSession session_;
@@ -116,9 +112,8 @@ class TRIVET_EXPORT ZooKeeperConnection {
   absl::Status status_;              // The latest connection error.
   uint32_t handshake_timeouts_ = 0;  // Consecutive ones.
 
-  Socket socket_;
+  Stream stream_;
   ZooKeeperMessages messages_;
-  Output output_;
   absl::Status write_failed_;
   int32_t xid_ = 0;  // The xid of the latest request.
   std::deque<Pending> pending_;

@@ -2,31 +2,20 @@
 
 #include "trivet/adapters/zookeeper/zookeeper_lock_backend.h"
 
-#include <cstddef>
 #include <memory>
 #include <optional>
-#include <string>
-#include <string_view>
 #include <utility>
-#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
-#include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
+#include "src/adapters/zookeeper/option_checks.h"
 #include "src/adapters/zookeeper/zookeeper_client.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
-#include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/quoted.h"
-#include "src/internal/strings.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -41,77 +30,6 @@ using internal::PollLoop;
 using internal::ZooKeeperClient;
 using internal::ZooKeeperLeases;
 using Grant = std::optional<LeaseGrant>;
-
-absl::Status InvalidOption(std::string_view option, std::string_view value,
-                           std::string_view limit) {
-  return absl::InvalidArgumentError(
-      absl::StrCat("ZooKeeperOptions.", internal::Sv(option), " is ",
-                   internal::Sv(value), "; ", internal::Sv(limit)));
-}
-
-// Accepts one "host:port". Rejects the comma-separated lists and chroot
-// suffixes that other clients accept.
-bool IsServer(std::string_view text) {
-  const size_t colon = text.rfind(':');
-  int port = 0;
-  return colon != text.npos && colon > 0 &&
-         text.find_first_of(",/ \t\n") == text.npos &&
-         absl::ascii_isdigit(static_cast<unsigned char>(
-             text.substr(colon).size() > 1 ? text[colon + 1] : ' ')) &&
-         absl::SimpleAtoi(internal::Sv(text.substr(colon + 1)), &port) &&
-         port >= 1 && port <= 65535;
-}
-
-// Accepts "/", or a path like "/a/b" made of valid node names.
-bool IsBasePath(const std::string& path) {
-  if (path == "/") return true;
-  const std::vector<std::string> names = absl::StrSplit(path, '/');
-  if (names.size() < 2 || !names[0].empty()) return false;
-  for (size_t i = 1; i < names.size(); ++i) {
-    const std::string& name = names[i];
-    if (name.empty() || name == "." || name == "..") return false;
-    if (i == 1 && name == "zookeeper") return false;
-    for (const char byte : name) {
-      if (!absl::ascii_isprint(static_cast<unsigned char>(byte))) return false;
-    }
-  }
-  return true;
-}
-
-absl::Status Check(const ZooKeeperOptions& options) {
-  if (options.tls || options.sasl) {
-    return absl::UnimplementedError(
-        absl::StrCat("ZooKeeperOptions.", options.tls ? "tls" : "sasl",
-                     " is not supported; use an encrypted tunnel"));
-  }
-  if (options.servers.empty()) {
-    return absl::InvalidArgumentError("ZooKeeperOptions.servers is empty");
-  }
-  for (const std::string& server : options.servers) {
-    if (IsServer(server)) continue;
-    return InvalidOption("servers",
-                         internal::Quoted(internal::WithoutCredentials(server)),
-                         "each must be \"host:port\" with a port in 1..65535");
-  }
-  if (!IsBasePath(options.base)) {
-    return InvalidOption("base", internal::Quoted(options.base),
-                         "it must be \"/\", or a printable ASCII path like "
-                         "\"/a/b\" outside \"/zookeeper\"");
-  }
-  if (options.username.empty() != options.password.empty()) {
-    return absl::InvalidArgumentError(
-        "ZooKeeperOptions has only one of username and password; set both or "
-        "neither");
-  }
-  if (absl::StrContains(options.username, ':')) {
-    return absl::InvalidArgumentError(
-        "ZooKeeperOptions.username has a ':', which ZooKeeper reads as the "
-        "start of the password");
-  }
-  return internal::CheckDuration("ZooKeeperOptions.session_timeout",
-                                 options.session_timeout,
-                                 absl::Milliseconds(100), absl::Hours(1));
-}
 
 }  // namespace
 
@@ -165,7 +83,7 @@ class ZooKeeperLockBackend::Impl : public internal::ForkGuard {
 
 absl::StatusOr<std::unique_ptr<ZooKeeperLockBackend>>
 ZooKeeperLockBackend::Open(const ZooKeeperOptions& options) {
-  absl::Status valid = Check(options);
+  absl::Status valid = internal::CheckZooKeeperOptions(options);
   if (!valid.ok()) return valid;
   auto impl = std::make_unique<Impl>(options);
   absl::Status started = impl->Start();

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_test(NAME open_lock_backend_test QUICK
-            SOURCES locks_test.cc open_lock_backend_test.cc
+            SOURCES locks_test.cc open_lock_backend_test.cc url_options_test.cc
             DEPS trivet::backends absl::strings)
 target_compile_definitions(
   open_lock_backend_test
-  PRIVATE $<TARGET_PROPERTY:trivet_backends,COMPILE_DEFINITIONS>)
+  PRIVATE $<TARGET_PROPERTY:trivet_backends,COMPILE_DEFINITIONS>
+          $<TARGET_PROPERTY:trivet_stream,INTERFACE_COMPILE_DEFINITIONS>)
 
 trivet_test(NAME cpp20_test SOURCES cpp20_test.cc DEPS trivet::backends)
 set_target_properties(cpp20_test PROPERTIES CXX_STANDARD 20)

@@ -166,11 +166,11 @@ TEST_F(OpenLockBackendTest, Postgres) {
     EXPECT_TRUE(Error(url).ok()) << url << ": " << Error(url);
   }
   for (const char* const url :
-       {"postgres://h", "postgres://h/", "postgres://h:x/db",
+       {"postgres://h:x/db",
         "postgres://h/db?schema=", "postgres://h/db?schema=a%20b",
         "postgres://h/db?layout=plain", "postgres://me:geheim@h:geheim/db",
-        "postgres://me:1/geheim@h/db", "postgres://a,b/db",
-        "postgres://h/db?host=/run"}) {
+        "postgres://me:1/geheim@h/db", "postgres://h?connect_timeout=5s",
+        "postgres://h?sslmode%3Ddisable%20user=x"}) {
     const absl::Status error = Error(url);
     EXPECT_TRUE(absl::IsInvalidArgument(error)) << url << ": " << error;
     EXPECT_THAT(std::string(error.message()), Not(HasSubstr("geheim")));

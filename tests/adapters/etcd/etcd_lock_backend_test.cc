@@ -337,7 +337,7 @@ TEST(EtcdOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
   EXPECT_EQ(error([](EtcdOptions* o) { o->endpoints.clear(); }),
             "EtcdOptions.endpoints is empty");
   for (const char* const endpoint : {"", "host", ":1", "h:0", "h:65536", "h:x",
-                                     "h:1,i:2", "::1:2", "http://h:1"}) {
+                                     "h:1,i:2", "::1:2", "ftp://h:1"}) {
     EtcdOptions options;
     options.endpoints = {"127.0.0.1:2379", endpoint};
     EXPECT_EQ(EtcdLockBackend::Open(options).status().message(),
@@ -352,7 +352,8 @@ TEST(EtcdOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
               HasSubstr("one of cert_file and key_file"));
   EXPECT_EQ(
       error([](EtcdOptions* o) { o->tls = true, o->ca_file = "nowhere"; }),
-      "EtcdOptions.ca_file is \"nowhere\", which has no CERTIFICATE");
+      "EtcdOptions.ca_file is \"nowhere\", which cannot be read: No such file "
+      "or directory");
   EXPECT_EQ(error([](EtcdOptions* o) { o->prefix = std::string(513, 'x'); }),
             "EtcdOptions.prefix has 513 bytes; the limit is 512");
   EXPECT_EQ(

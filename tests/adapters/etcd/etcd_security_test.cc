@@ -78,14 +78,6 @@ TEST_F(EtcdUsersTest, WhoIsNobodyIsToldSo) {
   EXPECT_THAT(std::string(status.message()), Not(HasSubstr("wr0ng")));
 }
 
-TEST_F(EtcdUsersTest, AnEtcdThatKnowsNobodyIsNotTrusted) {
-  const EtcdServer open;
-  options_.endpoints = At(open).endpoints;
-  const absl::Status status =
-      Acquire(Open(options_).get(), kJob, kTtl).status();
-  EXPECT_TRUE(absl::IsUnauthenticated(status)) << status;
-}
-
 // It forgets its tokens when it ends, and takes none from before a change of
 // rights.
 TEST_F(EtcdUsersTest, ATokenThatIsForgottenIsAskedForAnew) {

@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# A backend's own sources: the linker, which puts the test's functions in the
-# place of the system's, reaches into no shared library.
-get_target_property(sources trivet_redis SOURCES)
-list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/src/adapters/redis/)
-trivet_test(NAME net_fault_test SOURCES net_fault_test.cc ${sources}
-            DEPS trivet::lock absl::strings absl::span hiredis::hiredis)
+# With the adapter's own objects: --wrap does not reach into a shared library.
+trivet_test(NAME net_fault_test SOURCES net_fault_test.cc
+            DEPS trivet_net trivet_stream trivet::lock absl::strings absl::span
+                 hiredis::hiredis)
+target_sources(net_fault_test PRIVATE $<TARGET_OBJECTS:trivet_redis>)
 foreach(call connect epoll_create1 eventfd getaddrinfo getsockopt ppoll
              pthread_create recv send setsockopt socket)
   target_link_options(net_fault_test PRIVATE LINKER:--wrap=${call})

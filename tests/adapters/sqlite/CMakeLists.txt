@@ -6,11 +6,10 @@ trivet_test(
           sqlite_versioned_store_test.cc sqlite_waiting_test.cc
   DEPS trivet::sqlite trivet::thread SQLite3::SQLite3)
 
-# With the adapter's own sources: --wrap does not reach into a shared library.
-get_target_property(sources trivet_sqlite SOURCES)
-list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/src/adapters/sqlite/)
-trivet_test(NAME sqlite_system_test SOURCES sqlite_system_test.cc ${sources}
+# With the adapter's own objects: --wrap does not reach into a shared library.
+trivet_test(NAME sqlite_system_test SOURCES sqlite_system_test.cc
             DEPS trivet::lock absl::strings SQLite3::SQLite3)
+target_sources(sqlite_system_test PRIVATE $<TARGET_OBJECTS:trivet_sqlite>)
 foreach(call faccessat fcntl ftruncate mmap pwrite statfs)
   target_link_options(sqlite_system_test PRIVATE LINKER:--wrap=${call})
 endforeach()

@@ -6,18 +6,31 @@
 //   const absl::StatusOr<std::unique_ptr<LockBackend>> backend =
 //       OpenLockBackend("redis://redis.internal", &executor);
 //
-//   sqlite:///var/lib/locks.db          for the processes of one machine
-//   redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE][?layout=plain]
-//   redis+unix:///run/redis.sock[?database=N][&layout=plain]
-//   etcd://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][?prefix=P]
-//   etcds://...[?ca=FILE][&cert=FILE&key=FILE]    etcd with TLS
-//   postgres://[USER[:PASSWORD]@][HOST][:PORT]/DATABASE[?schema=S][&host=FOLDER]
-//     [&sslmode=M][&sslrootcert=FILE]
-//   zk://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][/BASE][?session_timeout=30s]
-//   memory:                             for this process alone
+// LOGIN stands for [USER:PASSWORD@], and SERVERS for HOST[:PORT],...
 //
-// sqlite and both forms of redis also take strict=true; redis also takes
-// fence_retention=1h.
+//   sqlite:///var/lib/locks.db       for the processes of one machine
+//   redis://LOGIN HOST[:PORT][/DATABASE]
+//   redis+unix://LOGIN /run/redis.sock[?database=N]
+//   redis+sentinel://LOGIN SERVERS/MASTER[/DATABASE]
+//   redis+cluster://LOGIN SERVERS
+//   etcd://LOGIN SERVERS
+//   https://HOST:PORT,https://...    etcd's own endpoints, also with http
+//   postgres://LOGIN SERVERS/DATABASE
+//   zk://LOGIN SERVERS[/BASE]
+//   memory:                          for this process alone
+//
+// For TLS, write rediss, rediss+sentinel, rediss+cluster, etcds or zks. Options
+// follow as ?NAME=VALUE&NAME=VALUE:
+//
+//   every server    password_file
+//   TLS             ca, cert and key (files); server_name, except for etcd
+//   sqlite          strict=true
+//   redis           strict=true, layout=plain, fence_retention=1h
+//   redis+sentinel  sentinel_username, sentinel_password,
+//                   sentinel_password_file
+//   etcd            prefix
+//   postgres        schema, and every connection parameter of libpq
+//   zk              session_timeout=30s
 //
 // Write reserved characters as %XX (RFC 3986). Each adapter's headers explain
 // its options and guarantees; see also the backend's Traits(). Opening does not

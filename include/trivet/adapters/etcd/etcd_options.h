@@ -5,9 +5,11 @@
 #ifndef TRIVET_ADAPTERS_ETCD_ETCD_OPTIONS_H_
 #define TRIVET_ADAPTERS_ETCD_ETCD_OPTIONS_H_
 
+#include <functional>
 #include <string>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 
 namespace trivet {
@@ -16,15 +18,19 @@ inline namespace v0_1 {
 struct EtcdOptions {
   // Members of one cluster, as "HOST:PORT" or "[ADDRESS]:PORT". The client uses
   // any one of them, and fails over to another if that one does not respond.
+  // URLs work too: "https://HOST:PORT" enables TLS, and "http://HOST:PORT" must
+  // not be combined with TLS.
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
 
-  std::string username;  // Empty for no authentication.
+  // Empty for no login. The client also works while etcd's authentication is
+  // off, and logs in as soon as it is switched on.
+  std::string username;
   std::string password;
 
   // Enables TLS. The server's certificate must match its endpoint's HOST and be
   // signed by an authority in `ca_file`, or by one that the system trusts if
   // `ca_file` is empty. `cert_file` and `key_file` add a client certificate.
-  // All three are paths of PEM files.
+  // All three are paths of PEM files, read again for each new connection.
   bool tls = false;
   std::string ca_file;
   std::string cert_file;
@@ -39,6 +45,13 @@ struct EtcdOptions {
   // kUnavailable and the client moves to the next endpoint. Use a ttl at least
   // three times as long, or the failure of one endpoint can cost a lease.
   absl::Duration answer_timeout = absl::Seconds(2);
+
+  // Alternatives to `password`, used again for each new connection. The file
+  // holds one line. The function may block. It runs on background threads,
+  // possibly several at once, and the destructor waits for it. Its errors
+  // become those of the requests.
+  std::string password_file = {};
+  std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 };
 
 }  // namespace v0_1

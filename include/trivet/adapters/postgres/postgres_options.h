@@ -5,8 +5,10 @@
 #ifndef TRIVET_ADAPTERS_POSTGRES_POSTGRES_OPTIONS_H_
 #define TRIVET_ADAPTERS_POSTGRES_POSTGRES_OPTIONS_H_
 
+#include <functional>
 #include <string>
 
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 
 namespace trivet {
@@ -33,6 +35,13 @@ struct PostgresOptions {
   // ms to 1 min. Use a ttl of at least three times this value, or a dead
   // connection can cost a lease.
   absl::Duration answer_timeout = absl::Seconds(5);
+
+  // Alternatives to a password in `connection`, used again for each new
+  // connection. The file holds one line. The function may block. It runs on
+  // background threads, possibly several at once, and the destructor waits for
+  // it. Its errors become those of the requests.
+  std::string password_file = {};
+  std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 };
 
 }  // namespace v0_1

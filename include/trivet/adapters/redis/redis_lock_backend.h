@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisLockBackend: leases in a Redis server, 7.0 or newer.
+// RedisLockBackend: leases in Redis 7.0 or newer: a single server, a master
+// under Sentinel, or a cluster.
 //
 //   RedisOptions options;
 //   options.host = "redis.internal";
@@ -10,7 +11,7 @@
 //   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
 // Each operation is one script and one round trip. All operations share one
-// connection, which is replaced if it breaks.
+// connection per master, which is replaced if it breaks.
 //
 // Fence strength: kMonotonicUnlessDataLost. Tokens increase as long as Redis
 // keeps its data, including across restarts. If Redis loses all data, tokens
@@ -28,19 +29,17 @@
 // They also retry when the last lease seen is due to expire. They are served in
 // no particular order.
 //
-// Redis Cluster is not supported, because a lock's keys may be on different
-// nodes.
-//
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.
 //   kUnavailable         The server is unreachable, did not reply, is loading
-//                        its data or is a replica.
+//                        its data or is a replica; or TLS failed.
 //   kUnauthenticated     The password is missing or wrong.
 //   kPermissionDenied    The user lacks a permission.
 //   kResourceExhausted   The server is out of memory.
 //   kDataLoss            One of trivet's keys holds invalid data.
-//   kUnimplemented       The server is a cluster node, a Sentinel or older
-//                        than 7.0.
+//   kUnimplemented       The server is older than 7.0, or of another kind than
+//                        the options say.
+//   kNotFound            No Sentinel knows the master name.
 //   kFailedPrecondition  The call was made in a forked child.
 //   kInternal            Redis returned an error that trivet does not know.
 //
@@ -70,8 +69,8 @@ class TRIVET_EXPORT RedisLockBackend : public LockBackend {
  public:
   // Starts connecting and returns without waiting. The first request reports
   // connection errors. Open itself fails with:
-  //   kInvalidArgument    An option is out of range.
-  //   kUnimplemented      options.tls is set.
+  //   kInvalidArgument    An option is invalid, or names an unusable file.
+  //   kUnimplemented      `tls` is set in a build without OpenSSL.
   //   kResourceExhausted  A thread or file descriptor cannot be created.
   static absl::StatusOr<std::unique_ptr<RedisLockBackend>> Open(
       const RedisOptions& options = {});

@@ -5,8 +5,12 @@
 #ifndef TRIVET_ADAPTERS_REDIS_REDIS_OPTIONS_H_
 #define TRIVET_ADAPTERS_REDIS_REDIS_OPTIONS_H_
 
+#include <functional>
+#include <map>
 #include <string>
+#include <vector>
 
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 
 namespace trivet {
@@ -34,8 +38,7 @@ struct RedisOptions {
   int database = 0;
   RedisLayout layout = RedisLayout::kTrivet;
 
-  // TLS is not supported: if this is set, Open fails with kUnimplemented. Use a
-  // tunnel to encrypt traffic to a remote Redis.
+  // Encrypts all connections, and never falls back to plain text.
   bool tls = false;
 
   // If Redis is silent this long while a request is pending, the connection is
@@ -53,6 +56,40 @@ struct RedisOptions {
   // order. Tokens still only rise. Upgrade all clients of trivet 0.1.0 first;
   // the adapter's README says why.
   absl::Duration fence_retention = absl::InfiniteDuration();
+
+  // With `tls`, the server's certificate must be signed by an authority in
+  // `ca_file`, or by one that the system trusts if that is empty. It must match
+  // the host, or `server_name` if that is set. `cert_file` and `key_file` add a
+  // client certificate. The files are PEM, and are read again for each new
+  // connection.
+  std::string ca_file = {};
+  std::string cert_file = {};
+  std::string key_file = {};
+  std::string server_name = {};
+
+  // Alternatives to `password`, used again for each new connection. The file
+  // holds one line. The function may block. It runs on background threads,
+  // possibly several at once, and the destructor waits for it. Its errors
+  // become those of the requests.
+  std::string password_file = {};
+  std::function<absl::StatusOr<std::string>()> password_function = nullptr;
+
+  // Redis Sentinel: the Sentinels as "HOST:PORT", and their name for the
+  // master. They replace `host` and `port`. Sentinels have their own login,
+  // none by default, and the same TLS settings as the master.
+  std::vector<std::string> sentinels = {};
+  std::string master_name = {};
+  std::string sentinel_username = {};
+  std::string sentinel_password = {};
+  std::string sentinel_password_file = {};
+
+  // Redis Cluster: one or more of its nodes as "HOST:PORT". They replace `host`
+  // and `port`, and the client discovers the others. `database` must be 0.
+  std::vector<std::string> cluster_nodes = {};
+
+  // Behind NAT or a tunnel: maps a "HOST:PORT" that a Sentinel or the cluster
+  // announces to the "HOST:PORT" that this client can reach.
+  std::map<std::string, std::string> address_map = {};
 };
 
 }  // namespace v0_1

@@ -61,7 +61,7 @@ class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
   // Creates a backend without connecting. The first request reports connection
   // errors. Fails with:
   //   kInvalidArgument    An option is invalid.
-  //   kUnimplemented      `tls` or `sasl` is set.
+  //   kUnimplemented      `sasl` is set, or `tls` in a build without OpenSSL.
   //   kResourceExhausted  A thread or file descriptor cannot be created.
   static absl::StatusOr<std::unique_ptr<ZooKeeperLockBackend>> Open(
       const ZooKeeperOptions& options = {});

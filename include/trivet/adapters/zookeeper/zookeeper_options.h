@@ -5,9 +5,11 @@
 #ifndef TRIVET_ADAPTERS_ZOOKEEPER_ZOOKEEPER_OPTIONS_H_
 #define TRIVET_ADAPTERS_ZOOKEEPER_ZOOKEEPER_OPTIONS_H_
 
+#include <functional>
 #include <string>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 
 namespace trivet {
@@ -34,10 +36,25 @@ struct ZooKeeperOptions {
   // server clamps it to its own range, 4 s..40 s by default.
   absl::Duration session_timeout = absl::Seconds(30);
 
-  // Not supported: Open fails with kUnimplemented if either is set. Use an
-  // encrypted tunnel to reach a remote ZooKeeper.
-  bool tls = false;
-  bool sasl = false;
+  bool tls = false;   // Never falls back to plain text.
+  bool sasl = false;  // Not supported: Open fails with kUnimplemented.
+
+  // With `tls`, the server's certificate must be signed by an authority in
+  // `ca_file`, or by one that the system trusts if that is empty. It must match
+  // the host, or `server_name` if that is set. `cert_file` and `key_file` add a
+  // client certificate. The files are PEM, and are read again for each new
+  // connection.
+  std::string ca_file = {};
+  std::string cert_file = {};
+  std::string key_file = {};
+  std::string server_name = {};
+
+  // Alternatives to `password`, used again for each new connection. The file
+  // holds one line. The function may block. It runs on background threads,
+  // possibly several at once, and the destructor waits for it. Its errors
+  // become those of the requests.
+  std::string password_file = {};
+  std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 };
 
 }  // namespace v0_1

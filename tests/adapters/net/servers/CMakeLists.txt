@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-trivet_test(NAME connections_test SOURCES connections_test.cc
-            DEPS trivet::backends trivet::thread trivet_test_servers
-            LABELS servers)
-add_dependencies(servers connections_test)
+foreach(test connections_test credentials_test)
+  trivet_test(NAME ${test} SOURCES ${test}.cc
+              DEPS trivet::backends trivet_test_servers hiredis::hiredis
+                   PostgreSQL::PostgreSQL
+              LABELS servers)
+  add_dependencies(servers ${test})
+endforeach()

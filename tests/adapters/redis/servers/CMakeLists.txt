@@ -7,3 +7,13 @@ foreach(subject lock_backend hints fence foreign conformance nemesis refusal
               LABELS servers TIMEOUT 300)
   add_dependencies(servers redis_${subject}_test)
 endforeach()
+
+trivet_test_objects(test_redis_groups SOURCES redis_groups.cc
+                    DEPS trivet::redis hiredis::hiredis)
+foreach(test redis_groups_test redis_groups_nemesis_test)
+  trivet_test(NAME ${test} SOURCES ${test}.cc
+              DEPS test_redis_groups trivet::testkit trivet::backends
+                   trivet_test_servers
+              LABELS servers TIMEOUT 300)
+  add_dependencies(servers ${test})
+endforeach()

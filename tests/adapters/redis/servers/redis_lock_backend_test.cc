@@ -301,9 +301,6 @@ TEST(RedisOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
   EXPECT_EQ(error(options).message(),
             "RedisOptions.port is 0; it must be in 1..65535");
   options = {};
-  options.tls = true;
-  EXPECT_TRUE(absl::IsUnimplemented(error(options)));
-  options = {};
   options.host = "";
   EXPECT_EQ(error(options).message(), "RedisOptions.host is empty");
   options = {};

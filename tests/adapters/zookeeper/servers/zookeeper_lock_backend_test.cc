@@ -416,10 +416,6 @@ TEST(ZooKeeperOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
             "ZooKeeperOptions.session_timeout is 99ms; it must be in "
             "100ms..1h");
   options = {};
-  options.tls = true;
-  EXPECT_TRUE(
-      absl::IsUnimplemented(ZooKeeperLockBackend::Open(options).status()));
-  options = {};
   options.sasl = true;
   EXPECT_TRUE(
       absl::IsUnimplemented(ZooKeeperLockBackend::Open(options).status()));

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/etcd/etcd_settings.h"
+
+#include <grpcpp/security/credentials.h>
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
+#include "absl/time/time.h"
+#include "src/adapters/net/credentials.h"
+#include "src/adapters/net/endpoint.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/quoted.h"
+#include "trivet/adapters/etcd/etcd_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+constexpr size_t kPrefixMax = 512;
+
+absl::Status NormalizeEndpoints(EtcdOptions* options) {
+  if (options->endpoints.empty()) {
+    return absl::InvalidArgumentError("EtcdOptions.endpoints is empty");
+  }
+  bool has_http = false;
+  for (std::string& endpoint : options->endpoints) {
+    absl::string_view rest = endpoint;
+    const bool https = absl::ConsumePrefix(&rest, "https://");
+    const bool http = !https && absl::ConsumePrefix(&rest, "http://");
+    if (https || http) absl::ConsumeSuffix(&rest, "/");
+    std::string address(rest);
+    if (!Endpoint::IsValid(address)) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "EtcdOptions.endpoints has ", Quoted(WithoutCredentials(endpoint)),
+          "; it must be HOST:PORT"));
+    }
+    endpoint = std::move(address);
+    options->tls = options->tls || https;
+    has_http = has_http || http;
+  }
+  if (!has_http || !options->tls) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "EtcdOptions combines an http:// endpoint with TLS; use https:// for "
+      "all");
+}
+
+}  // namespace
+
+absl::StatusOr<EtcdOptions> NormalizeEtcdOptions(EtcdOptions options) {
+  absl::Status status = NormalizeEndpoints(&options);
+  const CredentialSource login = CredentialSource::Of(options);
+  if (options.username.empty() == login.has_password()) {
+    status.Update(
+        absl::InvalidArgumentError("EtcdOptions has only one of username and "
+                                   "password; set both or neither"));
+  }
+  status.Update(login.Check("EtcdOptions"));
+  status.Update(PemFiles::Of(options).Check("EtcdOptions", options.tls));
+  if (const auto read = PemFiles::Of(options).Read(); !read.ok()) {
+    status.Update(absl::InvalidArgumentError(
+        absl::StrCat("EtcdOptions.", read.status().message())));
+  }
+  status.Update(CheckSize("EtcdOptions.prefix", options.prefix, 0, kPrefixMax));
+  status.Update(CheckDuration("EtcdOptions.answer_timeout",
+                              options.answer_timeout, absl::Milliseconds(1),
+                              absl::Minutes(1)));
+  if (!status.ok()) return status;
+  return options;
+}
+
+absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>>
+LoadChannelCredentials(const EtcdOptions& options) {
+  if (!options.tls) return grpc::InsecureChannelCredentials();
+  const absl::StatusOr<PemFiles> pem = PemFiles::Of(options).Read();
+  if (!pem.ok()) return pem.status();
+  grpc::SslCredentialsOptions ssl;
+  ssl.pem_root_certs = pem->ca;
+  ssl.pem_cert_chain = pem->cert;
+  ssl.pem_private_key = pem->key;
+  return grpc::SslCredentials(ssl);
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

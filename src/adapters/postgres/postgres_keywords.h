@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// For the URL layer, which does not include libpq's headers.
+
+#ifndef TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_KEYWORDS_H_
+#define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_KEYWORDS_H_
+
+#include <string>
+
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+// Whether the installed libpq has the connection parameter `word`.
+TRIVET_EXPORT bool IsPostgresKeyword(const std::string& word);
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_KEYWORDS_H_

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RedisRouter: sends each script to the master that has its keys.
+//
+//   Run --slot--> RedisTopology --master--> RedisClient --> Redis
+//                      ^                         |
+//                RedisDiscovery <-- error, MOVED-+
+//
+// A single server needs no discovery. Otherwise requests wait for the first
+// topology, and the last known one stays in use while discovery fails. A
+// request is sent again only after MOVED or ASK, which prove that it did not
+// run.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_ADAPTERS_REDIS_REDIS_ROUTER_H_
+#define TRIVET_SRC_ADAPTERS_REDIS_REDIS_ROUTER_H_
+
+#include <hiredis/hiredis.h>
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "src/adapters/net/endpoint.h"
+#include "src/adapters/net/poll_loop.h"
+#include "src/adapters/redis/redis_client.h"
+#include "src/adapters/redis/redis_discovery.h"
+#include "src/adapters/redis/redis_scripts.h"
+#include "src/adapters/redis/redis_settings.h"
+#include "src/adapters/redis/redis_topology.h"
+#include "trivet/adapters/redis/redis_options.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+class RedisRouter {
+ public:
+  // Runs when the set of masters changes: on the loop's thread, or inside the
+  // constructor for a single server.
+  using OnMasters = absl::AnyInvocable<void(const RedisTarget&)>;
+
+  // `options` and `loop` must outlive this. REQUIRES: the loop has not started.
+  RedisRouter(const RedisOptions* options, PollLoop* loop,
+              OnMasters on_masters);
+
+  // Fails all pending and future requests with kUnavailable.
+  // REQUIRES: the loop has stopped.
+  void Close();
+
+  // As RedisClient::Run. The first argument is the lease id.
+  void Run(const RedisScript& script, std::vector<std::string> keys,
+           std::vector<std::string> arguments, RedisClient::Done done);
+
+  std::vector<std::string> warnings();
+
+ private:
+  using ClientPointer = std::shared_ptr<RedisClient>;
+  struct Call {
+    RedisRequest request;
+    RedisClient::Done done;
+    int slot;
+    int redirections = 0;
+  };
+  struct Node {
+    ClientPointer client;
+    // Named by a redirection since the last topology. A node that imports its
+    // first slot is in no topology yet.
+    bool redirected_to = false;
+  };
+
+  void Route(Call call);
+  void Send(const ClientPointer& client, Call call);
+  void Redirect(Call call, const redisReply& reply, RedisClient* sender);
+  void OnTopology(absl::StatusOr<RedisTopology> topology);
+  std::vector<ClientPointer> Adopt(RedisTopology topology)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  Node& NodeAt(const Endpoint& endpoint) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  const RedisOptions& options_;
+  PollLoop* const loop_;
+  OnMasters on_masters_;
+  ClientPointer single_;  // Exactly one of these two is set.
+  std::shared_ptr<RedisDiscovery> discovery_;
+
+  absl::Mutex mu_;
+  RedisTopology topology_ ABSL_GUARDED_BY(mu_);
+  std::map<int, Endpoint> moved_ ABSL_GUARDED_BY(mu_);  // Newer than topology_.
+  std::map<std::string, Node> nodes_ ABSL_GUARDED_BY(mu_);
+  absl::Status error_ ABSL_GUARDED_BY(mu_);  // For a slot without a master.
+  std::vector<Call> waiting_ ABSL_GUARDED_BY(mu_);  // While error_ is OK.
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_REDIS_REDIS_ROUTER_H_

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/redis/redis_topology.h"
+
+#include <hiredis/hiredis.h>
+#include <hiredis/read.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "src/adapters/net/endpoint.h"
+#include "src/adapters/redis/redis_keys.h"
+#include "src/adapters/redis/redis_reply.h"
+#include "src/internal/quoted.h"
+#include "src/internal/strings.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+absl::StatusOr<Endpoint> Reachable(const RedisAddressReader& reader,
+                                   std::string_view host, int64_t port) {
+  const bool printable =
+      std::all_of(host.begin(), host.end(), absl::ascii_isgraph);
+  // A cluster says "?" for a node without the configured kind of address.
+  if (!printable || host == "?" || host.size() > 255 || port < 1 ||
+      port > 65535) {
+    return absl::UnavailableError(absl::StrCat(
+        "Redis announces the invalid address ", Quoted(host), ", port ", port));
+  }
+  const Endpoint announced{host.empty() ? reader.sender : std::string(host),
+                           static_cast<int>(port)};
+  const auto& map = reader.options.address_map;
+  const auto mapped = map.find(announced.ToString());
+  return mapped == map.end() ? announced : Endpoint::Parse(mapped->second);
+}
+
+// Reads [HOST, PORT, ...]. A Sentinel sends the port as text.
+absl::StatusOr<Endpoint> ReadNode(const RedisAddressReader& reader,
+                                  const redisReply& node) {
+  const auto parts = ElementsOf(node);
+  if (parts.size() < 2) return Reachable(reader, "", 0);
+  const auto as_text = static_cast<int64_t>(NumberIn(*parts[1]).value_or(0));
+  return Reachable(reader, TextOf(*parts[0]).value_or(""),
+                   IntOf(*parts[1]).value_or(as_text));
+}
+
+}  // namespace
+
+const Endpoint* RedisTopology::MasterOf(int slot) const {
+  const auto found = ranges.lower_bound(slot);
+  if (found == ranges.end() || slot < found->second.first) return nullptr;
+  return &found->second.master;
+}
+
+absl::StatusOr<RedisTopology> RedisAddressReader::FromSentinel(
+    const redisReply& reply) const {
+  if (reply.type == REDIS_REPLY_NIL) {
+    return absl::NotFoundError(absl::StrCat(
+        "no reachable Sentinel knows the master name ",
+        Quoted(options.master_name), "; SENTINEL MASTERS lists the names"));
+  }
+  const absl::StatusOr<Endpoint> master = ReadNode(*this, reply);
+  if (!master.ok()) return master.status();
+  RedisTopology topology;
+  topology.ranges[kRedisSlots - 1] = {0, *master};
+  topology.masters[master->ToString()] = *master;
+  return topology;
+}
+
+// Skips an unusable range, so that the other slots keep working.
+absl::StatusOr<RedisTopology> RedisAddressReader::FromCluster(
+    const redisReply& reply) const {
+  RedisTopology topology;
+  absl::Status error =
+      absl::UnavailableError("the Redis Cluster serves no slots");
+  for (const redisReply* const range : ElementsOf(reply)) {
+    const auto parts = ElementsOf(*range);  // First, last, master, replicas.
+    if (parts.size() < 3) continue;
+    const int64_t first = IntOf(*parts[0]).value_or(-1);
+    const int64_t last = IntOf(*parts[1]).value_or(-1);
+    const absl::StatusOr<Endpoint> master = ReadNode(*this, *parts[2]);
+    if (!master.ok()) error = master.status();
+    if (!master.ok() || first < 0 || last < first || last >= kRedisSlots)
+      continue;
+    topology.ranges[static_cast<int>(last)] = {static_cast<int>(first),
+                                               *master};
+    topology.masters[master->ToString()] = *master;
+    for (const redisReply* const node : parts.subspan(3)) {
+      const absl::StatusOr<Endpoint> replica = ReadNode(*this, *node);
+      if (replica.ok()) topology.replicas[replica->ToString()] = *replica;
+    }
+  }
+  if (topology.ranges.empty()) return error;
+  return topology;
+}
+
+absl::StatusOr<Endpoint> RedisAddressReader::FromRedirection(
+    const redisReply& reply) const {
+  std::string_view address(reply.str, static_cast<size_t>(reply.len));
+  address.remove_prefix(address.rfind(' ') + 1);
+  const size_t colon = address.rfind(':');  // IPv6 has no brackets here.
+  int64_t port = 0;
+  if (colon == address.npos ||
+      !absl::SimpleAtoi(Sv(address.substr(colon + 1)), &port)) {
+    port = 0;
+  }
+  return Reachable(*this, address.substr(0, colon), port);
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RedisTopology: the master of each slot, parsed from a server's reply. Under
+// Sentinel, one master has all slots.
+
+#ifndef TRIVET_SRC_ADAPTERS_REDIS_REDIS_TOPOLOGY_H_
+#define TRIVET_SRC_ADAPTERS_REDIS_REDIS_TOPOLOGY_H_
+
+#include <hiredis/hiredis.h>
+
+#include <map>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "src/adapters/net/endpoint.h"
+#include "trivet/adapters/redis/redis_options.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+struct RedisTopology {
+  struct Range {
+    int first;
+    Endpoint master;
+  };
+
+  // Returns null if no master serves `slot`.
+  const Endpoint* MasterOf(int slot) const;
+
+  std::map<int, Range> ranges;  // By their last slot.
+  // By Endpoint::ToString.
+  std::map<std::string, Endpoint> masters;
+  std::map<std::string, Endpoint> replicas;
+};
+
+// Reads the addresses in replies, and applies RedisOptions.address_map. A
+// malformed reply is kUnavailable.
+struct RedisAddressReader {
+  // SENTINEL GET-MASTER-ADDR-BY-NAME. kNotFound: the name is unknown.
+  absl::StatusOr<RedisTopology> FromSentinel(const redisReply& reply) const;
+
+  // CLUSTER SLOTS.
+  absl::StatusOr<RedisTopology> FromCluster(const redisReply& reply) const;
+
+  // "MOVED SLOT HOST:PORT" or "ASK SLOT HOST:PORT".
+  // REQUIRES: `reply` is an error.
+  absl::StatusOr<Endpoint> FromRedirection(const redisReply& reply) const;
+
+  const RedisOptions& options;
+  std::string sender;  // The server's own host, which an empty host stands for.
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_REDIS_REDIS_TOPOLOGY_H_
