@@ -19,6 +19,7 @@ trivet_library(
           etcd_calls.cc
           etcd_client.cc
           etcd_connector.cc
+          etcd_fence.cc
           etcd_lease_pool.cc
           etcd_lock_backend.cc
           etcd_notifications.cc

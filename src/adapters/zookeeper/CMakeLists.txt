@@ -7,6 +7,7 @@ trivet_library(
           session_life.cc
           zookeeper_client.cc
           zookeeper_connection.cc
+          zookeeper_fence.cc
           zookeeper_leases.cc
           zookeeper_lock_backend.cc
           zookeeper_names.cc

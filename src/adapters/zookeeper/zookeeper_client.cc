@@ -3,6 +3,7 @@
 #include "src/adapters/zookeeper/zookeeper_client.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -10,6 +11,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/zookeeper/zookeeper_connection.h"
@@ -50,6 +52,28 @@ void ZooKeeperClient::Do(absl::FunctionRef<void(ZooKeeperLeases*)> act) {
     callbacks = ApplyEffects();
   }
   Run(std::move(callbacks));
+}
+
+std::vector<ZooKeeperResponse> ZooKeeperClient::Call(
+    std::vector<ZooKeeperRequest> requests) {
+  std::vector<ZooKeeperResponse> responses(requests.size());
+  size_t missing = requests.size();  // Responses arrive with mu_ held.
+  Do([&](ZooKeeperLeases*) {
+    mu_.AssertHeld();
+    ++calls_;
+    for (size_t i = 0; i < requests.size(); ++i) {
+      requests[i].done = [&, i](const ZooKeeperResponse& response) {
+        responses[i] = response;
+        --missing;
+      };
+      Send(std::move(requests[i]));
+    }
+  });
+  const MutexLock lock(&mu_);
+  const auto is_zero = [](size_t* count) { return *count == 0; };
+  mu_.Await(absl::Condition(+is_zero, &missing));
+  --calls_;
+  return responses;
 }
 
 MonotonicTime ZooKeeperClient::PassTime() {
@@ -106,14 +130,14 @@ void ZooKeeperClient::FailUnsent(const absl::Status& why) {
 
 MonotonicTime ZooKeeperClient::HeartbeatDue() const {
   if (!connection_.is_up()) return MonotonicTime::InfiniteFuture();
-  return leases_.IsIdle() ? read_due_ : write_due_;
+  return IsIdle() ? read_due_ : write_due_;
 }
 
 void ZooKeeperClient::SendHeartbeatIfDue() {
   using Kind = ZooKeeperRequest::Kind;
   const MonotonicTime now = PollLoop::Now();
   if (now < HeartbeatDue()) return;
-  const bool writes = !leases_.IsIdle();
+  const bool writes = !IsIdle();
   read_due_ = now + life_.HeartbeatInterval();
   if (writes) write_due_ = read_due_;
   ++heartbeats_;
@@ -159,7 +183,7 @@ void ZooKeeperClient::HandleProgress(Progress progress) {
 // --- Sessions ----------------------------------------------------------------
 
 bool ZooKeeperClient::IsUnused() const {
-  return leases_.IsIdle() && unsent_.empty() &&
+  return IsIdle() && unsent_.empty() &&
          connection_.pending_count() == heartbeats_;
 }
 

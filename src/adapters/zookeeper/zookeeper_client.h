@@ -53,6 +53,10 @@ class ZooKeeperClient final : public PollLoop::Client {
   // Calls `act` under the mutex, and then carries out the leases' effects.
   void Do(absl::FunctionRef<void(ZooKeeperLeases*)> act);
 
+  // Sends `requests` together and blocks for their responses. Ignores their
+  // `done`. REQUIRES: not on the loop's thread.
+  std::vector<ZooKeeperResponse> Call(std::vector<ZooKeeperRequest> requests);
+
   PollLoop::Wait Next() override;
   void Ready(int events) override;
 
@@ -69,6 +73,9 @@ class ZooKeeperClient final : public PollLoop::Client {
   void HandleProgress(Progress progress) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FailUnsent(const absl::Status& why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   PendingClose AbandonSession() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool IsIdle() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    return leases_.IsIdle() && calls_ == 0;
+  }
   bool IsUnused() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   MonotonicTime AbandonAt() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   PollLoop::Wait ComputeWait() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -81,6 +88,7 @@ class ZooKeeperClient final : public PollLoop::Client {
   ZooKeeperLeases leases_ ABSL_GUARDED_BY(mu_);
   ZooKeeperConnection connection_ ABSL_GUARDED_BY(mu_);
   std::vector<ZooKeeperRequest> unsent_ ABSL_GUARDED_BY(mu_);
+  size_t calls_ ABSL_GUARDED_BY(mu_) = 0;  // Threads inside Call.
   bool needs_session_ ABSL_GUARDED_BY(mu_) = false;
   MonotonicTime used_at_ ABSL_GUARDED_BY(mu_);
   PollLoop::Wait loop_wait_ ABSL_GUARDED_BY(mu_);  // Last returned by Next.

@@ -7,6 +7,7 @@
 #ifndef TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_REQUEST_H_
 #define TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_REQUEST_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -27,7 +28,9 @@ struct ZooKeeperResponse {
     kConnectionLoss = -4,
     kNoNode = -101,
     kNoAuth = -102,
+    kBadVersion = -103,
     kNodeExists = -110,
+    kNotEmpty = -111,
     kSessionEnded = -112,
   };
   int code = kOk;
@@ -38,6 +41,18 @@ struct ZooKeeperResponse {
   uint64_t czxid = 0;   // The transaction that created the node.
   int64_t session = 0;  // The owner of an ephemeral node, otherwise 0.
   std::vector<std::string> children;
+  int32_t version = 0;          // Of the node's data.
+  size_t failed_operation = 0;  // Its index in a transaction.
+};
+
+// One step of a transaction.
+struct ZooKeeperOperation {
+  // The values of ZooDefs.OpCode.
+  enum Type : int32_t { kCreate = 1, kDelete = 2, kSetData = 5, kCheck = 13 };
+  Type type;
+  std::string path;
+  std::string data = {};
+  int32_t version = -1;  // The expected one; -1 accepts any.
 };
 
 struct ZooKeeperRequest {
@@ -50,11 +65,13 @@ struct ZooKeeperRequest {
     kList,          // Lists a node's children.
     kDelete,
     kQuorumCheck,  // A no-op write. Later requests see all earlier writes.
+    kTransaction,  // Applies all of `operations`, or none.
   };
   Kind kind;
   std::string path;
   std::string data;
   absl::AnyInvocable<void(const ZooKeeperResponse&) &&> done;
+  std::vector<ZooKeeperOperation> operations = {};
 };
 
 }  // namespace internal

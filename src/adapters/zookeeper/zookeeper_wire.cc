@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -26,7 +27,6 @@ enum Type : int32_t {
   kDelete = 2,
   kGetData = 4,
   kGetChildren = 8,
-  kCheck = 13,
   kMulti = 14,
   kCreate2 = 15,
   kCreateContainer = 19,
@@ -80,6 +80,7 @@ class Reader {
   bool ok() const { return ok_; }
   std::string_view rest() const { return rest_; }
 
+  bool Byte() { return Number(1) != 0; }
   int32_t Int() { return static_cast<int32_t>(Number(4)); }
   int64_t Long() { return static_cast<int64_t>(Number(8)); }
   std::string_view Text() {
@@ -115,15 +116,18 @@ absl::Status InvalidReply(std::string_view what) {
 
 void ReadStat(Reader* in, ZooKeeperResponse* response) {
   response->czxid = static_cast<uint64_t>(in->Long());
-  in->Long();                             // mzxid
-  in->Long();                             // ctime
-  in->Long();                             // mtime
-  for (int i = 0; i < 3; ++i) in->Int();  // Versions.
+  in->Long();  // mzxid
+  in->Long();  // ctime
+  in->Long();  // mtime
+  response->version = in->Int();
+  in->Int();  // cversion
+  in->Int();  // aversion
   response->session = in->Long();
 }
 
-void WriteNewNode(const ZooKeeperRequest& request, int32_t mode,
-                  bool creator_only, Writer* out) {
+template <typename Request>
+void WriteNewNode(const Request& request, int32_t mode, bool creator_only,
+                  Writer* out) {
   out->Text(request.path);
   out->Text(request.data);
   out->Int(1);  // The number of ACL entries.
@@ -133,16 +137,40 @@ void WriteNewNode(const ZooKeeperRequest& request, int32_t mode,
   out->Int(mode);
 }
 
-// Writes a multi with a single check that always passes.
-void WriteCheck(std::string_view path, Writer* out) {
-  out->Int(kCheck);
-  out->Byte(false);
-  out->Int(-1);
-  out->Text(path);
-  out->Int(kAnyVersion);
-  out->Int(-1);  // The header that ends a multi.
-  out->Byte(true);
-  out->Int(-1);
+void WriteMulti(const std::vector<ZooKeeperOperation>& operations,
+                bool creator_only, Writer* out) {
+  const auto header = [out](int32_t type, bool is_end) {
+    out->Int(type);
+    out->Byte(is_end);
+    out->Int(-1);
+  };
+  for (const ZooKeeperOperation& operation : operations) {
+    header(operation.type, false);
+    if (operation.type == ZooKeeperOperation::kCreate) {
+      WriteNewNode(operation, kPersistent, creator_only, out);
+      continue;
+    }
+    out->Text(operation.path);
+    if (operation.type == ZooKeeperOperation::kSetData)
+      out->Text(operation.data);
+    out->Int(operation.version);
+  }
+  header(-1, true);
+}
+
+// In a failed multi every result has the type -1. Those before the operation
+// that failed have the code 0.
+void ReadMulti(Reader* in, ZooKeeperResponse* response) {
+  while (in->Int() == -1 && !in->Byte()) {
+    in->Int();  // The header's copy of the code.
+    response->code = in->Int();
+    response->status = ZooKeeperError(response->code);
+    if (!response->status.ok()) return;
+    ++response->failed_operation;
+  }
+  if (response->failed_operation > 0) {
+    response->status = InvalidReply("a failed transaction without a cause");
+  }
 }
 
 Type TypeOf(Kind kind) {
@@ -160,6 +188,7 @@ Type TypeOf(Kind kind) {
     case Kind::kDelete:
       return kDelete;
     case Kind::kQuorumCheck:
+    case Kind::kTransaction:
       return kMulti;
   }
   return kMulti;
@@ -214,7 +243,11 @@ std::string EncodeZooKeeperRequest(int32_t xid, const ZooKeeperRequest& request,
       out.Int(kAnyVersion);
       break;
     case Kind::kQuorumCheck:
-      WriteCheck(request.path, &out);
+      WriteMulti({{ZooKeeperOperation::kCheck, request.path}}, creator_only,
+                 &out);
+      break;
+    case Kind::kTransaction:
+      WriteMulti(request.operations, creator_only, &out);
       break;
   }
   return out.Message();
@@ -297,6 +330,9 @@ absl::StatusOr<ZooKeeperResponse> DecodeZooKeeperResponse(
         if (name.empty()) return InvalidReply("empty node name");
         response.children.emplace_back(name);
       }
+      break;
+    case Kind::kTransaction:
+      ReadMulti(&in, &response);
       break;
     case Kind::kDelete:
     case Kind::kQuorumCheck:

@@ -112,6 +112,8 @@ ZooKeeperResponse ToyZooKeeper::Do(int64_t session,
     case Kind::kCreateQueue:
     case Kind::kCreateEntry:
       return Make(session, question);
+    case Kind::kTransaction:  // Leases use none.
+      return Refuse(ZooKeeperResponse::kNoAuth);
     case Kind::kQuorumCheck:
       return answer;
     case Kind::kList:

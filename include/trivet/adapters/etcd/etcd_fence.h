@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// EtcdFence: fenced writes to data stored in etcd. The highest token is stored
+// at a key that you choose, and is checked and updated in the same transaction
+// as the data.
+//
+//   const auto store = EtcdFence::Open(EtcdOptions());
+//   if (!store.ok()) return store.status();
+//   return (*store)->Write("/report-fence", token, {{"/report", "done"}});
+//
+// Tokens from any lock backend work. The fence holds ToString(token). To adopt
+// a new generation, overwrite it by hand.
+//
+// Keys are used as they are, without EtcdOptions.prefix. Keep them outside a
+// lock's own range, PREFIX NAME/, where any key counts as a holder.
+//
+// Thread safety: thread-safe. Read and Write block until etcd answers.
+
+#ifndef TRIVET_ADAPTERS_ETCD_ETCD_FENCE_H_
+#define TRIVET_ADAPTERS_ETCD_ETCD_FENCE_H_
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "trivet/adapters/etcd/etcd_options.h"
+#include "trivet/config.h"
+#include "trivet/lock/fencing_token.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+class TRIVET_EXPORT EtcdFence {
+ public:
+  // New values by key. nullopt deletes, and it is no error if nothing is there.
+  using Changes = std::map<std::string, std::optional<std::string>>;
+
+  // Does not connect. Fails like EtcdLockBackend::Open.
+  static absl::StatusOr<std::unique_ptr<EtcdFence>> Open(
+      const EtcdOptions& options);
+  ~EtcdFence();
+
+  // Admits `token` to `fence` and applies all of `changes`, or does nothing. A
+  // new holder should first write no changes: that shuts out its predecessor
+  // before it reads. Returns the errors of CheckFence and of EtcdLockBackend,
+  // and:
+  //   kInvalidArgument  A key is empty,
+  //                     `changes` contains `fence`, or there are more than 100
+  //                     changes or 1,000,000 bytes.
+  //   kDataLoss         `fence` holds something other than a token.
+  //   kUnavailable      The write may or may not take effect.
+  absl::Status Write(const std::string& fence, FencingToken token,
+                     const Changes& changes);
+
+  // Returns the value, or nullopt if there is none. The read is linearizable.
+  absl::StatusOr<std::optional<std::string>> Read(const std::string& key);
+
+ private:
+  class Impl;
+  explicit EtcdFence(std::shared_ptr<Impl> impl);
+  std::shared_ptr<Impl> impl_;
+};
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_ETCD_ETCD_FENCE_H_
