@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // lock_cost [STORE...]: what a lock costs on real servers, beside each store's
-// own client library, and above them all. Prints two tables of Markdown.
+// own client library, and above them all. Prints tables of Markdown.
 
 #include <algorithm>
 #include <functional>
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "bench/locks/layers.h"
+#include "bench/locks/short_form.h"
 #include "bench/locks/stores.h"
 
 int main(int argc, char** argv) {
@@ -25,6 +26,7 @@ int main(int argc, char** argv) {
 #endif
 #ifdef TRIVET_BENCH_REDIS
           {"redis", trivet::bench::RedisContests},
+          {"locks", trivet::bench::ShortFormContests},
 #endif
 #ifdef TRIVET_BENCH_SQLITE
           {"sqlite", trivet::bench::SqliteContests},
@@ -49,5 +51,10 @@ int main(int argc, char** argv) {
   }
   trivet::bench::Hold(contests);
   trivet::bench::ShowLayers();
+#ifdef TRIVET_BENCH_REDIS
+  if (std::count(chosen.begin(), chosen.end(), "locks") > 0) {
+    trivet::bench::ShowManyLocks();
+  }
+#endif
   return 0;
 }
