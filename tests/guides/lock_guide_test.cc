@@ -4,6 +4,7 @@
 
 #include <sqlite3.h>
 
+#include <future>
 #include <iostream>
 #include <memory>
 #include <optional>
@@ -15,10 +16,13 @@
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
+#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/sqlite/sqlite_fence.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/completion.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/leader_election.h"
 #include "trivet/lock/lease_set.h"
@@ -50,19 +54,12 @@ absl::Status WriteReport(sqlite3* db, FencingToken token) {
 
 absl::Status RunJob(const std::string& url, sqlite3* db) {
   // [take]
-  const auto executor = ThreadExecutor::Create();
-  if (!executor.ok()) return executor.status();
-  const auto backend = OpenLockBackend(url, executor->get());
-  if (!backend.ok()) return backend.status();
-  const auto locks =
-      LockClient::Create(executor->get(), backend->get(), "worker-7", {});
+  const auto locks = Locks::Open(url);
   if (!locks.ok()) return locks.status();
-
-  absl::StatusOr<Lease> lease = (*locks)->Lock("report", absl::Seconds(30));
-  if (!lease.ok()) return lease.status();
-  absl::Status status = WriteReport(db, lease->fencing_token());
-  status.Update(lease->Release());
-  return status;
+  const auto work = [db](const HeldLock& held) {
+    return WriteReport(db, held.fencing_token());
+  };
+  return (*locks)->RunLocked("report", absl::Seconds(30), work);
   // [/take]
 }
 
@@ -103,14 +100,14 @@ struct LockGuideTest : ::testing::Test {
   std::unique_ptr<ThreadExecutor> executor = ThreadExecutor::Create().value();
   std::unique_ptr<LockBackend> backend =
       OpenLockBackend(url, executor.get()).value();
-  std::unique_ptr<LockClient> locks = NewClient();
+  std::unique_ptr<LockClient> client = NewClient();
   sqlite3* db = nullptr;
 };
 
 TEST_F(LockGuideTest, JobWritesAndReleases) {
   EXPECT_EQ(RunJob(url, db), absl::OkStatus());
   EXPECT_EQ(ReportLines(), 1);
-  EXPECT_NE(locks->TryLock("report").value(), std::nullopt);
+  EXPECT_NE(client->TryLock("report").value(), std::nullopt);
 }
 
 TEST_F(LockGuideTest, LocalFileHasNoSafetyWarnings) {
@@ -124,7 +121,7 @@ TEST_F(LockGuideTest, LocalFileHasNoSafetyWarnings) {
 
 TEST_F(LockGuideTest, StaleTokenCannotWrite) {
   const FencingToken stale =
-      locks->Lock("report", kTimeout).value().fencing_token();
+      client->Lock("report", kTimeout).value().fencing_token();
   ASSERT_EQ(RunJob(url, db), absl::OkStatus());
   EXPECT_TRUE(absl::IsFailedPrecondition(WriteReport(db, stale)));
   EXPECT_EQ(ReportLines(), 1);
@@ -133,8 +130,8 @@ TEST_F(LockGuideTest, StaleTokenCannotWrite) {
 TEST_F(LockGuideTest, LostLeaseStopsTheWork) {
   LockClientOptions options;
   options.lease.renew_after = absl::Milliseconds(50);
-  locks = NewClient(options);
-  Lease lease = locks->Lock("report", kTimeout).value();
+  client = NewClient(options);
+  Lease lease = client->Lock("report", kTimeout).value();
   // [lost]
   const auto stop = std::make_shared<absl::Notification>();
   lease.OnLost([stop](const absl::Status& why) {
@@ -157,8 +154,8 @@ TEST_F(LockGuideTest, TtlBoundsTheValidity) {
   options.lease.ttl = absl::Seconds(60);
   options.lease.renew_after = absl::Seconds(20);
   // [/ttl]
-  locks = NewClient(options);
-  const Lease lease = locks->Lock("report", kTimeout).value();
+  client = NewClient(options);
+  const Lease lease = client->Lock("report", kTimeout).value();
   EXPECT_GT(lease.ValidFor(), absl::Seconds(15));
   EXPECT_LT(lease.ValidFor(), absl::Seconds(60) / 1.01);
 }
@@ -166,12 +163,12 @@ TEST_F(LockGuideTest, TtlBoundsTheValidity) {
 TEST_F(LockGuideTest, LockAllHoldsEveryLock) {
   // [several]
   const absl::StatusOr<LeaseSet> accounts =
-      LockAll(locks.get(), {"account/7", "account/3"}, absl::Seconds(30));
+      LockAll(client.get(), {"account/7", "account/3"}, absl::Seconds(30));
   // [/several]
   ASSERT_EQ(accounts.status(), absl::OkStatus());
   for (const char* const name : {"account/3", "account/7"}) {
     EXPECT_GT(accounts->fencing_token(name).value, 0U);
-    EXPECT_EQ(locks->TryLock(name).value(), std::nullopt);
+    EXPECT_EQ(client->TryLock(name).value(), std::nullopt);
   }
 }
 
@@ -187,7 +184,7 @@ struct Scheduler : LeaderEvents {
 TEST_F(LockGuideTest, StandbyLeadsAfterResignation) {
   // [elect]
   Scheduler scheduler;  // Your subclass of LeaderEvents.
-  LeaderElection election(locks.get(), "scheduler", &scheduler);
+  LeaderElection election(client.get(), "scheduler", &scheduler);
   election.Campaign();
   // [/elect]
   ASSERT_TRUE(scheduler.elected.WaitForNotificationWithTimeout(kTimeout));
@@ -195,7 +192,7 @@ TEST_F(LockGuideTest, StandbyLeadsAfterResignation) {
   const FencingToken first_term = election.term();
 
   Scheduler standby;
-  LeaderElection second(locks.get(), "scheduler", &standby);
+  LeaderElection second(client.get(), "scheduler", &standby);
   second.Campaign();
   EXPECT_TRUE(absl::IsFailedPrecondition(second.CheckLeading()));
   EXPECT_EQ(election.Resign(), absl::OkStatus());
@@ -205,11 +202,32 @@ TEST_F(LockGuideTest, StandbyLeadsAfterResignation) {
 }
 
 TEST_F(LockGuideTest, CodeShowsWhyTheWaitEnded) {
-  const Lease held = locks->Lock("report", kTimeout).value();
-  EXPECT_EQ(locks->Lock("report", absl::ZeroDuration()).status().code(),
+  const Lease held = client->Lock("report", kTimeout).value();
+  EXPECT_EQ(client->Lock("report", absl::ZeroDuration()).status().code(),
             absl::StatusCode::kDeadlineExceeded);
-  EXPECT_EQ(locks->Lock("", kTimeout).status().code(),
+  EXPECT_EQ(client->Lock("", kTimeout).status().code(),
             absl::StatusCode::kInvalidArgument);
+}
+
+TEST_F(LockGuideTest, WorkerRunsUntilDestroyed) {
+  const auto locks = Locks::Open(url).value();
+  {
+    // [worker]
+    const LockedWorker worker(locks.get(), "report", [&](const HeldLock& held) {
+      absl::Status status;
+      do {
+        status = WriteReport(db, held.fencing_token());
+      } while (status.ok() && held.SleepFor(absl::Minutes(10)));
+      return status;
+    });
+    // [/worker]
+    EXPECT_TRUE(Eventually([&] { return ReportLines() == 1; }));
+  }
+  // [future]
+  std::future<absl::StatusOr<Lease>> lease =
+      locks->client()->LockAsync("report", absl::Seconds(30), kFuture);
+  // [/future]
+  EXPECT_TRUE(lease.get().ok());
 }
 
 }  // namespace
