@@ -11,6 +11,7 @@
 #   sh cmake/dev.sh bench     compare ring lookups with the alternatives
 #       --quick               the same table from fewer rounds
 #       --full                all ring benchmarks, with charts
+#       --txn                 transactions instead of the ring
 #   sh cmake/dev.sh tidy [FILE...]     run clang-tidy
 #   sh cmake/dev.sh check [STAGE...]   run the long checks, which
 #                                      .github/CONTRIBUTING.md lists
@@ -183,8 +184,12 @@ bench() {
   case $* in
     '') ;;
     --quick) rounds=5 ;;
+    --txn)
+      deps $core_packages git
+      JOBS=$jobs exec sh bench/txn/compare.sh
+      ;;
     --full) target=all bench_packages="$bench_packages gnuplot-nox" ;;
-    *) fail "bench: unknown option '$*'; use --quick, --full or none" ;;
+    *) fail "bench: unknown option '$*'; use --quick, --full, --txn or none" ;;
   esac
   deps $bench_packages
   build bench -DCMAKE_BUILD_TYPE=Release -DTRIVET_MODULES=ring \

@@ -9,33 +9,33 @@
 #include <thread>
 
 #include "src/internal/invariant.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/plain_mutex.h"
 
 namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
 bool CallGate::Enter() {
-  const MutexLock lock(&mu_);
+  const PlainLock lock(&mu_);
   if (!IsOpen()) return false;
   callers_.push_back(std::this_thread::get_id());
   return true;
 }
 
 void CallGate::Leave() {
-  const MutexLock lock(&mu_);
+  const PlainLock lock(&mu_);
   const auto last =
       std::find(callers_.rbegin(), callers_.rend(), std::this_thread::get_id());
   TRIVET_INVARIANT(last != callers_.rend(),
                    "REQUIRES: this thread called Enter");
   callers_.erase(std::next(last).base());
-  if (!IsOpen()) left_.SignalAll();
+  if (!IsOpen()) left_.notify_all();
 }
 
 void CallGate::Close() {
-  const MutexLock lock(&mu_);
+  const PlainLock lock(&mu_);
   open_.store(false, std::memory_order_release);
-  while (CallsOnOtherThreads() > 0) left_.Wait(&mu_);
+  while (CallsOnOtherThreads() > 0) lock.Wait(&left_);
 }
 
 size_t CallGate::CallsOnOtherThreads() const {

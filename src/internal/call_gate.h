@@ -18,12 +18,13 @@
 #define TRIVET_SRC_INTERNAL_CALL_GATE_H_
 
 #include <atomic>
+#include <condition_variable>
 #include <cstddef>
 #include <thread>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
+#include "src/internal/plain_mutex.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -48,8 +49,8 @@ class TRIVET_EXPORT CallGate {
   size_t CallsOnOtherThreads() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   std::atomic<bool> open_{true};
-  absl::Mutex mu_;
-  absl::CondVar left_;
+  PlainMutex mu_;
+  std::condition_variable left_;
   std::vector<std::thread::id> callers_ ABSL_GUARDED_BY(mu_);
 };
 

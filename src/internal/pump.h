@@ -15,6 +15,9 @@
 // at a time therefore steps and performs, in order. Host interfaces and
 // callbacks are never called with the mutex held.
 //
+// While the machine is busy, the runner is always a task of the executor. More
+// events arrive until it starts, and they share its appends and envelopes.
+//
 // A driver's Impl derives from Pump<ItsMachine> and is owned by a shared_ptr.
 // Avoid make_shared: weak pointers in timers would pin the memory. A Machine
 // provides Event, Effects with Clear(), Ticked, Step() and NextWakeup().
@@ -27,20 +30,19 @@
 #define TRIVET_SRC_INTERNAL_PUMP_H_
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <iterator>
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
-#include "absl/synchronization/mutex.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/plain_mutex.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -65,24 +67,31 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   void Enqueue(Event event) {
     if (!IsOpen()) return;
     {
-      const MutexLock lock(&mu_);
+      const PlainLock lock(&mu_);
       queue_.push_back(std::move(event));
       if (pumping_) return;
       pumping_ = true;
     }
-    Run();
+    StartRunner();
   }
 
   // Enqueues `events` in order and atomically, so their effects are batched.
   void EnqueueAll(std::vector<Event> events) {
-    if (events.empty() || !IsOpen()) return;
+    EnqueueAll(std::move(events),
+               [](Event&& event) { return std::move(event); });
+  }
+
+  // The same for `to_event` of each item, which runs under the mutex.
+  template <typename Item, typename ToEvent>
+  void EnqueueAll(std::vector<Item> items, ToEvent to_event) {
+    if (items.empty() || !IsOpen()) return;
     {
-      const MutexLock lock(&mu_);
-      std::move(events.begin(), events.end(), std::back_inserter(queue_));
+      const PlainLock lock(&mu_);
+      for (Item& item : items) queue_.emplace_back(to_event(std::move(item)));
       if (pumping_) return;
       pumping_ = true;
     }
-    Run();
+    StartRunner();
   }
 
   // Rejects further events, waits for outgoing calls on other threads, then
@@ -90,9 +99,9 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   // calls this, possibly inside a callback.
   void Close() {
     gate_.Close();
-    std::deque<Event> events;
+    std::vector<Event> events;
     {
-      const MutexLock lock(&mu_);
+      const PlainLock lock(&mu_);
       events.swap(queue_);
     }
     while (Callback callback = NextCallback()) std::move(callback)();
@@ -113,6 +122,9 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
     machine->Step(now, std::move(event), effects);
   }
 
+  // Called with the mutex held, after each batch of steps.
+  virtual bool IsBusy(const Machine& /*machine*/) const { return false; }
+
   // Performs the machine's effects. Called by one thread at a time, in step
   // order, without the mutex. Must check IsOpen() before every call to a host
   // interface, because the previous call may have destroyed the driver.
@@ -124,7 +136,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   // a call destroys the driver.
   void CallBack(Callback callback) {
     {
-      const MutexLock lock(&mu_);
+      const PlainLock lock(&mu_);
       callbacks_.push_back(std::move(callback));
       if (performing_ || !ClaimCallbackTask()) return;
     }
@@ -135,7 +147,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   // user code or a host interface.
   template <typename Reader>
   auto Inspect(Reader reader) const {
-    const MutexLock lock(&mu_);
+    const PlainLock lock(&machine_mu_);
     return reader(machine_);
   }
 
@@ -151,6 +163,20 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
 
   [[nodiscard]] bool Enter() { return !IsForked() && gate_.Enter(); }
 
+  void StartRunner() {
+    if (!busy_.load(std::memory_order_relaxed)) return Run();
+    if (!Enter()) return;
+    const auto alive = this->shared_from_this();
+    PostRunner();
+    gate_.Leave();
+  }
+
+  void PostRunner() {
+    executor_->Post([weak = this->weak_from_this()] {
+      if (const auto self = weak.lock()) self->Run();
+    });
+  }
+
   // The runner: owns `pumping_` until the queue is empty or it hands over.
   void Run() {
     if (!Enter()) return;
@@ -159,43 +185,48 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
     bool hand_over = false;
     while (IsOpen() && !hand_over) {
       const MonotonicTime now = executor_->Now();
-      MonotonicTime wakeup = MonotonicTime::InfiniteFuture();
+      MonotonicTime wakeup;
       effects_.Clear();
+      if (!TakeEvents()) break;
       {
-        const MutexLock lock(&mu_);
-        if (queue_.empty()) {
-          pumping_ = false;
-          break;
-        }
+        const PlainLock lock(&machine_mu_);
         steps += StepBatch(now);
         wakeup = ReserveTimer();
-        hand_over = steps >= kStepsPerRun;
-        performing_ = true;
+        busy_.store(IsBusy(machine_), std::memory_order_relaxed);
       }
+      hand_over = steps >= kStepsPerRun;
       Perform(effects_);
       if (EndPerform()) PostCallbacks();
       if (wakeup != MonotonicTime::InfiniteFuture()) Arm(wakeup);
     }
-    if (hand_over && IsOpen()) {
-      executor_->Post([weak = this->weak_from_this()] {
-        if (const auto self = weak.lock()) self->Run();
-      });
-    }
+    if (hand_over && IsOpen()) PostRunner();
     gate_.Leave();
   }
 
-  size_t StepBatch(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    const size_t count = std::min(queue_.size(), kStepsPerBatch);
+  // Returns false, and gives up the runner's role, if no event is left.
+  bool TakeEvents() {
+    if (next_ == taken_.size()) {
+      taken_.clear();
+      next_ = 0;
+    }
+    const PlainLock lock(&mu_);
+    if (taken_.empty()) taken_.swap(queue_);
+    pumping_ = performing_ = !taken_.empty();
+    return pumping_;
+  }
+
+  size_t StepBatch(MonotonicTime now)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(machine_mu_) {
+    const size_t count = std::min(taken_.size() - next_, kStepsPerBatch);
     for (size_t i = 0; i < count; ++i) {
-      Step(&machine_, now, std::move(queue_.front()), &effects_);
-      queue_.pop_front();
+      Step(&machine_, now, std::move(taken_[next_++]), &effects_);
     }
     return count;
   }
 
   // Returns whether the caller must call PostCallbacks.
   bool EndPerform() {
-    const MutexLock lock(&mu_);
+    const PlainLock lock(&mu_);
     performing_ = false;
     return !callbacks_.empty() && ClaimCallbackTask();
   }
@@ -207,7 +238,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
 
   // Returns the time for a new timer, or InfiniteFuture if none is needed.
   // `armed_` holds the times of outstanding timers in descending order.
-  MonotonicTime ReserveTimer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+  MonotonicTime ReserveTimer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(machine_mu_) {
     const MonotonicTime wakeup = machine_.NextWakeup();
     if (wakeup == MonotonicTime::InfiniteFuture() ||
         (!armed_.empty() && armed_.back() <= wakeup)) {
@@ -227,7 +258,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   void OnTimer(MonotonicTime when) {
     if (!IsOpen()) return;
     {
-      const MutexLock lock(&mu_);
+      const PlainLock lock(&machine_mu_);
       armed_.erase(std::remove(armed_.begin(), armed_.end(), when),
                    armed_.end());
     }
@@ -251,7 +282,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   // If the queue is empty, returns null and marks the callback task as
   // finished.
   Callback NextCallback() {
-    const MutexLock lock(&mu_);
+    const PlainLock lock(&mu_);
     if (callbacks_.empty()) {
       calling_ = false;
       return nullptr;
@@ -272,15 +303,22 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   Executor* const executor_;
   const uint64_t fork_generation_ = ForkGeneration();
   CallGate gate_;
-  Effects effects_;  // Runner only. A member, to reuse its capacity.
+  std::atomic<bool> busy_{false};
 
-  mutable absl::Mutex mu_;
-  Machine machine_ ABSL_GUARDED_BY(mu_);
-  std::deque<Event> queue_ ABSL_GUARDED_BY(mu_);
+  // Used only by the runner. They are members to keep their capacity.
+  Effects effects_;
+  std::vector<Event> taken_;
+  size_t next_ = 0;  // In taken_.
+
+  mutable PlainMutex machine_mu_;
+  Machine machine_ ABSL_GUARDED_BY(machine_mu_);
+  std::vector<MonotonicTime> armed_ ABSL_GUARDED_BY(machine_mu_);
+
+  PlainMutex mu_;  // Separate, so that Enqueue does not wait for a step.
+  std::vector<Event> queue_ ABSL_GUARDED_BY(mu_);
   std::deque<Callback> callbacks_ ABSL_GUARDED_BY(mu_);
-  std::vector<MonotonicTime> armed_ ABSL_GUARDED_BY(mu_);
   bool pumping_ ABSL_GUARDED_BY(mu_) = false;     // There is a runner.
-  bool performing_ ABSL_GUARDED_BY(mu_) = false;  // Perform is running.
+  bool performing_ ABSL_GUARDED_BY(mu_) = false;  // EndPerform will run.
   bool calling_ ABSL_GUARDED_BY(mu_) = false;     // RunCallbacks is pending.
 };
 

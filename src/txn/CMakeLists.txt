@@ -18,5 +18,6 @@ trivet_library(
           step_hook.cc
           transaction.cc
   PUBLIC_DEPS trivet::host absl::any_invocable absl::btree absl::flat_hash_map
-              absl::flat_hash_set absl::function_ref absl::hash absl::span absl::status
+              absl::flat_hash_set absl::function_ref absl::hash absl::inlined_vector
+              absl::span absl::status
               absl::statusor absl::strings absl::synchronization absl::time)

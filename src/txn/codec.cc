@@ -2,6 +2,7 @@
 
 #include "src/txn/codec.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -29,6 +30,11 @@ namespace internal {
 namespace {
 
 constexpr uint8_t kVersion = 1;
+constexpr size_t kFrameHeadSize = 10;
+
+// Typical sizes, to reserve memory once.
+constexpr size_t kUsualFrameSize = 50;
+constexpr size_t kUsualRecordSize = 110;
 
 // The fields of each struct in wire order, shared by the writer and the reader.
 // The pointer only selects the overload; T is the struct, const or not.
@@ -227,24 +233,27 @@ uint32_t FrameChecksum(std::string_view version_and_type,
 
 void AppendFrame(const TxnMessage& message, const PeerTable& peers,
                  std::string* payload) {
-  std::string body;
-  std::visit(
-      [&](const auto& fields) { FieldWriter(peers, &body).WriteAll(fields); },
-      message);
   const size_t start = payload->size();
-  ByteWriter head(payload);
-  head.U8(kVersion);
-  head.U8(TypeOf(message));
-  const auto version_and_type = std::string_view(*payload).substr(start);
-  const uint32_t checksum = FrameChecksum(version_and_type, body);
-  head.U32(static_cast<uint32_t>(body.size()));
-  head.U32(checksum);
-  head.Raw(body);
+  payload->append(kFrameHeadSize, '\0');  // Filled in when the body is known.
+  std::visit(
+      [&](const auto& fields) { FieldWriter(peers, payload).WriteAll(fields); },
+      message);
+  const auto body = std::string_view(*payload).substr(start + kFrameHeadSize);
+  std::string head;
+  ByteWriter writer(&head);
+  writer.U8(kVersion);
+  writer.U8(TypeOf(message));
+  const uint32_t checksum = FrameChecksum(head, body);
+  writer.U32(static_cast<uint32_t>(body.size()));
+  writer.U32(checksum);
+  head.copy(payload->data() + start, kFrameHeadSize);
 }
 
 DecodedPayload DecodePayload(std::string_view payload,
                              CoordinatorResolver resolve) {
   DecodedPayload decoded;
+  decoded.messages.reserve(
+      std::min<size_t>(payload.size() / kUsualFrameSize, 256));
   ByteReader frames(payload);
   while (frames.remaining() > 0) {
     const std::string_view version_and_type = frames.Raw(2);
@@ -271,6 +280,7 @@ DecodedPayload DecodePayload(std::string_view payload,
 
 std::string EncodeRecord(const TxnRecord& record, const PeerTable& peers) {
   std::string bytes;
+  bytes.reserve(kUsualRecordSize);
   ByteWriter head(&bytes);
   head.U8(kVersion);
   head.U8(TypeOf(record));

@@ -8,22 +8,21 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
-#include <unordered_set>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/container/btree_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/plain_mutex.h"
 #include "src/internal/pump.h"
 #include "src/internal/quoted.h"
 #include "src/internal/wait.h"
@@ -138,10 +137,11 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   void Shutdown();
 
  private:
-  using Calls = std::unordered_map<uint64_t, RunDone>;
+  using Calls = absl::btree_map<uint64_t, RunDone>;
 
   void Perform(Effects& effects) override;
   void Report(Effects& effects);
+  std::string Names(const std::vector<PeerId>& participants) const;
   void CheckDrained();
   static absl::Status CheckArguments(const std::vector<Branch>& branches,
                                      const RunOptions& options);
@@ -150,7 +150,7 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   const RoleIdentity self_;
   const CoordinatorOptions options_;
 
-  absl::Mutex calls_mu_;
+  internal::PlainMutex calls_mu_;
   Calls calls_ ABSL_GUARDED_BY(calls_mu_);  // Awaiting their outcome.
   uint64_t next_call_ ABSL_GUARDED_BY(calls_mu_) = 1;
   bool draining_ ABSL_GUARDED_BY(calls_mu_) = false;
@@ -162,14 +162,14 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
 // Checks names and the timeout, which the machine never sees.
 absl::Status Coordinator::Impl::CheckArguments(
     const std::vector<Branch>& branches, const RunOptions& options) {
-  std::unordered_set<std::string_view> participants;
+  absl::flat_hash_set<std::string_view> participants(branches.size());
   for (size_t i = 0; i < branches.size(); ++i) {
     const Branch& branch = branches[i];
-    if (absl::Status status =
-            internal::CheckName(absl::StrCat("branches[", i, "].participant"),
-                                branch.participant, PeerTable::kNameBytesMax);
+    if (const absl::Status status = internal::CheckName(
+            "participant", branch.participant, PeerTable::kNameBytesMax);
         !status.ok()) {
-      return status;
+      return absl::InvalidArgumentError(
+          absl::StrCat("branches[", i, "].", status.message()));
     }
     if (!participants.insert(branch.participant).second) {
       return absl::InvalidArgumentError(
@@ -211,7 +211,7 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
   }
   absl::Status refused;
   {
-    const internal::MutexLock lock(&calls_mu_);
+    const internal::PlainLock lock(&calls_mu_);
     if (!IsOpen()) {
       refused = absl::CancelledError("the coordinator is being destroyed");
     } else if (draining_) {
@@ -268,7 +268,7 @@ void Coordinator::Impl::Receive(Envelope&& envelope) {
         Count(&TxnCounters::bad_names);
         return std::nullopt;
       },
-      [&from](TxnMessage message) -> Event {
+      [&from](TxnMessage&& message) {
         return Received{*from, std::move(message)};
       });
 }
@@ -276,7 +276,7 @@ void Coordinator::Impl::Receive(Envelope&& envelope) {
 void Coordinator::Impl::Drain(Callback done) {
   if (IsForked()) return std::move(done)();
   {
-    const internal::MutexLock lock(&calls_mu_);
+    const internal::PlainLock lock(&calls_mu_);
     draining_ = true;
     if (IsOpen()) drains_.push_back(std::exchange(done, nullptr));
   }
@@ -301,7 +301,7 @@ void Coordinator::Impl::Perform(Effects& effects) {
 
 void Coordinator::Impl::Report(Effects& effects) {
   const auto take = [this](uint64_t call) {
-    const internal::MutexLock lock(&calls_mu_);
+    const internal::PlainLock lock(&calls_mu_);
     auto taken = calls_.extract(call);
     TRIVET_INVARIANT(!taken.empty(), "a call is answered once");
     return std::move(taken.mapped());
@@ -310,6 +310,13 @@ void Coordinator::Impl::Report(Effects& effects) {
     Complete(take(refused.call), std::move(refused.status));
   }
   for (CoordinatorMachine::Finished& finished : effects.finished) {
+    if (!finished.decision.has_value()) {
+      Count(&TxnCounters::unknown_outcomes);
+    } else {
+      Count(finished.decision == Decision::kCommit ? &TxnCounters::commits
+                                                   : &TxnCounters::aborts);
+    }
+    if (!finished.silent.empty()) finished.reason += Names(finished.silent);
     RunDone done = take(finished.call);
     Complete(std::move(done), Outcome{{self_.name, finished.number},
                                       finished.decision,
@@ -317,9 +324,22 @@ void Coordinator::Impl::Report(Effects& effects) {
   }
 }
 
+// Returns text like `: "a", "b"`, to follow a reason.
+std::string Coordinator::Impl::Names(
+    const std::vector<PeerId>& participants) const {
+  return peers().Read([&](const PeerTable& table) {
+    std::string text;
+    for (const PeerId participant : participants) {
+      absl::StrAppend(&text, text.empty() ? ": " : ", ",
+                      internal::Quoted(table.Name(participant)));
+    }
+    return text;
+  });
+}
+
 void Coordinator::Impl::CheckDrained() {
   {
-    const internal::MutexLock lock(&calls_mu_);
+    const internal::PlainLock lock(&calls_mu_);
     if (drains_.empty() || !calls_.empty()) return;
   }
   // While draining, this count can only decrease.
@@ -328,7 +348,7 @@ void Coordinator::Impl::CheckDrained() {
   if (in_flight > 0 && Health().ok()) return;
   std::vector<Callback> drains;
   {
-    const internal::MutexLock lock(&calls_mu_);
+    const internal::PlainLock lock(&calls_mu_);
     drains.swap(drains_);
   }
   for (Callback& done : drains) CallBack(std::move(done));
@@ -341,7 +361,7 @@ void Coordinator::Impl::Shutdown() {
   Calls calls;
   std::vector<Callback> drains;
   {
-    const internal::MutexLock lock(&calls_mu_);
+    const internal::PlainLock lock(&calls_mu_);
     calls.swap(calls_);
     drains.swap(drains_);
   }

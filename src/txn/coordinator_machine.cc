@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -141,7 +142,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
           absl::StrCat("branches has ", begun.shares.size(),
                        " entries; max_branches is ", options_.max_branches));
     }
-    std::vector<PeerId> names;
+    absl::InlinedVector<PeerId, 8> names;
     names.reserve(begun.shares.size());
     for (size_t i = 0; i < begun.shares.size(); ++i) {
       names.push_back(begun.shares[i].participant);
@@ -222,6 +223,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   // REQUIRES: every member has voted yes or read-only.
   void Decide(TxnNumber number, CoordinatorTxn* txn) {
     CommitDecided record{Key(number), {}};
+    record.yes_voters.reserve(txn->members.size());
     for (const Member& member : txn->members) {
       if (member.vote == Vote::kYes) {
         record.yes_voters.push_back(member.participant);
@@ -430,11 +432,20 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       } else if (now_ < txn->deadline) {
         RequestVotes(number, txn);  // CO-7
       } else {
-        Abort(number, txn,  // CO-6
-              absl::StrCat("timed out: ", txn->missing_votes, " of ",
-                           txn->members.size(), " votes are missing"));
+        TimeOut(number, txn);  // CO-6
       }
     }
+  }
+
+  void TimeOut(TxnNumber number, CoordinatorTxn* txn) {
+    std::vector<PeerId> silent;
+    for (const Member& member : txn->members) {
+      if (!member.vote) silent.push_back(member.participant);
+    }
+    Abort(number, txn,
+          absl::StrCat("timed out: ", txn->missing_votes, " of ",
+                       txn->members.size(), " votes are missing"));
+    out_->finished.back().silent = std::move(silent);
   }
 
   MonotonicTime NextResend(CoordinatorTxn* txn) {

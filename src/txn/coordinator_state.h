@@ -17,10 +17,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
 #include "absl/types/span.h"
 #include "src/txn/live_records.h"
 #include "src/txn/timer_queue.h"
@@ -54,7 +54,7 @@ struct CoordinatorTxn {
   uint64_t call = 0;
   MonotonicTime deadline;
   MonotonicTime due = MonotonicTime::InfiniteFuture();
-  std::vector<Member> members;
+  absl::InlinedVector<Member, 2> members;
   size_t missing_votes = 0;
   size_t unacked = 0;  // Yes-voters without an ack.
 

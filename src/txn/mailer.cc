@@ -2,6 +2,7 @@
 
 #include "src/txn/mailer.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <unordered_map>
@@ -54,6 +55,10 @@ std::vector<Envelope> Mailer::Pack(const std::vector<Outgoing>& messages,
           {from_,
            peers_ == Peers::kCoordinators ? std::string(AddressOf(name)) : name,
            {}});
+      if (envelopes.size() <= 2) {  // Few peers share most batches.
+        envelopes.back().payload.reserve(
+            std::min(messages.size() * frame.size(), kEnvelopeBytesMax / 16));
+      }
     }
     envelopes[entry->second].payload += frame;
   }

@@ -102,7 +102,19 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
     };
   }
 
+  // For the runner. Valid until the next call. Copies the coordinator's name
+  // only when it changes.
+  const TxnId& IdOf(const TxnKey& txn) {
+    if (std::exchange(id_coordinator_, txn.coordinator) != txn.coordinator) {
+      id_ = peers().IdOf(txn);
+    }
+    id_.number = txn.number;
+    return id_;
+  }
+
   Resource* const resource_;
+  std::optional<PeerId> id_coordinator_;
+  TxnId id_;
 };
 
 // --- Calls ------------------------------------------------------------------
@@ -119,7 +131,7 @@ void Participant::Impl::Receive(Envelope&& envelope) {
         if (!peer.has_value()) Count(&TxnCounters::bad_names);
         return peer;
       },
-      [](TxnMessage message) -> Event {
+      [](TxnMessage&& message) {
         const PeerId from = internal::CoordinatorOf(message);
         return Received{from, std::move(message)};
       });
@@ -202,7 +214,7 @@ void Participant::Impl::ListPrepared() {
 }
 
 void Participant::Impl::Prepare(Machine::Prepare prepare) {
-  resource_->Prepare(peers().IdOf(prepare.txn), std::move(prepare.work),
+  resource_->Prepare(IdOf(prepare.txn), std::move(prepare.work),
                      MakeCompletion([txn = prepare.txn](Impl&, Vote vote) {
                        return Machine::Voted{txn, std::move(vote)};
                      }));
@@ -210,7 +222,7 @@ void Participant::Impl::Prepare(Machine::Prepare prepare) {
 
 void Participant::Impl::Apply(Machine::Apply apply) {
   resource_->Apply(
-      peers().IdOf(apply.txn), apply.decision, std::move(apply.work),
+      IdOf(apply.txn), apply.decision, std::move(apply.work),
       MakeCompletion([txn = apply.txn](Impl&, absl::Status status) {
         return Machine::ApplyReturned{txn, std::move(status)};
       }));

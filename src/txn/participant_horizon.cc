@@ -40,7 +40,7 @@ void ParticipantState::EndStep() {
 
 LocalBranch* ParticipantState::Add(const TxnKey& txn) {
   std::unique_ptr<LocalBranch>& added = branches_[txn];
-  added = std::make_unique<LocalBranch>();
+  added = recycler_.New();
   ++in_flight_;
   return added.get();
 }
@@ -52,7 +52,7 @@ void ParticipantState::Drop(const TxnKey& txn, LocalBranch* branch) {
   log_.Retire(&branch->resolved_ticket);
   log_.Retire(&branch->forgotten_ticket);
   if (listing_) dropped_during_scan_.insert(txn);
-  branches_.erase(txn);
+  recycler_.Recycle(std::move(branches_.extract(txn).mapped()));
 }
 
 std::vector<TxnKey> ParticipantState::SortedKeys() const {

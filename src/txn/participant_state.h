@@ -28,6 +28,7 @@
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
 #include "src/txn/live_records.h"
+#include "src/txn/recycler.h"
 #include "src/txn/timer_queue.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
@@ -186,6 +187,7 @@ class ParticipantState {
   const std::string name_;
   const ParticipantOptions options_;
   absl::flat_hash_map<TxnKey, std::unique_ptr<LocalBranch>> branches_;
+  Recycler<LocalBranch> recycler_;
   size_t in_flight_ = 0;          // Branches that are not kDone.
   std::map<PeerId, Peer> peers_;  // Ordered, with stable addresses.
   TimerQueue<TxnKey> timers_;     // Inquiries and Apply retries.

@@ -10,7 +10,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,10 +21,9 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "src/internal/backoff.h"
 #include "src/internal/crc32c.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/plain_mutex.h"
 #include "src/internal/pump.h"
 #include "src/internal/strings.h"
 #include "src/txn/codec.h"
@@ -98,12 +96,12 @@ class TxnDriver : public Pump<Machine> {
           "this coordinator or participant was opened before fork(); open a "
           "new one with its own log in the child");
     }
-    const MutexLock lock(&mu_);
+    const PlainLock lock(&mu_);
     return health_;
   }
   TxnCounters Counters() const {
     if (this->IsForked()) return {};
-    const MutexLock lock(&mu_);
+    const PlainLock lock(&mu_);
     return counters_;
   }
 
@@ -123,7 +121,7 @@ class TxnDriver : public Pump<Machine> {
 
   void Count(uint64_t TxnCounters::*counter, size_t by = 1) {
     if (by == 0) return;
-    const MutexLock lock(&mu_);
+    const PlainLock lock(&mu_);
     counters_.*counter += by;
   }
 
@@ -138,7 +136,7 @@ class TxnDriver : public Pump<Machine> {
   }
 
   void Stop(const absl::Status& why) {
-    const MutexLock lock(&mu_);
+    const PlainLock lock(&mu_);
     health_ = why;
   }
 
@@ -153,11 +151,15 @@ class TxnDriver : public Pump<Machine> {
       Count(&TxnCounters::misaddressed);
       return;
     }
-    size_t refused = 0;  // Frames that `resolve` rejected and counted.
+    size_t refused = 0;          // Frames that `resolve` rejected and counted.
+    std::string_view last_name;  // The frames nearly always share one name.
+    std::optional<PeerId> peer;
     DecodedPayload decoded = DecodePayload(
         envelope.payload,
         [&](std::string_view coordinator) -> std::optional<PeerId> {
-          const std::optional<PeerId> peer = resolve(coordinator);
+          if (peer.has_value() && coordinator == last_name) return peer;
+          last_name = coordinator;
+          peer = resolve(coordinator);
           if (!peer.has_value()) ++refused;
           return peer;
         });
@@ -165,15 +167,15 @@ class TxnDriver : public Pump<Machine> {
       Count(&TxnCounters::malformed);
     }
     Count(&TxnCounters::messages_received, decoded.messages.size());
-    std::vector<Event> events;
-    events.reserve(decoded.messages.size());
-    for (TxnMessage& message : decoded.messages) {
-      events.push_back(to_event(std::move(message)));
-    }
-    this->EnqueueAll(std::move(events));
+    this->EnqueueAll(std::move(decoded.messages), to_event);
   }
 
  private:
+  // With fewer transactions, a task would add latency and gather nothing.
+  bool IsBusy(const Machine& machine) const final {
+    return machine.in_flight() >= 8;
+  }
+
   void Step(Machine* machine, MonotonicTime now, Event&& event,
             typename Machine::Effects* effects) final {
     if (hook_ == nullptr) return machine->Step(now, std::move(event), effects);
@@ -193,8 +195,8 @@ class TxnDriver : public Pump<Machine> {
         [weak = this->weak_from_this()](std::vector<Appended> appended) {
           const auto self = weak.lock();
           if (self == nullptr) return;  // The driver is gone.
-          self->EnqueueAll({std::make_move_iterator(appended.begin()),
-                            std::make_move_iterator(appended.end())});
+          self->EnqueueAll(std::move(appended),
+                           [](Appended&& one) { return std::move(one); });
         });
   }
 
@@ -211,7 +213,7 @@ class TxnDriver : public Pump<Machine> {
   LogWriter log_writer_;  // Used only by the pump's runner.
   Mailer mailer_;         // Used only by the pump's runner.
 
-  mutable absl::Mutex mu_;
+  mutable PlainMutex mu_;
   absl::Status health_ ABSL_GUARDED_BY(mu_);
   TxnCounters counters_ ABSL_GUARDED_BY(mu_);
 };

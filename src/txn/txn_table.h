@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "absl/container/btree_map.h"
+#include "src/txn/recycler.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/transaction.h"
@@ -39,7 +40,7 @@ class TxnTable {
 
   // Adds a transaction under the next number.
   Txn* Begin() {
-    window_.push_back(std::make_unique<Txn>());
+    window_.push_back(recycler_.New());
     Txn* const added = window_.back().get();
     while (window_.size() > window_max_) {
       if (window_.front() != nullptr) {
@@ -69,7 +70,7 @@ class TxnTable {
 
   void Erase(TxnNumber number) {
     if (number.epoch == epoch_ && number.sequence >= first_) {
-      window_[number.sequence - first_].reset();
+      recycler_.Recycle(std::move(window_[number.sequence - first_]));
       while (!window_.empty() && window_.front() == nullptr) DropFirst();
     } else {
       others_.erase(number);
@@ -95,6 +96,7 @@ class TxnTable {
 
   const Epoch epoch_;
   const size_t window_max_;
+  Recycler<Txn> recycler_;
   uint64_t first_ = 1;  // The sequence number of window_[0].
   std::deque<std::unique_ptr<Txn>> window_;
   absl::btree_map<TxnNumber, std::unique_ptr<Txn>> others_;

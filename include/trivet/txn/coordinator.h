@@ -31,6 +31,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -98,6 +99,21 @@ class TRIVET_EXPORT Coordinator {
   //   kCancelled           The coordinator was destroyed; see Destruction.
   void RunAsync(std::vector<Branch> branches, RunDone done);
   void RunAsync(std::vector<Branch> branches, RunOptions options, RunDone done);
+
+  // These return a future or an awaitable; see trivet/host/completion.h. Inside
+  // co_await, g++ 12 needs `branches` as a variable, not as a list in braces.
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto RunAsync(std::vector<Branch> branches, RunOptions options,
+                const Token& token) {
+    return token.template Start<absl::StatusOr<Outcome>>(
+        [this, all = std::move(branches), options](RunDone done) mutable {
+          RunAsync(std::move(all), options, std::move(done));
+        });
+  }
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto RunAsync(std::vector<Branch> branches, const Token& token) {
+    return RunAsync(std::move(branches), RunOptions(), token);
+  }
 
   // Like RunAsync, but blocks until the outcome is available.
   // REQUIRES: executor->MayBlock().

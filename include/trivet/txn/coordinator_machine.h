@@ -115,6 +115,7 @@ class TRIVET_EXPORT CoordinatorMachine {
     TxnNumber number;
     std::optional<Decision> decision;  // nullopt if unknown; see Outcome.
     std::string reason;
+    std::vector<PeerId> silent = {};  // After a time-out: the missing voters.
   };
   struct Refused {
     uint64_t call = 0;

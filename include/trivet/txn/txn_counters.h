@@ -39,6 +39,11 @@ struct TxnCounters {
   // Messages and ListPrepared ids dropped because a name was empty, longer than
   // 512 bytes, or beyond the limit of 65,536 distinct names since Open.
   uint64_t bad_names = 0;
+
+  // The outcomes that a coordinator has reported.
+  uint64_t commits = 0;
+  uint64_t aborts = 0;
+  uint64_t unknown_outcomes = 0;
 };
 
 }  // namespace v0_1

@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 
+#include <condition_variable>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -16,13 +17,12 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "src/adapters/file/file_log_factory.h"
 #include "src/adapters/file/file_ops.h"
 #include "src/adapters/file/log_files.h"
 #include "src/adapters/file/log_writer.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/plain_mutex.h"
 #include "trivet/host/log_store.h"
 
 namespace trivet {
@@ -86,7 +86,7 @@ class FileLogStore::Impl {
   size_t record_size_max() const { return log_.record_size_max(); }
 
   FileLogStats stats() const {
-    const internal::MutexLock lock(&mu_);
+    const internal::PlainLock lock(&mu_);
     return stats_;
   }
 
@@ -120,9 +120,9 @@ class FileLogStore::Impl {
   pthread_t writer_{};
   bool writer_runs_ = false;
 
-  mutable absl::Mutex mu_;
-  absl::CondVar wake_writer_;
-  absl::CondVar claimed_;
+  mutable internal::PlainMutex mu_;
+  std::condition_variable wake_writer_;
+  std::condition_variable claimed_;
   std::vector<Operation> queue_ ABSL_GUARDED_BY(mu_);
   TrimHint trim_ ABSL_GUARDED_BY(mu_);
   bool closing_ ABSL_GUARDED_BY(mu_) = false;
@@ -151,9 +151,9 @@ void FileLogStore::Impl::StopWriter() {
   TRIVET_INVARIANT(!pthread_equal(writer_, pthread_self()),
                    "REQUIRES: not destroyed by one of its own callbacks");
   {
-    const internal::MutexLock lock(&mu_);
+    const internal::PlainLock lock(&mu_);
     closing_ = true;
-    wake_writer_.Signal();
+    wake_writer_.notify_one();
   }
   pthread_join(writer_, nullptr);
 }
@@ -164,10 +164,10 @@ absl::StatusOr<Epoch> FileLogStore::Impl::Claim(Epoch wanted, Visitor visit) {
   ClaimCall call;
   call.wanted = wanted;
   {
-    const internal::MutexLock lock(&mu_);
+    const internal::PlainLock lock(&mu_);
     queue_.emplace_back().claim = &call;
-    wake_writer_.Signal();
-    while (!call.result.has_value()) claimed_.Wait(&mu_);
+    wake_writer_.notify_one();
+    while (!call.result.has_value()) lock.Wait(&claimed_);
   }
   if (!call.result->ok()) return call.result->status();
   const LogFiles::Retained& retained = **call.result;
@@ -178,24 +178,24 @@ absl::StatusOr<Epoch> FileLogStore::Impl::Claim(Epoch wanted, Visitor visit) {
 
 void FileLogStore::Impl::Append(Epoch epoch, std::vector<std::string> records,
                                 Durability durability, AppendDone done) {
-  const internal::MutexLock lock(&mu_);
+  const internal::PlainLock lock(&mu_);
   if (closing_) return;  // The caller's frame destroys `done`, unlocked.
   Operation& append = queue_.emplace_back();
   append.epoch = epoch;
   append.records = std::move(records);
   append.durability = durability;
   append.done = std::move(done);
-  wake_writer_.Signal();
+  wake_writer_.notify_one();
 }
 
 void FileLogStore::Impl::Trim(Epoch epoch, LogIndex first_needed) {
-  const internal::MutexLock lock(&mu_);
+  const internal::PlainLock lock(&mu_);
   const bool advances =
       epoch > trim_.epoch ||
       (epoch == trim_.epoch && first_needed > trim_.first_needed);
   if (!advances) return;
   trim_ = {epoch, first_needed};
-  wake_writer_.Signal();
+  wake_writer_.notify_one();
 }
 
 void FileLogStore::Impl::RunWriter() {
@@ -220,10 +220,10 @@ void FileLogStore::Impl::RunWriter() {
 // Waits for work. Returns false once the log is closing and no work is left.
 bool FileLogStore::Impl::TakeAll(std::vector<Operation>* operations,
                                  TrimHint* trim) {
-  const internal::MutexLock lock(&mu_);
+  const internal::PlainLock lock(&mu_);
   while (queue_.empty() && trim_.first_needed == 0) {
     if (closing_) return false;
-    wake_writer_.Wait(&mu_);
+    lock.Wait(&wake_writer_);
   }
   operations->swap(queue_);
   *trim = trim_;
@@ -234,9 +234,9 @@ bool FileLogStore::Impl::TakeAll(std::vector<Operation>* operations,
 void FileLogStore::Impl::Execute(ClaimCall* claim) {
   absl::StatusOr<LogFiles::Retained> result = log_.Claim(claim->wanted);
   PublishStats();
-  const internal::MutexLock lock(&mu_);
+  const internal::PlainLock lock(&mu_);
   claim->result = std::move(result);
-  claimed_.SignalAll();
+  claimed_.notify_all();
 }
 
 // One write, one sync if anything is forced, then the callbacks.
@@ -254,7 +254,7 @@ void FileLogStore::Impl::Execute(Operation* begin, Operation* end) {
 }
 
 void FileLogStore::Impl::PublishStats() {
-  const internal::MutexLock lock(&mu_);
+  const internal::PlainLock lock(&mu_);
   stats_ = log_.stats();
 }
 

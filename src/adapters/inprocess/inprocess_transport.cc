@@ -10,9 +10,8 @@
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "src/internal/call_gate.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/plain_mutex.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/transport.h"
 
@@ -50,7 +49,7 @@ class InProcessTransport::Impl {
   void Replace(std::string role, std::shared_ptr<Port> port);
 
   Executor* const executor_;
-  absl::Mutex mu_;
+  internal::PlainMutex mu_;
   std::map<std::string, std::shared_ptr<Port>, std::less<>> ports_
       ABSL_GUARDED_BY(mu_);
 };
@@ -59,7 +58,7 @@ void InProcessTransport::Impl::Replace(std::string role,
                                        std::shared_ptr<Port> port) {
   std::shared_ptr<Port> old;
   {
-    const internal::MutexLock lock(&mu_);
+    const internal::PlainLock lock(&mu_);
     const auto at = ports_.try_emplace(std::move(role)).first;
     old = std::exchange(at->second, std::move(port));
     if (at->second == nullptr) ports_.erase(at);
@@ -70,7 +69,7 @@ void InProcessTransport::Impl::Replace(std::string role,
 void InProcessTransport::Impl::UnregisterAll() {
   std::map<std::string, std::shared_ptr<Port>, std::less<>> ports;
   {
-    const internal::MutexLock lock(&mu_);
+    const internal::PlainLock lock(&mu_);
     ports.swap(ports_);
   }
   for (const auto& [role, port] : ports) port->gate.Close();
@@ -79,7 +78,7 @@ void InProcessTransport::Impl::UnregisterAll() {
 void InProcessTransport::Impl::Deliver(Envelope envelope) {
   std::shared_ptr<Port> port;
   {
-    const internal::MutexLock lock(&mu_);
+    const internal::PlainLock lock(&mu_);
     const auto found = ports_.find(envelope.to);
     if (found != ports_.end()) port = found->second;
   }

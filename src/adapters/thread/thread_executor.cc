@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <condition_variable>
 #include <cstdint>
 #include <ctime>
 #include <deque>
@@ -20,10 +21,9 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/plain_mutex.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -77,8 +77,8 @@ class ThreadExecutor::Impl {
 
   static thread_local const Impl* executor_of_this_thread;
 
-  absl::Mutex mu_;
-  absl::CondVar wake_;
+  internal::PlainMutex mu_;
+  std::condition_variable wake_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   std::deque<Task> ready_ ABSL_GUARDED_BY(mu_);
   std::vector<Timer> timers_ ABSL_GUARDED_BY(mu_);  // A heap by Later.
@@ -120,9 +120,9 @@ void ThreadExecutor::Impl::Stop() {
   TRIVET_INVARIANT(!OnOwnThread(),
                    "REQUIRES: not destroyed by one of its own tasks");
   {
-    const internal::MutexLock lock(&mu_);
+    const internal::PlainLock lock(&mu_);
     stopping_ = true;
-    wake_.SignalAll();
+    wake_.notify_all();
   }
   if (timer_fd_ >= 0) Arm(MonotonicTime::InfinitePast());
   for (const pthread_t thread : threads_) pthread_join(thread, nullptr);
@@ -131,20 +131,20 @@ void ThreadExecutor::Impl::Stop() {
   // Destroys the tasks outside the mutex, because their destructors may post.
   std::deque<Task> ready;
   std::vector<Timer> timers;
-  const internal::MutexLock lock(&mu_);
+  const internal::PlainLock lock(&mu_);
   ready.swap(ready_);
   timers.swap(timers_);
 }
 
 void ThreadExecutor::Impl::Post(Task task) {
-  const internal::MutexLock lock(&mu_);
+  const internal::PlainLock lock(&mu_);
   if (stopping_) return;  // The caller's frame destroys the task, unlocked.
   ready_.push_back(std::move(task));
-  wake_.Signal();
+  wake_.notify_one();
 }
 
 void ThreadExecutor::Impl::PostAt(MonotonicTime when, Task task) {
-  const internal::MutexLock lock(&mu_);
+  const internal::PlainLock lock(&mu_);
   if (stopping_) return;
   timers_.push_back({when, timers_posted_++, std::move(task)});
   std::push_heap(timers_.begin(), timers_.end(), Later);
@@ -170,14 +170,14 @@ void ThreadExecutor::Impl::RunTimers() {
     uint64_t expirations;
     const ssize_t got = read(timer_fd_, &expirations, sizeof(expirations));
     TRIVET_INVARIANT(got > 0 || errno == EINTR, "a timer can be waited for");
-    const internal::MutexLock lock(&mu_);
+    const internal::PlainLock lock(&mu_);
     if (stopping_) return;
     const MonotonicTime now = Now();
     while (!timers_.empty() && timers_.front().when <= now) {
       std::pop_heap(timers_.begin(), timers_.end(), Later);
       ready_.push_back(std::move(timers_.back().task));
       timers_.pop_back();
-      wake_.Signal();
+      wake_.notify_one();
     }
     if (!timers_.empty()) Arm(timers_.front().when);
   }
@@ -188,8 +188,8 @@ void ThreadExecutor::Impl::RunWorker() {
   while (true) {
     Task task;
     {
-      const internal::MutexLock lock(&mu_);
-      while (ready_.empty() && !stopping_) wake_.Wait(&mu_);
+      const internal::PlainLock lock(&mu_);
+      while (ready_.empty() && !stopping_) lock.Wait(&wake_);
       if (stopping_) return;
       task = std::move(ready_.front());
       ready_.pop_front();

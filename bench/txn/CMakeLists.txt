@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: Apache-2.0
+# Also a project of its own, which compare.sh builds against two versions.
+cmake_minimum_required(VERSION 3.22)
+if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
+  project(txn_throughput LANGUAGES CXX)
+  set(TRIVET_MODULES txn CACHE STRING "")
+  add_subdirectory(${TRIVET_SOURCE} trivet EXCLUDE_FROM_ALL)
+endif()
+
+add_executable(txn_throughput throughput.cc)
+target_link_libraries(txn_throughput PRIVATE trivet::txn trivet::file
+                                             trivet::inprocess trivet::thread)
+if(TARGET trivet::grpc)
+  target_compile_definitions(txn_throughput PRIVATE TRIVET_BENCH_GRPC)
+  target_link_libraries(txn_throughput PRIVATE trivet::grpc)
+endif()
