@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME sqlite
-  SOURCES connection_count.cc
-          database.cc
+  SOURCES connection.cc
+          connection_count.cc
           database_locks.cc
           file_checks.cc
           lock_descriptor.cc

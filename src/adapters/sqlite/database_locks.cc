@@ -147,7 +147,7 @@ int DatabaseLocks::ShmLock(int first, int count, int flags) {
   return TryLock(*shm_, type, kShmLockFirst + first, count);
 }
 
-// Never removes the file: see ~Database.
+// Never removes the file: see ~SqliteConnection.
 int DatabaseLocks::ShmUnmap(int /*remove*/) {
   for (char* const map : maps_) munmap(map, map_size_);
   maps_.clear();

@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {

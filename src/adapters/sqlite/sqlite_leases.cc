@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/tables.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/lock/lock_backend.h"
@@ -27,7 +27,8 @@ constexpr size_t kObservationsMax = 16384;
 
 int64_t ToInt(absl::Duration time) { return absl::ToInt64Nanoseconds(time); }
 
-absl::StatusOr<LeaseRow> Read(Database* database, const std::string& lock) {
+absl::StatusOr<LeaseRow> Read(SqliteConnection* database,
+                              const std::string& lock) {
   auto found = database->Run(
       "SELECT token, version, lease_id, ttl, until, clock, "
       "EXISTS (SELECT 1 FROM trivet_waiter WHERE lock = ?1) "
@@ -50,7 +51,7 @@ absl::StatusOr<LeaseRow> Read(Database* database, const std::string& lock) {
   return row;
 }
 
-absl::Status Write(Database* database, const LeaseKey& key,
+absl::Status Write(SqliteConnection* database, const LeaseKey& key,
                    const LeaseRow& row) {
   return database
       ->Run("REPLACE INTO trivet_lease VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
@@ -61,7 +62,7 @@ absl::Status Write(Database* database, const LeaseKey& key,
 
 }  // namespace
 
-absl::Status SqliteLeases::Open(Database* database) {
+absl::Status SqliteLeases::Open(SqliteConnection* database) {
   database_ = database;
   return MakeTable(
       database, "trivet_lease",

@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/machine_clock.h"
 #include "src/adapters/sqlite/waiter_table.h"
 #include "trivet/config.h"
@@ -46,7 +46,7 @@ class SqliteLeases {
       : clock_(clock), waiters_(waiters) {}
 
   // Creates the table if it is missing.
-  absl::Status Open(Database* database);
+  absl::Status Open(SqliteConnection* database);
 
   // As in LockBackend. A refused Acquire does not join the queue.
   absl::StatusOr<Grant> Acquire(const LeaseKey& key, absl::Duration ttl);
@@ -73,7 +73,7 @@ class SqliteLeases {
   const MachineClock* const clock_;
   const std::string clock_name_ = clock_->name();
   WaiterTable* const waiters_;
-  Database* database_ = nullptr;
+  SqliteConnection* database_ = nullptr;
   std::map<std::string, Observation> observations_;
 };
 

@@ -14,7 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/machine_clock.h"
 #include "src/adapters/sqlite/sqlite_factory.h"
 #include "src/adapters/sqlite/sqlite_leases.h"
@@ -31,8 +31,8 @@
 namespace trivet {
 inline namespace v0_1 {
 
-using internal::Database;
 using internal::MachineClock;
+using internal::SqliteConnection;
 
 class SqliteLockBackend::Impl : public internal::ForkGuard {
  public:
@@ -42,8 +42,8 @@ class SqliteLockBackend::Impl : public internal::ForkGuard {
       : clock_(std::move(clock)) {}
 
   absl::Status Open(const std::string& path, const SqliteOptions& options) {
-    auto worker =
-        internal::SqliteWorker::Open(path, options, [this](Database* database) {
+    auto worker = internal::SqliteWorker::Open(
+        path, options, [this](SqliteConnection* database) {
           const absl::Status status = leases_.Open(database);
           return status.ok() ? waiters_.Open(database) : status;
         });
@@ -73,7 +73,7 @@ class SqliteLockBackend::Impl : public internal::ForkGuard {
   // Only a grant is durable, because its token must never be given out again.
   void Acquire(const LeaseKey& key, absl::Duration ttl, Done<Grant> done) {
     worker_->Add<Grant>(/*durable=*/true,
-                        [this, &key, ttl](Database*) {
+                        [this, &key, ttl](SqliteConnection*) {
                           absl::StatusOr<Grant> grant =
                               leases_.Acquire(key, ttl);
                           if (IsRefusal(grant))
@@ -95,7 +95,7 @@ class SqliteLockBackend::Impl : public internal::ForkGuard {
     notifications_->GiveUp(key);
     worker_->Add<bool>(
         /*durable=*/false,
-        [this, &key](Database*) {
+        [this, &key](SqliteConnection*) {
           CancelJoin(key);
           return leases_.Release(key);
         },
@@ -118,7 +118,7 @@ class SqliteLockBackend::Impl : public internal::ForkGuard {
   // refusal stands even if that fails.
   void Join(const LeaseKey& key, absl::Duration ttl, Done<Grant> done) {
     worker_->Add<bool>(/*durable=*/false,
-                       [this, &key, ttl](Database*) {
+                       [this, &key, ttl](SqliteConnection*) {
                          return joining_.count({key.lock, key.lease_id}) > 0 &&
                                 waiters_.Join(key, ttl).ok();
                        },
@@ -190,7 +190,9 @@ void SqliteLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->worker().Add<Impl::Grant>(
       /*durable=*/false,
-      [this, &key, ttl](Database*) { return impl_->leases().Renew(key, ttl); },
+      [this, &key, ttl](SqliteConnection*) {
+        return impl_->leases().Renew(key, ttl);
+      },
       std::move(done));
 }
 
@@ -214,7 +216,7 @@ void SqliteLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->worker().Add<std::optional<LeaseHolder>>(
       /*durable=*/false,
-      [this, &key](Database*) { return impl_->leases().Inspect(key); },
+      [this, &key](SqliteConnection*) { return impl_->leases().Inspect(key); },
       std::move(done));
 }
 

@@ -10,7 +10,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/common/waiter_queue.h"
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 #include "src/internal/mutex_lock.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -59,7 +59,7 @@ void SqliteNotifications::Watch() {
 void SqliteNotifications::QueueCheck() {
   if (checks_pending_++ > 0) return;
   worker_->Add<bool>(/*durable=*/false,
-                     [this](Database*) { return CheckLocks(); },
+                     [this](SqliteConnection*) { return CheckLocks(); },
                      [this](const absl::StatusOr<bool>&) {
                        waiters_->WakeProcesses();
                        RunHints(std::exchange(due_, {}));

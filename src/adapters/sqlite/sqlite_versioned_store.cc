@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/tables.h"
 #include "src/adapters/sqlite/worker.h"
 #include "src/internal/argument_checks.h"
@@ -22,11 +22,11 @@ namespace trivet {
 inline namespace v0_1 {
 namespace {
 
-using internal::Database;
 using internal::MakeTable;
+using internal::SqliteConnection;
 using internal::SqliteWorker;
 
-absl::StatusOr<VersionedValue> ReadRegister(Database* database,
+absl::StatusOr<VersionedValue> ReadRegister(SqliteConnection* database,
                                             const std::string& key) {
   auto row = database->Run(
       "SELECT version, value FROM trivet_register WHERE key = ?1", {key});
@@ -41,7 +41,8 @@ absl::StatusOr<VersionedValue> ReadRegister(Database* database,
   return value;
 }
 
-absl::StatusOr<uint64_t> Write(Database* database, const std::string& key,
+absl::StatusOr<uint64_t> Write(SqliteConnection* database,
+                               const std::string& key,
                                uint64_t expected_version,
                                const std::string& value) {
   const absl::StatusOr<VersionedValue> held = ReadRegister(database, key);
@@ -79,12 +80,13 @@ class SqliteVersionedStore::Impl {
 
 absl::StatusOr<std::unique_ptr<SqliteVersionedStore>>
 SqliteVersionedStore::Open(const std::string& path, SqliteOptions options) {
-  auto worker = SqliteWorker::Open(path, options, [](Database* database) {
-    return MakeTable(database, "trivet_register",
-                     "key BLOB PRIMARY KEY, version INTEGER NOT NULL, "
-                     "value BLOB NOT NULL",
-                     /*format=*/1);
-  });
+  auto worker =
+      SqliteWorker::Open(path, options, [](SqliteConnection* database) {
+        return MakeTable(database, "trivet_register",
+                         "key BLOB PRIMARY KEY, version INTEGER NOT NULL, "
+                         "value BLOB NOT NULL",
+                         /*format=*/1);
+      });
   if (!worker.ok()) return worker.status();
   return std::unique_ptr<SqliteVersionedStore>(
       new SqliteVersionedStore(std::make_unique<Impl>(*std::move(worker))));
@@ -104,7 +106,7 @@ void SqliteVersionedStore::Get(std::string key, Done<VersionedValue> done) {
   if (!checked.ok()) return std::move(done)(std::move(checked));
   impl_->worker()->Add<VersionedValue>(
       /*durable=*/false,
-      [key = std::move(key)](Database* database) {
+      [key = std::move(key)](SqliteConnection* database) {
         return ReadRegister(database, key);
       },
       std::move(done));
@@ -120,7 +122,7 @@ void SqliteVersionedStore::CompareAndSet(std::string key,
   impl_->worker()->Add<uint64_t>(
       /*durable=*/true,
       [key = std::move(key), expected_version,
-       value = std::move(value)](Database* database) {
+       value = std::move(value)](SqliteConnection* database) {
         return Write(database, key, expected_version, value);
       },
       std::move(done));

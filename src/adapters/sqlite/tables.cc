@@ -7,14 +7,14 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 #include "src/internal/strings.h"
 
 namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-absl::Status MakeTable(Database* database, std::string_view name,
+absl::Status MakeTable(SqliteConnection* database, std::string_view name,
                        std::string_view columns, int64_t format) {
   absl::Status made =
       database

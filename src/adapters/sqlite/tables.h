@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -18,7 +18,7 @@ namespace internal {
 
 // Creates the table `name` with `columns`, unless it exists in this `format`.
 // kUnimplemented: it exists in another format, from a newer version of trivet.
-absl::Status MakeTable(Database* database, std::string_view name,
+absl::Status MakeTable(SqliteConnection* database, std::string_view name,
                        std::string_view columns, int64_t format);
 
 }  // namespace internal

@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/tables.h"
 #include "src/adapters/sqlite/wait_file.h"
 #include "trivet/lock/lock_backend.h"
@@ -25,7 +25,7 @@ constexpr absl::Duration kTurn = absl::Milliseconds(500);
 
 }  // namespace
 
-absl::Status WaiterTable::Open(Database* database) {
+absl::Status WaiterTable::Open(SqliteConnection* database) {
   database_ = database;
   auto file = WaitFile::Open(database->real_path());
   if (!file.ok()) return file.status();

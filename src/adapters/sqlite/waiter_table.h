@@ -20,7 +20,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/machine_clock.h"
 #include "src/adapters/sqlite/wait_file.h"
 #include "trivet/config.h"
@@ -36,7 +36,7 @@ class WaiterTable {
   explicit WaiterTable(const MachineClock* clock) : clock_(*clock) {}
 
   // Creates the table and NAME-wait if they are missing.
-  absl::Status Open(Database* database);
+  absl::Status Open(SqliteConnection* database);
 
   // Adds a waiter at the end, or extends its place by `ttl` from now.
   absl::Status Join(const LeaseKey& key, absl::Duration ttl);
@@ -56,7 +56,7 @@ class WaiterTable {
  private:
   const MachineClock& clock_;
   const std::string clock_name_ = clock_.name();
-  Database* database_ = nullptr;
+  SqliteConnection* database_ = nullptr;
   std::unique_ptr<WaitFile> file_;
   std::vector<int64_t> slots_to_wake_;
 };

@@ -16,7 +16,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/file_checks.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/mutex_lock.h"
@@ -49,7 +49,7 @@ SqliteWorker::SqliteWorker(absl::Duration busy_timeout)
 
 absl::StatusOr<SqliteWorker::Owner> SqliteWorker::Open(
     const std::string& path, const SqliteOptions& options,
-    absl::FunctionRef<absl::Status(Database* database)> prepare) {
+    absl::FunctionRef<absl::Status(SqliteConnection* database)> prepare) {
   absl::Status status = Check(path, options);
   if (!status.ok()) return status;
   Owner worker(new SqliteWorker(options.busy_timeout));
@@ -57,9 +57,9 @@ absl::StatusOr<SqliteWorker::Owner> SqliteWorker::Open(
     if (options.strict) return absl::InvalidArgumentError(*warning);
     worker->warnings_.push_back(*warning);
   }
-  auto database = Database::Open(path, [self = worker.get()](int times) {
-    return self->HandleBusy(times);
-  });
+  auto database = SqliteConnection::Open(
+      path,
+      [self = worker.get()](int times) { return self->HandleBusy(times); });
   if (!database.ok()) return database.status();
   worker->database_ = *std::move(database);
   absl::Status started = worker->Transact(

@@ -23,7 +23,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/common/background_thread.h"
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 #include "src/internal/fork_generation.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 #include "trivet/config.h"
@@ -43,7 +43,7 @@ class SqliteWorker : public ForkGuard {
   // `prepare` creates the tables, inside a transaction.
   static absl::StatusOr<Owner> Open(
       const std::string& path, const SqliteOptions& options,
-      absl::FunctionRef<absl::Status(Database* database)> prepare);
+      absl::FunctionRef<absl::Status(SqliteConnection* database)> prepare);
 
   // Completes the queued requests without waiting for other processes, and
   // joins the thread. REQUIRES: not called from a callback.
@@ -53,8 +53,8 @@ class SqliteWorker : public ForkGuard {
   // See LockBackend::SafetyWarnings.
   const std::vector<std::string>& warnings() const { return warnings_; }
 
-  // Runs `operation`, a StatusOr<T>(Database*), inside a transaction. It may
-  // run again if its batch is rolled back. A SQLite error aborts the
+  // Runs `operation`, a StatusOr<T>(SqliteConnection*), inside a transaction.
+  // It may run again if its batch is rolled back. A SQLite error aborts the
   // transaction; any other error is just the operation's result. `done` gets
   // the result after the commit. If `durable`, that commit survives a power
   // loss.
@@ -63,9 +63,8 @@ class SqliteWorker : public ForkGuard {
            absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
     auto result = std::make_shared<absl::StatusOr<T>>();
     Push({durable,
-          [result, operation = std::move(operation)](Database* database) {
-            *result = operation(database);
-          },
+          [result, operation = std::move(operation)](
+              SqliteConnection* database) { *result = operation(database); },
           [result, done = std::move(done)](absl::Status status) mutable {
             if (!status.ok()) *result = std::move(status);
             std::move(done)(std::move(*result));
@@ -75,7 +74,7 @@ class SqliteWorker : public ForkGuard {
  private:
   struct Request {
     bool durable;
-    absl::AnyInvocable<void(Database* database)> operation;
+    absl::AnyInvocable<void(SqliteConnection* database)> operation;
     absl::AnyInvocable<void(absl::Status) &&> done;
   };
 
@@ -89,7 +88,7 @@ class SqliteWorker : public ForkGuard {
 
   const absl::Duration busy_timeout_;
   absl::Duration waited_;  // In the current busy wait.
-  std::unique_ptr<Database> database_;
+  std::unique_ptr<SqliteConnection> database_;
   std::vector<std::string> warnings_;
   BackgroundThread thread_;
 

@@ -18,7 +18,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/machine_clock.h"
 #include "tests/adapters/sqlite/sqlite_fixture.h"
 #include "tests/support/fork.h"
@@ -372,7 +372,8 @@ TEST_F(SqliteLockBackendTest, AForkedChildOpensNothingWhileItsParentDid) {
 }
 
 TEST_F(SqliteLockBackendTest, AFailedPrepareFailsItsTransaction) {
-  auto database = internal::Database::Open(path_, [](int) { return false; });
+  auto database =
+      internal::SqliteConnection::Open(path_, [](int) { return false; });
   ASSERT_TRUE(database.ok()) << database.status();
   ASSERT_TRUE((*database)->Begin(/*durable=*/false).ok());
   const absl::Status failed = (*database)->Run("DELETE FROM missing").status();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Database: an RAII wrapper for a SQLite connection. Every error names the
+// SqliteConnection: an RAII wrapper for a SQLite connection. Every error names the
 // file.
 //
 //   absl::StatusOr<SqlRow> row =
@@ -9,8 +9,8 @@
 //
 // Thread safety: thread-compatible.
 
-#ifndef TRIVET_SRC_ADAPTERS_SQLITE_DATABASE_H_
-#define TRIVET_SRC_ADAPTERS_SQLITE_DATABASE_H_
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_CONNECTION_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_CONNECTION_H_
 
 #include <sqlite3.h>
 
@@ -85,18 +85,18 @@ class SqlStatement {
   std::unique_ptr<sqlite3_stmt, Finalize> statement_;
 };
 
-class Database {
+class SqliteConnection {
  public:
   // Called while another connection holds the write lock. `times` counts the
   // earlier calls for this wait. Returns false to give up.
   using BusyHandler = std::function<bool(int times)>;
 
   // Opens the file in WAL mode, creating it if it is missing.
-  static absl::StatusOr<std::unique_ptr<Database>> Open(
+  static absl::StatusOr<std::unique_ptr<SqliteConnection>> Open(
       const std::string& path, BusyHandler busy_handler);
-  ~Database();
-  Database(const Database&) = delete;
-  Database& operator=(const Database&) = delete;
+  ~SqliteConnection();
+  SqliteConnection(const SqliteConnection&) = delete;
+  SqliteConnection& operator=(const SqliteConnection&) = delete;
 
   // Runs `sql` and caches the prepared statement.
   absl::StatusOr<SqlRow> Run(std::string_view sql,
@@ -117,7 +117,7 @@ class Database {
   const absl::Status& error() const { return error_; }
 
  private:
-  Database(std::string path, BusyHandler busy_handler);
+  SqliteConnection(std::string path, BusyHandler busy_handler);
   absl::Status Named(const absl::Status& status) const;
   absl::Status UseWal();
   absl::Status CheckNotMoved();
@@ -136,4 +136,4 @@ class Database {
 }  // namespace v0_1
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_ADAPTERS_SQLITE_DATABASE_H_
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_CONNECTION_H_

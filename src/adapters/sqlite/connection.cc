@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/adapters/sqlite/database.h"
+#include "src/adapters/sqlite/connection.h"
 
 #include <sqlite3.h>
 
@@ -169,15 +169,15 @@ absl::StatusOr<SqlRow> SqlStatement::Run(
   return first;
 }
 
-// --- Database ----------------------------------------------------------------
+// --- SqliteConnection ----------------------------------------------------------------
 
-Database::Database(std::string path, BusyHandler busy_handler)
+SqliteConnection::SqliteConnection(std::string path, BusyHandler busy_handler)
     : path_(std::move(path)), busy_handler_(std::move(busy_handler)) {}
 
-absl::StatusOr<std::unique_ptr<Database>> Database::Open(
+absl::StatusOr<std::unique_ptr<SqliteConnection>> SqliteConnection::Open(
     const std::string& path, BusyHandler busy_handler) {
-  std::unique_ptr<Database> database(
-      new Database(path, std::move(busy_handler)));
+  std::unique_ptr<SqliteConnection> database(
+      new SqliteConnection(path, std::move(busy_handler)));
   const absl::Status entered = database->guard_.Enter();
   if (!entered.ok()) return database->Named(entered);
   database->vfs_ = std::make_unique<LockingVfs>();
@@ -199,7 +199,7 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(
   sqlite3_busy_handler(
       database->connection_,
       [](void* self, int times) {
-        return static_cast<Database*>(self)->busy_handler_(times) ? 1 : 0;
+        return static_cast<SqliteConnection*>(self)->busy_handler_(times) ? 1 : 0;
       },
       database.get());
   const absl::Status wal = database->UseWal();
@@ -209,7 +209,7 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(
 
 // If another process is creating the file, SQLite returns SQLITE_BUSY without
 // calling the busy handler, so retry here.
-absl::Status Database::UseWal() {
+absl::Status SqliteConnection::UseWal() {
   std::string mode;
   const auto read = [](void* to, int, char** values, char**) {
     *static_cast<std::string*>(to) = values[0];
@@ -227,7 +227,7 @@ absl::Status Database::UseWal() {
       "cannot use WAL mode; the database must be a file on a local disk");
 }
 
-Database::~Database() {
+SqliteConnection::~SqliteConnection() {
   if (connection_ == nullptr) return;
   statements_.clear();
   // Empty the log instead of letting SQLite delete it. A process that has lost
@@ -241,7 +241,7 @@ Database::~Database() {
   sqlite3_close(connection_);
 }
 
-absl::Status Database::Named(const absl::Status& status) const {
+absl::Status SqliteConnection::Named(const absl::Status& status) const {
   return absl::Status(
       status.code(),
       absl::StrCat("database ", Quoted(path_, PATH_MAX), ": ",
@@ -249,7 +249,7 @@ absl::Status Database::Named(const absl::Status& status) const {
                                        status.message().size()))));
 }
 
-absl::StatusOr<SqlRow> Database::Run(std::string_view sql,
+absl::StatusOr<SqlRow> SqliteConnection::Run(std::string_view sql,
                                      std::initializer_list<SqlValue> values) {
   const auto fail = [this](const absl::Status& cause) {
     absl::Status status = Named(cause);
@@ -271,7 +271,7 @@ absl::StatusOr<SqlRow> Database::Run(std::string_view sql,
 // In WAL mode, a commit with synchronous = NORMAL is visible to all processes
 // at once and survives their crashes. With FULL, it and all earlier commits
 // also survive a power loss.
-absl::Status Database::Begin(bool durable) {
+absl::Status SqliteConnection::Begin(bool durable) {
   Rollback();  // In case the previous rollback failed.
   if (durable_ != durable) {
     durable_.reset();
@@ -294,14 +294,14 @@ absl::Status Database::Begin(bool durable) {
   return status;
 }
 
-absl::Status Database::Commit() { return Run("COMMIT").status(); }
+absl::Status SqliteConnection::Commit() { return Run("COMMIT").status(); }
 
-void Database::Rollback() {
+void SqliteConnection::Rollback() {
   if (sqlite3_get_autocommit(connection_) != 0) return;  // No open transaction.
   Run("ROLLBACK").IgnoreError();
 }
 
-absl::Status Database::CheckNotMoved() {
+absl::Status SqliteConnection::CheckNotMoved() {
   int moved = 0;
   const int code = sqlite3_file_control(connection_, nullptr,
                                         SQLITE_FCNTL_HAS_MOVED, &moved);
