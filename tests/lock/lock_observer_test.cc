@@ -68,7 +68,7 @@ struct LockObserverTest : ::testing::Test, LockObserver {
 
 TEST_F(LockObserverTest, ReportsWaitsRenewalsAndLosses) {
   auto holder = Lock(1);
-  const auto impatient = Lock(2);
+  [[maybe_unused]] const auto impatient = Lock(2);
   executor.AdvanceBy(absl::Seconds(6));
   const Lease lease = holder.get().value();
   EXPECT_EQ(token, lease.fencing_token());
@@ -93,7 +93,7 @@ TEST_F(LockObserverTest, ReportsWaitsRenewalsAndLosses) {
 
 TEST_F(LockObserverTest, ReportsAHandOver) {
   auto first = Lock(1);
-  const auto second = Lock(9);
+  [[maybe_unused]] const auto second = Lock(9);
   executor.AdvanceBy(absl::Seconds(2));
   events.clear();
   auto released = first.get().value().ReleaseAsync(kFuture);

@@ -36,7 +36,7 @@ struct FutureToken {
   using IsCompletionToken = void;
 
   template <typename Result, typename Call>
-  std::future<Result> Start(Call call) const {
+  std::future<Result> Start(Call&& call) const {
     std::promise<Result> promise;
     std::future<Result> future = promise.get_future();
     call([promise = std::move(promise)](Result result) mutable {

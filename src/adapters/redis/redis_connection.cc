@@ -19,7 +19,6 @@
 #include "absl/time/time.h"
 #include "src/adapters/net/dialer.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/adapters/net/socket.h"
 #include "src/adapters/net/stream.h"
 #include "src/adapters/redis/redis_info.h"
 #include "src/adapters/redis/redis_reply.h"

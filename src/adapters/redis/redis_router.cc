@@ -5,6 +5,7 @@
 #include <hiredis/hiredis.h>
 #include <hiredis/read.h>
 
+#include <algorithm>
 #include <iterator>
 #include <map>
 #include <memory>

@@ -19,7 +19,6 @@
 #include "src/adapters/net/dialer.h"
 #include "src/adapters/net/endpoint.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/adapters/net/socket.h"
 #include "src/adapters/net/stream.h"
 #include "src/adapters/net/tls.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"

@@ -2,8 +2,6 @@
 
 #include "src/cli/lock/lock_run.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <csignal>
 #include <memory>

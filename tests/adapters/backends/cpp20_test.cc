@@ -41,7 +41,7 @@ Task WithLock(Locks* locks, std::stop_token stop,
               std::function<void(absl::Status)> use) {
   // [await]
   const Cancellable resume(Await(locks->executor()), stop);
-  absl::StatusOr<Lease> lease =
+  const absl::StatusOr<Lease> lease =
       co_await locks->client()->LockAsync("report", absl::Minutes(5), resume);
   // [/await]
   use(lease.status());

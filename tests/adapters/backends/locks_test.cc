@@ -22,6 +22,7 @@
 #include "tests/support/switchable_backend.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {

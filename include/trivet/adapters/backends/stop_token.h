@@ -19,6 +19,7 @@ inline namespace v0_1 {
 #ifdef __cpp_lib_jthread
 // Returns a token that is stopped when the work is asked to stop.
 inline std::stop_token StopTokenOf(const HeldLock& held) {
+  // NOLINTNEXTLINE(misc-const-correctness): request_stop need not be const.
   std::stop_source source;
   held.OnStop([source]() mutable { source.request_stop(); });
   return source.get_token();
