@@ -1,0 +1,8 @@
+CREATE TABLE trivet_decision (
+  txn TEXT PRIMARY KEY, parts TEXT, finished INTEGER) WITHOUT ROWID;
+CREATE TABLE trivet_identity (id TEXT NOT NULL, settled INTEGER NOT NULL);
+INSERT INTO trivet_identity VALUES ('00ff', 3);
+INSERT INTO trivet_decision VALUES
+  ('sqlite.00ff#0a1b/0.1', '1 resource.files=waXQncyBtaW5l', NULL),
+  ('sqlite.00ff#0a1b/0.2', NULL, 1700000000),
+  ('sqlite.00ff#0a1b/0.3', '1 pg.7301234567890123456.5=741', NULL);
