@@ -16,13 +16,19 @@ function(trivet_compile_options target)
 endfunction()
 
 # trivet_library(NAME ring SOURCES a.cc ... [PUBLIC_DEPS ...] [PRIVATE_DEPS ...]
-#                [HEADERS dir ...])
+#                [HEADERS dir ...] [TXN_SOURCES b.cc ...])
 # Defines the target trivet_NAME, known to users as trivet::NAME and installed
 # as the component NAME together with the public headers of the folders HEADERS
-# below include/trivet (NAME if none is given).
+# below include/trivet (NAME if none is given). TXN_SOURCES are built, and link
+# trivet::databases, only with the txn module.
 function(trivet_library)
   cmake_parse_arguments(arg "" "NAME"
-                        "SOURCES;PUBLIC_DEPS;PRIVATE_DEPS;HEADERS" ${ARGN})
+                        "SOURCES;PUBLIC_DEPS;PRIVATE_DEPS;HEADERS;TXN_SOURCES"
+                        ${ARGN})
+  if(arg_TXN_SOURCES AND TARGET trivet_databases)
+    list(APPEND arg_SOURCES ${arg_TXN_SOURCES})
+    list(APPEND arg_PUBLIC_DEPS trivet::databases)
+  endif()
   if(NOT arg_HEADERS)
     set(arg_HEADERS ${arg_NAME})
   endif()

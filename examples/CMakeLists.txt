@@ -74,8 +74,13 @@ foreach(project IN LISTS projects)
     file(WRITE ${expected} "${output}")
   endif()
   string(REGEX MATCH "add_executable\\([ \n]*([a-z_0-9]+)" found "${text}")
+  set(program ${CMAKE_MATCH_1})
+  if(name MATCHES "^(09|10)_")  # The tests with servers and processes run these.
+    set(program "")
+    list(APPEND labels slow)
+  endif()
   trivet_stranger_test(
     NAME examples.${name} PROJECT ${folder} LABELS ${labels}
-    RUN ${CMAKE_MATCH_1} RUN_ARGS ${arguments} EXPECT_OUTPUT ${expected}
+    RUN ${program} RUN_ARGS ${arguments} EXPECT_OUTPUT ${expected}
     TRANSCRIPT ${transcript})
 endforeach()

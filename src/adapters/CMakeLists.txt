@@ -2,15 +2,20 @@
 foreach(adapter thread inprocess file)
   add_subdirectory(${adapter})
 endforeach()
-foreach(adapter memory quorum)
-  if(TARGET trivet_lock)
-    add_subdirectory(${adapter})
-  else()
-    trivet_not_built(${adapter} adapters/${adapter}
-                     "configure trivet with lock in -DTRIVET_MODULES")
-  endif()
-endforeach()
 
+# trivet_module_adapter(NAME MODULE): adds an adapter that needs only a module.
+function(trivet_module_adapter name module)
+  if(TARGET trivet_${module})
+    add_subdirectory(${name})
+  else()
+    trivet_not_built(${name} adapters/${name}
+                     "configure trivet with ${module} in -DTRIVET_MODULES")
+  endif()
+endfunction()
+
+trivet_module_adapter(memory lock)
+trivet_module_adapter(quorum lock)
+trivet_module_adapter(databases txn)
 add_subdirectory(net)
 
 # trivet_client_adapter(NAME TARGETS DEBIAN)
@@ -53,9 +58,4 @@ trivet_client_adapter(etcd "gRPC::grpc++;protobuf::protoc"
                       "libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc")
 trivet_client_adapter(postgres PostgreSQL::PostgreSQL libpq-dev)
 trivet_client_adapter(prometheus prometheus-cpp::core prometheus-cpp-dev)
-if(TARGET trivet_lock)
-  add_subdirectory(backends)
-else()
-  trivet_not_built(backends adapters/backends
-                   "configure trivet with lock in -DTRIVET_MODULES")
-endif()
+trivet_module_adapter(backends lock)

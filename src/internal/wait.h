@@ -20,27 +20,42 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// Calls `start` with a callback that takes one T, waits for that callback and
-// returns its argument. Returns nullopt after `timeout`; the callback stays
-// valid.
-template <typename T, typename Start>
-std::optional<T> BlockUpTo(absl::Duration timeout, Start start) {
+// The argument of a callback that may run on another thread, or never.
+template <typename T>
+class PendingResult {
+ public:
+  // Call it at most once. It may outlive this object.
+  auto Callback() const {
+    return [state = state_](T result) {
+      const MutexLock lock(&state->mu);
+      state->result = std::move(result);
+    };
+  }
+
+  // Returns nullopt after `timeout`.
+  std::optional<T> Wait(absl::Duration timeout) const {
+    const MutexLock lock(&state_->mu);
+    state_->mu.AwaitWithTimeout(
+        absl::Condition(state_.get(), &State::HasResult), timeout);
+    return std::move(state_->result);
+  }
+
+ private:
   struct State {
     absl::Mutex mu;
     std::optional<T> result;
     bool HasResult() const { return result.has_value(); }
   };
-  // Shared, because the completing thread may still be unlocking the mutex when
-  // this function returns.
-  const auto state = std::make_shared<State>();
-  start([state](T result) {
-    const MutexLock lock(&state->mu);
-    state->result = std::move(result);
-  });
-  const MutexLock lock(&state->mu);
-  state->mu.AwaitWithTimeout(absl::Condition(state.get(), &State::HasResult),
-                             timeout);
-  return std::move(state->result);
+  std::shared_ptr<State> state_ = std::make_shared<State>();
+};
+
+// Calls `start` with a callback that takes one T, waits for that callback and
+// returns its argument. Returns nullopt after `timeout`.
+template <typename T, typename Start>
+std::optional<T> BlockUpTo(absl::Duration timeout, Start start) {
+  const PendingResult<T> pending;
+  start(pending.Callback());
+  return pending.Wait(timeout);
 }
 
 // The same without a time-out.

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach(adapter thread inprocess file memory quorum sqlite redis zookeeper
-                postgres backends prometheus)
+                postgres backends prometheus databases)
   trivet_add_room(${adapter} TARGETS trivet_${adapter})
 endforeach()
 trivet_add_room(net TARGETS trivet_redis)

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "trivet/adapters/postgres/postgres_database.h"
 #include "trivet/adapters/prometheus/lock_metrics.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
@@ -81,6 +82,8 @@ void Write(const std::string& bytes);
 absl::Status WriteInvoice(const std::string& text, FencingToken fence);
 
 // Transactions.
+extern std::unique_ptr<PostgresDatabase> east_db, west_db;
+extern pg_conn *east, *west;
 extern Participant& shard_a;
 extern Resource& tables;
 extern Envelope envelope;

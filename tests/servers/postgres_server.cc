@@ -80,6 +80,20 @@ void PostgresServer::LoseData() {
   GiveToUser(folder_.path());
 }
 
+void PostgresServer::Follow(PostgresServer* primary) {
+  Kill();
+  primary->Kill();
+  fs::remove_all(Data());
+  fs::copy(primary->Data(), Data(), fs::copy_options::recursive);
+  std::ofstream(Data() + "/standby.signal").flush();
+  std::ofstream(Data() + "/postgresql.auto.conf")
+      << "primary_conninfo = 'host=127.0.0.1 user=postgres port="
+      << primary->port() << "'\n";
+  GiveToUser(folder_.path());
+  primary->Start();
+  Start();
+}
+
 void PostgresServer::SetAccess(const std::string& lines) {
   std::ofstream(Data() + "/pg_hba.conf") << lines << "\n";
 }

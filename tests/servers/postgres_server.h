@@ -47,6 +47,9 @@ class PostgresServer {
   // REQUIRES: it does not run. Forgets all that it has ever written.
   void LoseData();
 
+  // Restarts both, with this one as a streaming standby of `primary`.
+  void Follow(PostgresServer* primary);
+
   // Who may connect, as lines of pg_hba.conf; from the next start on.
   void SetAccess(const std::string& lines);
 

@@ -69,7 +69,7 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
     }
     // What the stores share.
     return target == "host" || target == "adapters/net" ||
-           target == "adapters/common" ||
+           target == "adapters/common" || target == "adapters/databases" ||
            header == "src/lock/backend_checks.h" ||
            interfaces.count(header) > 0;
   }

@@ -48,6 +48,14 @@ MonotonicTime PollLoop::Now() {
   return MonotonicTime::FromOrigin(absl::DurationFromTimespec(now));
 }
 
+bool PollLoop::Block(const Wait& wait) {
+  std::vector<pollfd> fds = {{wait.fd, wait.events, 0}};
+  do {
+    Poll(&fds, wait.until);
+  } while (fds[0].revents == 0 && Now() < wait.until);
+  return fds[0].revents != 0;
+}
+
 absl::Status PollLoop::Start(std::vector<Client*> clients) {
   clients_ = std::move(clients);
   wake_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

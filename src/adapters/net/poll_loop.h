@@ -19,6 +19,7 @@
 
 #include "absl/status/status.h"
 #include "src/adapters/common/background_thread.h"
+#include "src/internal/wait.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -68,6 +69,9 @@ class PollLoop {
   void Wake();
 
   bool OnOwnThread() const { return thread_.IsCurrent(); }
+
+  // Waits on the calling thread. Returns whether the descriptor became ready.
+  static bool Block(const Wait& wait);
 
   // Keeps counting while the machine is suspended.
   static MonotonicTime Now();

@@ -7,10 +7,12 @@ trivet_library(
           postgres_fence.cc
           postgres_lock_backend.cc
           postgres_notifications.cc
+          postgres_query.cc
           postgres_result.cc
           postgres_sql.cc
           postgres_target.cc
           postgres_versioned_store.cc
+  TXN_SOURCES postgres_branch.cc postgres_database.cc
   HEADERS adapters/postgres
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::strings PostgreSQL::PostgreSQL)

@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <libpq-fe.h>
 #include <netinet/in.h>
+#include <sys/poll.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -23,7 +24,9 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "src/adapters/net/dialer.h"
+#include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_keywords.h"
+#include "src/adapters/postgres/postgres_result.h"
 #include "src/internal/argument_checks.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 
@@ -125,6 +128,24 @@ std::vector<std::string> GetParameterList(const Parameters& parameters,
   return absl::StrSplit(list, ',');
 }
 
+absl::Status FinishConnecting(PGconn* connection, absl::Duration timeout) {
+  PQsetErrorVerbosity(connection, PQERRORS_VERBOSE);
+  PQsetNoticeProcessor(
+      connection, [](void*, const char*) {}, nullptr);
+  PollLoop::Wait wait{-1, POLLOUT, PollLoop::Now() + timeout};
+  while (PQstatus(connection) != CONNECTION_BAD) {
+    wait.fd = PQsocket(connection);
+    if (!PollLoop::Block(wait)) {
+      return absl::UnavailableError("no answer for " +
+                                    absl::FormatDuration(timeout));
+    }
+    const PostgresPollingStatusType next = PQconnectPoll(connection);
+    if (next == PGRES_POLLING_OK) return absl::OkStatus();
+    wait.events = next == PGRES_POLLING_READING ? POLLIN : POLLOUT;
+  }
+  return ConnectError(connection);
+}
+
 }  // namespace
 
 bool IsPostgresKeyword(const std::string& word) {
@@ -169,6 +190,23 @@ PGconn* PostgresTarget::Connect(const Hosts& hosts,
     chosen["password"] = winner.credentials.password;
   }
   return StartConnection(chosen);
+}
+
+absl::StatusOr<PostgresTarget::Connection> PostgresTarget::ConnectAndWait()
+    const {
+  const Hosts hosts = ListHosts();
+  Dialer dialer(name, hosts.endpoints, Dialer::Goal::kAddress, credentials);
+  while (dialer.status().ok()) {
+    PollLoop::Block(dialer.Next());
+    const auto winner = dialer.Advance(PollLoop::Now(), connect_timeout);
+    if (!winner.has_value()) continue;
+    Connection connection(Connect(hosts, *winner), PQfinish);
+    const absl::Status status =
+        FinishConnecting(connection.get(), connect_timeout);
+    if (status.ok()) return connection;
+    dialer.Rejected(status, PollLoop::Now());
+  }
+  return dialer.status();
 }
 
 absl::StatusOr<PostgresTarget> PostgresTargetOf(

@@ -9,6 +9,7 @@
 #include <libpq-fe.h>
 
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -42,6 +43,10 @@ struct PostgresTarget {
 
   // Starts to connect to `winner`, one of `hosts`. Null: out of memory.
   PGconn* Connect(const Hosts& hosts, const Dialer::Winner& winner) const;
+
+  // Connects to the primary, and blocks meanwhile.
+  using Connection = std::unique_ptr<PGconn, void (*)(PGconn*)>;
+  absl::StatusOr<Connection> ConnectAndWait() const;
 };
 
 // kInvalidArgument: an option is out of range, or `connection` is malformed.

@@ -17,6 +17,7 @@ trivet_library(
           wait_file.cc
           waiter_table.cc
           worker.cc
+  TXN_SOURCES sqlite_database.cc
   HEADERS adapters/sqlite
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::strings SQLite3::SQLite3)

@@ -8,7 +8,8 @@ trivet_test(
 
 # With the adapter's own objects: --wrap does not reach into a shared library.
 trivet_test(NAME sqlite_system_test SOURCES sqlite_system_test.cc
-            DEPS trivet::lock absl::strings SQLite3::SQLite3)
+            DEPS trivet::lock $<TARGET_NAME_IF_EXISTS:trivet_databases>
+                 absl::strings SQLite3::SQLite3)
 target_sources(sqlite_system_test PRIVATE $<TARGET_OBJECTS:trivet_sqlite>)
 foreach(call faccessat fcntl ftruncate mmap pwrite statfs)
   target_link_options(sqlite_system_test PRIVATE LINKER:--wrap=${call})

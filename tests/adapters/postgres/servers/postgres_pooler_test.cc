@@ -5,21 +5,14 @@
 
 #include <unistd.h>
 
-#include <filesystem>
-#include <fstream>
-#include <memory>
-#include <string>
-#include <vector>
-
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
+#include "tests/servers/pgbouncer.h"
 #include "tests/servers/postgres_server.h"
-#include "tests/servers/server_process.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
-#include "tests/support/temp_dir.h"
 #include "trivet/adapters/postgres/postgres_lock_backend.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 
@@ -31,33 +24,12 @@ constexpr absl::Duration kTtl = absl::Minutes(10);
 class PostgresPoolerTest : public ::testing::Test {
  protected:
   void SetUp() override {
-    const std::string program = ServersFolder() + "/usr/sbin/pgbouncer";
-    if (!std::filesystem::exists(program)) {
-      GTEST_SKIP() << "there is no " << program;
-    }
-    const int port = FreePort();
-    const std::string file = folder_.Sub("pgbouncer.ini");
-    std::ofstream(file) << "[databases]\n"
-                        << "* = host=127.0.0.1 user=postgres port="
-                        << server_.port() << "\n[pgbouncer]\n"
-                        << "listen_addr = 127.0.0.1\nlisten_port = " << port
-                        << "\nunix_socket_dir =\nauth_type = any\n"
-                        << "pool_mode = transaction\ndefault_pool_size = 3\n"
-                        << "server_round_robin = 1\n";
-    std::filesystem::permissions(folder_.path(),
-                                 std::filesystem::perms::others_all,
-                                 std::filesystem::perm_options::add);
-    // It refuses to run as root.
-    pooler_ = std::make_unique<ServerProcess>(
-        std::vector<std::string>{program, file}, getuid() == 0 ? 65534 : 0);
-    ASSERT_TRUE(pooler_->Start("process up")) << pooler_->said();
-    options_.connection = ConnectionTo(port);
+    options_.connection = ConnectionTo(pooler_.port());
     options_.answer_timeout = absl::Seconds(2);
   }
 
   PostgresServer server_;
-  const TempDir folder_;
-  std::unique_ptr<ServerProcess> pooler_;
+  const PgBouncer pooler_{server_.port(), "postgres"};
   PostgresOptions options_;
 };
 

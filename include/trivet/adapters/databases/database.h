@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Database and DatabaseBranch: what a DatabaseTransaction needs from a store.
+// Use PostgresDatabase, SqliteDatabase or ResourceDatabase, or implement these
+// for another. src/adapters/databases/DESIGN.md explains the protocol.
+//
+// Ids and receipts are stored, and consist of letters, digits, '.', '_' and
+// '-'. Every method may block, for a bounded time.
+
+#ifndef TRIVET_ADAPTERS_DATABASES_DATABASE_H_
+#define TRIVET_ADAPTERS_DATABASES_DATABASE_H_
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+// One database's part of one transaction, on the caller's own connection. The
+// destructor rolls it back unless it was prepared or committed.
+// Thread-compatible.
+class TRIVET_EXPORT DatabaseBranch {
+ public:
+  virtual ~DatabaseBranch() = default;
+
+  // For a database that can prepare. Each step has two halves, so that all
+  // branches take it in parallel. AwaitPrepare returns a receipt for
+  // Database::Finish, or "" if there is nothing to commit. If it fails although
+  // the branch was prepared, recovery aborts the branch.
+  virtual void StartPrepare(const TxnId& id);
+  virtual absl::StatusOr<std::string> AwaitPrepare();
+  virtual void StartFinish(Decision decision);
+  virtual absl::Status AwaitFinish();
+
+  // For the commit point. Durably commits the branch together with a new
+  // decision row, which fails if `id` already has one. After kUnavailable it
+  // may have committed; after other errors it has not.
+  virtual absl::Status CommitWithDecision(const TxnId& id,
+                                          const std::string& parts);
+};
+
+// A database as recovery sees it, through a connection of its own. The defaults
+// describe one that can neither prepare nor decide. Thread-safe.
+class TRIVET_EXPORT Database {
+ public:
+  struct PreparedBranch {
+    TxnId id;
+    std::optional<absl::Duration> age;
+  };
+  struct DecisionRow {
+    TxnId id;
+    std::optional<std::string> parts;  // nullopt records an abort.
+  };
+
+  virtual ~Database() = default;
+
+  // The same in every process. At most 100 bytes.
+  virtual const std::string& id() const = 0;
+
+  // --- As a prepared branch --------------------------------------------------
+  virtual bool can_prepare() const { return false; }
+  virtual absl::StatusOr<std::vector<PreparedBranch>> ListPrepared();
+
+  // Idempotent. `receipt` may be empty if it is unknown. kDataLoss: the branch
+  // should commit, but was rolled back or lost.
+  virtual absl::Status Finish(const TxnId& txn, Decision decision,
+                              const std::string& receipt);
+
+  // --- As the commit point ---------------------------------------------------
+  virtual bool can_decide() const { return false; }
+
+  // kFailedPrecondition: the table of decisions is missing.
+  virtual absl::Status CheckDecisionTable();
+
+  // Returns the row of `txn`, after inserting an abort if there was none. The
+  // row is durable on return.
+  virtual absl::StatusOr<DecisionRow> Settle(const TxnId& txn);
+
+  // Returns the commits that are not marked as finished. If `only` is set,
+  // returns just that transaction's row, finished or not. Writes nothing.
+  virtual absl::StatusOr<std::vector<DecisionRow>> ReadDecisions(
+      const TxnId* only);
+
+  // These need not be durable. Expire deletes aborts and finished commits after
+  // a day, except those that an open transaction could still overturn.
+  virtual absl::Status MarkFinished(const TxnId& txn);
+  virtual absl::Status Forget(const std::vector<TxnId>& txns);
+  virtual absl::Status Expire();
+};
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_DATABASES_DATABASE_H_

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// DatabaseTransaction: one atomic commit over several databases, on your own
+// connections and with ordinary statements. One of the databases stores the
+// decision, so there is no coordinator or log to run.
+//
+//   Databases all({east_db.get(), west_db.get()});  // Once for the process.
+//
+//   DatabaseTransaction txn(&all);
+//   if (absl::Status s = east_db->Begin(east, &txn); !s.ok()) return s;
+//   if (absl::Status s = west_db->Begin(west, &txn); !s.ok()) return s;
+//   // Run any statements. An early return rolls back both.
+//   const absl::StatusOr<Outcome> result = txn.Commit();
+//
+// See src/adapters/databases/README.md for the set-up and the limits.
+
+#ifndef TRIVET_ADAPTERS_DATABASES_DATABASES_H_
+#define TRIVET_ADAPTERS_DATABASES_DATABASES_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+struct DatabasesOptions {
+  // Recovery runs at the start and then this often, at least 1 ms apart. If
+  // infinite, there is no thread and you call Recover.
+  absl::Duration recovery_interval = absl::Seconds(5);
+
+  // Recovery leaves younger prepared branches alone, because their process is
+  // probably still committing. Any value is safe; a small one causes aborts.
+  absl::Duration patience = absl::Seconds(5);
+};
+
+// A transaction that committed, but is missing in one database.
+struct LostBranch {
+  TxnId id;
+  std::string database;
+  std::string reason;
+};
+
+struct DatabaseCounters {
+  uint64_t commits = 0;
+  uint64_t aborts = 0;
+  uint64_t unknown_outcomes = 0;
+  uint64_t recovered = 0;  // Transactions that recovery finished.
+};
+
+// All databases that may take part, and a thread that finishes the transactions
+// of crashed processes. Thread-safe. In a forked child, every call fails.
+class TRIVET_EXPORT Databases {
+ public:
+  // Does not own the databases, which must outlive this. Health and every Begin
+  // report invalid arguments.
+  explicit Databases(const std::vector<Database*>& databases,
+                     DatabasesOptions options = {});
+
+  // Waits for the current step of recovery, and deletes the rows of finished
+  // transactions. REQUIRES: no DatabaseTransaction uses this.
+  ~Databases();
+
+  Databases(const Databases&) = delete;
+  Databases& operator=(const Databases&) = delete;
+
+  // Settles a transaction whose Outcome had no decision. Returns nullopt while
+  // its commit point is unreachable. Ask within a day, and only about such
+  // transactions: a commit whose row is gone reads as an abort.
+  //   kInvalidArgument  The commit point is not one of these databases.
+  //   kNotFound         Commit has already reported its decision.
+  absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id);
+
+  // Runs recovery once, on this thread. Returns the first error.
+  absl::Status Recover();
+
+  // The findings of the latest recovery; alert on all three. Stuck lists the
+  // ids of transactions that it could not finish, because a database is down or
+  // is not one of these. Their rows stay locked.
+  absl::Status Health() const;
+  std::vector<LostBranch> Lost() const;
+  std::vector<std::string> Stuck() const;
+
+  DatabaseCounters Counters() const;
+
+ private:
+  friend class DatabaseTransaction;
+  class Impl;
+  std::shared_ptr<Impl> impl_;
+};
+
+// Thread-compatible. It uses its connections only on the calling thread, and
+// they must outlive it.
+class TRIVET_EXPORT DatabaseTransaction {
+ public:
+  explicit DatabaseTransaction(Databases* databases);
+
+  // Rolls back every branch, unless Commit was called.
+  ~DatabaseTransaction();
+
+  DatabaseTransaction(const DatabaseTransaction&) = delete;
+  DatabaseTransaction& operator=(const DatabaseTransaction&) = delete;
+
+  // Commits all branches or none, and blocks until that is done. After kCommit
+  // the changes are visible in every database, unless `reason` names one that
+  // recovery must finish. An Outcome without a decision means that the commit
+  // point became unreachable; see Databases::OutcomeOf.
+  //
+  // An error means that everything was rolled back. It is the error of a failed
+  // Begin, or kFailedPrecondition: no branch can store the decision, its table
+  // is missing, or Commit was called before.
+  absl::StatusOr<Outcome> Commit();
+
+  // For implementations of Database. Calls `begin` and keeps its branch.
+  //   kInvalidArgument     It has joined already, or is not in Databases.
+  //   kFailedPrecondition  It is the second one that cannot prepare.
+  absl::Status Join(
+      Database* database,
+      absl::FunctionRef<absl::StatusOr<std::unique_ptr<DatabaseBranch>>()>
+          begin);
+
+ private:
+  class Impl;
+  std::shared_ptr<Impl> impl_;
+};
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_DATABASES_DATABASES_H_

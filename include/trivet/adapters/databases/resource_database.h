@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ResourceDatabase: lets a Resource, such as a folder of files, take part in a
+// DatabaseTransaction. It needs no Participant and no log. Do not share the
+// resource with a Participant, which would abort these branches.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_ADAPTERS_DATABASES_RESOURCE_DATABASE_H_
+#define TRIVET_ADAPTERS_DATABASES_RESOURCE_DATABASE_H_
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/config.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+class TRIVET_EXPORT ResourceDatabase : public Database {
+ public:
+  // The work is stored with the decision, so keep it short.
+  static constexpr size_t kWorkSizeMax = size_t{64} << 10;
+
+  // `name` must be unique and the same after a restart: up to 90 letters,
+  // digits, '.', '_' and '-'. Does not own `resource`. A call to it fails if it
+  // takes longer than `timeout`.
+  ResourceDatabase(const std::string& name, Resource* resource,
+                   absl::Duration timeout = absl::Seconds(5));
+
+  // Has Commit prepare and apply `work`. Fails like DatabaseTransaction::Join,
+  // and with kInvalidArgument if `work` is too long.
+  absl::Status Add(std::string work, DatabaseTransaction* txn);
+
+  const std::string& id() const override { return id_; }
+  bool can_prepare() const override { return true; }
+  absl::StatusOr<std::vector<PreparedBranch>> ListPrepared() override;
+  absl::Status Finish(const TxnId& txn, Decision decision,
+                      const std::string& receipt) override;
+
+ private:
+  class Calls;
+  class Part;
+  const std::string id_;
+  const std::shared_ptr<Calls> calls_;
+};
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_DATABASES_RESOURCE_DATABASE_H_

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/databases/resource_database.h"
+
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/strip.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/wait.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+// Calls the resource. A call that has timed out may still be running, and calls
+// for one transaction must not overlap.
+class ResourceDatabase::Calls : public std::enable_shared_from_this<Calls> {
+ public:
+  using Pending = internal::PendingResult<absl::StatusOr<Vote>>;
+
+  Calls(Resource* resource, absl::Duration timeout)
+      : resource_(resource), timeout_(timeout) {}
+
+  Pending Prepare(const TxnId& id, const std::string& work) {
+    return Start(
+        id, [&](auto done) { resource_->Prepare(id, work, std::move(done)); });
+  }
+
+  Pending Apply(const TxnId& id, Decision decision, const std::string& work) {
+    return Start(id, [&](const auto& done) {
+      resource_->Apply(id, decision, work, [done](const absl::Status& status) {
+        if (!status.ok()) return done(status);
+        done(Vote(Vote::kYes));
+      });
+    });
+  }
+
+  absl::StatusOr<std::vector<TxnId>> List() {
+    const internal::PendingResult<absl::StatusOr<std::vector<TxnId>>> ids;
+    resource_->ListPrepared(ids.Callback());
+    return Wait(ids);
+  }
+
+  template <typename T>
+  T Wait(const internal::PendingResult<T>& pending) const {
+    if (std::optional<T> result = pending.Wait(timeout_))
+      return *std::move(result);
+    return absl::UnavailableError("the resource did not answer within " +
+                                  absl::FormatDuration(timeout_));
+  }
+
+ private:
+  template <typename Call>
+  Pending Start(const TxnId& id, Call call) {
+    Pending pending;
+    if (!SetRunning(id, true)) {
+      pending.Callback()(absl::UnavailableError(
+          "an earlier call to the resource is still running"));
+      return pending;
+    }
+    call([self = shared_from_this(), id,
+          done = pending.Callback()](absl::StatusOr<Vote> result) {
+      self->SetRunning(id, false);
+      done(std::move(result));
+    });
+    return pending;
+  }
+
+  // Returns whether that changed anything.
+  bool SetRunning(const TxnId& id, bool running) {
+    const internal::MutexLock lock(&mu_);
+    return running ? running_.insert(id).second : running_.erase(id) > 0;
+  }
+
+  Resource* const resource_;
+  const absl::Duration timeout_;
+  absl::Mutex mu_;
+  std::set<TxnId> running_ ABSL_GUARDED_BY(mu_);
+};
+
+// The receipt is "w" and the work in base64url, so that recovery has the work.
+class ResourceDatabase::Part final : public DatabaseBranch {
+ public:
+  Part(Calls* calls, std::string work)
+      : calls_(*calls), work_(std::move(work)) {}
+
+  void StartPrepare(const TxnId& id) override {
+    id_ = id;
+    pending_ = calls_.Prepare(id, work_);
+  }
+  absl::StatusOr<std::string> AwaitPrepare() override {
+    const absl::StatusOr<Vote> vote = calls_.Wait(pending_);
+    if (!vote.ok()) return vote.status();
+    if (vote->kind == Vote::kNo) return absl::AbortedError(vote->reason);
+    return vote->kind == Vote::kYes ? "w" + absl::WebSafeBase64Escape(work_)
+                                    : "";
+  }
+  void StartFinish(Decision decision) override {
+    pending_ = calls_.Apply(id_, decision, work_);
+  }
+  absl::Status AwaitFinish() override { return calls_.Wait(pending_).status(); }
+
+ private:
+  Calls& calls_;
+  const std::string work_;
+  TxnId id_;
+  Calls::Pending pending_;
+};
+
+ResourceDatabase::ResourceDatabase(const std::string& name, Resource* resource,
+                                   absl::Duration timeout)
+    : id_("resource." + name),
+      calls_(std::make_shared<Calls>(resource, timeout)) {}
+
+absl::Status ResourceDatabase::Add(std::string work, DatabaseTransaction* txn) {
+  return txn->Join(
+      this, [&]() -> absl::StatusOr<std::unique_ptr<DatabaseBranch>> {
+        absl::Status valid = internal::CheckSize("work", work, 0, kWorkSizeMax);
+        if (!valid.ok()) return valid;
+        return std::make_unique<Part>(calls_.get(), std::move(work));
+      });
+}
+
+absl::StatusOr<std::vector<Database::PreparedBranch>>
+ResourceDatabase::ListPrepared() {
+  const absl::StatusOr<std::vector<TxnId>> ids = calls_->List();
+  if (!ids.ok()) return ids.status();
+  std::vector<PreparedBranch> branches;
+  for (const TxnId& txn : *ids) branches.push_back({txn, std::nullopt});
+  return branches;
+}
+
+absl::Status ResourceDatabase::Finish(const TxnId& txn, Decision decision,
+                                      const std::string& receipt) {
+  std::string work;
+  if (!absl::WebSafeBase64Unescape(absl::StripPrefix(receipt, "w"), &work)) {
+    return absl::DataLossError("trivet_decision holds damaged work for " + id_);
+  }
+  return calls_->Wait(calls_->Apply(txn, decision, work)).status();
+}
+
+}  // namespace v0_1
+}  // namespace trivet

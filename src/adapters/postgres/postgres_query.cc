@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/postgres/postgres_query.h"
+
+#include <libpq-fe.h>
+#include <postgres_ext.h>
+#include <sys/poll.h>
+#include <sys/socket.h>
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/adapters/net/poll_loop.h"
+#include "src/adapters/postgres/postgres_result.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+void AddResult(PGresult* result, QueryReply* reply) {
+  const ExecStatusType kind = PQresultStatus(result);
+  if (kind != PGRES_COMMAND_OK && kind != PGRES_TUPLES_OK) {
+    // FATAL ends the session, perhaps after the commit. libpq's own errors have
+    // no severity.
+    const char* const severity =
+        PQresultErrorField(result, PG_DIAG_SEVERITY_NONLOCALIZED);
+    if (severity == nullptr || std::string_view(severity) != "ERROR")
+      reply->lost = true;
+    if (severity == nullptr || !reply->status.ok()) return;
+    reply->status = StatusOf(result);
+    reply->sqlstate = SqlStateOf(result);
+    return;
+  }
+  reply->tag = PQcmdStatus(result);
+  if (kind == PGRES_TUPLES_OK) reply->rows.clear();
+  for (int row = 0; row < PQntuples(result); ++row) {
+    std::vector<std::string>& values = reply->rows.emplace_back();
+    for (int column = 0; column < PQnfields(result); ++column) {
+      values.emplace_back(PQgetvalue(result, row, column));
+    }
+  }
+}
+
+}  // namespace
+
+void PostgresQuery::Send(const std::string& sql) {
+  deadline_ = PollLoop::Now() + timeout_;
+  sent_ = PQsendQuery(connection_, sql.c_str()) != 0;
+}
+
+// Returns false at the deadline.
+bool PostgresQuery::AwaitResult() {
+  while (PQisBusy(connection_) != 0) {
+    PollLoop::Wait wait{PQsocket(connection_), POLLIN, deadline_};
+    if (PQflush(connection_) > 0) wait.events |= POLLOUT;
+    if (!PollLoop::Block(wait)) return false;
+    if (PQconsumeInput(connection_) == 0) break;
+  }
+  return true;
+}
+
+QueryReply PostgresQuery::Await() {
+  QueryReply reply;
+  reply.lost = !sent_;
+  while (sent_) {
+    if (!AwaitResult()) {
+      shutdown(PQsocket(connection_), SHUT_RDWR);
+      reply.lost = true;
+      reply.status.Update(absl::UnavailableError(
+          "no answer for " + absl::FormatDuration(timeout_)));
+    }
+    const PostgresResult result(PQgetResult(connection_));
+    if (result.get() == nullptr) break;
+    AddResult(result.get(), &reply);
+  }
+  if (reply.lost || PQstatus(connection_) != CONNECTION_OK) {
+    reply.lost = true;
+    reply.status.Update(ConnectError(connection_));
+    reply.status = absl::UnavailableError(reply.status.message());
+  }
+  return reply;
+}
+
+void PostgresQuery::Rollback() {
+  const PGTransactionStatusType state = PQtransactionStatus(connection_);
+  if (state == PQTRANS_INTRANS || state == PQTRANS_INERROR) Run("ROLLBACK");
+  // The caller left a statement running, so only the socket can end it.
+  if (state == PQTRANS_ACTIVE) shutdown(PQsocket(connection_), SHUT_RDWR);
+}
+
+std::string SqlLiteral(std::string_view text) {
+  std::string literal = "E'";
+  for (const char byte : text) {
+    const auto code = static_cast<unsigned char>(byte);
+    if (absl::ascii_isprint(code) && byte != '\'' && byte != '\\') {
+      literal += byte;
+    } else {
+      absl::StrAppend(&literal, "\\x", absl::Hex(code, absl::kZeroPad2));
+    }
+  }
+  return literal + "'";
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

@@ -1,0 +1,297 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/sqlite/sqlite_database.h"
+
+#include <sqlite3.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/substitute.h"
+#include "absl/synchronization/mutex.h"
+#include "src/adapters/sqlite/connection.h"
+#include "src/adapters/sqlite/connection_count.h"
+#include "src/adapters/sqlite/file_checks.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/quoted.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+namespace internal {
+namespace {
+
+constexpr char kDecisionTables[] = R"sql(
+CREATE TABLE IF NOT EXISTS trivet_decision (
+  txn TEXT PRIMARY KEY, parts TEXT, finished INTEGER) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS trivet_identity (
+  id TEXT NOT NULL, settled INTEGER NOT NULL);
+INSERT INTO trivet_identity SELECT lower(hex(randomblob(16))), 0
+  WHERE NOT EXISTS (SELECT * FROM trivet_identity))sql";
+
+// The counter forces a write, and with it a sync. A process that died in its
+// COMMIT may have left a row that is visible but not yet durable.
+constexpr char kSettleInSqlite[] = R"sql(
+INSERT OR IGNORE INTO trivet_decision VALUES ($0, NULL, strftime('%s'));
+UPDATE trivet_identity SET settled = settled + 1;
+SELECT txn, parts FROM trivet_decision WHERE txn = $0)sql";
+
+// The first two columns of each row.
+using TextRows =
+    std::vector<std::pair<std::string, std::optional<std::string>>>;
+
+absl::StatusOr<TextRows> Exec(sqlite3* connection, const std::string& sql) {
+  TextRows rows;
+  const auto add = [](void* to, int count, char** values, char**) {
+    auto& row = static_cast<TextRows*>(to)->emplace_back();
+    if (values[0] != nullptr) row.first = values[0];
+    if (count > 1 && values[1] != nullptr) row.second = values[1];
+    return 0;
+  };
+  const int code = sqlite3_exec(connection, sql.c_str(), add, &rows, nullptr);
+  if (code == SQLITE_OK) return rows;
+  return SqliteError(sqlite3_db_filename(connection, "main"), code,
+                     sqlite3_errmsg(connection));
+}
+
+void RollbackIfOpen(sqlite3* connection) {
+  if (sqlite3_get_autocommit(connection) == 0)
+    Exec(connection, "ROLLBACK").IgnoreError();
+}
+
+std::string TextLiteral(const std::string& text) {
+  return "'" + absl::StrReplaceAll(text, {{"'", "''"}}) + "'";
+}
+
+// Deletions that did not get the write lock. The next commit has it.
+class DeferredSql {
+ public:
+  void Add(const std::string& sql) {
+    const MutexLock lock(&mu_);
+    absl::StrAppend(&sql_, sql, ";");
+  }
+  std::string Take() {
+    const MutexLock lock(&mu_);
+    return std::exchange(sql_, "");
+  }
+
+ private:
+  absl::Mutex mu_;
+  std::string sql_ ABSL_GUARDED_BY(mu_);
+};
+
+class SqliteBranch final : public DatabaseBranch {
+ public:
+  SqliteBranch(sqlite3* connection, DeferredSql* deferred)
+      : connection_(connection), deferred_(deferred) {}
+  ~SqliteBranch() override { RollbackIfOpen(connection_); }
+
+  absl::Status CommitWithDecision(const TxnId& id,
+                                  const std::string& parts) override {
+    // The savepoint is gone if a statement has ended Begin's transaction.
+    if (const auto mark = Exec(connection_, "RELEASE trivet_mark");
+        !mark.ok()) {
+      return absl::AbortedError(
+          absl::StrCat("the branch's transaction was ended before Commit, or a "
+                       "statement is still running: ",
+                       mark.status().message()));
+    }
+    const auto row = Exec(
+        connection_, absl::StrCat(deferred_->Take(),
+                                  "INSERT INTO main.trivet_decision VALUES (",
+                                  TextLiteral(id.ToString()), ", ",
+                                  TextLiteral(parts), ", NULL)"));
+    if (!row.ok()) return absl::AbortedError(row.status().message());
+    const absl::Status status = Exec(connection_, "COMMIT").status();
+    if (status.ok()) return absl::OkStatus();
+    // After an I/O error the commit may be on the disk.
+    const int code = sqlite3_errcode(connection_) & 0xff;
+    const bool is_certain = code == SQLITE_BUSY || code == SQLITE_CONSTRAINT;
+    RollbackIfOpen(connection_);
+    return {is_certain ? absl::StatusCode::kAborted
+                       : absl::StatusCode::kUnavailable,
+            status.message()};
+  }
+
+ private:
+  sqlite3* const connection_;
+  DeferredSql* const deferred_;
+};
+
+class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
+ public:
+  ~SqliteDatabaseImpl() override {
+    if (!IsForked()) sqlite3_close(own_);
+  }
+
+  absl::Status Connect(const std::string& path, bool add_tables) {
+    if (absl::Status counted = count_.Enter(); !counted.ok()) return counted;
+    // A new, empty file would have none of the decisions.
+    if (access(path.c_str(), R_OK | W_OK) != 0) return FileError(path, errno);
+    const int code =
+        sqlite3_open_v2(path.c_str(), &own_, SQLITE_OPEN_READWRITE, nullptr);
+    if (code != SQLITE_OK) return SqliteError(path, code, sqlite3_errstr(code));
+    sqlite3_busy_timeout(own_, 2000);
+    file_ = sqlite3_db_filename(own_, "main");
+    const std::string read = "SELECT id FROM trivet_identity";
+    auto identity = Query(read);
+    if (add_tables && (!identity.ok() || identity->empty())) {
+      identity = Write("EXTRA", absl::StrCat(kDecisionTables, ";", read));
+    }
+    if (!identity.ok()) return identity.status();
+    if (identity->size() != 1) {
+      return absl::DataLossError(path + ": trivet_identity must have one row");
+    }
+    id_ = "sqlite." + identity->front().first;
+    return absl::OkStatus();
+  }
+
+  absl::Status Begin(sqlite3* connection, DatabaseTransaction* txn) override {
+    return txn->Join(this, [&] { return BeginBranch(connection); });
+  }
+
+  const std::string& id() const override { return id_; }
+  bool can_decide() const override { return true; }
+
+  absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
+    const auto rows =
+        Write("EXTRA",
+              absl::Substitute(kSettleInSqlite, TextLiteral(txn.ToString())));
+    if (!rows.ok()) return rows.status();
+    if (rows->size() == 1) return DecisionRow{txn, rows->front().second};
+    return absl::DataLossError(file_ + ": trivet_decision did not keep a row");
+  }
+
+  absl::StatusOr<std::vector<DecisionRow>> ReadDecisions(
+      const TxnId* only) override {
+    const auto rows =
+        Query("SELECT txn, parts FROM trivet_decision WHERE " +
+              (only == nullptr ? "finished IS NULL"
+                               : "txn = " + TextLiteral(only->ToString())));
+    if (!rows.ok()) return rows.status();
+    std::vector<DecisionRow> decisions;
+    for (const auto& [text, parts] : *rows) {
+      if (const auto txn = TxnId::Parse(text); txn.ok())
+        decisions.push_back({*txn, parts});
+    }
+    return decisions;
+  }
+
+  absl::Status MarkFinished(const TxnId& txn) override {
+    return WriteLazily(
+        "UPDATE trivet_decision SET finished = strftime('%s') WHERE txn = " +
+        TextLiteral(txn.ToString()));
+  }
+
+  absl::Status Forget(const std::vector<TxnId>& txns) override {
+    std::string sql = "DELETE FROM main.trivet_decision WHERE txn IN (NULL";
+    for (const TxnId& txn : txns)
+      absl::StrAppend(&sql, ",", TextLiteral(txn.ToString()));
+    sql += ")";
+    absl::Status status = WriteLazily(sql);
+    if (absl::IsUnavailable(status)) deferred_.Add(sql);
+    return status;
+  }
+
+  // No open transaction has an abort, because it holds the write lock.
+  absl::Status Expire() override {
+    const std::string old =
+        " FROM trivet_decision WHERE finished < strftime('%s') - 86400";
+    const auto any = Query("SELECT txn" + old + " LIMIT 1");
+    return !any.ok() || any->empty() ? any.status()
+                                     : WriteLazily("DELETE" + old);
+  }
+
+ private:
+  absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginBranch(
+      sqlite3* connection) {
+    const std::string file =
+        connection == nullptr ? "" : sqlite3_db_filename(connection, "main");
+    if (file != file_) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the connection leads to ", Quoted(file, 512),
+                       ", but this SqliteDatabase is ", Quoted(file_, 512)));
+    }
+    if (sqlite3_get_autocommit(connection) == 0) {
+      return absl::FailedPreconditionError(
+          "Begin: a transaction is already open; end it first");
+    }
+    auto branch = std::make_unique<SqliteBranch>(connection, &deferred_);
+    const auto mode = Exec(connection,
+                           "PRAGMA main.synchronous = EXTRA; BEGIN IMMEDIATE; "
+                           "SAVEPOINT trivet_mark; PRAGMA main.journal_mode");
+    if (!mode.ok()) return mode.status();
+    const std::string journal = mode->empty() ? "off" : mode->front().first;
+    if (journal != "off" && journal != "memory") return branch;
+    return absl::FailedPreconditionError(
+        "journal_mode is " + journal +
+        ", which does not survive a crash; use WAL");
+  }
+
+  // NORMAL saves the sync in WAL mode, but risks the file in the others.
+  absl::Status WriteLazily(const std::string& sql) {
+    const auto mode = Query("PRAGMA journal_mode");
+    const bool is_wal =
+        mode.ok() && !mode->empty() && mode->front().first == "wal";
+    return Write(is_wal ? "NORMAL" : "FULL", sql).status();
+  }
+
+  absl::StatusOr<TextRows> Write(const char* synchronous,
+                                 const std::string& sql) {
+    return Query(absl::StrCat("PRAGMA synchronous = ", synchronous,
+                              "; BEGIN IMMEDIATE; ", sql, "; COMMIT"));
+  }
+
+  absl::StatusOr<TextRows> Query(const std::string& sql) {
+    if (IsForked()) return CheckNotForked();
+    const MutexLock lock(&own_mu_);
+    auto rows = Exec(own_, sql);
+    RollbackIfOpen(own_);
+    return rows;
+  }
+
+  ConnectionCount count_;
+  std::string file_;
+  std::string id_;
+  DeferredSql deferred_;
+  absl::Mutex own_mu_;
+  sqlite3* own_ = nullptr;
+};
+
+absl::StatusOr<std::unique_ptr<SqliteDatabase>> OpenSqliteDatabase(
+    const std::string& path, bool add_tables) {
+  auto database = std::make_unique<SqliteDatabaseImpl>();
+  absl::Status status = database->Connect(path, add_tables);
+  if (!status.ok()) return status;
+  return database;
+}
+
+}  // namespace
+}  // namespace internal
+
+absl::StatusOr<std::unique_ptr<SqliteDatabase>> SqliteDatabase::Open(
+    const std::string& path) {
+  return internal::OpenSqliteDatabase(path, /*add_tables=*/true);
+}
+
+absl::StatusOr<std::unique_ptr<SqliteDatabase>> SqliteDatabase::OpenUnchanged(
+    const std::string& path) {
+  return internal::OpenSqliteDatabase(path, /*add_tables=*/false);
+}
+
+}  // namespace v0_1
+}  // namespace trivet

@@ -1,0 +1,10 @@
+# SPDX-License-Identifier: Apache-2.0
+set(sources interleaving_test.cc)
+set(deps trivet::databases)
+if(TARGET trivet_sqlite)
+  list(APPEND sources sqlite_database_test.cc)
+  list(APPEND deps trivet::sqlite SQLite3::SQLite3)
+endif()
+trivet_test(NAME databases_test SOURCES ${sources} DEPS ${deps}
+            LONG DatabaseInterleavingTest.*)
+trivet_add_room(servers TARGETS trivet_postgres trivet_sqlite trivet_test_servers)

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "tests/adapters/databases/servers/two_servers.h"
+
+#include <dlfcn.h>
+#include <libpq-fe.h>
+#include <postgres_ext.h>
+#include <sys/poll.h>
+
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/postgres/servers/postgres_test_support.h"
+#include "tests/servers/postgres_server.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/postgres/postgres_database.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace {
+
+thread_local StatementHook statement_hook;
+thread_local bool in_hook = false;
+
+template <typename Send>
+int Hooked(PGconn* connection, const char* sql, Send send) {
+  if (statement_hook == nullptr || std::exchange(in_hook, true)) return send();
+  statement_hook(connection, sql, 0);
+  const int sent = send();
+  statement_hook(connection, sql, 1);
+  pollfd reply{PQsocket(connection), POLLIN, 0};
+  if (sent != 0 && reply.fd >= 0) poll(&reply, 1, 2000);
+  statement_hook(connection, sql, 2);
+  in_hook = false;
+  return sent;
+}
+
+}  // namespace
+
+void SetStatementHook(StatementHook hook) { statement_hook = std::move(hook); }
+
+TwoServers::TwoServers() {
+  for (const PostgresServer* const server : {&east, &west}) {
+    // Both servers are copies of one cluster.
+    EXPECT_EQ(
+        Session(*server).Run(absl::StrCat(
+            "ALTER DATABASE postgres SET trivet.name = '", server->port(),
+            "'; CREATE ROLE app LOGIN; CREATE TABLE account (money int); "
+            "INSERT INTO account VALUES (0); GRANT ALL ON account TO app")),
+        "");
+  }
+  EXPECT_EQ(
+      Session(east).Run("CREATE TABLE trivet_decision (txn text PRIMARY KEY, "
+                        "parts text, finished timestamptz); GRANT SELECT, "
+                        "INSERT, UPDATE, DELETE ON trivet_decision TO app"),
+      "");
+}
+
+Service::Service(int east_port, int west_port, absl::Duration timeout,
+                 DatabasesOptions options)
+    : east(TwoServers::UrlOf(east_port)),
+      west(TwoServers::UrlOf(west_port)),
+      east_db(PostgresDatabase::Open(
+                  {TwoServers::UrlOf(east_port), "public", timeout})
+                  .value()),
+      west_db(PostgresDatabase::Open(
+                  {TwoServers::UrlOf(west_port), "public", timeout})
+                  .value()),
+      all({east_db.get(), west_db.get()}, options) {}
+
+absl::StatusOr<Outcome> Service::Move(const std::string& in_east,
+                                      const std::string& in_west) {
+  DatabaseTransaction txn(&all);
+  if (east_db->Begin(east.get(), &txn).ok() &&
+      west_db->Begin(west.get(), &txn).ok()) {
+    east.Run(in_east + "; UPDATE account SET money = money - 1");
+    west.Run(in_west + "; UPDATE account SET money = money + 1");
+  }
+  return txn.Commit();
+}
+
+}  // namespace trivet
+
+// These replace libpq's functions in this program.
+int PQsendQuery(PGconn* connection, const char* sql) {
+  static const auto real =
+      reinterpret_cast<decltype(&PQsendQuery)>(dlsym(RTLD_NEXT, "PQsendQuery"));
+  return trivet::Hooked(connection, sql, [&] { return real(connection, sql); });
+}
+
+PGresult* PQexecParams(PGconn* connection, const char* sql, int count,
+                       const Oid* types, const char* const* values,
+                       const int* sizes, const int* formats, int format) {
+  trivet::Hooked(connection, sql, [&] {
+    return PQsendQueryParams(connection, sql, count, types, values, sizes,
+                             formats, format);
+  });
+  PGresult* const result = PQgetResult(connection);
+  while (PGresult* const more = PQgetResult(connection)) PQclear(more);
+  return result;
+}

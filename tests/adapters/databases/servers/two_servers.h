@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Two PostgreSQL servers with an account each, and a hook at every statement.
+
+#ifndef TRIVET_TESTS_ADAPTERS_DATABASES_SERVERS_TWO_SERVERS_H_
+#define TRIVET_TESTS_ADAPTERS_DATABASES_SERVERS_TWO_SERVERS_H_
+
+#include <libpq-fe.h>
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/postgres/servers/postgres_test_support.h"
+#include "tests/servers/postgres_server.h"
+#include "tests/support/real_time.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/postgres/postgres_database.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+
+// Runs for each PQsendQuery and PQexecParams of the thread that sets it, except
+// for those inside the hook. `phase` counts: before, sent, answered.
+using StatementHook =
+    std::function<void(PGconn*, const std::string& sql, int phase)>;
+void SetStatementHook(StatementHook hook);
+
+struct TwoServers : ::testing::Test {
+  TwoServers();
+  ~TwoServers() override { SetStatementHook(nullptr); }
+
+  // As a user with no more rights than the guide names.
+  static std::string UrlOf(int port) {
+    return ConnectionTo(port) + " user=app";
+  }
+
+  static int MoneyIn(const PostgresServer& server) {
+    return std::stoi(Session(server).Run("TABLE account"));
+  }
+  static int PreparedIn(const PostgresServer& server) {
+    return std::stoi(
+        Session(server).Run("SELECT count(*) FROM pg_prepared_xacts"));
+  }
+
+  PostgresServer east{{"max_prepared_transactions=4"}};  // The commit point.
+  PostgresServer west{{"max_prepared_transactions=4"}};
+};
+
+// One process of a service. By default it recovers only on request, and at
+// once.
+struct Service {
+  Service(int east_port, int west_port, absl::Duration timeout = kPatience,
+          DatabasesOptions options = {absl::InfiniteDuration(), {}});
+
+  // Moves 1 from east to west, after the extra statements.
+  absl::StatusOr<Outcome> Move(const std::string& in_east = "",
+                               const std::string& in_west = "");
+
+  Session east;
+  Session west;
+  std::unique_ptr<PostgresDatabase> east_db;
+  std::unique_ptr<PostgresDatabase> west_db;
+  Databases all;
+};
+
+}  // namespace trivet
+
+#endif  // TRIVET_TESTS_ADAPTERS_DATABASES_SERVERS_TWO_SERVERS_H_

@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// DatabaseTransaction over SQLite and a Resource.
+
+#include "trivet/adapters/sqlite/sqlite_database.h"
+
+#include <sqlite3.h>
+
+#include <atomic>
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <optional>
+#include <set>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/support/file_resource.h"
+#include "tests/support/real_time.h"
+#include "tests/support/sqlite_file.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/databases/resource_database.h"
+#include "trivet/txn/transaction.h"
+
+namespace {
+std::atomic<int> syncs{0};
+std::atomic<int> syncs_to_fail{0};
+}  // namespace
+
+// Replaces the C library's function for SQLite.
+extern "C" int fdatasync(int /*fd*/) {
+  ++syncs;
+  errno = EIO;
+  return syncs_to_fail-- > 0 ? -1 : 0;
+}
+
+namespace trivet {
+namespace sqlite_database_test {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+struct SqliteDatabaseTest : ::testing::Test {
+  SqliteDatabaseTest() {
+    db.Run(
+        "PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF; CREATE TABLE t "
+        "(x)");
+  }
+  ~SqliteDatabaseTest() override { syncs_to_fail = 0; }
+
+  Outcome Commit(const std::string& work,
+                 const char* sql = "INSERT INTO t VALUES (1)") {
+    DatabaseTransaction txn(&all);
+    EXPECT_EQ(files.Add(work, &txn), absl::OkStatus());
+    EXPECT_EQ(sqlite->Begin(db.get(), &txn), absl::OkStatus());
+    EXPECT_EQ(db.Run(sql), "");
+    return txn.Commit().value();
+  }
+  absl::Status Begin(sqlite3* connection) {
+    DatabaseTransaction txn(&all);
+    return sqlite->Begin(connection, &txn);
+  }
+  std::string Rows() const { return db.Run("SELECT count(*) FROM t"); }
+
+  TempDir folder{WhereSyncsAreCheap()};
+  SqliteFile db{folder.Sub("db")};
+  std::unique_ptr<SqliteDatabase> sqlite =
+      SqliteDatabase::Open(folder.Sub("db")).value();
+  FileResource resource{folder.path()};
+  ResourceDatabase files{"files", &resource};
+  Databases all{{sqlite.get(), &files}, {absl::InfiniteDuration()}};
+};
+
+TEST_F(SqliteDatabaseTest, CommitsBothWithOneSyncAndDeletesTheRow) {
+  Commit("first");
+  syncs = 0;
+  const Outcome outcome = Commit("");
+  EXPECT_EQ(outcome.decision, Decision::kCommit);
+  EXPECT_EQ(syncs, 1);
+  EXPECT_TRUE(all.Recover().ok());
+  EXPECT_EQ(Rows(), "2");
+  EXPECT_EQ(resource.committed().size(), 2U);
+  EXPECT_EQ(db.Run("SELECT count(*) FROM trivet_decision"), "0");
+  EXPECT_TRUE(absl::IsNotFound(all.OutcomeOf(outcome.id).status()));
+}
+
+TEST_F(SqliteDatabaseTest, ANoVoteAbortsAndAReadOnlyVoteDoesNot) {
+  EXPECT_EQ(Commit("no").reason, "resource.files: refused");
+  EXPECT_EQ(Commit("read").decision, Decision::kCommit);
+  EXPECT_EQ(Rows(), "1");
+  EXPECT_EQ(all.Counters().aborts, 1U);
+}
+
+TEST_F(SqliteDatabaseTest, AHelpersCommitIsNoticed) {
+  EXPECT_THAT(Commit("w", "COMMIT; BEGIN; INSERT INTO t VALUES (1)").reason,
+              HasSubstr("ended before Commit"));
+  EXPECT_EQ(Rows(), "0");
+  EXPECT_THAT(resource.prepared(), IsEmpty());
+  EXPECT_THAT(resource.committed(), IsEmpty());
+}
+
+TEST_F(SqliteDatabaseTest, RecoverySkipsItsOwnProcessesCommits) {
+  resource.on_prepared = [&] { EXPECT_EQ(all.Recover(), absl::OkStatus()); };
+  EXPECT_EQ(Commit("w").decision, Decision::kCommit);
+}
+
+TEST_F(SqliteDatabaseTest, AnIoErrorInCommitIsUnknownUntilSettled) {
+  syncs_to_fail = 100;
+  const Outcome outcome = Commit("w");
+  EXPECT_EQ(outcome.decision, std::nullopt);
+  EXPECT_EQ(all.OutcomeOf(outcome.id).value(), std::nullopt);
+  EXPECT_FALSE(all.Recover().ok());
+  EXPECT_THAT(all.Stuck(), ElementsAre(outcome.id.ToString()));
+  syncs_to_fail = 0;
+  EXPECT_TRUE(all.Recover().ok());
+  EXPECT_EQ(all.OutcomeOf(outcome.id).value(), Decision::kAbort);
+  EXPECT_EQ(Rows(), "0");
+  EXPECT_THAT(resource.prepared(), IsEmpty());
+}
+
+// The copy has the WAL up to each point of the commit's write.
+TEST_F(SqliteDatabaseTest, APowerLossInCommitKeepsDataAndDecisionTogether) {
+  const auto before = std::filesystem::file_size(folder.Sub("db-wal"));
+  const Outcome outcome = Commit("w");
+  std::set<bool> seen;
+  for (auto size = std::filesystem::file_size(folder.Sub("db-wal"));
+       size >= before; size -= 512) {
+    const TempDir copy(WhereSyncsAreCheap());
+    std::filesystem::copy(folder.Sub("db"), copy.path());
+    std::filesystem::copy(folder.Sub("db-wal"), copy.path());
+    std::filesystem::resize_file(copy.Sub("db-wal"), size);
+    const bool committed = SqliteDatabase::Open(copy.Sub("db"))
+                               .value()
+                               ->Settle(outcome.id)
+                               ->parts.has_value();
+    EXPECT_EQ(SqliteFile(copy.Sub("db")).Run("SELECT count(*) FROM t"),
+              committed ? "1" : "0");
+    seen.insert(committed);
+  }
+  EXPECT_EQ(seen.size(), 2U);
+}
+
+TEST_F(SqliteDatabaseTest, TheBackgroundThreadFinishesAFailedApply) {
+  std::atomic<int> failures{3};
+  Awaiter<std::string> applied;
+  resource.on_apply = [&](const std::string& work) {
+    if (failures-- > 0) return absl::UnavailableError("disk");
+    applied.Done()(work);
+    return absl::OkStatus();
+  };
+  const Outcome outcome = Commit("it's \xff");
+  EXPECT_EQ(outcome.decision, Decision::kCommit);
+  EXPECT_EQ(outcome.reason, "resource.files: disk");
+  const Databases other({sqlite.get(), &files}, {absl::Milliseconds(1)});
+  EXPECT_EQ(applied.Wait(), "it's \xff");
+}
+
+TEST_F(SqliteDatabaseTest, RecoversTheGoldenFile) {
+  const SqliteFile old(folder.Sub("old"));
+  std::ostringstream sql;
+  sql << std::ifstream("tests/golden/database_decision_v1.sql").rdbuf();
+  ASSERT_EQ(old.Run(sql.str()), "");
+  const TxnId commit{"sqlite.00ff#0a1b", {0, 1}};
+  const TxnId foreign{"bank#0a1b", {1, 1}};
+  for (const TxnId& id : {commit, {commit.coordinator, {0, 2}}, foreign}) {
+    resource.Prepare(id, "w", [](const Vote&) {});
+  }
+  std::vector<std::string> applied;
+  resource.on_apply = [&](const std::string& work) {
+    applied.push_back(work);
+    return absl::OkStatus();
+  };
+  const auto database = SqliteDatabase::Open(folder.Sub("old")).value();
+  Databases both({database.get(), &files}, {absl::InfiniteDuration()});
+  EXPECT_TRUE(both.Recover().ok());
+  EXPECT_THAT(applied, ElementsAre("it's mine", ""));
+  EXPECT_THAT(resource.committed(), ElementsAre(commit));
+  EXPECT_THAT(resource.prepared(), ElementsAre(foreign));
+  EXPECT_EQ(old.Run("SELECT count(*) FROM trivet_decision"),
+            "2");  // One expired.
+  EXPECT_THAT(both.Recover().ToString(), HasSubstr("pg.7301234567890123456.5"));
+}
+
+TEST_F(SqliteDatabaseTest, RefusesUnfitConnections) {
+  EXPECT_TRUE(
+      absl::IsNotFound(SqliteDatabase::Open(folder.Sub("none")).status()));
+  EXPECT_THAT(Begin(SqliteFile(folder.Sub("other")).get()).ToString(),
+              HasSubstr("/other"));
+  db.Run("BEGIN");
+  EXPECT_TRUE(absl::IsFailedPrecondition(Begin(db.get())));
+  EXPECT_EQ(db.Run("COMMIT; PRAGMA journal_mode = OFF"), "off");
+  EXPECT_THAT(Begin(db.get()).ToString(), HasSubstr("journal_mode is off"));
+}
+
+TEST_F(SqliteDatabaseTest, ARefusedBranchDoomsTheTransaction) {
+  const SqliteFile second(folder.Sub("second"));
+  const auto other = SqliteDatabase::Open(folder.Sub("second")).value();
+  Databases three({sqlite.get(), other.get(), &files});
+  const auto error = [&](Databases* among, const auto& add) {
+    DatabaseTransaction txn(among);
+    EXPECT_TRUE(sqlite->Begin(db.get(), &txn).ok());
+    db.Run("INSERT INTO t VALUES (1)");
+    const absl::Status refused = add(&txn);
+    EXPECT_EQ(txn.Commit().status(), refused);
+    EXPECT_EQ(Rows(), "0");
+    return refused.code();
+  };
+  using Code = absl::StatusCode;
+  const auto add_other = [&](auto* txn) {
+    return other->Begin(second.get(), txn);
+  };
+  EXPECT_EQ(error(&three, add_other), Code::kFailedPrecondition);
+  EXPECT_EQ(error(&all, add_other), Code::kInvalidArgument);
+  EXPECT_EQ(
+      error(&all, [&](auto* txn) { return sqlite->Begin(db.get(), txn); }),
+      Code::kInvalidArgument);
+  EXPECT_EQ(
+      error(&all,
+            [&](auto* txn) { return files.Add(std::string(65537, 'w'), txn); }),
+      Code::kInvalidArgument);
+  EXPECT_EQ(DatabaseTransaction(&all).Commit().status().code(),
+            Code::kFailedPrecondition);
+  EXPECT_EQ(Databases({&files, &files}).Health().code(),
+            Code::kInvalidArgument);
+}
+
+}  // namespace
+}  // namespace sqlite_database_test
+}  // namespace trivet
