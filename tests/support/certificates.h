@@ -7,6 +7,7 @@
 #define TRIVET_TESTS_SUPPORT_CERTIFICATES_H_
 
 #include <spawn.h>
+#include <sys/types.h>
 #include <sys/wait.h>
 #include <unistd.h>
 

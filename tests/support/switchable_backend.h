@@ -11,7 +11,6 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "tests/support/lease_calls.h"
 #include "trivet/adapters/memory/memory_lock_backend.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"

@@ -15,12 +15,12 @@
 #define TRIVET_HOST_COMPLETION_H_
 
 #include <future>
-#include <memory>
-#include <optional>
+#include <memory>    // IWYU pragma: keep
+#include <optional>  // IWYU pragma: keep
 #include <utility>
 
-#include "trivet/config.h"
-#include "trivet/host/executor.h"
+#include "trivet/config.h"         // IWYU pragma: keep
+#include "trivet/host/executor.h"  // IWYU pragma: keep
 
 #ifdef __cpp_impl_coroutine
 #include <coroutine>

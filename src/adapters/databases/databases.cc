@@ -40,7 +40,8 @@ Databases::Impl::Impl(const std::vector<Database*>& databases,
   invalid_.Update(
       internal::CheckDuration("DatabasesOptions.patience", options.patience,
                               absl::ZeroDuration(), absl::Hours(1)));
-  for (const Database* const database : databases) {
+  // NOLINTNEXTLINE(misc-const-correctness): the map needs a mutable pointer.
+  for (Database* const database : databases) {
     TRIVET_INVARIANT(database != nullptr, "REQUIRES: no database is null");
     const std::string& id = database->id();
     if (!internal::IsDatabaseWord(id) || id.size() > 100) {

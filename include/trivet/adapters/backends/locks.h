@@ -39,7 +39,7 @@ namespace trivet {
 inline namespace v0_1 {
 
 namespace internal {
-class TRIVET_EXPORT StopState;
+class StopState;
 }  // namespace internal
 
 // The lock, as the work under it sees it. Valid until the work returns.

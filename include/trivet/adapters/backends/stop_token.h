@@ -6,8 +6,8 @@
 #ifndef TRIVET_ADAPTERS_BACKENDS_STOP_TOKEN_H_
 #define TRIVET_ADAPTERS_BACKENDS_STOP_TOKEN_H_
 
-#include "trivet/adapters/backends/locks.h"
-#include "trivet/config.h"
+#include "trivet/adapters/backends/locks.h"  // IWYU pragma: keep
+#include "trivet/config.h"                   // IWYU pragma: keep
 
 #if __cplusplus >= 202002L && __has_include(<stop_token>)
 #include <stop_token>
