@@ -23,6 +23,10 @@ namespace internal {
 // atomic load. Misses forks before its first call, and raw fork system calls.
 TRIVET_EXPORT uint64_t ForkGeneration();
 
+// Call this before using gRPC. It fails with kFailedPrecondition in a child of
+// a process that called it: the child lacks gRPC's threads and would hang.
+TRIVET_EXPORT absl::Status CheckGrpcNotForked();
+
 // Detects whether an object is a forked child's copy. Such a copy has no
 // threads and shares its connections with the parent, so it must do nothing.
 class ForkGuard {

@@ -23,6 +23,8 @@ class ForeignClient {
   ForeignClient(const ForeignClient&) = delete;
   ForeignClient& operator=(const ForeignClient&) = delete;
 
+  pid_t pid() const { return pid_; }
+
   void Tell(std::string_view line);
 
   // Its next line, for which this waits; empty: it has ended, and the test has

@@ -16,12 +16,14 @@ set_source_files_properties(${made}/etcd_messages.pb.cc PROPERTIES COMPILE_OPTIO
 trivet_library(
   NAME etcd
   SOURCES $<TARGET_OBJECTS:trivet_net>
+          $<TARGET_OBJECTS:trivet_remote_log>
           etcd_calls.cc
           etcd_client.cc
           etcd_connector.cc
           etcd_fence.cc
           etcd_lease_pool.cc
           etcd_lock_backend.cc
+          etcd_log_store.cc
           etcd_notifications.cc
           etcd_queue.cc
           etcd_settings.cc

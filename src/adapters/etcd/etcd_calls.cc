@@ -51,6 +51,7 @@ std::shared_ptr<grpc::Channel> MakeChannel(
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   // The name that the server's certificate must have.
   arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, endpoint);
+  arguments.SetMaxReceiveMessageSize(24 << 20);  // One read of a log.
   const std::string target =
       absl::StrCat(address[0] == '[' ? "ipv6:" : "ipv4:",
                    absl::StrReplaceAll(address, {{"%", "%25"}}));

@@ -6,7 +6,6 @@
 #include <grpcpp/support/status_code_enum.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -38,15 +37,6 @@ namespace internal {
 namespace {
 
 constexpr char kAuthenticate[] = "/etcdserverpb.Auth/Authenticate";
-
-// gRPC starts threads on first use and never stops some of them. A forked child
-// lacks those threads and would hang waiting for them.
-bool IsForkedAfterGrpcUse() {
-  static std::atomic<int64_t> generation_of_user = -1;
-  const auto own = static_cast<int64_t>(ForkGeneration());
-  int64_t user = -1;
-  return !generation_of_user.compare_exchange_strong(user, own) && user != own;
-}
 
 // Whether a new authentication token could fix the error.
 bool IsTokenError(const grpc::Status& status) {
@@ -116,11 +106,7 @@ absl::StatusOr<std::unique_ptr<EtcdClient>> EtcdClient::Open(
     const EtcdOptions& options) {
   const absl::StatusOr<EtcdOptions> valid = NormalizeEtcdOptions(options);
   if (!valid.ok()) return valid.status();
-  if (IsForkedAfterGrpcUse()) {
-    return absl::FailedPreconditionError(
-        "this process was forked from one that used etcd, and gRPC does not "
-        "work after fork; call exec in the child, or fork before Open");
-  }
+  if (absl::Status usable = CheckGrpcNotForked(); !usable.ok()) return usable;
   const SignalsBlocked blocked;
   std::unique_ptr<EtcdClient> client(new EtcdClient(*valid));
   absl::Status started = client->calls_.Start();

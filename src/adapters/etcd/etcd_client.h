@@ -34,6 +34,7 @@
 #include "src/adapters/etcd/etcd_calls.h"
 #include "src/adapters/etcd/etcd_connector.h"
 #include "src/adapters/etcd/etcd_watches.h"
+#include "src/internal/wait.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -83,6 +84,16 @@ class EtcdClient {
           }
           std::move(done)(std::move(response));
         });
+  }
+
+  // The blocking form of Send.
+  template <typename Response>
+  absl::StatusOr<Response> Call(const char* method,
+                                const google::protobuf::MessageLite& request,
+                                Retry retry) {
+    return Block<absl::StatusOr<Response>>([&](auto done) {
+      Send<Response>(method, request, std::move(done), retry);
+    });
   }
 
   // As EtcdWatches::Watch, on the current connection. Returns 0 if there is

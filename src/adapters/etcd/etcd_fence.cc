@@ -13,7 +13,6 @@
 #include "src/adapters/common/fenced_write.h"
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/wait.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/lock/fencing_token.h"
 
@@ -75,9 +74,7 @@ class EtcdFence::Impl : public internal::ForkGuard {
   absl::StatusOr<Response> Call(const char* method, const Request& request,
                                 EtcdClient::Retry retry) {
     if (IsForked()) return CheckNotForked();
-    return internal::Block<absl::StatusOr<Response>>([&](auto done) {
-      client_->Send<Response>(method, request, std::move(done), retry);
-    });
+    return client_->Call<Response>(method, request, retry);
   }
 
   const std::unique_ptr<EtcdClient> client_;

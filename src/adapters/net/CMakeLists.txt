@@ -2,6 +2,7 @@
 # Not components: each network store contains these objects.
 add_library(trivet_net OBJECT EXCLUDE_FROM_ALL credentials.cc dialer.cc
             endpoint.cc name_lookup.cc poll_loop.cc socket.cc)
+add_library(trivet_remote_log OBJECT EXCLUDE_FROM_ALL log_table.cc remote_log.cc)
 # For the stores whose sockets are trivet's own.
 add_library(trivet_stream OBJECT EXCLUDE_FROM_ALL stream.cc)
 if(TARGET OpenSSL::SSL AND NOT TRIVET_WITH_OPENSSL STREQUAL "OFF")
@@ -24,7 +25,7 @@ set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT
 target_link_libraries(trivet_stream PUBLIC ${tls_deps})
 set(tls_deps ${tls_deps} PARENT_SCOPE)
 
-foreach(target trivet_net trivet_stream)
+foreach(target trivet_net trivet_remote_log trivet_stream)
   trivet_compile_options(${target})
   target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${target} PRIVATE trivet::host)

@@ -2,10 +2,12 @@
 trivet_library(
   NAME postgres
   SOURCES $<TARGET_OBJECTS:trivet_net>
+          $<TARGET_OBJECTS:trivet_remote_log>
           postgres_client.cc
           postgres_connection.cc
           postgres_fence.cc
           postgres_lock_backend.cc
+          postgres_log_store.cc
           postgres_notifications.cc
           postgres_query.cc
           postgres_result.cc

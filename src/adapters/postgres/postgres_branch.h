@@ -20,12 +20,6 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-// Raises synchronous_commit for this transaction. Stronger settings stay.
-inline constexpr char kMakeDurable[] =
-    "set_config('synchronous_commit', CASE WHEN "
-    "current_setting('synchronous_commit') IN ('off', 'local') THEN 'on' ELSE "
-    "current_setting('synchronous_commit') END, true)";
-
 // What all branches in one database share.
 struct PostgresBranchSettings {
   // COMMIT PREPARED or ROLLBACK PREPARED.

@@ -37,7 +37,6 @@ using internal::PostgresResult;
 using internal::PostgresSql;
 using internal::PostgresStatement;
 using internal::PostgresTarget;
-using Durability = PostgresClient::Durability;
 using Grant = std::optional<LeaseGrant>;
 
 int64_t InMicroseconds(absl::Duration ttl) {
@@ -96,8 +95,9 @@ class PostgresLockBackend::Impl : public internal::ForkGuard {
   // `read` converts the last statement's result to a T.
   template <typename T, typename Read>
   void Run(const LeaseKey& key, absl::Duration ttl,
-           std::vector<PostgresStatement> statements, Durability durability,
-           Read read, Done<T> done) {
+           std::vector<PostgresStatement> statements,
+           internal::PostgresClient::Durability durability, Read read,
+           Done<T> done) {
     absl::Status status = Check(key, ttl);
     if (!status.ok()) return std::move(done)(std::move(status));
     client_.Run(std::move(statements), durability,
@@ -150,7 +150,7 @@ void PostgresLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
       {{sql.anchor.c_str(), {key.lock}},
        {sql.acquire.c_str(),
         {key.lock, key.lease_id, key.owner, InMicroseconds(ttl)}}},
-      Durability::kSync,
+      internal::PostgresClient::Durability::kSync,
       [ttl, key = &key,
        notifications = &impl_->notifications()](const PostgresResult& result) {
         notifications->OnAcquireReply(key->lock, key->lease_id);
@@ -167,7 +167,7 @@ void PostgresLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
       key, ttl,
       {{sql.anchor.c_str(), {key.lock}},
        {sql.renew.c_str(), {key.lock, key.lease_id, InMicroseconds(ttl)}}},
-      Durability::kSync,
+      internal::PostgresClient::Durability::kSync,
       [ttl](const PostgresResult& result) { return ParseGrant(result, ttl); },
       std::move(done));
 }
@@ -182,7 +182,7 @@ void PostgresLockBackend::Release(const LeaseKey& key, MonotonicTime,
       {{impl_->sql().release.c_str(),
         {key.lock, key.lease_id,
          internal::PostgresChannelOf(impl_->schema(), key.lock)}}},
-      Durability::kAsync,
+      internal::PostgresClient::Durability::kAsync,
       [](const PostgresResult&) -> absl::StatusOr<bool> { return true; },
       std::move(done));
 }
@@ -197,8 +197,9 @@ void PostgresLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                   Done<std::optional<LeaseHolder>> done) {
   impl_->Run<std::optional<LeaseHolder>>(
       {key.lock, "nobody", ""}, internal::kStoreTtlMax,
-      {{impl_->sql().inspect.c_str(), {key.lock}}}, Durability::kAsync,
-      ParseHolder, std::move(done));
+      {{impl_->sql().inspect.c_str(), {key.lock}}},
+      internal::PostgresClient::Durability::kAsync, ParseHolder,
+      std::move(done));
 }
 
 }  // namespace v0_1

@@ -22,6 +22,12 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
+// Raises synchronous_commit for this transaction. Stronger settings stay.
+inline constexpr char kMakeDurable[] =
+    "set_config('synchronous_commit', CASE WHEN "
+    "current_setting('synchronous_commit') IN ('off', 'local') THEN 'on' ELSE "
+    "current_setting('synchronous_commit') END, true)";
+
 struct QueryReply {
   // The text of a column in the first row; "" if there is none.
   std::string Value(size_t column) const {

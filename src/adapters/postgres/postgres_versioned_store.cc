@@ -30,7 +30,6 @@ using internal::PostgresResult;
 using internal::PostgresSql;
 using internal::PostgresStatement;
 using internal::PostgresTarget;
-using Durability = PostgresClient::Durability;
 
 absl::StatusOr<uint64_t> VersionIn(const PostgresResult& result) {
   const std::optional<int64_t> version = result.Int(0);
@@ -64,7 +63,8 @@ class PostgresVersionedStore::Impl : public internal::ForkGuard {
   const PostgresSql& sql() const { return sql_; }
 
   template <typename T, typename Read>
-  void Run(PostgresStatement statement, Durability durability, Read read,
+  void Run(PostgresStatement statement,
+           internal::PostgresClient::Durability durability, Read read,
            Done<T> done) {
     if (IsForked()) return std::move(done)(CheckNotForked());
     client_.Run({std::move(statement)}, durability,
@@ -103,7 +103,8 @@ void PostgresVersionedStore::Get(std::string key, Done<VersionedValue> done) {
   absl::Status checked = internal::CheckRegister<PostgresVersionedStore>(key);
   if (!checked.ok()) return std::move(done)(std::move(checked));
   impl_->Run<VersionedValue>({impl_->sql().read.c_str(), {std::move(key)}},
-                             Durability::kAsync, ValueIn, std::move(done));
+                             internal::PostgresClient::Durability::kAsync,
+                             ValueIn, std::move(done));
 }
 
 void PostgresVersionedStore::CompareAndSet(std::string key,
@@ -124,7 +125,7 @@ void PostgresVersionedStore::CompareAndSet(std::string key,
     statement.values.emplace_back(expected);
   }
   impl_->Run<uint64_t>(
-      std::move(statement), Durability::kSync,
+      std::move(statement), internal::PostgresClient::Durability::kSync,
       [expected_version](
           const PostgresResult& result) -> absl::StatusOr<uint64_t> {
         if (result.has_row()) return VersionIn(result);

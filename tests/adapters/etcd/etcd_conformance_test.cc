@@ -3,17 +3,24 @@
 // What stands on etcd conforms, on a real one and in real time.
 
 #include <memory>
+#include <string>
 
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/etcd/etcd_test_support.h"
 #include "tests/servers/etcd_server.h"
 #include "tests/servers/locks_on.h"
+#include "tests/servers/log_on.h"
+#include "tests/support/hex.h"
+#include "trivet/adapters/etcd/etcd_log_store.h"
 #include "trivet/adapters/etcd/etcd_versioned_store.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/testing/conformance/gtest.h"
 #include "trivet/testing/conformance/lock_backend_suite.h"
+#include "trivet/testing/conformance/log_store_suite.h"
 #include "trivet/testing/conformance/pace.h"
 #include "trivet/testing/conformance/versioned_store_suite.h"
 
@@ -63,6 +70,28 @@ TRIVET_TEST_CONFORMANCE(CasOverEtcd, LockBackendSuite, [] {
         return LocksOver(*EtcdVersionedStore::Open(At(server)), executor);
       });
 });
+
+using EtcdLog = LogOn<EtcdServer, CreateEtcdLog, OpenEtcdLog, ReadEtcdLog>;
+using testing::LogStoreSuite;
+
+TRIVET_TEST_CONFORMANCE(EtcdLogStore, LogStoreSuite,
+                        [] { return std::make_unique<EtcdLog>(); });
+
+TEST(EtcdLogTest, SplitsLargeAppendsSurvivesACrashAndTrims) {
+  EtcdLog().CheckLargeAppendsCrashesAndTrims();
+}
+
+TEST(EtcdLogTest, HasTheGoldenLayoutAndDetectsDamage) {
+  EtcdLog subject;
+  const std::string batch = BytesFromHex(subject.WriteGolden());
+  const std::string base = "/trivet/log/a%2F'b/";
+  const std::string key = base + "batch/00000000000000000001";
+  EXPECT_EQ(subject.server.Run({"get", "--prefix", base}),
+            absl::StrCat(key, "\n", batch, "\n", base, "head/epoch\n7\n", base,
+                         "head/first\n1\n", base, "head/next\n3"));
+  subject.server.Run({"put", key, "x"});
+  EXPECT_TRUE(absl::IsDataLoss(subject.Records().status()));
+}
 
 }  // namespace
 }  // namespace trivet

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A LogStore in etcd, which a role shares with standbys on other machines.
+//
+//   absl::StatusOr<std::unique_ptr<LogStore>> shared =
+//       OpenEtcdLog(EtcdOptions(), "bank");
+//
+// Records have at most 1,280 KiB, and every append is durable. Callbacks run on
+// the log's thread, and must not block or destroy the log. The destructor
+// completes the queued appends. See  src/txn/README.md.
+//
+// Thread safety: thread-safe. In a forked child, every call of the log fails.
+
+#ifndef TRIVET_ADAPTERS_ETCD_ETCD_LOG_STORE_H_
+#define TRIVET_ADAPTERS_ETCD_ETCD_LOG_STORE_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "trivet/adapters/etcd/etcd_options.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+// Creates an empty log. `name` has 1 to 512 bytes. Blocks. kAlreadyExists:
+// there is a log of that name.
+TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LogStore>> CreateEtcdLog(
+    const EtcdOptions& options, const std::string& name);
+
+// Opens a log without claiming it. Blocks. kNotFound: it does not exist. It is
+// not created, because a lost log must not be mistaken for an empty one.
+TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LogStore>> OpenEtcdLog(
+    const EtcdOptions& options, const std::string& name);
+
+// Visits the retained records without disturbing the log's writer.
+TRIVET_EXPORT absl::Status ReadEtcdLog(const EtcdOptions& options,
+                                       const std::string& name,
+                                       LogStore::Visitor visit);
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_ETCD_ETCD_LOG_STORE_H_

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/postgres/postgres_log_store.h"
+
+#include <libpq-fe.h>
+#include <sys/poll.h>
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/substitute.h"
+#include "absl/time/time.h"
+#include "src/adapters/net/log_table.h"
+#include "src/adapters/net/poll_loop.h"
+#include "src/adapters/net/remote_log.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/postgres_target.h"
+#include "src/internal/argument_checks.h"
+#include "src/lock/backend_checks.h"
+#include "trivet/adapters/postgres/postgres_options.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+namespace internal {
+namespace {
+
+// In these statements, $0 is the schema and $1 the log's name.
+constexpr char kCreateLogTables[] = R"sql(
+SELECT pg_advisory_xact_lock(hashtext('trivet_log'));
+CREATE TABLE IF NOT EXISTS $0.trivet_log (
+  name bytea PRIMARY KEY, epoch numeric(20) NOT NULL,
+  first_index bigint NOT NULL, next_index bigint NOT NULL);
+CREATE TABLE IF NOT EXISTS $0.trivet_log_batch (
+  name bytea, first_index bigint, batch bytea NOT NULL,
+  PRIMARY KEY (name, first_index));)sql";
+
+constexpr char kCreateLog[] = R"sql(
+INSERT INTO $0.trivet_log VALUES ($1, 0, 1, 1)
+ON CONFLICT DO NOTHING RETURNING true)sql";
+
+constexpr char kSwapLogEpoch[] = R"sql(
+UPDATE $0.trivet_log SET epoch = $3 WHERE name = $1 AND epoch = $2
+RETURNING true)sql";
+
+// The UPDATE locks the head until the commit, so a claim waits for this append.
+// Merely reading the epoch would let it commit after the claim's scan.
+constexpr char kWriteLog[] = R"sql(
+WITH head AS (
+  UPDATE $0.trivet_log SET first_index = $5, next_index = $6
+  WHERE name = $1 AND epoch = $2 AND next_index = $4 RETURNING name
+), trimmed AS (
+  DELETE FROM $0.trivet_log_batch WHERE name = (TABLE head)
+    AND first_index >= $3 AND first_index < $5
+), added AS (
+  INSERT INTO $0.trivet_log_batch SELECT name, $4, $7 FROM head WHERE $6 > $4
+) SELECT true FROM head)sql";
+
+constexpr char kReadLogHead[] = R"sql(
+SELECT epoch, first_index, next_index FROM $0.trivet_log WHERE name = $1)sql";
+
+constexpr char kReadLogBatches[] = R"sql(
+SELECT encode(batch, 'base64') FROM $0.trivet_log_batch
+WHERE name = $1 AND first_index >= $2 ORDER BY first_index LIMIT $3)sql";
+
+constexpr char kUndefinedTable[] = "42P01";
+
+std::string Bytea(const std::string& bytes) {
+  return "decode('" + absl::Base64Escape(bytes) + "', 'base64')";
+}
+
+class PostgresLogTable final : public LogTable {
+ public:
+  static OpenedLogTable Open(const PostgresOptions& options,
+                             const std::string& name) {
+    absl::Status valid = CheckSize("the log's name", name, 1, kLogNameSizeMax);
+    if (!valid.ok()) return valid;
+    auto target = PostgresTargetOf(options);
+    if (!target.ok()) return target.status();
+    return std::make_unique<PostgresLogTable>(*std::move(target), name);
+  }
+
+  PostgresLogTable(PostgresTarget target, std::string name)
+      : target_(std::move(target)), name_(std::move(name)) {}
+
+  std::string name() const override { return name_; }
+
+  absl::StatusOr<bool> Create() override {
+    const bool has_tables =
+        Query(Sql(kReadLogHead)).sqlstate != kUndefinedTable;
+    return Change((has_tables ? "" : Sql(kCreateLogTables)) + Sql(kCreateLog));
+  }
+
+  absl::StatusOr<bool> SwapEpoch(Epoch from, Epoch to) override {
+    return Change(Sql(kSwapLogEpoch, from, to));
+  }
+
+  absl::StatusOr<bool> Write(const LogHead& from, const LogHead& to,
+                             const std::string& batch) override {
+    return Change(Sql(kWriteLog, from.epoch, from.first, from.next, to.first,
+                      to.next, Bytea(batch)));
+  }
+
+  absl::StatusOr<LogHead> ReadHead() override {
+    const QueryReply reply = Query(Sql(kReadLogHead));
+    if (!reply.status.ok() && reply.sqlstate != kUndefinedTable)
+      return reply.status;
+    if (reply.rows.empty()) return NoSuchLog();
+    return LogHead::Parse(reply.Value(0), reply.Value(1), reply.Value(2));
+  }
+
+  absl::StatusOr<std::vector<std::string>> ReadBatches(LogIndex from) override {
+    const QueryReply reply =
+        Query(Sql(kReadLogBatches, from, kLogBatchesPerRead));
+    if (!reply.status.ok()) return reply.status;
+    std::vector<std::string> batches;
+    for (const auto& row : reply.rows) {
+      // An undecodable batch stays empty, which reads as damage.
+      if (!row.empty()) absl::Base64Unescape(row[0], &batches.emplace_back());
+    }
+    return batches;
+  }
+
+ private:
+  template <typename... Values>
+  std::string Sql(const std::string& statement, const Values&... values) const {
+    return absl::Substitute(statement, '"' + target_.schema + '"', Bytea(name_),
+                            values...);
+  }
+
+  // The transaction is one message, so a stopped client never holds the lock.
+  absl::StatusOr<bool> Change(const std::string& sql) {
+    const QueryReply reply =
+        Query(absl::StrCat("BEGIN ISOLATION LEVEL READ COMMITTED; SELECT ",
+                           kMakeDurable, ";", sql, "; COMMIT"));
+    if (!reply.status.ok()) return reply.status;
+    return !reply.rows.empty();
+  }
+
+  QueryReply Query(const std::string& sql) {
+    QueryReply reply;
+    reply.status = Connect();
+    if (!reply.status.ok()) return reply;
+    reply = PostgresQuery(connection_.get(), target_.answer_timeout).Run(sql);
+    used_ = PollLoop::Now();
+    if (reply.status.ok()) return reply;
+    connection_ = nullptr;
+    reply.status = WithContext(target_.name, reply.status);
+    return reply;
+  }
+
+  // A write cannot be retried, so a connection is tested first if it was idle
+  // or has unexpected input, such as the server's notice of shutdown.
+  absl::Status Connect() {
+    if (connection_ != nullptr) {
+      pollfd input = {PQsocket(connection_.get()), POLLIN, 0};
+      const bool is_fresh =
+          PollLoop::Now() - used_ < absl::Seconds(1) && poll(&input, 1, 0) == 0;
+      if (is_fresh || PostgresQuery(connection_.get(), target_.answer_timeout)
+                          .Run("SELECT")
+                          .status.ok())
+        return absl::OkStatus();
+    }
+    connection_ = nullptr;
+    auto connection = target_.ConnectAndWait();
+    if (!connection.ok()) return connection.status();
+    connection_ = *std::move(connection);
+    PQsetnonblocking(connection_.get(), 1);  // So that sending can time out.
+    return absl::OkStatus();
+  }
+
+  const PostgresTarget target_;
+  const std::string name_;
+  PostgresTarget::Connection connection_{nullptr, PQfinish};
+  MonotonicTime used_;
+};
+
+}  // namespace
+}  // namespace internal
+
+absl::StatusOr<std::unique_ptr<LogStore>> CreatePostgresLog(
+    const PostgresOptions& options, const std::string& name) {
+  return internal::CreateRemoteLog(
+      internal::PostgresLogTable::Open(options, name));
+}
+
+absl::StatusOr<std::unique_ptr<LogStore>> OpenPostgresLog(
+    const PostgresOptions& options, const std::string& name) {
+  return internal::OpenRemoteLog(
+      internal::PostgresLogTable::Open(options, name));
+}
+
+absl::Status ReadPostgresLog(const PostgresOptions& options,
+                             const std::string& name, LogStore::Visitor visit) {
+  return internal::ReadRemoteLog(
+      internal::PostgresLogTable::Open(options, name), visit);
+}
+
+}  // namespace v0_1
+}  // namespace trivet
