@@ -47,7 +47,8 @@ void ReserveStandardStreams() {
 }
 
 int Run(int argc, char** argv) {
-  CLI::App app("trivet: inspect hash rings and run commands under a lock");
+  CLI::App app(
+      "trivet: inspect rings and transactions, and run commands under a lock");
   app.set_version_flag("--version", TRIVET_VERSION_STRING);
   app.require_subcommand(1);
   std::vector<Subcommand> commands;
@@ -56,6 +57,9 @@ int Run(int argc, char** argv) {
 #endif
 #ifdef TRIVET_CLI_LOCK
   AddLock(&app, &commands);
+#endif
+#ifdef TRIVET_CLI_TXN
+  AddTxn(&app, &commands);
 #endif
   std::vector<std::string> arguments(argv, argv + argc);
   for (const Subcommand& command : commands) {

@@ -6,11 +6,13 @@
 #define TRIVET_SRC_CLI_SUBCOMMAND_H_
 
 #include <functional>
+#include <iostream>
 #include <ostream>
 #include <string>
 #include <vector>
 
 #include "CLI/CLI.hpp"
+#include "absl/status/status.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -38,7 +40,16 @@ inline CLI::Option* AddRepeatable(CLI::App* app, const char* name,
       ->each([&into](const std::string& value) { into.push_back(value); });
 }
 
-// Register the subcommands and options of `trivet ring` and `trivet lock`.
+// Flushes `out`. Prints the error, if any, and returns 0 or 1.
+inline int ExitStatus(absl::Status status, std::ostream& out) {
+  if (!out.flush())
+    status.Update(absl::DataLossError("the output could not be written"));
+  if (!status.ok()) std::cerr << "trivet: " << status.message() << "\n";
+  return status.ok() ? 0 : 1;
+}
+
+// Each registers one command with its subcommands and options.
+void AddTxn(CLI::App* app, std::vector<Subcommand>* commands);
 void AddRing(CLI::App* app, std::vector<Subcommand>* commands);
 void AddLock(CLI::App* app, std::vector<Subcommand>* commands);
 

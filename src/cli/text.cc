@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -114,6 +116,23 @@ std::string Ellipsize(std::string_view shown, size_t width) {
   std::string_view tail = shown;
   while (Width(tail) > tail_width || !IsUtf8(tail)) tail.remove_prefix(1);
   return absl::StrCat(internal::Sv(head), "...", internal::Sv(tail));
+}
+
+std::string Columns(const std::vector<std::vector<std::string>>& rows) {
+  std::map<size_t, size_t> widths;
+  for (const auto& row : rows) {
+    for (size_t i = 0; i < row.size(); ++i)
+      widths[i] = std::max(widths[i], Width(row[i]));
+  }
+  std::string text;
+  for (const auto& row : rows) {
+    for (size_t i = 0; i < row.size(); ++i) {
+      text += row[i];
+      if (i + 1 < row.size()) text.append(widths[i] - Width(row[i]) + 2, ' ');
+    }
+    text += '\n';
+  }
+  return text;
 }
 
 std::string XmlText(std::string_view shown) {

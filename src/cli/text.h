@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace trivet {
 inline namespace v0_1 {
@@ -31,6 +32,9 @@ size_t Width(std::string_view shown);
 // Shortens `shown` to at most `width` characters. Puts "..." in the middle,
 // because ids often differ at the end. REQUIRES: width >= 6.
 std::string Ellipsize(std::string_view shown, size_t width);
+
+// Returns one line for each row, with the columns aligned.
+std::string Columns(const std::vector<std::vector<std::string>>& rows);
 
 // Escapes XML text or an attribute value. REQUIRES: `shown` came from one of
 // the functions above, because XML cannot represent control characters.

@@ -25,7 +25,7 @@ inline namespace v0_1 {
 namespace internal {
 
 // An open file, closed by its destructor.
-class File {
+class TRIVET_EXPORT File {
  public:
   File(FileOps* ops, int file, std::string path);
   ~File();
@@ -52,7 +52,7 @@ class File {
 };
 
 // An open directory, and the lock on it.
-class Directory {
+class TRIVET_EXPORT Directory {
  public:
   // Fails with kNotFound if the directory does not exist.
   static absl::StatusOr<std::unique_ptr<Directory>> Open(FileOps* ops,

@@ -133,6 +133,34 @@ absl::StatusOr<std::unique_ptr<LogFiles>> LogFiles::Open(
   return log;
 }
 
+absl::Status LogFiles::Read(FileOps* ops, std::string path,
+                            LogStore::Visitor visit) {
+  auto directory = Directory::Open(ops, std::move(path));
+  if (!directory.ok()) return directory.status();
+  const LogFiles log(*std::move(directory), 0);
+  const auto all = log.OpenSegments();
+  if (!all.ok()) return all.status();
+  // The usual check of the tail would mistake new frames for a gap. So this
+  // compares with what was synced before the scan.
+  const Segment& last = all->back();
+  const absl::StatusOr<LogIndex> synced =
+      SegmentReader(last.file, last.header, last.header.size).SyncedFromHere();
+  if (!synced.ok()) return synced.status();
+  absl::StatusOr<Scan> scan = log.ReadAll(*all, /*check_tail=*/false);
+  if (scan.ok() &&
+      scan->next_index <= std::max(*synced, last.header.synced_index))
+    scan = log.ReadAll(*all);
+  absl::Status status = scan.status();
+  for (size_t i = 0; i < all->size() && status.ok(); ++i) {
+    const Retained records = {(*all)[i].file, (*all)[i].header, scan->ends[i]};
+    status = records.Visit([&](LogIndex index, std::string_view record) {
+      return index < scan->first_needed ? absl::OkStatus()
+                                        : visit(index, record);
+    });
+  }
+  return status;
+}
+
 absl::StatusOr<std::vector<uint64_t>> LogFiles::SegmentNumbers() const {
   absl::StatusOr<std::vector<std::string>> names = directory_->List();
   if (!names.ok()) return names.status();
@@ -200,12 +228,12 @@ absl::StatusOr<LogFiles::Segment> LogFiles::OpenSegment(uint64_t number) const {
 }
 
 absl::StatusOr<LogFiles::Scan> LogFiles::ReadAll(
-    const std::vector<Segment>& segments) const {
+    const std::vector<Segment>& segments, bool check_tail) const {
   Scan scan;
   scan.next_index = segments.front().header.first_index;
   for (const Segment& segment : segments) {
     const bool is_last = &segment == &segments.back();
-    absl::Status read = ReadSegment(segment, is_last, &scan);
+    absl::Status read = ReadSegment(segment, is_last && check_tail, &scan);
     if (!read.ok()) return read;
     if (is_last) break;
     const SegmentHeader& next = (&segment + 1)->header;
@@ -241,6 +269,7 @@ absl::Status LogFiles::ReadSegment(const Segment& segment, bool is_last,
     scan->first_needed = std::max(scan->first_needed, header.first_needed);
     scan->synced_index = std::max(scan->synced_index, header.synced_index);
   }
+  scan->ends.push_back(reader.offset());
   return is_last ? CheckTail(&reader, *scan) : absl::OkStatus();
 }
 

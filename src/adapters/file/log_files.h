@@ -50,6 +50,11 @@ class TRIVET_EXPORT LogFiles {
                                                         uint64_t segment_size);
   ~LogFiles();
 
+  // Visits the retained records without locking or changing the log. Try again
+  // after an error, which a concurrent trim or claim can cause.
+  static absl::Status Read(FileOps* ops, std::string path,
+                           LogStore::Visitor visit);
+
   // The records that a claim retained.
   struct TRIVET_EXPORT Retained {
     std::shared_ptr<const File> file;
@@ -92,7 +97,8 @@ class TRIVET_EXPORT LogFiles {
   struct Scan {
     LogIndex next_index = 1;
     LogIndex first_needed = 1;
-    LogIndex synced_index = 0;  // The highest in any valid frame.
+    LogIndex synced_index = 0;   // The highest in any valid frame.
+    std::vector<uint64_t> ends;  // Of the valid frames in each segment.
   };
 
   LogFiles(std::unique_ptr<Directory> directory, uint64_t segment_size);
@@ -105,7 +111,8 @@ class TRIVET_EXPORT LogFiles {
   absl::StatusOr<std::vector<Segment>> OpenSegments() const;
   absl::StatusOr<Segment> OpenSegment(uint64_t number) const;
 
-  absl::StatusOr<Scan> ReadAll(const std::vector<Segment>& segments) const;
+  absl::StatusOr<Scan> ReadAll(const std::vector<Segment>& segments,
+                               bool check_tail = true) const;
   absl::Status ReadSegment(const Segment& segment, bool is_last,
                            Scan* scan) const;
   absl::Status CheckTail(SegmentReader* reader, const Scan& scan) const;

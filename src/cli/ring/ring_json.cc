@@ -7,7 +7,7 @@
 #include <ostream>
 #include <string>
 
-#include "src/cli/ring/json_text.h"
+#include "src/cli/json_text.h"
 #include "src/cli/ring/ring_options.h"
 #include "src/cli/ring/ring_report.h"
 #include "trivet/ring/hash_ring.h"

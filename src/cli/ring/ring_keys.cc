@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "absl/types/span.h"
-#include "src/cli/ring/json_text.h"
+#include "src/cli/json_text.h"
 #include "src/cli/text.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"

@@ -4,8 +4,8 @@
 // hexadecimal digits, because most JSON parsers would round them. Bytes that
 // are not UTF-8 become {"hex": "61ff"}.
 
-#ifndef TRIVET_SRC_CLI_RING_JSON_TEXT_H_
-#define TRIVET_SRC_CLI_RING_JSON_TEXT_H_
+#ifndef TRIVET_SRC_CLI_JSON_TEXT_H_
+#define TRIVET_SRC_CLI_JSON_TEXT_H_
 
 #include <cstdint>
 #include <string>
@@ -36,4 +36,4 @@ inline Json JsonHex(uint64_t number) {
 }  // namespace v0_1
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_CLI_RING_JSON_TEXT_H_
+#endif  // TRIVET_SRC_CLI_JSON_TEXT_H_

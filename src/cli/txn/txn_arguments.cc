@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The command line of `trivet txn`.
+
+#include <CLI/CLI.hpp>
+#include <iostream>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "src/cli/subcommand.h"
+#include "src/cli/txn/txn_command.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace cli {
+
+void AddTxn(CLI::App* app, std::vector<Subcommand>* commands) {
+  const auto command = std::make_shared<TxnCommand>();
+  CLI::App* const txn =
+      app->add_subcommand("txn", "Inspect and resolve unfinished transactions");
+  txn->require_subcommand(1);
+  txn->footer(
+      "A SOURCE is one of:\n"
+      "  DIRECTORY                 the file log of a coordinator or "
+      "participant\n"
+      "  postgres://...?log=NAME   such a log in PostgreSQL\n"
+      "  etcd://...?log=NAME       such a log in etcd\n"
+      "  postgres://...            a database, with the service's user\n"
+      "  sqlite:///FILE            a database");
+  CLI::App* const list = txn->add_subcommand(
+      "list", "List unfinished transactions; changes nothing");
+  CLI::App* const show = txn->add_subcommand(
+      "show", "Show one transaction with its work; changes nothing");
+  CLI::App* const resolve = txn->add_subcommand(
+      "resolve",
+      "Commit or abort prepared branches by hand; can break atomicity");
+  for (CLI::App* const parser : {show, resolve}) {
+    parser
+        ->add_option_function<std::string>(
+            "ID", [command](const std::string& id) { command->id = id; },
+            "The transaction, as `list` prints it")
+        ->required();
+  }
+  resolve
+      ->add_option_function<std::string>(
+          "DECISION",
+          [command](const std::string& word) {
+            command->decision =
+                word == "commit" ? Decision::kCommit : Decision::kAbort;
+          })
+      ->required()
+      ->check(CLI::IsMember({"commit", "abort"}));
+  resolve->add_flag("--yes", command->yes, "Do not ask for confirmation");
+  for (CLI::App* const parser : {list, show, resolve}) {
+    AddRepeatable(parser, "SOURCE", command->sources, "Logs and databases")
+        ->expected(1, -1)
+        ->allow_extra_args()
+        ->required();
+    if (parser != resolve)
+      parser->add_flag("--json", command->json, "Print JSON");
+  }
+  commands->push_back({txn, [] { return ""; },
+                       [command](std::ostream& out) {
+                         return ExitStatus(
+                             RunTxn(*command, std::cin, out, std::cerr), out);
+                       }});
+}
+
+}  // namespace cli
+}  // namespace v0_1
+}  // namespace trivet

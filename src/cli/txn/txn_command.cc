@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/cli/txn/txn_command.h"
+
+#include <istream>
+#include <ostream>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/cli/text.h"
+#include "src/cli/txn/txn_output.h"
+#include "src/cli/txn/txn_source.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace cli {
+namespace {
+
+// Returns the unfinished transactions, or exactly the one that is `wanted`.
+absl::StatusOr<TxnReports> Collect(const TxnSources& sources,
+                                   const TxnId* wanted) {
+  TxnReports all;
+  absl::Status status;
+  for (const auto& source : sources) status.Update(source->Read(&all));
+  if (!status.ok()) return status;
+  if (wanted != nullptr) all.try_emplace(*wanted);
+  TxnReports selected;
+  for (auto& [id, report] : all) {
+    if (wanted != nullptr ? id != *wanted : !report.is_unfinished) continue;
+    for (const auto& source : sources)
+      status.Update(source->ReadDecision(id, &report));
+    if (!status.ok()) return status;
+    if (report.branches.empty()) {
+      return absl::NotFoundError("these sources have no record of " +
+                                 Shown(id.ToString()) +
+                                 "; finished transactions are not kept");
+    }
+    for (const auto& source : sources) {
+      const auto branch = report.branches.find(source->name());
+      if (branch != report.branches.end() &&
+          branch->second.state == BranchReport().state)
+        branch->second.state = "no record";
+    }
+    selected[id] = std::move(report);
+  }
+  return selected;
+}
+
+bool IsPreparedIn(const TxnSource& source, const TxnReport& report) {
+  const auto branch = report.branches.find(source.name());
+  return branch != report.branches.end() && branch->second.is_prepared;
+}
+
+absl::Status CheckAgrees(const TxnSources& sources, const TxnId& id,
+                         const TxnReport& report, Decision decision) {
+  const auto refuse = [&](const std::string& why) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "cannot ", NameOf(decision), ": ", why, "; nothing was changed"));
+  };
+  if (report.decision == decision) return absl::OkStatus();
+  if (report.decision.has_value())
+    return refuse(
+        absl::StrCat("the recorded decision is ", NameOf(report.decision)));
+  for (const auto& [name, branch] : report.branches) {
+    if (branch.decision.value_or(decision) != decision)
+      return refuse(Brief(name) + " has a " + branch.state);
+  }
+  for (const auto& source : sources) {
+    if (decision == Decision::kCommit && source->Decides(id))
+      return refuse("its coordinator has recorded no commit");
+  }
+  return absl::OkStatus();
+}
+
+bool Confirm(const TxnCommand& command, std::istream& in, std::ostream& err) {
+  err << "Danger: this cannot be undone. If the coordinator has decided "
+         "otherwise, or\n"
+         "still does, the transaction stays half committed. Restarting the "
+         "coordinator\n"
+         "or the service finishes it safely.\n";
+  if (command.yes) return true;
+  err << "Type " << NameOf(command.decision) << " to go on: " << std::flush;
+  std::string answer;
+  return in >> answer && answer == NameOf(command.decision);
+}
+
+absl::Status Resolve(const TxnSources& sources, const TxnId& id,
+                     Decision decision,
+                     absl::FunctionRef<bool(const TxnReport&)> confirm) {
+  auto reports = Collect(sources, &id);
+  if (!reports.ok()) return reports.status();
+  absl::Status status = CheckAgrees(sources, id, reports->at(id), decision);
+  std::vector<TxnSource*> locked;
+  for (const auto& source : sources) {
+    if (!IsPreparedIn(*source, reports->at(id))) continue;
+    status.Update(source->Lock());
+    locked.push_back(source.get());
+  }
+  if (!status.ok()) return status;
+  if (locked.empty())
+    return absl::FailedPreconditionError(
+        "it has no prepared branch in these sources");
+  if (!confirm(reports->at(id)))
+    return absl::CancelledError(
+        "not confirmed, so nothing was changed; scripts can pass --yes");
+
+  reports = Collect(sources, &id);  // It may have been decided meanwhile.
+  if (!reports.ok()) return reports.status();
+  status = CheckAgrees(sources, id, reports->at(id), decision);
+  for (const auto& source : sources) {
+    if (status.ok() && decision == Decision::kAbort && source->Decides(id))
+      status = source->ForbidCommit(id);
+  }
+  if (!status.ok()) return status;
+  for (TxnSource* const source : locked) {
+    if (IsPreparedIn(*source, reports->at(id)))
+      status.Update(source->Resolve(id, decision));
+  }
+  return {status.code(),
+          absl::StrCat(status.message(),
+                       "; repeat the command for the remaining branches")};
+}
+
+absl::Status List(const TxnSources& sources, bool json, std::ostream& out) {
+  const auto reports = Collect(sources, nullptr);
+  if (!reports.ok()) return reports.status();
+  if (json) {
+    out << TxnJson(*reports);
+  } else {
+    for (const auto& [id, report] : *reports)
+      out << TxnText(id, report, /*with_work=*/false);
+    out << reports->size() << " unfinished\n";
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status RunTxn(const TxnCommand& command, std::istream& in,
+                    std::ostream& out, std::ostream& err) {
+  TxnSources sources;
+  for (const std::string& text :
+       std::set(command.sources.begin(), command.sources.end())) {
+    auto source = OpenTxnSource(text);
+    if (!source.ok()) return source.status();
+    sources.push_back(*std::move(source));
+  }
+  if (!command.id.has_value()) return List(sources, command.json, out);
+  const absl::StatusOr<TxnId> id = TxnId::Parse(*command.id);
+  if (!id.ok()) return id.status();
+  if (command.decision.has_value()) {
+    absl::Status status =
+        Resolve(sources, *id, *command.decision, [&](const TxnReport& report) {
+          err << TxnText(*id, report, /*with_work=*/true);
+          return Confirm(command, in, err);
+        });
+    if (status.ok()) out << "resolved: " << NameOf(command.decision) << "\n";
+    return status;
+  }
+  const auto reports = Collect(sources, &*id);
+  if (!reports.ok()) return reports.status();
+  out << (command.json ? TxnJson(*id, reports->at(*id))
+                       : TxnText(*id, reports->at(*id), /*with_work=*/true));
+  return absl::OkStatus();
+}
+
+}  // namespace cli
+}  // namespace v0_1
+}  // namespace trivet

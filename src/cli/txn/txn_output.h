@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Formats transactions for people and as JSON.
+
+#ifndef TRIVET_SRC_CLI_TXN_TXN_OUTPUT_H_
+#define TRIVET_SRC_CLI_TXN_TXN_OUTPUT_H_
+
+#include <string>
+
+#include "src/cli/txn/txn_source.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace cli {
+
+std::string TxnText(const TxnId& id, const TxnReport& report, bool with_work);
+
+// An object with work for `show`, and an array without for `list`.
+std::string TxnJson(const TxnId& id, const TxnReport& report);
+std::string TxnJson(const TxnReports& reports);
+
+}  // namespace cli
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLI_TXN_TXN_OUTPUT_H_
