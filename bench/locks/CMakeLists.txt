@@ -32,3 +32,12 @@ endif()
 trivet_lock_cost(sqlite SQLite3::SQLite3)
 find_package(ZooKeeper REQUIRED)
 trivet_lock_cost(zookeeper ZooKeeper::zookeeper_mt)
+
+# The same kind of contest for transactions.
+if(TARGET trivet_databases AND TARGET trivet_postgres)
+  add_executable(database_cost database_cost.cc contest.cc)
+  trivet_compile_options(database_cost)
+  target_include_directories(database_cost PRIVATE ${PROJECT_SOURCE_DIR})
+  target_link_libraries(database_cost PRIVATE trivet::postgres trivet_test_servers
+                                              PostgreSQL::PostgreSQL)
+endif()

@@ -102,9 +102,10 @@ servers() {
   nemeses=$(find tests/adapters -name '*_nemesis_test.cc' | sed 's/\.cc$//')
   # shellcheck disable=SC2046  # They are words.
   cmake --build build/on-servers -j "$jobs" \
-    --target lock_cost $(basename -a $nemeses)
+    --target lock_cost database_cost $(basename -a $nemeses)
   printf 'build/on-servers/%s\n' $nemeses | sort |
     xargs -P "$jobs" -n 1 sh "$self" stage nemesis
+  build/on-servers/bench/locks/database_cost
   say "what a lock costs"
   log=build/lock_cost.md
   build/on-servers/bench/locks/lock_cost >"$log"

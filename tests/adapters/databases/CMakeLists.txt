@@ -7,4 +7,5 @@ if(TARGET trivet_sqlite)
 endif()
 trivet_test(NAME databases_test SOURCES ${sources} DEPS ${deps}
             LONG DatabaseInterleavingTest.*)
-trivet_add_room(servers TARGETS trivet_postgres trivet_sqlite trivet_test_servers)
+trivet_add_room(servers TARGETS trivet_postgres trivet_sqlite trivet_cli_txn
+                                trivet_test_servers)

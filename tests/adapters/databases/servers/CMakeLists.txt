@@ -4,8 +4,10 @@ set(deps trivet::postgres trivet::sqlite PostgreSQL::PostgreSQL SQLite3::SQLite3
 trivet_test_objects(two_databases_main SOURCES ${example}/main.cc DEPS ${deps})
 target_compile_definitions(two_databases_main PRIVATE main=ExampleMain)
 trivet_test(NAME database_servers_test
-            SOURCES database_crash_test.cc database_rules_test.cc two_servers.cc
-            DEPS two_databases_main trivet_test_servers ${CMAKE_DL_LIBS}
+            SOURCES database_crash_test.cc database_rules_test.cc
+                    database_tool_test.cc two_servers.cc
+            DEPS two_databases_main trivet_cli_txn
+                 trivet_test_servers ${CMAKE_DL_LIBS}
             LABELS servers TIMEOUT 300)
 
 add_executable(two_databases ${example}/main.cc)
@@ -18,3 +20,26 @@ set_tests_properties(
              ENVIRONMENT PG_BIN=${TRIVET_SERVERS}/usr/lib/postgresql/15/bin
              PASS_REGULAR_EXPRESSION "^commit\neast 70, west 130\n$")
 add_dependencies(servers database_servers_test two_databases)
+
+if(NOT TARGET trivet_database_mutants)
+  return()
+endif()
+add_executable(database_mutants database_rules_test.cc planted_main.cc two_servers.cc)
+target_include_directories(database_mutants PRIVATE ${PROJECT_SOURCE_DIR})
+target_link_libraries(database_mutants PRIVATE trivet_database_mutants GTest::gmock
+                                               trivet_test_servers ${CMAKE_DL_LIBS})
+add_dependencies(servers database_mutants)
+
+function(trivet_database_bug bug test)
+  add_test(NAME Mutant.${bug} COMMAND database_mutants ${bug} --gtest_filter=*.${test}
+           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(Mutant.${bug} PROPERTIES LABELS servers TIMEOUT 300)
+endfunction()
+trivet_database_bug(db_no_abort_row RecoveryFencesTheCommitBeforeItRollsBack)
+trivet_database_bug(db_xid_decides TheRowDecidesEvenIfTheXidIsAssignedAgain)
+trivet_database_bug(db_row_deleted_early TheRowStaysUntilEveryBranchHasCommitted)
+trivet_database_bug(db_recovery_deletes_row ALostReplyIsSettledEvenAfterRecovery)
+trivet_database_bug(db_asynchronous_commit AReportedCommitSurvivesAsynchronousSettings)
+trivet_database_bug(db_xid_not_checked AManualRollbackIsReportedAsLost)
+trivet_database_bug(db_mark_not_checked AHelpersCommitIsNoticed)
+trivet_database_bug(db_socket_left_open AMissingStandbyDoesNotBlockForEver)
