@@ -67,6 +67,12 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
         (StartsWith(target, "adapters/") || target == "lock")) {
       return true;  // It opens them all, and a client over them.
     }
+    if (room == "adapters/node" &&
+        (StartsWith(target, "adapters/") || target == "txn")) {
+      return true;  // It assembles a process from them.
+    }
+    if (room == "adapters/grpc" && target == "adapters/inprocess") return true;
+    if (room == "adapters/prometheus" && target == "txn") return true;
     // What the stores share.
     return target == "host" || target == "adapters/net" ||
            target == "adapters/common" || target == "adapters/databases" ||

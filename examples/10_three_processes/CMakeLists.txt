@@ -1,0 +1,11 @@
+# SPDX-License-Identifier: Apache-2.0
+cmake_minimum_required(VERSION 3.22)
+project(three_processes LANGUAGES CXX)
+
+find_package(trivet 0.1 CONFIG REQUIRED COMPONENTS node)
+find_package(SQLite3 REQUIRED)
+
+add_executable(bank main.cc)
+target_link_libraries(bank PRIVATE trivet::node)
+add_executable(account account.cc)
+target_link_libraries(account PRIVATE trivet::node SQLite::SQLite3)

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/grpc/grpc_peer.h"
+
+#include <grpcpp/grpcpp.h>
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/adapters/common/background_thread.h"
+#include "src/adapters/grpc/grpc_settings.h"
+#include "src/internal/backoff.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/random.h"
+#include "transport.grpc.pb.h"
+#include "transport.pb.h"
+#include "trivet/adapters/grpc/grpc_transport.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/transport.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+namespace wire = trivet_transport::v1;
+
+// One call on a channel of its own. Its hold allows writes from other threads,
+// and is removed once the read has failed and no write is in progress.
+class GrpcPeer::Stream final
+    : public grpc::ClientBidiReactor<wire::Batch, wire::Empty> {
+ public:
+  Stream(GrpcPeer* peer, const std::shared_ptr<grpc::Channel>& channel)
+      : peer_(peer), stub_(wire::Transport::NewStub(channel)) {}
+
+  void Start() {
+    stub_->async()->Send(&context_, this);
+    AddHold();
+    StartRead(&ignored_);
+    StartCall();
+  }
+  void Cancel() { context_.TryCancel(); }
+  wire::Batch* batch() { return &batch_; }
+
+  void OnReadInitialMetadataDone(bool ok) override {
+    {
+      const MutexLock lock(&peer_->mu_);
+      if (!ok || peer_->phase_ != Phase::kConnecting) return;
+      peer_->phase_ = Phase::kOpen;
+      peer_->failures_ = 0;
+    }
+    peer_->WriteBatch();
+  }
+
+  void OnWriteDone(bool ok) override {
+    batch_ = {};  // Clear would keep the payloads' memory.
+    bool is_closing = false;
+    {
+      const MutexLock lock(&peer_->mu_);
+      (ok ? peer_->state_.written : peer_->state_.dropped) +=
+          std::exchange(peer_->writing_, 0);
+      is_closing = peer_->phase_ == Phase::kClosing;
+      // No more writes; the read fails next.
+      if (!ok && !is_closing) peer_->phase_ = Phase::kConnecting;
+    }
+    if (is_closing) return RemoveHold();
+    peer_->WriteBatch();
+  }
+
+  void OnReadDone(bool ok) override {
+    if (ok) return StartRead(&ignored_);
+    {
+      const MutexLock lock(&peer_->mu_);
+      peer_->phase_ = Phase::kClosing;
+      if (peer_->writing_ > 0) return;
+    }
+    RemoveHold();
+  }
+
+  // The channel is destroyed later, because gRPC's own threads must not do
+  // that.
+  void OnDone(const grpc::Status& status) override {
+    const GrpcTransportOptions& options = peer_->settings_->options();
+    const MutexLock lock(&peer_->mu_);
+    peer_->state_.last_error =
+        absl::Status(static_cast<absl::StatusCode>(status.error_code()),
+                     status.error_message())
+            .ToString();
+    peer_->Schedule(BackoffDelay(options.retry_min, options.retry_max,
+                                 peer_->failures_++, RandomSeed()));
+  }
+
+ private:
+  GrpcPeer* const peer_;
+  const std::unique_ptr<wire::Transport::Stub> stub_;
+  grpc::ClientContext context_;
+  wire::Batch batch_;
+  wire::Empty ignored_;
+};
+
+GrpcPeer::GrpcPeer(Executor* executor,
+                   std::shared_ptr<const GrpcSettings> settings,
+                   const std::string& role, const std::string& address)
+    : executor_(executor), settings_(std::move(settings)) {
+  state_.role = role;
+  state_.address = address;
+  if (const absl::Status valid = settings_->CheckPeer(role, address);
+      !valid.ok()) {
+    state_.last_error = valid.ToString();
+    stopped_ = true;
+  }
+}
+
+void GrpcPeer::Push(Envelope envelope) {
+  const GrpcTransportOptions& options = settings_->options();
+  {
+    const MutexLock lock(&mu_);
+    if (stopped_) {
+      ++state_.dropped;
+      return;
+    }
+    queue_size_ += SizeOf(envelope);
+    queue_.push_back(std::move(envelope));
+    while (queue_.size() > options.queue_length_max ||
+           queue_size_ > options.queue_size_max) {
+      Pop();
+      ++state_.dropped;
+    }
+    if (phase_ == Phase::kIdle) Schedule(absl::ZeroDuration());
+  }
+  WriteBatch();
+}
+
+void GrpcPeer::Stop() {
+  std::shared_ptr<Stream> stream;
+  {
+    const MutexLock lock(&mu_);
+    stopped_ = true;
+    stream.swap(stream_);
+  }
+  if (stream != nullptr) stream->Cancel();
+  const MutexLock lock(&mu_);
+  mu_.Await(absl::Condition(this, &GrpcPeer::HasNoStream));
+}
+
+GrpcPeerState GrpcPeer::State() const {
+  const MutexLock lock(&mu_);
+  GrpcPeerState state = state_;
+  state.connected = phase_ == Phase::kOpen;
+  state.queued = queue_.size();
+  return state;
+}
+
+void GrpcPeer::Schedule(absl::Duration delay) {
+  phase_ = Phase::kScheduled;
+  executor_->PostAt(executor_->Now() + delay, [weak = weak_from_this()] {
+    if (const auto peer = weak.lock()) peer->Connect();
+  });
+}
+
+Envelope GrpcPeer::Pop() {
+  Envelope envelope = std::move(queue_.front());
+  queue_.pop_front();
+  queue_size_ -= SizeOf(envelope);
+  return envelope;
+}
+
+void GrpcPeer::Connect() {
+  const SignalsBlocked blocked;
+  std::shared_ptr<Stream> stream;
+  {
+    const MutexLock lock(&mu_);
+    stream.swap(stream_);
+    if (stopped_ || queue_.empty()) {
+      phase_ = Phase::kIdle;
+      return;
+    }
+  }
+  const GrpcPeerState to = State();
+  stream = std::make_shared<Stream>(this,
+                                    settings_->NewChannel(to.role, to.address));
+  {
+    const MutexLock lock(&mu_);
+    if (stopped_) return;
+    phase_ = Phase::kConnecting;
+    stream_ = stream;
+  }
+  stream->Start();
+}
+
+void GrpcPeer::WriteBatch() {
+  constexpr size_t kBatchSize = size_t{256} << 10;
+  constexpr size_t kFraming = 24;  // At most, per envelope.
+  Stream* stream = nullptr;        // Kept alive by the hold.
+  {
+    const MutexLock lock(&mu_);
+    if (stopped_ || phase_ != Phase::kOpen || writing_ > 0 || queue_.empty())
+      return;
+    stream = stream_.get();
+    for (size_t size = 0; !queue_.empty(); ++writing_) {
+      size += SizeOf(queue_.front()) + kFraming;
+      if (size > kBatchSize && writing_ > 0) break;
+      Envelope envelope = Pop();
+      wire::Envelope& added = *stream->batch()->add_envelopes();
+      added.set_from(std::move(envelope.from));
+      added.set_to(std::move(envelope.to));
+      added.set_payload(std::move(envelope.payload));
+    }
+  }
+  stream->StartWrite(stream->batch());
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// GrpcPeer: the sending side for one address of one role. It has a bounded
+// queue and at most one stream, and writes queued envelopes in batches.
+//
+//   kIdle --Push--> kScheduled --timer--> kConnecting --> kOpen --> kClosing
+//     ^--queue empty--'   ^------------------backoff--------------------'
+//
+// gRPC may run reactions inside any call, so it is never called under the
+// mutex.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_ADAPTERS_GRPC_GRPC_PEER_H_
+#define TRIVET_SRC_ADAPTERS_GRPC_GRPC_PEER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/adapters/grpc/grpc_settings.h"
+#include "trivet/adapters/grpc/grpc_transport.h"
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/transport.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+class GrpcPeer : public std::enable_shared_from_this<GrpcPeer> {
+ public:
+  GrpcPeer(Executor* executor, std::shared_ptr<const GrpcSettings> settings,
+           const std::string& role, const std::string& address);
+
+  void Push(Envelope envelope);
+
+  // Cancels the stream and waits for its end, which does not need the executor.
+  // Must be called before destruction.
+  void Stop();
+
+  GrpcPeerState State() const;
+
+ private:
+  class Stream;
+  enum class Phase { kIdle, kScheduled, kConnecting, kOpen, kClosing };
+
+  void Schedule(absl::Duration delay) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  Envelope Pop() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool HasNoStream() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return phase_ < Phase::kConnecting;
+  }
+  void Connect();
+  void WriteBatch();
+
+  Executor* const executor_;
+  const std::shared_ptr<const GrpcSettings> settings_;
+
+  mutable absl::Mutex mu_;
+  GrpcPeerState state_ ABSL_GUARDED_BY(mu_);
+  std::deque<Envelope> queue_ ABSL_GUARDED_BY(mu_);
+  size_t queue_size_ ABSL_GUARDED_BY(mu_) = 0;
+  Phase phase_ ABSL_GUARDED_BY(mu_) = Phase::kIdle;
+  std::shared_ptr<Stream> stream_ ABSL_GUARDED_BY(mu_);
+  size_t writing_ ABSL_GUARDED_BY(mu_) = 0;  // Envelopes in the current write.
+  uint32_t failures_ ABSL_GUARDED_BY(mu_) = 0;
+  bool stopped_ ABSL_GUARDED_BY(mu_) = false;
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_GRPC_GRPC_PEER_H_

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/grpc/grpc_service.h"
+
+#include <grpc/grpc_security_constants.h>
+#include <grpcpp/grpcpp.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
+#include "absl/synchronization/mutex.h"
+#include "src/adapters/grpc/grpc_settings.h"
+#include "src/internal/mutex_lock.h"
+#include "transport.pb.h"
+#include "trivet/adapters/grpc/grpc_transport.h"
+#include "trivet/host/transport.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+// gRPC frees the call at any time after Finish, and servers have no holds. So
+// Finish is deferred while another thread is starting an operation.
+class GrpcService::Stream final
+    : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
+      public std::enable_shared_from_this<Stream> {
+ public:
+  Stream(GrpcService* service, std::set<std::string> names)
+      : service_(service), names_(std::move(names)) {}
+
+  void Read(bool is_first) {
+    {
+      const MutexLock lock(&mu_);
+      if (end_.has_value()) return;
+      ++starting_;
+    }
+    if (is_first) StartSendInitialMetadata();
+    StartRead(&bytes_);
+    std::optional<grpc::Status> deferred;
+    {
+      const MutexLock lock(&mu_);
+      if (--starting_ == 0) deferred = end_;
+    }
+    if (deferred.has_value()) Finish(*deferred);
+  }
+
+  void End(const grpc::Status& status) {
+    {
+      const MutexLock lock(&mu_);
+      if (end_.has_value()) return;
+      end_ = status;
+      if (starting_ > 0) return;
+    }
+    Finish(status);
+  }
+
+  void OnReadDone(bool ok) override {
+    if (!ok) return End(grpc::Status::OK);
+    service_->Receive(&bytes_, names_);
+    // The next read queues behind the deliveries, so a busy executor slows the
+    // sender down instead of filling memory.
+    service_->executor_->Post([weak = weak_from_this()] {
+      if (const auto stream = weak.lock()) stream->Read(/*is_first=*/false);
+    });
+  }
+
+  void OnCancel() override { End(grpc::Status::CANCELLED); }
+
+  void OnDone() override {
+    const std::shared_ptr<Stream> self = shared_from_this();
+    const MutexLock lock(&service_->mu_);
+    service_->streams_.erase(self);
+  }
+
+ private:
+  GrpcService* const service_;
+  const std::set<std::string> names_;  // From the sender's certificate.
+  grpc::ByteBuffer bytes_;
+
+  absl::Mutex mu_;
+  int starting_ ABSL_GUARDED_BY(mu_) = 0;
+  std::optional<grpc::Status> end_ ABSL_GUARDED_BY(mu_);
+};
+
+namespace {
+
+grpc::Status Stopping() {
+  return {grpc::StatusCode::UNAVAILABLE, "the receiver is stopping"};
+}
+
+// Converts gRPC's "ipv4:HOST:PORT" or "ipv6:%5BHOST%5D:PORT".
+std::string AddressOfClient(const std::string& uri) {
+  return absl::StrReplaceAll(
+      uri, {{"ipv4:", ""}, {"ipv6:", ""}, {"%5B", "["}, {"%5D", "]"}});
+}
+
+}  // namespace
+
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* GrpcService::Send(
+    grpc::CallbackServerContext* context) {
+  std::set<std::string> names;
+  grpc::Status status = Authenticate(*context, &names);
+  const auto stream = std::make_shared<Stream>(this, std::move(names));
+  {
+    const MutexLock lock(&mu_);
+    streams_.insert(stream);
+    if (closed_) status = Stopping();
+  }
+  if (status.ok()) {
+    stream->Read(/*is_first=*/true);
+  } else {
+    stream->End(status);
+  }
+  return stream.get();
+}
+
+// The host's server may admit more clients than the transport's own would.
+grpc::Status GrpcService::Authenticate(
+    const grpc::CallbackServerContext& context,
+    std::set<std::string>* names) const {
+  const GrpcTransportOptions& options = settings_.options();
+  if (!options.tls.has_value()) {
+    if (options.allow_plaintext ||
+        IsLocalAddress(AddressOfClient(context.peer())))
+      return grpc::Status::OK;
+    return {
+        grpc::StatusCode::PERMISSION_DENIED,
+        "the receiver accepts only loopback; set tls or allow_plaintext there"};
+  }
+  if (const auto client = context.auth_context();
+      client != nullptr && client->IsPeerAuthenticated()) {
+    for (const grpc::string_ref& name :
+         client->FindPropertyValues(GRPC_PEER_DNS_PROPERTY_NAME)) {
+      names->insert(
+          absl::AsciiStrToLower(std::string(name.data(), name.size())));
+    }
+  }
+  if (!names->empty()) return grpc::Status::OK;
+  return {grpc::StatusCode::UNAUTHENTICATED,
+          "the receiver needs a client certificate with the sender's roles as "
+          "DNS names"};
+}
+
+void GrpcService::Receive(grpc::ByteBuffer* bytes,
+                          const std::set<std::string>& names) {
+  using trivet_transport::v1::Batch;
+  Batch batch;
+  if (!grpc::SerializationTraits<Batch>::Deserialize(bytes, &batch).ok())
+    return Count(&GrpcTransportCounters::malformed);
+  const GrpcTransportOptions& options = settings_.options();
+  for (auto& fields : *batch.mutable_envelopes()) {
+    Envelope envelope = {std::move(*fields.mutable_from()),
+                         std::move(*fields.mutable_to()),
+                         std::move(*fields.mutable_payload())};
+    if (SizeOf(envelope) > options.envelope_size_max) {
+      Count(&GrpcTransportCounters::too_large);
+    } else if (options.tls.has_value() &&
+               names.count(settings_.CertificateName(envelope.from)) == 0) {
+      Count(&GrpcTransportCounters::forged);
+    } else {
+      Count(deliver_(std::move(envelope)) ? &GrpcTransportCounters::received
+                                          : &GrpcTransportCounters::unserved);
+    }
+  }
+}
+
+void GrpcService::Count(uint64_t GrpcTransportCounters::*counter) {
+  const MutexLock lock(&mu_);
+  ++(counters_.*counter);
+}
+
+GrpcTransportCounters GrpcService::Counters() const {
+  const MutexLock lock(&mu_);
+  return counters_;
+}
+
+void GrpcService::Close() {
+  std::vector<std::shared_ptr<Stream>> streams;
+  {
+    const MutexLock lock(&mu_);
+    closed_ = true;
+    streams.assign(streams_.begin(), streams_.end());
+  }
+  for (const auto& stream : streams) stream->End(Stopping());
+  const MutexLock lock(&mu_);
+  mu_.Await(absl::Condition(this, &GrpcService::HasNoStreams));
+}
+
+void GrpcService::Reopen() {
+  const MutexLock lock(&mu_);
+  closed_ = false;
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

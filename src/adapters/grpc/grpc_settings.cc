@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/grpc/grpc_settings.h"
+
+#include <grpcpp/grpcpp.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "src/adapters/net/credentials.h"
+#include "src/adapters/net/endpoint.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/quoted.h"
+#include "trivet/adapters/grpc/grpc_transport.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+constexpr size_t kGrpcMessageSizeDefault = size_t{4} << 20;
+
+bool IsUnix(const std::string& address) {
+  return absl::StartsWith(address, "unix:");
+}
+
+bool IsDnsName(const std::string& name) {
+  return !name.empty() && name.size() <= 253 && name.front() != '.' &&
+         name.back() != '.' &&
+         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_") ==
+             std::string::npos;
+}
+
+absl::Status CheckLimit(const char* name, size_t value, size_t min,
+                        size_t max) {
+  if (value >= min && value <= max) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat(name, " is ", value, "; it must be in ", min, "..", max));
+}
+
+int Milliseconds(absl::Duration duration) {
+  return static_cast<int>(absl::ToInt64Milliseconds(duration));
+}
+
+std::map<std::string, int> KeepAliveArguments(absl::Duration dead_after) {
+  const int half = Milliseconds(dead_after / 2);
+  return {{GRPC_ARG_KEEPALIVE_TIME_MS, half},
+          {GRPC_ARG_KEEPALIVE_TIMEOUT_MS, half},
+          {"grpc.http2.ping_timeout_ms", half},  // For newer versions of gRPC.
+          {GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0}};
+}
+
+// gRPC would unlink a socket that another process listens on.
+bool IsUnixSocketInUse(const std::string& path) {
+  const auto address = SocketAddress::OfLiteral({path, 0, /*is_path=*/true});
+  const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (fd < 0) return false;
+  const bool in_use =
+      address.has_value() &&
+      (connect(fd, reinterpret_cast<const sockaddr*>(&address->storage),
+               address->size) == 0 ||
+       errno == EAGAIN);
+  close(fd);
+  return in_use;
+}
+
+}  // namespace
+
+std::set<std::string> SplitAddresses(const std::string& addresses) {
+  std::set<std::string> all;
+  for (const auto address :
+       absl::StrSplit(addresses, ',', absl::SkipWhitespace())) {
+    all.emplace(absl::StripAsciiWhitespace(address));
+  }
+  return all;
+}
+
+bool IsLocalAddress(const std::string& address) {
+  const std::string host = address.substr(0, address.rfind(':'));
+  return IsUnix(address) || host == "localhost" || host == "[::1]" ||
+         (absl::StartsWith(host, "127.") &&
+          SocketAddress::OfLiteral({host}).has_value());
+}
+
+absl::Status GrpcSettings::Check() const {
+  const GrpcTransportOptions& o = options_;
+  const absl::Duration hour = absl::Hours(1);
+  absl::Status status =
+      CheckLimit("envelope_size_max", o.envelope_size_max, 1, size_t{1} << 30);
+  status.Update(CheckLimit("queue_size_max", o.queue_size_max,
+                           o.envelope_size_max, SIZE_MAX / 2));
+  status.Update(
+      CheckLimit("queue_length_max", o.queue_length_max, 1, SIZE_MAX / 2));
+  status.Update(
+      CheckDuration("retry_min", o.retry_min, absl::Milliseconds(1), hour));
+  status.Update(CheckDuration("retry_max", o.retry_max, o.retry_min, hour));
+  status.Update(
+      CheckDuration("dead_after", o.dead_after, absl::Milliseconds(200), hour));
+  if (!o.listen.empty()) status.Update(CheckAddress("listen", o.listen));
+  for (const auto& [role, addresses] : o.peers) {
+    for (const std::string& address : SplitAddresses(addresses))
+      status.Update(CheckPeer(role, address));
+  }
+  return status;
+}
+
+absl::Status GrpcSettings::CheckAddress(const std::string& what,
+                                        const std::string& address) const {
+  const std::string is =
+      absl::StrCat(what, " is ", Quoted(WithoutCredentials(address)));
+  const bool any_port = what == "listen" && absl::EndsWith(address, ":0");
+  const bool valid =
+      IsUnix(address)
+          ? address.size() > 5 && address.size() <= 5 + 107
+          : Endpoint::IsValid(any_port
+                                  ? address.substr(0, address.size() - 1) + "1"
+                                  : address) &&
+                address.find_first_of("/@") == std::string::npos;
+  if (!valid) {
+    return absl::InvalidArgumentError(is +
+                                      "; it must be HOST:PORT, or unix:PATH "
+                                      "with a path of at most 107 bytes");
+  }
+  if (options_.tls.has_value() || options_.allow_plaintext ||
+      IsLocalAddress(address))
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(is +
+                                    ", which is not loopback; set tls, or "
+                                    "allow_plaintext on a trusted network");
+}
+
+absl::Status GrpcSettings::CheckPeer(const std::string& role,
+                                     const std::string& address) const {
+  if (options_.tls.has_value() && !IsDnsName(CertificateName(role))) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("with tls, the role ", Quoted(role),
+                     " needs a lower-case DNS name; rename it, or map it with "
+                     "certificate_name"));
+  }
+  return CheckAddress("the address of " + Quoted(role), address);
+}
+
+std::string GrpcSettings::CertificateName(const std::string& role) const {
+  return options_.certificate_name ? options_.certificate_name(role) : role;
+}
+
+absl::StatusOr<PemFiles> GrpcSettings::ReadCertificates() const {
+  if (!options_.tls.has_value()) return PemFiles();
+  const PemFiles paths = {options_.tls->ca, options_.tls->certificate,
+                          options_.tls->key};
+  if (paths.ca.empty() || paths.cert.empty() || paths.key.empty()) {
+    return absl::InvalidArgumentError(
+        "tls needs all of ca, certificate and key");
+  }
+  return paths.Read();
+}
+
+PemFiles GrpcSettings::UseCertificates(PemFiles certificates) {
+  const MutexLock lock(&mu_);
+  return std::exchange(certificates_, std::move(certificates));
+}
+
+PemFiles GrpcSettings::certificates() const {
+  const MutexLock lock(&mu_);
+  return certificates_;
+}
+
+std::shared_ptr<grpc::Channel> GrpcSettings::NewChannel(
+    const std::string& role, const std::string& address) const {
+  grpc::ChannelArguments arguments;
+  for (const auto& [name, value] : KeepAliveArguments(options_.dead_after))
+    arguments.SetInt(name, value);
+  // Despite its name, this is the time-out of one attempt to connect.
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS,
+                   Milliseconds(options_.dead_after));
+  // A shared subchannel would bring gRPC's own backoff, of up to two minutes.
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  auto credentials = grpc::InsecureChannelCredentials();
+  if (options_.tls.has_value()) {
+    const PemFiles pem = certificates();
+    credentials = grpc::SslCredentials({pem.ca, pem.key, pem.cert});
+    arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, CertificateName(role));
+  }
+  return grpc::CreateCustomChannel(
+      IsUnix(address) ? address : "dns:///" + address, credentials, arguments);
+}
+
+void GrpcSettings::Configure(grpc::ServerBuilder* builder) const {
+  for (const auto& [name, value] : KeepAliveArguments(options_.dead_after))
+    builder->AddChannelArgument(name, value);
+  // Accepts the pings of a peer with the shortest dead_after.
+  builder->AddChannelArgument(
+      GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 50);
+  const size_t largest = options_.envelope_size_max + 1024;
+  if (largest > kGrpcMessageSizeDefault)
+    builder->SetMaxReceiveMessageSize(static_cast<int>(largest));
+}
+
+absl::StatusOr<std::unique_ptr<grpc::Server>> GrpcSettings::Listen(
+    const std::string& address, grpc::Service* service, int* port) const {
+  auto credentials = grpc::InsecureServerCredentials();
+  if (options_.tls.has_value()) {
+    const PemFiles pem = certificates();
+    grpc::SslServerCredentialsOptions tls(
+        GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
+    tls.pem_root_certs = pem.ca;
+    tls.pem_key_cert_pairs.push_back({pem.key, pem.cert});
+    credentials = grpc::SslServerCredentials(tls);
+  }
+  grpc::ServerBuilder builder;
+  Configure(&builder);
+  builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
+  builder.AddListeningPort(address, credentials, port).RegisterService(service);
+  if (!IsUnix(address) || !IsUnixSocketInUse(address.substr(5))) {
+    if (std::unique_ptr<grpc::Server> server = builder.BuildAndStart())
+      return server;
+  }
+  return absl::UnavailableError(absl::StrCat(
+      "cannot listen on ", Quoted(address),
+      "; check that it is a free address of this machine",
+      options_.tls.has_value() ? ", and that the key matches the certificate"
+                               : ""));
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// GrpcSettings: a transport's options and current certificates, and the
+// channels and servers built from them.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_ADAPTERS_GRPC_GRPC_SETTINGS_H_
+#define TRIVET_SRC_ADAPTERS_GRPC_GRPC_SETTINGS_H_
+
+#include <grpcpp/grpcpp.h>
+
+#include <cstddef>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "src/adapters/net/credentials.h"
+#include "trivet/adapters/grpc/grpc_transport.h"
+#include "trivet/config.h"
+#include "trivet/host/transport.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+// The size that the limits apply to.
+inline size_t SizeOf(const Envelope& envelope) {
+  return envelope.from.size() + envelope.to.size() + envelope.payload.size();
+}
+
+// Splits a role's addresses at commas.
+std::set<std::string> SplitAddresses(const std::string& addresses);
+
+// Whether `address` can only be on this machine.
+bool IsLocalAddress(const std::string& address);
+
+class GrpcSettings {
+ public:
+  explicit GrpcSettings(GrpcTransportOptions options)
+      : options_(std::move(options)) {}
+
+  const GrpcTransportOptions& options() const { return options_; }
+  absl::Status Check() const;
+  absl::Status CheckPeer(const std::string& role,
+                         const std::string& address) const;
+  std::string CertificateName(const std::string& role) const;
+
+  // The contents of the PEM files; empty without TLS.
+  absl::StatusOr<PemFiles> ReadCertificates() const;
+  // Returns the previous ones.
+  PemFiles UseCertificates(PemFiles certificates);
+
+  std::shared_ptr<grpc::Channel> NewChannel(const std::string& role,
+                                            const std::string& address) const;
+  void Configure(grpc::ServerBuilder* builder) const;
+  absl::StatusOr<std::unique_ptr<grpc::Server>> Listen(
+      const std::string& address, grpc::Service* service, int* port) const;
+
+ private:
+  absl::Status CheckAddress(const std::string& what,
+                            const std::string& address) const;
+  PemFiles certificates() const;
+
+  const GrpcTransportOptions options_;
+  mutable absl::Mutex mu_;
+  PemFiles certificates_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_GRPC_GRPC_SETTINGS_H_

@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/grpc/grpc_transport.h"
+
+#include <grpcpp/grpcpp.h>
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
+#include "src/adapters/common/background_thread.h"
+#include "src/adapters/grpc/grpc_peer.h"
+#include "src/adapters/grpc/grpc_service.h"
+#include "src/adapters/grpc/grpc_settings.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/mutex_lock.h"
+#include "trivet/adapters/inprocess/inprocess_transport.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/transport.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+using internal::GrpcPeer;
+using internal::MutexLock;
+
+// Routes envelopes to local receivers and to peers, and owns the server.
+class GrpcTransport::Impl : public internal::ForkGuard {
+ public:
+  Impl(Executor* executor, std::shared_ptr<internal::GrpcSettings> settings)
+      : executor_(executor),
+        settings_(std::move(settings)),
+        service_(
+            executor, settings_.get(),
+            [this](Envelope envelope) { return Deliver(std::move(envelope)); }),
+        listen_(settings_->options().listen),
+        local_(executor) {}
+
+  // gRPC's stable credentials are immutable, so new ones need a new server.
+  absl::Status LoadAndListen() {
+    auto certificates = settings_->ReadCertificates();
+    if (!certificates.ok()) return certificates.status();
+    const MutexLock lock(&control_mu_);
+    if (stopped_)
+      return absl::FailedPreconditionError("the transport has stopped");
+    auto previous = settings_->UseCertificates(*std::move(certificates));
+    if (listen_.empty()) return absl::OkStatus();
+    const bool was_listening = server_ != nullptr;
+    absl::Status status = RestartServer();
+    if (!status.ok() && was_listening) {
+      settings_->UseCertificates(std::move(previous));
+      status.Update(RestartServer());
+    }
+    return status;
+  }
+
+  void AddTo(grpc::ServerBuilder* builder) {
+    settings_->Configure(builder);
+    builder->RegisterService(&service_);
+  }
+
+  void Register(std::string role, Receiver receiver) {
+    local_.Register(role, std::move(receiver));
+    const MutexLock lock(&mu_);
+    served_.insert(std::move(role));
+  }
+
+  void Unregister(const std::string& role) {
+    {
+      const MutexLock lock(&mu_);
+      served_.erase(role);
+    }
+    local_.Unregister(role);
+  }
+
+  void Send(Envelope envelope) {
+    if (stopped_) return;
+    if (internal::SizeOf(envelope) > settings_->options().envelope_size_max) {
+      ++too_large_;
+      return;
+    }
+    const PeerList peers = PeersOf(envelope.to);
+    if (peers.empty()) {
+      if (!Deliver(std::move(envelope))) ++no_address_;
+      return;
+    }
+    // A local role may have been deposed, so its standbys get copies too.
+    if (IsServed(envelope.to)) local_.Send(envelope);
+    for (size_t i = 1; i < peers.size(); ++i) peers[i]->Push(envelope);
+    peers.front()->Push(std::move(envelope));
+  }
+
+  void SetPeer(const std::string& role, const std::string& addresses) {
+    const MutexLock control(&control_mu_);
+    if (stopped_) return;
+    std::set<std::string> added = internal::SplitAddresses(addresses);
+    added.erase(listen_);
+    PeerList peers;
+    for (const auto& peer : PeersOf(role)) {
+      if (added.erase(peer->State().address) > 0) {
+        peers.push_back(peer);
+      } else {
+        peer->Stop();
+      }
+    }
+    for (const std::string& address : added)
+      peers.push_back(
+          std::make_shared<GrpcPeer>(executor_, settings_, role, address));
+    const MutexLock lock(&mu_);
+    peers_.erase(role);
+    if (!peers.empty()) peers_[role] = std::move(peers);
+  }
+
+  void Stop() {
+    const MutexLock control(&control_mu_);
+    stopped_ = true;
+    for (const auto& peer : AllPeers()) peer->Stop();
+    StopServer();
+  }
+
+  int port() const { return port_; }
+
+  std::vector<GrpcPeerState> Peers() const {
+    std::vector<GrpcPeerState> states;
+    for (const auto& peer : AllPeers()) states.push_back(peer->State());
+    return states;
+  }
+
+  GrpcTransportCounters Counters() const {
+    GrpcTransportCounters counters = service_.Counters();
+    counters.no_address = no_address_;
+    counters.too_large += too_large_;
+    return counters;
+  }
+
+ private:
+  using PeerList = std::vector<std::shared_ptr<GrpcPeer>>;
+
+  bool Deliver(Envelope envelope) {
+    if (!IsServed(envelope.to)) return false;
+    local_.Send(std::move(envelope));
+    return true;
+  }
+
+  bool IsServed(const std::string& role) const {
+    const MutexLock lock(&mu_);
+    return served_.count(role) > 0;
+  }
+
+  PeerList PeersOf(const std::string& role) const {
+    const MutexLock lock(&mu_);
+    const auto found = peers_.find(role);
+    return found == peers_.end() ? PeerList() : found->second;
+  }
+
+  PeerList AllPeers() const {
+    const MutexLock lock(&mu_);
+    PeerList all;
+    for (const auto& [role, peers] : peers_)
+      all.insert(all.end(), peers.begin(), peers.end());
+    return all;
+  }
+
+  absl::Status RestartServer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(control_mu_) {
+    const internal::SignalsBlocked blocked;
+    StopServer();
+    service_.Reopen();
+    int chosen = 0;
+    auto server = settings_->Listen(listen_, &service_, &chosen);
+    if (!server.ok()) return server.status();
+    server_ = *std::move(server);
+    if (!absl::StartsWith(listen_, "unix:")) {
+      port_ = chosen;
+      listen_ =
+          absl::StrCat(listen_.substr(0, listen_.rfind(':')), ":", chosen);
+    }
+    return absl::OkStatus();
+  }
+
+  void StopServer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(control_mu_) {
+    service_.Close();
+    // Without a deadline, Shutdown waits for unreachable clients.
+    if (server_ != nullptr) server_->Shutdown(gpr_time_0(GPR_TIMESPAN));
+    server_ = nullptr;
+  }
+
+  Executor* const executor_;
+  const std::shared_ptr<internal::GrpcSettings> settings_;
+  internal::GrpcService service_;
+  std::atomic<bool> stopped_{false};
+  std::atomic<int> port_{0};
+  std::atomic<uint64_t> no_address_{0};
+  std::atomic<uint64_t> too_large_{0};
+
+  absl::Mutex control_mu_;  // Serializes the methods that wait for gRPC.
+  std::string listen_ ABSL_GUARDED_BY(control_mu_);
+  std::unique_ptr<grpc::Server> server_ ABSL_GUARDED_BY(control_mu_);
+
+  mutable absl::Mutex mu_;
+  std::set<std::string> served_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, PeerList> peers_ ABSL_GUARDED_BY(mu_);
+
+  // Last, because its destructor waits for receivers, which may call Send.
+  InProcessTransport local_;
+};
+
+absl::StatusOr<std::unique_ptr<GrpcTransport>> GrpcTransport::Create(
+    Executor* executor, GrpcTransportOptions options) {
+  const auto settings =
+      std::make_shared<internal::GrpcSettings>(std::move(options));
+  absl::Status status = settings->Check();
+  if (status.ok()) status = internal::CheckGrpcNotForked();
+  if (!status.ok()) return status;
+  std::unique_ptr<GrpcTransport> transport(
+      new GrpcTransport(std::make_shared<Impl>(executor, settings)));
+  status = transport->impl_->LoadAndListen();
+  if (!status.ok()) return status;
+  for (const auto& [role, address] : settings->options().peers)
+    transport->SetPeer(role, address);
+  return transport;
+}
+
+GrpcTransport::GrpcTransport(std::shared_ptr<Impl> impl)
+    : impl_(std::move(impl)) {}
+
+GrpcTransport::~GrpcTransport() {
+  Stop();
+  if (impl_->IsForked()) internal::LeaveToParent(std::move(impl_));
+}
+
+void GrpcTransport::Register(std::string role, Receiver receiver) {
+  if (!impl_->IsForked()) impl_->Register(std::move(role), std::move(receiver));
+}
+
+void GrpcTransport::Unregister(std::string_view role) {
+  if (!impl_->IsForked()) impl_->Unregister(std::string(role));
+}
+
+void GrpcTransport::Send(Envelope envelope) {
+  if (!impl_->IsForked()) impl_->Send(std::move(envelope));
+}
+
+void GrpcTransport::SetPeer(const std::string& role,
+                            const std::string& address) {
+  if (!impl_->IsForked()) impl_->SetPeer(role, address);
+}
+
+void GrpcTransport::AddTo(grpc::ServerBuilder* builder) {
+  if (!impl_->IsForked()) impl_->AddTo(builder);
+}
+
+absl::Status GrpcTransport::ReloadCertificates() {
+  return impl_->IsForked() ? internal::CheckGrpcNotForked()
+                           : impl_->LoadAndListen();
+}
+
+void GrpcTransport::Stop() {
+  if (!impl_->IsForked()) impl_->Stop();
+}
+
+int GrpcTransport::port() const { return impl_->port(); }
+
+std::vector<GrpcPeerState> GrpcTransport::Peers() const {
+  return impl_->IsForked() ? std::vector<GrpcPeerState>() : impl_->Peers();
+}
+
+GrpcTransportCounters GrpcTransport::Counters() const {
+  return impl_->IsForked() ? GrpcTransportCounters() : impl_->Counters();
+}
+
+}  // namespace v0_1
+}  // namespace trivet

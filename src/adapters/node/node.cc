@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/node/node.h"
+
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/adapters/file/directory.h"
+#include "src/adapters/file/file_ops.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/quoted.h"
+#include "src/internal/wait.h"
+#include "trivet/adapters/file/file_log_store.h"
+#include "trivet/adapters/grpc/grpc_transport.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/transport.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/coordinator_machine.h"
+#include "trivet/txn/participant.h"
+#include "trivet/txn/participant_machine.h"
+#include "trivet/txn/resource.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace {
+
+using internal::MutexLock;
+
+absl::Status OfRole(const std::string& name, const absl::Status& status) {
+  return {status.code(), absl::StrCat("role ", internal::Quoted(name), ": ",
+                                      status.message())};
+}
+
+absl::StatusOr<std::unique_ptr<FileLogStore>> OpenRoleLog(
+    const NodeOptions& options, const std::string& name) {
+  if (options.directory.empty())
+    return absl::InvalidArgumentError(
+        "NodeOptions::directory is empty; set it, or pass a log");
+  if (name.empty() || name.size() > 255 || name.front() == '.' ||
+      absl::StrContains(name, '/') || absl::StrContains(name, '\0')) {
+    return absl::InvalidArgumentError(
+        "the name is also that of its log's directory, so it must have 1 to "
+        "255 bytes, no '/' or NUL, and no leading '.'");
+  }
+  const std::string path = absl::StrCat(options.directory, "/", name);
+  auto log = FileLogStore::Open(path, options.logs);
+  if (!absl::IsNotFound(log.status())) return log;
+  if (!options.create_logs) {
+    return absl::NotFoundError("there is no log in '" + path +
+                               "'; check that its disk is mounted, or set "
+                               "create_logs for the first start");
+  }
+  const auto parent = internal::Directory::OpenOrMake(
+      internal::FileOps::Posix(), options.directory);
+  if (!parent.ok()) return parent.status();
+  return FileLogStore::Create(path, options.logs);
+}
+
+// A coordinator or a participant.
+struct NodeRole {
+  absl::Status Health() const {
+    return coordinator != nullptr ? coordinator->Health()
+                                  : participant->Health();
+  }
+
+  std::unique_ptr<LogStore> log;  // Null if it is the user's.
+  std::unique_ptr<Coordinator> coordinator;
+  std::unique_ptr<Participant> participant;
+};
+
+}  // namespace
+
+class Node::Impl : public internal::ForkGuard {
+ public:
+  using Roles = std::map<std::string, std::shared_ptr<NodeRole>>;
+
+  Impl(NodeOptions options, std::unique_ptr<Executor> executor,
+       std::unique_ptr<GrpcTransport> transport)
+      : options_(std::move(options)),
+        executor_(std::move(executor)),
+        transport_(std::move(transport)) {}
+
+  // Calls `open` with `log`, or with the role's file log if that is null.
+  template <typename Role, typename OpenRole>
+  absl::StatusOr<Role*> Add(const std::string& name, LogStore* log,
+                            std::unique_ptr<Role> NodeRole::*member,
+                            OpenRole open) {
+    const MutexLock lock(&mu_);
+    if (roles_.count(name) > 0)
+      return OfRole(name, absl::AlreadyExistsError(
+                              "it was added before; call Remove first"));
+    NodeRole role;
+    if (log == nullptr) {
+      auto file = OpenRoleLog(options_, name);
+      if (!file.ok()) return OfRole(name, file.status());
+      role.log = *std::move(file);
+      log = role.log.get();
+    }
+    auto opened = open(log);
+    if (!opened.ok()) return OfRole(name, opened.status());
+    Role* const added = opened->get();
+    role.*member = *std::move(opened);
+    roles_[name] = std::make_shared<NodeRole>(std::move(role));
+    transport_->Register(name, [added](Envelope envelope) {
+      added->Receive(std::move(envelope));
+    });
+    return added;
+  }
+
+  void Remove(const std::string& name) {
+    Roles::node_type removed;  // Runs callbacks, so it is destroyed unlocked.
+    const MutexLock lock(&mu_);
+    removed = roles_.extract(name);
+    if (!removed.empty()) transport_->Unregister(name);
+  }
+
+  Roles roles() const {
+    const MutexLock lock(&mu_);
+    return roles_;
+  }
+  Executor* executor() const { return executor_.get(); }
+  GrpcTransport* transport() const { return transport_.get(); }
+
+ private:
+  const NodeOptions options_;
+  const std::unique_ptr<Executor> executor_;
+  const std::unique_ptr<GrpcTransport> transport_;
+  mutable absl::Mutex mu_;
+  Roles roles_ ABSL_GUARDED_BY(mu_);
+};
+
+absl::StatusOr<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
+  auto threads = ThreadExecutor::Create(options.executor);
+  if (!threads.ok()) return threads.status();
+  auto network = GrpcTransport::Create(threads->get(), options.net);
+  if (!network.ok()) return network.status();
+  return std::unique_ptr<Node>(new Node(std::make_shared<Impl>(
+      std::move(options), *std::move(threads), *std::move(network))));
+}
+
+Node::Node(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+Node::~Node() {
+  if (impl_->IsForked()) {
+    internal::LeaveToParent(std::move(impl_));
+    return;
+  }
+  for (const auto& [name, role] : impl_->roles()) Remove(name);
+}
+
+absl::StatusOr<Participant*> Node::AddParticipant(
+    const std::string& name, Resource* resource,
+    const ParticipantOptions& options) {
+  return AddParticipant(name, resource, options, nullptr);
+}
+
+absl::StatusOr<Participant*> Node::AddParticipant(
+    const std::string& name, Resource* resource,
+    const ParticipantOptions& options, LogStore* log) {
+  return impl_->Add(name, log, &NodeRole::participant, [&](LogStore* store) {
+    return Participant::Open(executor(), transport(), store, resource, name,
+                             options);
+  });
+}
+
+absl::StatusOr<Coordinator*> Node::AddCoordinator(
+    const std::string& name, const CoordinatorOptions& options) {
+  return AddCoordinator(name, options, nullptr);
+}
+
+absl::StatusOr<Coordinator*> Node::AddCoordinator(
+    const std::string& name, const CoordinatorOptions& options, LogStore* log) {
+  return impl_->Add(name, log, &NodeRole::coordinator, [&](LogStore* store) {
+    return Coordinator::Open(executor(), transport(), store, name, options);
+  });
+}
+
+void Node::Remove(const std::string& name) { impl_->Remove(name); }
+
+bool Node::Drain(absl::Duration patience) {
+  const MonotonicTime start = executor()->Now();
+  const auto left = [&] { return patience - (executor()->Now() - start); };
+  const Impl::Roles roles = impl_->roles();
+  std::vector<internal::PendingResult<bool>> draining;
+  for (const auto& [name, role] : roles) {
+    if (role->coordinator == nullptr) continue;
+    role->coordinator->Drain(
+        [done = draining.emplace_back().Callback()] { done(true); });
+  }
+  for (const auto& coordinator : draining) {
+    if (!coordinator.Wait(left()).has_value()) return false;
+  }
+  // A participant has no event for this, so it is polled.
+  for (const auto& [name, role] : roles) {
+    while (role->participant != nullptr &&
+           !role->participant->InDoubt().empty()) {
+      if (left() <= absl::ZeroDuration() || !role->Health().ok()) return false;
+      internal::BlockOn<bool>(executor(), [&](auto done) {
+        executor()->PostAt(executor()->Now() + absl::Milliseconds(5),
+                           [done = std::move(done)] { done(true); });
+      });
+    }
+  }
+  return Health().ok();
+}
+
+absl::Status Node::Health() const {
+  for (const auto& [name, role] : impl_->roles()) {
+    if (const absl::Status health = role->Health(); !health.ok())
+      return OfRole(name, health);
+  }
+  return absl::OkStatus();
+}
+
+Executor* Node::executor() const { return impl_->executor(); }
+GrpcTransport* Node::transport() const { return impl_->transport(); }
+
+}  // namespace v0_1
+}  // namespace trivet
