@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The counters of transactions reach Prometheus.
+
+#include "trivet/adapters/prometheus/txn_metrics.h"
+
+#include <prometheus/text_serializer.h>
+
+#include <string>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/support/file_resource.h"
+#include "tests/support/real_time.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/file/file_log_store.h"
+#include "trivet/adapters/inprocess/inprocess_transport.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/completion.h"
+#include "trivet/host/transport.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/participant.h"
+
+namespace trivet {
+namespace txn_metrics_test {
+namespace {
+
+TEST(TxnMetricsTest, ExportsOutcomesDoubtsAndHealth) {
+  const TempDir folder(WhereSyncsAreCheap());
+  FileResource files(folder.path());
+  const auto executor = ThreadExecutor::Create().value();
+  InProcessTransport net(executor.get());
+  const auto bank_log = FileLogStore::Create(folder.Sub("bank")).value();
+  const auto a_log = FileLogStore::Create(folder.Sub("a")).value();
+  const auto bank =
+      Coordinator::Open(executor.get(), &net, bank_log.get(), "bank", {})
+          .value();
+  const auto a =
+      Participant::Open(executor.get(), &net, a_log.get(), &files, "a", {})
+          .value();
+  const Databases invalid({}, {absl::ZeroDuration()});
+  const auto metrics = NewTxnMetrics(
+      {{{"bank", bank.get()}}, {{"a", a.get()}}, {{"db", &invalid}}});
+
+  net.Register("a", [&](Envelope e) { a->Receive(std::move(e)); });
+  bank->RunAsync({{"a", "w"}, {"absent", "w"}}, {kPatience},
+                 [](const auto&) {});
+  Eventually([&] { return !a->InDoubt().empty(); });
+  net.Unregister("a");
+  bank->RunAsync({{"absent", "w"}}, {absl::Milliseconds(1)}, kFuture).wait();
+
+  const std::string text =
+      prometheus::TextSerializer().Serialize(metrics->Collect());
+  for (const char* const line :
+       {"# TYPE trivet_txn_aborts_total counter",
+        R"(trivet_txn_aborts_total{name="bank",role="coordinator"} 1)",
+        R"(trivet_txn_in_doubt{name="a",role="participant"} 1)",
+        R"(trivet_txn_healthy{name="db",role="databases"} 0)"}) {
+    EXPECT_THAT(text, ::testing::HasSubstr(line));
+  }
+}
+
+}  // namespace
+}  // namespace txn_metrics_test
+}  // namespace trivet
