@@ -9,6 +9,9 @@ function(trivet_compile_options target)
   target_compile_options(
     ${target} PRIVATE -Wall -Wextra -Wconversion -Wshadow
                       $<$<BOOL:${TRIVET_WERROR}>:-Werror>)
+  if(target IN_LIST TRIVET_UNOPTIMIZED)  # See cmake/ci/asan.cmake.
+    target_compile_options(${target} PRIVATE -O0)
+  endif()
   if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # g++ mistakes the source files of a unity build for headers.
     target_compile_options(${target} PRIVATE -Wno-subobject-linkage)
