@@ -6,8 +6,8 @@
 #ifndef TRIVET_TESTS_SUPPORT_CERTIFICATES_H_
 #define TRIVET_TESTS_SUPPORT_CERTIFICATES_H_
 
+#include <sched.h>
 #include <spawn.h>
-#include <sys/types.h>
 #include <sys/wait.h>
 #include <unistd.h>
 

@@ -72,6 +72,10 @@ inline bool Eventually(absl::FunctionRef<bool()> goal) {
   return false;
 }
 
+// For the length of a fault or the pace of a load. Never use it to wait for a
+// result.
+inline void LetTimePass(absl::Duration span) { absl::SleepFor(span); }
+
 // Something that happens once.
 class Event {
  public:

@@ -50,9 +50,13 @@ Violations FindWords(const Source& source, const std::string& text,
 // Who may enter whom. "internal" and the own room are open to every room.
 bool RoomMayInclude(const std::string& room, const std::string& header) {
   static const std::map<std::string, std::set<std::string>> open = {
-      {"host", {}},      {"internal", {"host"}},
-      {"ring", {}},      {"lock", {"host"}},
-      {"txn", {"host"}}, {"testing", {"host", "ring", "lock", "txn"}},
+      {"host", {}},
+      {"internal", {"host"}},
+      {"ring", {}},
+      {"lock", {"host"}},
+      {"txn", {"host"}},
+      {"testing", {"host", "ring", "lock", "txn", "shards"}},
+      {"shards", {"host", "ring", "lock"}},
   };
   const std::string target = RoomOf(header);
   if (target == room || target == "internal" || target == "config") return true;
@@ -213,6 +217,9 @@ Violations CheckExports(const Source& source) {
     if (item.kind != OutlineItem::kDeclaration) continue;
     if (std::regex_match(item.head, inline_or_none)) continue;
     if (!std::regex_match(item.head, is_function)) continue;
+    if (StartsWith(item.head, "std::function<") &&
+        !std::regex_match(item.head.substr(item.head.rfind('>')), is_function))
+      continue;  // A data member.
     if (Contains(item.head, "TRIVET_EXPORT")) continue;
     if (item.class_depth == 0 || StartsWith(item.head, "friend ")) {
       violations.push_back(

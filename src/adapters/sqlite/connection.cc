@@ -169,7 +169,8 @@ absl::StatusOr<SqlRow> SqlStatement::Run(
   return first;
 }
 
-// --- SqliteConnection ----------------------------------------------------------------
+// --- SqliteConnection
+// ----------------------------------------------------------------
 
 SqliteConnection::SqliteConnection(std::string path, BusyHandler busy_handler)
     : path_(std::move(path)), busy_handler_(std::move(busy_handler)) {}
@@ -199,7 +200,8 @@ absl::StatusOr<std::unique_ptr<SqliteConnection>> SqliteConnection::Open(
   sqlite3_busy_handler(
       database->connection_,
       [](void* self, int times) {
-        return static_cast<SqliteConnection*>(self)->busy_handler_(times) ? 1 : 0;
+        return static_cast<SqliteConnection*>(self)->busy_handler_(times) ? 1
+                                                                          : 0;
       },
       database.get());
   const absl::Status wal = database->UseWal();
@@ -249,8 +251,8 @@ absl::Status SqliteConnection::Named(const absl::Status& status) const {
                                        status.message().size()))));
 }
 
-absl::StatusOr<SqlRow> SqliteConnection::Run(std::string_view sql,
-                                     std::initializer_list<SqlValue> values) {
+absl::StatusOr<SqlRow> SqliteConnection::Run(
+    std::string_view sql, std::initializer_list<SqlValue> values) {
   const auto fail = [this](const absl::Status& cause) {
     absl::Status status = Named(cause);
     error_.Update(status);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SqliteConnection: an RAII wrapper for a SQLite connection. Every error names the
-// file.
+// SqliteConnection: an RAII wrapper for a SQLite connection. Every error names
+// the file.
 //
 //   absl::StatusOr<SqlRow> row =
 //       database->Run("SELECT token FROM lease WHERE lock = ?1", {name});

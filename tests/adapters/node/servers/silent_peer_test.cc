@@ -4,7 +4,6 @@
 
 #include <csignal>
 
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -33,7 +32,7 @@ TEST(SilentPeerTest, AConnectionThatDropsEverythingIsReplaced) {
   EXPECT_TRUE(a.Reach(b, "before"));
   // Nothing must happen in this time. By default, a server ends the stream
   // after three pings.
-  absl::SleepFor(absl::Seconds(4));
+  LetTimePass(absl::Seconds(4));
   EXPECT_THAT(a.peer().last_error,
               ::testing::Not(::testing::HasSubstr("pings")));
   proxy.Forget(/*idle_only=*/false);

@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/internal/backoff.h"
@@ -56,7 +55,7 @@ TEST_F(ThreeProcesses, KeepTheMoneyThrough200Faults) {
     for (int i = 0; i <= kBurst; ++i) processes.at("bank").Tell("1");
     Answer();
     // Picks a moment within the next transactions.
-    absl::SleepFor(absl::Microseconds(random.Next() % 10'000));
+    LetTimePass(absl::Microseconds(random.Next() % 10'000));
     const std::string& victim = roles[random.Next() % 3];
     const bool is_kill = random.Next() % 3 != 0;
     if (is_kill) {
@@ -64,7 +63,7 @@ TEST_F(ThreeProcesses, KeepTheMoneyThrough200Faults) {
     } else {
       kill(processes.at(victim).pid(), SIGSTOP);
       // A long pause outlasts the prepare time-out and the keep-alive.
-      absl::SleepFor(absl::Milliseconds(random.Next() % 16 == 0 ? 6000 : 150));
+      LetTimePass(absl::Milliseconds(random.Next() % 16 == 0 ? 6000 : 150));
       kill(processes.at(victim).pid(), SIGCONT);
     }
     if (is_kill && victim == "bank") {
