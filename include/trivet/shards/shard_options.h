@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ShardOptions: the layout and timing of a sharded service.
+
+#ifndef TRIVET_SHARDS_SHARD_OPTIONS_H_
+#define TRIVET_SHARDS_SHARD_OPTIONS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+struct TRIVET_EXPORT ShardOptions {
+  // The key of the table in the store, and the prefix of the locks. 1 to 128
+  // bytes.
+  std::string table = "shards";
+
+  // Creates the table if it is missing. Set it only for a cluster's first
+  // start: a new table reassigns all shards, and nodes then drop their old
+  // data.
+  bool create_table = false;
+
+  // These three are fixed when the table is created.
+  uint32_t shards = 4096;  // 1 to 65,536.
+  uint32_t replicas = 1;   // Copies of each shard, 1 to 3.
+  // If all copies of a shard are dead: start it empty on other nodes, rather
+  // than wait for one to return.
+  bool begin_anew = false;
+
+  // Whether this process has all the data that its predecessor had. Clear it
+  // for data in memory, and after replacing or restoring a disk.
+  bool kept_data = true;
+
+  // A node is dead `give_up_after` after its lease has expired.
+  absl::Duration ttl = absl::Seconds(5);
+  absl::Duration give_up_after = absl::Seconds(2);
+
+  // A node gets shards once it has been up for this long. Each restart doubles
+  // that, up to 16 times.
+  absl::Duration steady = absl::Seconds(10);
+
+  // How often an idle node reads the table.
+  absl::Duration poll = absl::Seconds(5);
+
+  // How long a move waits for passes, and for its receiver in addition to
+  // `poll`.
+  absl::Duration patience = absl::Seconds(1);
+
+  // After a failed move, the same two nodes get no other for this long.
+  absl::Duration avoid_for = absl::Seconds(60);
+
+  // Concurrent moves in the cluster, and from or to one node. 1 to 1,024.
+  uint32_t moves = 16;
+  uint32_t moves_per_node = 1;
+
+  // The store's limit for a value, in bytes. A node refuses to join if the
+  // table could outgrow it.
+  size_t table_size_max = size_t{256} << 10;
+
+  // kInvalidArgument names the first field that is out of range.
+  absl::Status Validate() const;
+};
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SHARDS_SHARD_OPTIONS_H_

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ShardTable: which nodes hold each shard, and the changes that nodes may make.
+// Each change rests only on the table and on facts that stay true, so its
+// compare-and-set may arrive late. S1 to S14 are the rules in DESIGN.md.
+
+#ifndef TRIVET_SRC_SHARDS_SHARD_TABLE_H_
+#define TRIVET_SRC_SHARDS_SHARD_TABLE_H_
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+using MemberIndex = uint16_t;  // Valid for one version of the table.
+inline constexpr MemberIndex kNoMember = UINT16_MAX;
+inline constexpr uint32_t kShardsMax = 65536;
+inline constexpr uint32_t kReplicasMax = 3;
+inline constexpr size_t kMemberIdSizeMax = 255;
+
+struct ShardMember {
+  std::string id;
+  uint32_t weight = 1;
+  uint64_t session = 0;  // Identifies one Enter. 0: the node is dead.
+};
+
+struct ShardRow {
+  bool Has(MemberIndex member) const {
+    return std::find(copies.begin(), copies.end(), member) != copies.end();
+  }
+  MemberIndex leader() const { return copies.empty() ? kNoMember : copies[0]; }
+  bool is_moving() const { return to != kNoMember; }
+  // The leader has stopped serving, and `to` may take its place.
+  bool is_offered() const { return Has(to); }
+
+  uint64_t epoch = 0;
+  // Each has every acknowledged write.
+  absl::InlinedVector<MemberIndex, kReplicasMax + 1> copies = {};
+  MemberIndex to = kNoMember;       // Gets a copy from the leader,
+  MemberIndex instead = kNoMember;  // which replaces this one.
+};
+
+struct TRIVET_EXPORT ShardTable {
+  MemberIndex Find(std::string_view id) const;
+  bool IsLive(MemberIndex member) const {
+    return member != kNoMember && members[member].session != 0;
+  }
+  size_t LiveCopies(const ShardRow& row) const;
+  // The live node that leads the shard or is about to.
+  MemberIndex NextLeader(const ShardRow& row) const;
+
+  // By a process that holds its node's lease.
+  void Enter(const ShardMember& self, bool kept_data);
+  // By the keeper, after the member's lease has ended.
+  void End(MemberIndex member);
+  // By the keeper. Removes dead members without copies; returns whether any.
+  bool RemoveUnused();
+
+  // By NextLeader: removes the dead copies.
+  void Strike(ShardRow* row) const;
+  // By the leader, once `to` has all data and writes have stopped.
+  void Offer(ShardRow* row) const;
+  // By `to`, for an offered shard.
+  void Take(ShardRow* row) const;
+  // Ends a move. Withdraws the offer, if there is one.
+  void Cancel(ShardRow* row) const;
+  void NewEpoch(ShardRow* row) const { row->epoch = version + 1; }
+
+  uint64_t version = 0;  // Of the register; not part of the value.
+  uint32_t replicas = 1;
+  bool begin_anew = false;
+  std::vector<ShardMember> members;
+  std::vector<ShardRow> rows;
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_SHARD_TABLE_H_

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The stored form of a ShardTable, version 1 (tests/golden/shard_table_v1.txt).
+//
+//   table   "TVS1" | replicas | begin_anew | count, members | count, rows | crc
+//   member  size, id | weight | u64 session
+//   row     epoch | 2 * copies + is_moving | copies | if moving: to, instead
+//
+// Numbers are varints unless marked. `instead` is 65535 for none. `crc` is the
+// little-endian CRC-32C of all bytes before it.
+
+#ifndef TRIVET_SRC_SHARDS_TABLE_FORMAT_H_
+#define TRIVET_SRC_SHARDS_TABLE_FORMAT_H_
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/shards/shard_table.h"
+#include "trivet/config.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+TRIVET_EXPORT std::string EncodeShardTable(const ShardTable& table);
+
+// kNotFound: never written. kDataLoss: damaged. kUnimplemented: a later
+// version.
+TRIVET_EXPORT absl::StatusOr<ShardTable> DecodeShardTable(
+    const VersionedValue& stored);
+
+// Bounds the size of a table with these members, while epochs are below 2^35.
+size_t ShardTableSizeMax(const ShardOptions& options,
+                         const std::vector<ShardMember>& members);
+
+// Adds the table's name to an error.
+absl::Status OfTable(const std::string& name, const absl::Status& status);
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_TABLE_FORMAT_H_
