@@ -27,6 +27,13 @@ inline absl::Status CheckSize(const char* name, std::string_view bytes,
       max));
 }
 
+inline absl::Status CheckLimit(const char* name, size_t value, size_t min,
+                               size_t max) {
+  if (value >= min && value <= max) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat(name, " is ", value, "; it must be in ", min, "..", max));
+}
+
 inline absl::Status CheckDuration(const char* name, absl::Duration value,
                                   absl::Duration min, absl::Duration max) {
   if (value >= min && value <= max) return absl::OkStatus();

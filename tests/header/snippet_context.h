@@ -19,6 +19,7 @@
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
+#include "trivet/host/versioned_store.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/leader_election.h"
 #include "trivet/lock/lock_backend.h"
@@ -26,6 +27,7 @@
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 #include "trivet/ring/ring_diff.h"
+#include "trivet/shards/shard_host.h"
 #include "trivet/testing/conformance/executor_suite.h"
 #include "trivet/testing/conformance/lock_backend_suite.h"
 #include "trivet/testing/conformance/pace.h"
@@ -98,6 +100,11 @@ extern std::vector<CoordinatorMachine::Share> shares;
 extern CoordinatorMachine::Effects todo;
 using MyResource = Implementation<Resource>;
 void Ship(const std::string& order);
+
+// Shards.
+extern VersionedStore& registers;
+extern ShardHost& storage;
+extern uint64_t seen;
 
 // Testkit.
 extern SimHost &host, &server;

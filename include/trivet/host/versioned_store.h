@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// VersionedStore: the host's key-value store with compare-and-set. Only
-// CasLockBackend uses it.
+// VersionedStore: the host's key-value store with compare-and-set.
+// CasLockBackend and trivet::shards use it.
 
 #ifndef TRIVET_HOST_VERSIONED_STORE_H_
 #define TRIVET_HOST_VERSIONED_STORE_H_

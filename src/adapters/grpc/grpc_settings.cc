@@ -47,13 +47,6 @@ bool IsDnsName(const std::string& name) {
              std::string::npos;
 }
 
-absl::Status CheckLimit(const char* name, size_t value, size_t min,
-                        size_t max) {
-  if (value >= min && value <= max) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat(name, " is ", value, "; it must be in ", min, "..", max));
-}
-
 int Milliseconds(absl::Duration duration) {
   return static_cast<int>(absl::ToInt64Milliseconds(duration));
 }

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ShardNode: one node of a sharded service. Shards move by themselves when a
+// node joins, leaves, dies or changes its weight.
+//
+//   auto node = ShardNode::Join(&executor, &registers, &backend, &storage,
+//                               {"node-1", 1, ""}, ShardOptions());
+//   // For each request, with the version from the client's ShardRouter:
+//   const absl::StatusOr<ShardNode::Pass> pass = (*node)->Write("key", seen);
+//   if (!pass.ok()) return pass.status();
+//   // Write to pass->others() and here, then answer the client.
+//
+// Thread safety: thread-safe. Write, Read, Admit and Pass call neither the
+// store nor the host, so you may hold your own mutex. In a forked child they
+// fail.
+
+#ifndef TRIVET_SHARDS_SHARD_NODE_H_
+#define TRIVET_SHARDS_SHARD_NODE_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/ring/placement.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+namespace internal {
+class ShardGate;
+}  // namespace internal
+
+class TRIVET_EXPORT ShardNode {
+ public:
+  // While a Pass exists, this node does not send, drop or reopen its shard. It
+  // may outlive the node. A moved-from Pass may only be assigned or destroyed.
+  class TRIVET_EXPORT Pass {
+   public:
+    Pass(Pass&&) noexcept = default;
+    Pass& operator=(Pass&& other) noexcept;
+    ~Pass();
+
+    ShardId shard() const;
+
+    // The nodes that must have the write before the client is answered. After a
+    // death there are fewer, until the copies are rebuilt.
+    const std::vector<std::string>& others() const;
+
+    // The stamp for one write. Send a shard's writes in the order of their
+    // stamps. REQUIRES: the Pass came from Write.
+    ShardStamp NextStamp() const;
+
+   private:
+    friend class ShardNode;
+    explicit Pass(std::shared_ptr<internal::ShardGate> gate)
+        : gate_(std::move(gate)) {}
+    std::shared_ptr<internal::ShardGate> gate_;
+  };
+
+  // Joins in the background; see Health. `host` may be called before this
+  // returns. The pointers must outlive the node. `self.id` names the node's
+  // data, so keep it across restarts; `self.zone` is ignored.
+  //   kInvalidArgument  An option is invalid, or the id is not 1 to 255 bytes.
+  static absl::StatusOr<std::unique_ptr<ShardNode>> Join(
+      Executor* executor, VersionedStore* store, LockBackend* locks,
+      ShardHost* host, RingNode self, const ShardOptions& options);
+
+  // Stops serving, releases the leases and waits for calls of the host on other
+  // threads. To the cluster this is a death, unless HasLeft.
+  ~ShardNode();
+  ShardNode(const ShardNode&) = delete;
+  ShardNode& operator=(const ShardNode&) = delete;
+
+  ShardId ShardOf(std::string_view key) const;
+
+  // Check a client's request. `seen` is the version of its route, or 0. Call
+  // Read and read the data under the mutex that your Drop takes.
+  //   kUnavailable         The shard is not ready or is moving; retry.
+  //   kFailedPrecondition  Another node leads it; refresh the route.
+  absl::StatusOr<Pass> Write(std::string_view key, uint64_t seen);
+  absl::Status Read(std::string_view key, uint64_t seen);
+
+  // Checks data from another node. Apply a shard's data in the order admitted.
+  // The latest stamp is admitted repeatedly, for a Send in parts.
+  //   kUnavailable         This node is not ready for it.
+  //   kFailedPrecondition  The stamp is stale.
+  //   kInvalidArgument     There is no such shard.
+  absl::StatusOr<Pass> Admit(const ShardStamp& stamp);
+
+  // To leave, set the weight to 0 and wait until HasLeft. That needs `replicas`
+  // other nodes.
+  void SetWeight(uint32_t weight);
+  bool HasLeft() const;
+
+  // Reads the table soon, if `version` is newer than this node's.
+  void Heard(uint64_t version);
+
+  // OK while the node is a member. It keeps trying after kUnavailable,
+  // kNotFound (no table) and errors of the stores. These stop it permanently,
+  // without dropping data:
+  //   kDataLoss            The table is damaged, deleted or rolled back.
+  //   kUnimplemented       A newer version of trivet wrote the table.
+  //   kFailedPrecondition  The table has another layout than the options.
+  //   kResourceExhausted   The table has no room for this node.
+  //   kAborted             Another process has joined with this id.
+  absl::Status Health() const;
+
+ private:
+  class Impl;
+  explicit ShardNode(std::shared_ptr<Impl> impl);
+  std::shared_ptr<Impl> impl_;
+};
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SHARDS_SHARD_NODE_H_

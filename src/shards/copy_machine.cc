@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/copy_machine.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "src/shards/shard_effects.h"
+#include "src/shards/shard_table.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+constexpr int kSendAttempts = 5;
+constexpr absl::Duration kSendRetry = absl::Milliseconds(100);
+constexpr absl::Duration kCallRetry = absl::Milliseconds(10);
+// Lets the receiver read the plan before writes pause.
+constexpr absl::Duration kHeadStart = absl::Milliseconds(20);
+
+}  // namespace
+
+void CopyMachine::Advance(const CopyContext& context) {
+  while (context.me != kNoMember) {
+    const Phase next = Next(context, context.table.rows[shard_]);
+    if (std::exchange(phase_, next) == next) break;
+  }
+  UpdateGate(context);
+}
+
+CopyMachine::Phase CopyMachine::Next(const CopyContext& context,
+                                     const ShardRow& row) {
+  const ShardTable& table = context.table;
+  const bool is_listed = row.Has(context.me);
+  switch (phase_) {
+    case Phase::kIdle:
+      if (is_listed) return Phase::kClosed;
+      if (row.to != context.me) break;
+      epoch_ = row.epoch;
+      context.effects->gates.emplace_back(
+          ShardEffects::NewEpoch{shard_, epoch_, {}});
+      return Phase::kReceiving;
+    case Phase::kClosed:
+      if (!is_listed) return Phase::kLeftover;
+      if (row.is_offered() || !drained_ || !context.IsDue(retry_at_)) break;
+      return Open(context, row);
+    case Phase::kLeftover: {
+      if (is_listed && !table.begin_anew) return Phase::kClosed;
+      // After a double failure, an operator may need this stale copy.
+      const bool is_kept = !table.begin_anew && row.to != context.me &&
+                           table.LiveCopies(row) < table.replicas;
+      if (is_kept || !drained_ || !context.IsDue(retry_at_)) break;
+      context.effects->calls.push_back({ShardEffects::Call::kDrop, shard_, {}});
+      return Phase::kDropping;
+    }
+    case Phase::kReceiving:
+    case Phase::kSent:
+      return row.epoch == epoch_ ? phase_ : Close(context);
+    case Phase::kOpen:
+    case Phase::kSealed:
+      return row.epoch == epoch_ ? NextWhileOpen(context, row) : Close(context);
+    case Phase::kOffered:
+      return context.is_writing ? phase_ : Phase::kSent;  // S4
+    case Phase::kOpening:
+    case Phase::kSending:
+    case Phase::kDropping:
+      break;
+  }
+  return phase_;
+}
+
+CopyMachine::Phase CopyMachine::NextWhileOpen(const CopyContext& context,
+                                              const ShardRow& row) {
+  if (row.leader() != context.me || !row.is_moving()) return Phase::kOpen;
+  if (phase_ == Phase::kOpen) {
+    if (!std::exchange(move_seen_, true)) retry_at_ = context.now + kHeadStart;
+    if (failures_ >= kSendAttempts || !context.IsDue(retry_at_)) return phase_;
+    give_up_at_ = context.now + context.options.patience;
+    return Phase::kSealed;
+  }
+  if (drained_) {  // S7
+    context.effects->calls.push_back({ShardEffects::Call::kSend,
+                                      shard_,
+                                      {context.table.members[row.to].id}});
+    return Phase::kSending;
+  }
+  return context.IsDue(give_up_at_)
+             ? Retry(context.now, kSendRetry, Phase::kOpen)
+             : phase_;
+}
+
+CopyMachine::Phase CopyMachine::Open(const CopyContext& context,
+                                     const ShardRow& row) {
+  ShardEffects::NewEpoch start = {shard_, row.epoch, {}};
+  ShardEffects::Call open = {row.leader() == context.me
+                                 ? ShardEffects::Call::kLead
+                                 : ShardEffects::Call::kFollow,
+                             shard_,
+                             {}};
+  for (const MemberIndex copy : row.copies) {
+    open.nodes.push_back(context.table.members[copy].id);
+    if (copy != context.me) start.others.push_back(open.nodes.back());
+  }
+  if (std::exchange(epoch_, row.epoch) != row.epoch)
+    context.effects->gates.emplace_back(std::move(start));
+  context.effects->calls.push_back(std::move(open));
+  return Phase::kOpening;
+}
+
+CopyMachine::Phase CopyMachine::Close(const CopyContext& context) {
+  move_seen_ = false;
+  failures_ = 0;
+  retry_at_ = context.now;
+  give_up_at_ = context.now + context.options.poll + context.options.patience;
+  return Phase::kClosed;
+}
+
+CopyMachine::Phase CopyMachine::Retry(MonotonicTime now,
+                                      absl::Duration first_delay, Phase phase) {
+  retry_at_ = now + first_delay * (1 << failures_);
+  failures_ = std::min(failures_ + 1, 7);
+  return phase;
+}
+
+void CopyMachine::OnCallDone(MonotonicTime now, bool ok) {
+  if (ok) failures_ = 0;
+  if (phase_ == Phase::kOpening) {
+    phase_ = ok ? Phase::kOpen : Retry(now, kCallRetry, Phase::kClosed);
+  } else if (phase_ == Phase::kSending) {
+    phase_ = ok ? Phase::kSent : Retry(now, kSendRetry, Phase::kOpen);
+  } else if (phase_ == Phase::kDropping) {
+    phase_ = ok ? Phase::kIdle : Retry(now, kCallRetry, Phase::kLeftover);
+  }
+}
+
+ShardAccess CopyMachine::Access(const CopyContext& context,
+                                const ShardRow& row) const {
+  if (context.me == kNoMember) return ShardAccess::kNone;
+  if (row.epoch == epoch_) {
+    if (phase_ == Phase::kOpen && row.leader() == context.me)
+      return ShardAccess::kWrite;
+    if (phase_ == Phase::kOpen || phase_ == Phase::kReceiving)
+      return ShardAccess::kAdmit;
+    if (phase_ >= Phase::kSealed && phase_ <= Phase::kSent)
+      return ShardAccess::kRead;  // S8
+  }
+  const MemberIndex leader = context.table.NextLeader(row);
+  return leader == context.me || leader == kNoMember ? ShardAccess::kNone
+                                                     : ShardAccess::kElsewhere;
+}
+
+void CopyMachine::UpdateGate(const CopyContext& context) {
+  const ShardAccess access = Access(context, context.table.rows[shard_]);
+  if (std::exchange(access_, access) == access) return;
+  if (GivesPasses(access)) drained_ = false;
+  const uint64_t drain = GivesPasses(access) || drained_ ? 0 : ++drain_;
+  context.effects->gates.emplace_back(
+      ShardEffects::Gate{shard_, access, drain});
+}
+
+CopyMachine::RowChange CopyMachine::NextChange(
+    const CopyContext& context) const {
+  const ShardTable& table = context.table;
+  const ShardRow& row = table.rows[shard_];
+  if (!row.Has(context.me)) return nullptr;
+  if (row.to == context.me) return &ShardTable::Take;
+  if (table.NextLeader(row) == context.me &&
+      table.LiveCopies(row) < row.copies.size())
+    return &ShardTable::Strike;  // S3
+  if (row.leader() != context.me || !row.is_moving()) return nullptr;
+  if (phase_ == Phase::kSent) return &ShardTable::Offer;
+  // A leader that cannot even open its shard must not block other moves either.
+  const bool gives_up =
+      row.is_offered()
+          ? context.IsDue(give_up_at_)
+          : failures_ >= kSendAttempts + (phase_ == Phase::kOpen ? 0 : 2);
+  return gives_up ? &ShardTable::Cancel : nullptr;
+}
+
+void CopyMachine::Change(const CopyContext& context, ShardTable* next) {
+  const RowChange change = NextChange(context);
+  if (change == nullptr) return;
+  (next->*change)(&next->rows[shard_]);
+  if (phase_ == Phase::kSent) phase_ = Phase::kOffered;
+  UpdateGate(context);
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

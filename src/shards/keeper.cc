@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/keeper.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "src/shards/planner.h"
+#include "src/shards/shard_table.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
+                          const ShardTable& table) {
+  // The members of a running cluster need not prove themselves to a new node.
+  const bool are_established = nodes_.empty() && !table.rows[0].copies.empty();
+  const MonotonicTime long_ago = now - 64 * options.steady;
+  std::map<std::string, History> known;
+  for (const ShardMember& member : table.members) {
+    History& node = known[member.id] = nodes_[member.id];
+    if (member.session == 0 || member.session == node.session) continue;
+    const int restarts = node.started < long_ago ? 0 : std::min(node.starts, 4);
+    node = {member.session, restarts + 1, now,
+            are_established ? now : now + options.steady * (1 << restarts)};
+  }
+  for (const auto& [id, node] : nodes_) {
+    if (node.started > long_ago) known.emplace(id, node);
+  }
+  nodes_ = std::move(known);
+  for (auto at = avoided_.begin(); at != avoided_.end();)
+    at = at->second <= now ? avoided_.erase(at) : std::next(at);
+  ObserveMoves(now + options.avoid_for, table);
+}
+
+void ShardKeeper::ObserveMoves(MonotonicTime avoid_until,
+                               const ShardTable& table) {
+  for (const auto& [shard, link] : std::exchange(moves_, {})) {
+    const ShardRow& row = table.rows[shard];
+    bool failed = !row.is_moving();
+    for (const MemberIndex copy : row.copies)
+      failed = failed && table.members[copy].session != link.second;
+    if (failed) avoided_[link] = avoid_until;
+  }
+  for (size_t shard = 0; shard < table.rows.size(); ++shard) {
+    const ShardRow& row = table.rows[shard];
+    // A move that a death interrupts says nothing about its link.
+    if (row.is_moving() && table.LiveCopies(row) == row.copies.size())
+      moves_[shard] = {table.members[row.leader()].session,
+                       table.members[row.to].session};
+  }
+}
+
+void ShardKeeper::OnLeaseEnded(MonotonicTime now, const std::string& id,
+                               uint64_t session) {
+  History& node = nodes_[id];
+  if (node.session == session) node.ended = std::min(node.ended, now);
+}
+
+bool ShardKeeper::Act(const ShardOptions& options, MonotonicTime now,
+                      ShardTable* table) {
+  bool changed = false;
+  bool any_steady = false;
+  PlanInput input;
+  for (MemberIndex i = 0; i < static_cast<MemberIndex>(table->members.size());
+       ++i) {
+    const History& node = nodes_[table->members[i].id];
+    if (table->IsLive(i) && now >= node.ended + options.give_up_after) {
+      table->End(i);
+      changed = true;
+    }
+    input.steady.push_back(now >= node.steady_at && now < node.ended);
+    any_steady = any_steady || input.steady.back();
+  }
+  // Nodes that start together share the first assignment, which saves moves.
+  if (any_steady && table->rows[0].copies.empty()) {
+    for (size_t i = 0; i < input.steady.size(); ++i)
+      input.steady[i] = now < nodes_[table->members[i].id].ended;
+  }
+  for (const auto& [link, until] : avoided_) {
+    if (now < until) input.avoided.insert(link);
+  }
+  changed = PlanShards(options, input, table) || changed;
+  return table->RemoveUnused() || changed;
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

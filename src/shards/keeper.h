@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ShardKeeper: declares nodes dead and plans moves. Every node observes the
+// table, and the one with the keeper's lease acts. Two keepers do no harm.
+
+#ifndef TRIVET_SRC_SHARDS_KEEPER_H_
+#define TRIVET_SRC_SHARDS_KEEPER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "src/shards/shard_table.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+class TRIVET_EXPORT ShardKeeper {
+ public:
+  // Call it with each new table.
+  void Observe(const ShardOptions& options, MonotonicTime now,
+               const ShardTable& table);
+
+  void OnLeaseEnded(MonotonicTime now, const std::string& id, uint64_t session);
+
+  // Returns whether the table changed.
+  bool Act(const ShardOptions& options, MonotonicTime now, ShardTable* table);
+
+ private:
+  using Link = std::pair<uint64_t, uint64_t>;  // Sessions: from, to.
+  struct History {
+    uint64_t session = 0;
+    int starts = 0;
+    MonotonicTime started = MonotonicTime::InfinitePast();
+    MonotonicTime steady_at = MonotonicTime::InfinitePast();
+    MonotonicTime ended = MonotonicTime::InfiniteFuture();
+  };
+
+  void ObserveMoves(MonotonicTime avoid_until, const ShardTable& table);
+
+  std::map<std::string, History> nodes_;
+  std::map<size_t, Link> moves_;  // By shard.
+  std::map<Link, MonotonicTime> avoided_;
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_KEEPER_H_

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Maps keys to shards. Users' stored data depends on it, so it never changes.
+
+#ifndef TRIVET_SRC_SHARDS_KEY_HASH_H_
+#define TRIVET_SRC_SHARDS_KEY_HASH_H_
+
+#include <cstddef>
+#include <string_view>
+
+#include "absl/numeric/int128.h"
+#include "trivet/config.h"
+#include "trivet/ring/hash_ring.h"
+#include "trivet/shards/shard_host.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+inline ShardId ShardOfKey(std::string_view key, size_t shards) {
+  static const auto* const ring =
+      new HashRing(*HashRing::Builder().Add("any").Build());
+  return static_cast<ShardId>(
+      absl::Uint128High64(absl::uint128(ring->TokenOf(key)) * shards));
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_KEY_HASH_H_

@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/planner.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/shards/shard_table.h"
+#include "trivet/ring/hash_ring.h"
+#include "trivet/ring/placement.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+class Planner {
+ public:
+  Planner(const ShardOptions& options, const PlanInput& input,
+          ShardTable* table)
+      : options_(options),
+        input_(input),
+        table_(*table),
+        loads_(table->members.size()) {}
+
+  bool Run() {
+    for (MemberIndex i = 0; i < static_cast<MemberIndex>(loads_.size()); ++i) {
+      if (table_.IsLive(i) && input_.steady[i] && Weight(i) > 0)
+        takers_.push_back(i);
+    }
+    if (takers_.empty()) return false;
+    for (const ShardRow& row : table_.rows) {
+      if (NeedsStart(row)) continue;
+      for (const MemberIndex copy : row.copies)
+        loads_[copy].excess += copy == row.to ? 0 : 1;
+      if (row.is_moving()) CountMove(row);
+    }
+    SubtractQuotas();
+    for (ShardRow& row : table_.rows) {
+      if (NeedsStart(row)) Start(&row);
+    }
+    PlanMoves(Goal::kRebuild);
+    PlanMoves(Goal::kBalance);
+    if (moves_ == 0) PlanMoves(Goal::kDetour);
+    return changed_;
+  }
+
+ private:
+  // A detour goes through a third node, where no direct move is possible.
+  enum class Goal { kRebuild, kBalance, kDetour };
+  struct Load {
+    int64_t excess = 0;  // Copies above the quota, once all moves are done.
+    uint32_t sends = 0;
+    uint32_t receives = 0;
+  };
+
+  uint32_t Weight(MemberIndex member) const {
+    return table_.members[member].weight;
+  }
+  int64_t Excess(MemberIndex member) const { return loads_[member].excess; }
+  bool NeedsStart(const ShardRow& row) const {
+    return row.copies.empty() ||
+           (table_.begin_anew && table_.LiveCopies(row) == 0);
+  }
+
+  void CountMove(const ShardRow& row) {
+    ++loads_[row.to].excess;
+    if (row.instead != kNoMember) --loads_[row.instead].excess;
+    if (table_.LiveCopies(row) == 0) return;  // It must not block other moves.
+    ++loads_[row.to].receives;
+    ++loads_[row.leader()].sends;
+    ++moves_;
+  }
+
+  void SubtractQuotas() {
+    const auto shards = static_cast<int64_t>(table_.rows.size());
+    int64_t copies = shards * table_.replicas;
+    int64_t weights = 0;
+    for (MemberIndex i = 0; i < static_cast<MemberIndex>(loads_.size()); ++i) {
+      if (table_.IsLive(i) && Weight(i) == 0) {
+        loads_[i].excess += 4 * shards;  // Leaving, so fuller than any other.
+      } else if (table_.IsLive(i) && input_.steady[i]) {
+        weights += Weight(i);
+      } else {
+        copies -= std::exchange(loads_[i].excess, 0);
+      }
+    }
+    // No node can have more than one copy of each shard.
+    std::vector<MemberIndex> rest = takers_;
+    std::sort(rest.begin(), rest.end(), [&](MemberIndex a, MemberIndex b) {
+      return Weight(a) < Weight(b);
+    });
+    for (; !rest.empty() && copies * Weight(rest.back()) / weights >= shards;
+         rest.pop_back()) {
+      loads_[rest.back()].excess -= shards;
+      copies -= shards;
+      weights -= Weight(rest.back());
+    }
+    // Quotas are rounded up where that saves a move, then by largest remainder.
+    std::set<std::tuple<bool, int64_t, MemberIndex>, std::greater<>> rounded;
+    int64_t left = copies;
+    for (const MemberIndex member : rest) {
+      const int64_t share = copies * Weight(member);
+      loads_[member].excess -= share / weights;
+      left -= share / weights;
+      if (share % weights > 0)
+        rounded.emplace(Excess(member) > 0, share % weights, member);
+    }
+    for (const auto& [is_full, remainder, member] : rounded) {
+      if (left-- > 0) --loads_[member].excess;
+    }
+  }
+
+  void Start(ShardRow* row) {
+    row->copies.clear();
+    row->to = row->instead = kNoMember;
+    table_.NewEpoch(row);
+    while (row->copies.size() <
+           std::min<size_t>(table_.replicas, takers_.size())) {
+      row->copies.push_back(
+          Pick(*row, INT64_MAX, [](MemberIndex) { return true; }));
+      ++loads_[row->copies.back()].excess;
+    }
+    changed_ = true;
+  }
+
+  void PlanMoves(Goal goal) {
+    for (ShardRow& row : table_.rows) {
+      if (moves_ >= options_.moves) return;
+      const MemberIndex from = row.leader();
+      if (row.is_moving() || table_.LiveCopies(row) < row.copies.size() ||
+          loads_[from].sends >= options_.moves_per_node ||
+          (row.copies.size() < table_.replicas) != (goal == Goal::kRebuild))
+        continue;
+      MemberIndex fullest = from;
+      for (const MemberIndex copy : row.copies) {
+        if (Excess(copy) > Excess(fullest)) fullest = copy;
+      }
+      if (goal == Goal::kBalance && Excess(fullest) <= 0) continue;
+      if (goal == Goal::kDetour && !input_.steady[fullest] &&
+          Weight(fullest) > 0)
+        continue;
+      const int64_t below = goal == Goal::kRebuild   ? INT64_MAX
+                            : goal == Goal::kBalance ? 0
+                                                     : Excess(fullest) - 1;
+      row.to = Pick(row, below, [&](MemberIndex to) {
+        return loads_[to].receives < options_.moves_per_node &&
+               input_.avoided.count({table_.members[from].session,
+                                     table_.members[to].session}) == 0;
+      });
+      if (!row.is_moving()) continue;
+      if (goal != Goal::kRebuild) row.instead = fullest;
+      CountMove(row);
+      changed_ = true;
+    }
+  }
+
+  // Returns a node with an excess under `below`: an early one of the shard's
+  // walk that is under its quota, or else the emptiest.
+  template <typename Accept>
+  MemberIndex Pick(const ShardRow& row, int64_t below, Accept accept) {
+    const auto fits = [&](MemberIndex member, int64_t limit) {
+      return Excess(member) < limit && !row.Has(member) && accept(member);
+    };
+    MemberIndex emptiest = kNoMember;
+    int64_t least = below;
+    for (const MemberIndex member : takers_) {
+      if (!fits(member, least)) continue;
+      emptiest = member;
+      least = Excess(member);
+    }
+    if (emptiest == kNoMember || least >= 0) return emptiest;
+    if (!ring_.ok()) BuildRing();
+    // A node that lags far behind comes first, or the last shards could not
+    // fill it.
+    const int64_t limit = std::min(below, least / 2);
+    int steps = 0;
+    for (const RingNode& node :
+         ring_->Walk(absl::StrCat(&row - table_.rows.data()))) {
+      const MemberIndex member = by_id_.at(node.id);
+      if (fits(member, limit)) return member;
+      if (++steps == 8) break;
+    }
+    return emptiest;
+  }
+
+  void BuildRing() {
+    HashRingOptions sparse;
+    sparse.vnodes_per_weight = 16;
+    HashRing::Builder builder(sparse);
+    for (const MemberIndex member : takers_) {
+      builder.Add(table_.members[member].id);
+      by_id_[table_.members[member].id] = member;
+    }
+    ring_ = builder.Build();
+  }
+
+  const ShardOptions& options_;
+  const PlanInput& input_;
+  ShardTable& table_;
+  std::vector<Load> loads_;
+  std::vector<MemberIndex> takers_;
+  absl::StatusOr<HashRing> ring_;
+  std::map<std::string, MemberIndex> by_id_;
+  uint32_t moves_ = 0;
+  bool changed_ = false;
+};
+
+}  // namespace
+
+bool PlanShards(const ShardOptions& options, const PlanInput& input,
+                ShardTable* table) {
+  return Planner(options, input, table).Run();
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

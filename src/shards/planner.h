@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Chooses the next moves. Quotas by weight say how many copies a node should
+// have, and the ring's walk says which node below its quota gets the next one.
+
+#ifndef TRIVET_SRC_SHARDS_PLANNER_H_
+#define TRIVET_SRC_SHARDS_PLANNER_H_
+
+#include <cstdint>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "src/shards/shard_table.h"
+#include "trivet/config.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+struct PlanInput {
+  std::vector<bool>
+      steady;  // By member. The others neither gain nor lose copies.
+  std::set<std::pair<uint64_t, uint64_t>> avoided = {};  // Sessions: from, to.
+};
+
+// Assigns shards that have no data, and starts moves. Returns whether the table
+// changed.
+TRIVET_EXPORT bool PlanShards(const ShardOptions& options,
+                              const PlanInput& input, ShardTable* table);
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_PLANNER_H_

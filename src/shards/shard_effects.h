@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a ShardMachine asks its driver to do, in the order of the fields.
+
+#ifndef TRIVET_SRC_SHARDS_SHARD_EFFECTS_H_
+#define TRIVET_SRC_SHARDS_SHARD_EFFECTS_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_host.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+// Which requests a shard accepts. kWrite and kAdmit hand out passes.
+enum class ShardAccess { kElsewhere, kNone, kRead, kWrite, kAdmit };
+
+struct ShardEffects {
+  struct Gate {
+    ShardId shard;
+    ShardAccess access;
+    uint64_t drain;  // If not 0: report it once no pass is left.
+  };
+  // Starts an epoch in the gate. No pass exists.
+  struct NewEpoch {
+    ShardId shard;
+    uint64_t epoch;
+    std::vector<std::string> others;
+  };
+  struct Call {
+    enum Kind { kLead, kFollow, kSend, kDrop };  // The first two call Open.
+    Kind kind;
+    ShardId shard;
+    std::vector<std::string> nodes;
+  };
+  struct Write {
+    uint64_t expected;
+    std::string value;
+  };
+  using Sessions = std::map<uint64_t, std::string>;  // With their nodes' ids.
+
+  void Clear() { *this = {}; }
+
+  std::vector<std::variant<Gate, NewEpoch>> gates;
+  uint64_t version = 0;  // Of the node's table.
+  MonotonicTime serve_until = MonotonicTime::InfinitePast();
+  bool stopped = false;
+  std::optional<Sessions> watch;  // Replaces the watched leases.
+  bool read = false;
+  std::optional<Write> write;
+  std::vector<Call> calls;
+  std::set<std::string> tell;
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_SHARD_EFFECTS_H_

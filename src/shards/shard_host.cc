@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/shards/shard_host.h"
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+// NOLINTBEGIN(performance-unnecessary-value-param): overrides keep the name.
+void ShardHost::Send(const ShardStamp&, std::string, Done done) {
+  std::move(done)(absl::OkStatus());
+}
+
+void ShardHost::Tell(std::string, uint64_t) {}
+// NOLINTEND(performance-unnecessary-value-param)
+
+}  // namespace v0_1
+}  // namespace trivet

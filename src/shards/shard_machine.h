@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ShardMachine: one node's protocol, without I/O, clock or thread. It reads and
+// writes the table on behalf of its CopyMachines and its ShardKeeper.
+
+#ifndef TRIVET_SRC_SHARDS_SHARD_MACHINE_H_
+#define TRIVET_SRC_SHARDS_SHARD_MACHINE_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/shards/copy_machine.h"
+#include "src/shards/keeper.h"
+#include "src/shards/shard_effects.h"
+#include "src/shards/shard_table.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+class TRIVET_EXPORT ShardMachine {
+ public:
+  struct Leases {
+    uint64_t grants = 0;  // How often the node's lease was acquired.
+    MonotonicTime until = MonotonicTime::InfinitePast();
+    bool is_keeper = false;
+    absl::Status error = {};
+  };
+  struct LeaseEnded {  // Of a watched session.
+    std::string id;
+    uint64_t session;
+  };
+  struct ReadDone {
+    absl::StatusOr<VersionedValue> stored;
+  };
+  struct WriteDone {
+    uint64_t expected;
+    absl::StatusOr<uint64_t> version;
+  };
+  struct CallDone {
+    ShardId shard;
+    bool ok;
+  };
+  struct Drained {
+    ShardId shard;
+    uint64_t drain;
+  };
+  struct WeightSet {
+    uint32_t weight;
+  };
+  struct Hinted {};  // There may be a newer table.
+  struct Ticked {};
+  using Event = std::variant<Leases, LeaseEnded, ReadDone, WriteDone, CallDone,
+                             Drained, WeightSet, Hinted, Ticked>;
+  using Effects = ShardEffects;
+
+  // The sessions of this process count up from `random`.
+  ShardMachine(std::string id, uint32_t weight, ShardOptions options,
+               uint64_t random);
+
+  void Step(MonotonicTime now, Event&& event, Effects* effects);
+  MonotonicTime NextWakeup() const { return wakeup_; }
+
+  absl::Status Health() const;
+  bool HasLeft() const;
+
+ private:
+  struct PendingWrite {
+    ShardTable table;  // Its version is the expected one.
+    MonotonicTime send_at;
+  };
+
+  void On(const Leases& event);
+  void On(const LeaseEnded& event) {
+    keeper_.OnLeaseEnded(now_, event.id, event.session);
+  }
+  void On(const ReadDone& event);
+  void On(const WriteDone& event);
+  void On(const CallDone& event) {
+    copies_[event.shard].OnCallDone(now_, event.ok);
+  }
+  void On(const Drained& event) { copies_[event.shard].OnDrained(event.drain); }
+  void On(const WeightSet& event) { self_.weight = event.weight; }
+  void On(const Hinted&) { wants_read_ = true; }
+  void On(const Ticked&) {}
+
+  void Adopt(ShardTable table);
+  bool IsMember() const;
+  void UpdateWatches();
+  void Enter();
+  void ProposeChanges(const CopyContext& context, bool copies_want_change);
+  void Exchange(const CopyContext& context);
+
+  const ShardOptions options_;
+  ShardMember self_;  // With the session of the latest Enter under this lease.
+  const uint64_t first_session_;
+  uint64_t sessions_ = 0;
+  bool has_entered_ = false;
+  Leases leases_;
+  absl::Status stopped_;
+  absl::Status read_error_;
+  absl::Status write_error_;
+
+  ShardTable table_;  // Without rows until it is read.
+  MemberIndex me_ = kNoMember;
+  bool any_move_ = false;
+  bool awaits_peer_ = false;  // The other node of a move writes next.
+  std::vector<CopyMachine> copies_;
+  ShardKeeper keeper_;
+  ShardEffects::Sessions watched_;
+  MonotonicTime planned_at_ = MonotonicTime::InfinitePast();
+  uint64_t planned_version_ = 0;
+
+  std::optional<PendingWrite> write_;
+  std::optional<uint64_t> reading_;  // The version known when the read began.
+  bool wants_read_ = true;
+  MonotonicTime read_at_ = MonotonicTime::InfinitePast();
+  absl::Duration read_pause_;
+
+  MonotonicTime now_;
+  MonotonicTime wakeup_ = MonotonicTime::InfiniteFuture();
+  Effects* effects_ = nullptr;  // During Step.
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_SHARD_MACHINE_H_

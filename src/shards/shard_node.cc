@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/shards/shard_node.h"
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/pump.h"
+#include "src/internal/random.h"
+#include "src/shards/key_hash.h"
+#include "src/shards/shard_effects.h"
+#include "src/shards/shard_gate.h"
+#include "src/shards/shard_leases.h"
+#include "src/shards/shard_machine.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/ring/hash_ring.h"
+#include "trivet/ring/placement.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+using internal::ShardEffects;
+using internal::ShardGate;
+using internal::ShardMachine;
+
+// The driver of a ShardMachine.
+class ShardNode::Impl final : public internal::Pump<ShardMachine> {
+ public:
+  Impl(Executor* executor, VersionedStore* store, ShardHost* host,
+       RingNode self, const ShardOptions& options)
+      : Pump(executor, ShardMachine(self.id, self.weight, options,
+                                    internal::RandomSeed())),
+        store_(store),
+        host_(host),
+        table_(options.table),
+        leases_(std::make_shared<internal::ShardLeases>(
+            executor, std::move(self.id), options)) {
+    for (ShardId shard = 0; shard < options.shards; ++shard)
+      gates_.push_back(std::make_shared<ShardGate>(shard));
+  }
+
+  absl::Status Start(LockBackend* locks) {
+    return leases_->Start(locks,
+                          [this](Event event) { Post(std::move(event)); });
+  }
+
+  void Stop() {
+    Close();
+    leases_->Stop();
+  }
+
+  // Every event goes through the executor, so the host is called only there.
+  void Post(Event event) {
+    if (IsOpen())
+      CallBack([this, event = std::move(event)]() mutable {
+        Enqueue(std::move(event));
+      });
+  }
+
+  void Heard(uint64_t version) {
+    if (version <= version_ || !IsOpen() || hint_posted_.exchange(true)) return;
+    CallBack([this] {
+      hint_posted_ = false;
+      Enqueue(ShardMachine::Hinted{});
+    });
+  }
+
+  absl::Status CheckServing(uint64_t seen) {
+    if (!IsOpen() || executor()->Now() >= serve_until_.load()) {
+      return absl::UnavailableError(
+          "this node is not a member now; see its Health");
+    }
+    if (seen <= version_) return absl::OkStatus();
+    Heard(seen);
+    return absl::UnavailableError(
+        "this node's table is older than the route; try again");
+  }
+
+  const std::vector<std::shared_ptr<ShardGate>>& gates() const {
+    return gates_;
+  }
+  using Pump::Inspect;
+
+ private:
+  // Returns a callback that posts the event made from its arguments.
+  template <typename MakeEvent>
+  auto Reply(MakeEvent make) {
+    return [weak = weak_from_this(), make](auto&&... result) {
+      if (const auto self = weak.lock())
+        static_cast<Impl&>(*self).Post(
+            make(std::forward<decltype(result)>(result)...));
+    };
+  }
+
+  void Perform(Effects& effects) override {
+    // A longer validity must not apply to the previous state of the gates.
+    serve_until_ = std::min(serve_until_.load(), effects.serve_until);
+    for (auto& change : effects.gates)
+      std::visit([this](auto& gate) { this->Apply(gate); }, change);
+    version_ = effects.version;
+    serve_until_ = effects.serve_until;
+    if (effects.stopped) return leases_->Stop();
+    if (effects.watch.has_value()) leases_->Watch(*effects.watch);
+    if (effects.read && IsOpen()) {
+      store_->Get(table_, Reply([](absl::StatusOr<VersionedValue> stored) {
+                    return ShardMachine::ReadDone{std::move(stored)};
+                  }));
+    }
+    if (effects.write.has_value() && IsOpen()) {
+      const uint64_t expected = effects.write->expected;
+      store_->CompareAndSet(
+          table_, expected, std::move(effects.write->value),
+          Reply([expected](absl::StatusOr<uint64_t> version) {
+            return ShardMachine::WriteDone{expected, std::move(version)};
+          }));
+    }
+    for (ShardEffects::Call& call : effects.calls) {
+      if (IsOpen()) CallHost(call);
+    }
+    for (const std::string& node : effects.tell) {
+      if (IsOpen()) host_->Tell(node, effects.version);
+    }
+  }
+
+  void Apply(ShardEffects::NewEpoch& start) {
+    gates_[start.shard]->StartEpoch(start.epoch, std::move(start.others));
+  }
+
+  void Apply(const ShardEffects::Gate& gate) {
+    ShardGate::OnDrained on_drained;
+    if (gate.drain != 0)
+      on_drained = Reply([gate] {
+        return ShardMachine::Drained{gate.shard, gate.drain};
+      });
+    gates_[gate.shard]->SetAccess(gate.access, std::move(on_drained));
+  }
+
+  void CallHost(ShardEffects::Call& call) {
+    const auto done = Reply([shard = call.shard](const absl::Status& status) {
+      return ShardMachine::CallDone{shard, status.ok()};
+    });
+    if (call.kind == ShardEffects::Call::kDrop)
+      return host_->Drop(call.shard, done);
+    const ShardStamp stamp =
+        gates_[call.shard]->Stamp(call.kind != ShardEffects::Call::kFollow);
+    if (call.kind == ShardEffects::Call::kSend)
+      return host_->Send(stamp, call.nodes[0], done);
+    host_->Open(stamp, std::move(call.nodes), done);
+  }
+
+  VersionedStore* const store_;
+  ShardHost* const host_;
+  const std::string table_;
+  const std::shared_ptr<internal::ShardLeases> leases_;
+  std::vector<std::shared_ptr<ShardGate>> gates_;
+  std::atomic<uint64_t> version_{0};
+  std::atomic<MonotonicTime> serve_until_{MonotonicTime::InfinitePast()};
+  std::atomic<bool> hint_posted_{false};
+};
+
+absl::StatusOr<std::unique_ptr<ShardNode>> ShardNode::Join(
+    Executor* executor, VersionedStore* store, LockBackend* locks,
+    ShardHost* host, RingNode self, const ShardOptions& options) {
+  absl::Status status = options.Validate();
+  // The planner puts the id on a ring.
+  status.Update(HashRing::Builder().Add(self.id).Build().status());
+  if (!status.ok()) return status;
+  std::unique_ptr<ShardNode> node(new ShardNode(
+      std::make_shared<Impl>(executor, store, host, std::move(self), options)));
+  status = node->impl_->Start(locks);
+  if (!status.ok()) return status;
+  return node;
+}
+
+ShardNode::ShardNode(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+ShardNode::~ShardNode() {
+  if (impl_->IsForked()) {
+    internal::LeaveToParent(std::move(impl_));
+  } else {
+    impl_->Stop();
+  }
+}
+
+ShardId ShardNode::ShardOf(std::string_view key) const {
+  return internal::ShardOfKey(key, impl_->gates().size());
+}
+
+absl::StatusOr<ShardNode::Pass> ShardNode::Write(std::string_view key,
+                                                 uint64_t seen) {
+  const std::shared_ptr<ShardGate>& gate = impl_->gates()[ShardOf(key)];
+  __builtin_prefetch(gate.get(), 1);  // Overlaps with reading the clock.
+  if (absl::Status serving = impl_->CheckServing(seen); !serving.ok())
+    return serving;
+  if (absl::Status open = gate->Write(); !open.ok()) return open;
+  return Pass(gate);
+}
+
+absl::Status ShardNode::Read(std::string_view key, uint64_t seen) {
+  if (absl::Status serving = impl_->CheckServing(seen); !serving.ok())
+    return serving;
+  return impl_->gates()[ShardOf(key)]->Read();
+}
+
+absl::StatusOr<ShardNode::Pass> ShardNode::Admit(const ShardStamp& stamp) {
+  absl::Status status = internal::CheckLimit("the stamp's shard", stamp.shard,
+                                             0, impl_->gates().size() - 1);
+  if (status.ok()) status = impl_->CheckServing(0);
+  if (status.ok()) status = impl_->gates()[stamp.shard]->Admit(stamp);
+  if (status.ok()) return Pass(impl_->gates()[stamp.shard]);
+  // A plan does not change the epoch, so the sender's version is unknown.
+  if (absl::IsUnavailable(status)) impl_->Heard(UINT64_MAX);
+  return status;
+}
+
+void ShardNode::SetWeight(uint32_t weight) {
+  impl_->Post(ShardMachine::WeightSet{weight});
+}
+
+bool ShardNode::HasLeft() const {
+  return !impl_->IsForked() &&
+         impl_->Inspect(std::mem_fn(&ShardMachine::HasLeft));
+}
+
+void ShardNode::Heard(uint64_t version) { impl_->Heard(version); }
+
+absl::Status ShardNode::Health() const {
+  if (impl_->IsForked())
+    return absl::FailedPreconditionError(
+        "the node belongs to this process's parent");
+  return impl_->Inspect(std::mem_fn(&ShardMachine::Health));
+}
+
+ShardNode::Pass& ShardNode::Pass::operator=(Pass&& other) noexcept {
+  Pass previous(std::move(other));
+  gate_.swap(previous.gate_);
+  return *this;
+}
+
+ShardNode::Pass::~Pass() {
+  if (gate_ != nullptr) gate_->EndPass();
+}
+
+ShardId ShardNode::Pass::shard() const { return gate_->shard(); }
+
+const std::vector<std::string>& ShardNode::Pass::others() const {
+  return gate_->others();
+}
+
+ShardStamp ShardNode::Pass::NextStamp() const {
+  return gate_->Stamp(/*advance=*/true);
+}
+
+}  // namespace v0_1
+}  // namespace trivet

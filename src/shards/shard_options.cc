@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/shards/shard_options.h"
+
+#include <cstddef>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
+#include "src/shards/shard_table.h"
+#include "src/shards/table_format.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+absl::Status ShardOptions::Validate() const {
+  using internal::CheckDuration;
+  using internal::CheckLimit;
+  const absl::Duration day = absl::Hours(24);
+  absl::Status status = internal::CheckSize("table", table, 1, 128);
+  status.Update(CheckLimit("shards", shards, 1, internal::kShardsMax));
+  status.Update(CheckLimit("replicas", replicas, 1, internal::kReplicasMax));
+  status.Update(CheckLimit("moves", moves, 1, 1024));
+  status.Update(CheckLimit("moves_per_node", moves_per_node, 1, 1024));
+  status.Update(CheckDuration("ttl", ttl, absl::Milliseconds(100), day));
+  status.Update(CheckDuration("give_up_after", give_up_after, {}, day));
+  status.Update(CheckDuration("steady", steady, {}, day));
+  status.Update(CheckDuration("avoid_for", avoid_for, {}, day));
+  status.Update(CheckDuration("poll", poll, absl::Milliseconds(10), day));
+  status.Update(
+      CheckDuration("patience", patience, absl::Milliseconds(10), day));
+  const size_t size = internal::ShardTableSizeMax(*this, {});
+  if (!status.ok() || size <= table_size_max) return status;
+  return absl::InvalidArgumentError(absl::StrCat(
+      shards, " shards need a table of up to ", size,
+      " bytes, and table_size_max is ", table_size_max, "; use fewer shards"));
+}
+
+}  // namespace v0_1
+}  // namespace trivet

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/shard_table.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+void RemoveCopy(MemberIndex member, ShardRow* row) {
+  row->copies.erase(std::remove(row->copies.begin(), row->copies.end(), member),
+                    row->copies.end());
+  if (row->instead == member) row->instead = kNoMember;
+}
+
+void ClearMove(ShardRow* row) { row->to = row->instead = kNoMember; }
+
+}  // namespace
+
+MemberIndex ShardTable::Find(std::string_view id) const {
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (members[i].id == id) return static_cast<MemberIndex>(i);
+  }
+  return kNoMember;
+}
+
+size_t ShardTable::LiveCopies(const ShardRow& row) const {
+  size_t count = 0;
+  for (const MemberIndex copy : row.copies) count += IsLive(copy) ? 1U : 0U;
+  return count;
+}
+
+MemberIndex ShardTable::NextLeader(const ShardRow& row) const {
+  if (row.is_offered() && IsLive(row.to)) return row.to;
+  for (const MemberIndex copy : row.copies) {
+    if (IsLive(copy)) return copy;
+  }
+  return kNoMember;
+}
+
+void ShardTable::Enter(const ShardMember& self, bool kept_data) {
+  if (Find(self.id) == kNoMember) members.push_back(self);
+  const MemberIndex me = Find(self.id);
+  members[me] = self;
+  for (ShardRow& row : rows) {
+    if (row.to == me && !(row.is_offered() && kept_data)) Cancel(&row);
+    if (!row.Has(me)) continue;
+    NewEpoch(&row);  // S12
+    if (kept_data || row.copies.size() == 1) continue;
+    if (row.is_offered() && row.leader() == me) Take(&row);
+    RemoveCopy(me, &row);
+  }
+}
+
+void ShardTable::End(MemberIndex member) {
+  members[member].session = 0;
+  for (ShardRow& row : rows) {
+    if (!row.is_moving() || row.is_offered()) continue;  // S9
+    if (row.to == member || row.leader() == member) Cancel(&row);
+  }
+}
+
+bool ShardTable::RemoveUnused() {
+  std::vector<bool> used(members.size());
+  for (const ShardRow& row : rows) {
+    for (const MemberIndex copy : row.copies) used[copy] = true;
+    if (row.is_moving()) used[row.to] = true;
+  }
+  std::vector<MemberIndex> renumbered(members.size());
+  std::vector<ShardMember> kept;
+  for (size_t i = 0; i < members.size(); ++i) {
+    renumbered[i] = static_cast<MemberIndex>(kept.size());
+    if (used[i] || members[i].session != 0) kept.push_back(members[i]);
+  }
+  if (kept.size() == members.size()) return false;
+  members = std::move(kept);
+  for (ShardRow& row : rows) {
+    for (MemberIndex& copy : row.copies) copy = renumbered[copy];
+    if (row.is_moving()) row.to = renumbered[row.to];
+    if (row.instead != kNoMember) row.instead = renumbered[row.instead];
+  }
+  return true;
+}
+
+void ShardTable::Strike(ShardRow* row) const {
+  Cancel(row);
+  const auto before = row->copies;
+  for (const MemberIndex copy : before) {
+    if (!IsLive(copy)) RemoveCopy(copy, row);
+  }
+}
+
+void ShardTable::Offer(ShardRow* row) const {
+  NewEpoch(row);
+  row->copies.push_back(row->to);
+  if (row->instead == row->leader()) return;  // S2
+  RemoveCopy(row->instead, row);
+  ClearMove(row);
+}
+
+void ShardTable::Take(ShardRow* row) const {
+  NewEpoch(row);
+  RemoveCopy(row->to, row);
+  row->copies[0] = row->to;
+  ClearMove(row);
+}
+
+void ShardTable::Cancel(ShardRow* row) const {
+  NewEpoch(row);  // S6
+  RemoveCopy(row->to, row);
+  ClearMove(row);
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/table_format.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/internal/bytes.h"
+#include "src/internal/crc32c.h"
+#include "src/internal/quoted.h"
+#include "src/shards/shard_table.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+constexpr std::string_view kTableMagic = "TVS1";
+
+template <typename Number>
+Number ReadBelow(uint64_t end, ByteReader* reader) {
+  const uint64_t value = reader->Varint();
+  if (value >= end) reader->Fail();
+  return static_cast<Number>(reader->ok() ? value : 0);
+}
+
+ShardRow ReadRow(const ShardTable& table, ByteReader* reader) {
+  ShardRow row;
+  row.epoch = reader->Varint();
+  const auto head = ReadBelow<size_t>(uint64_t{2} * (kReplicasMax + 2), reader);
+  while (row.copies.size() < head / 2) {
+    const auto copy = ReadBelow<MemberIndex>(table.members.size(), reader);
+    if (row.Has(copy)) reader->Fail();
+    row.copies.push_back(copy);
+  }
+  if (head % 2 == 1) {
+    row.to = ReadBelow<MemberIndex>(table.members.size(), reader);
+    row.instead = ReadBelow<MemberIndex>(kNoMember + 1, reader);
+    const bool fits = row.instead == kNoMember
+                          ? row.copies.size() < table.replicas
+                          : row.Has(row.instead);
+    if (!fits || row.copies.empty() || row.to == row.leader()) reader->Fail();
+    if (row.is_offered() && row.instead != row.leader()) reader->Fail();
+  }
+  if (row.epoch > table.version ||
+      row.copies.size() > table.replicas + (row.is_offered() ? 1 : 0))
+    reader->Fail();
+  return row;
+}
+
+}  // namespace
+
+std::string EncodeShardTable(const ShardTable& table) {
+  std::string bytes(kTableMagic);
+  ByteWriter writer(&bytes);
+  writer.Varint(table.replicas);
+  writer.Varint(table.begin_anew ? 1 : 0);
+  writer.Varint(table.members.size());
+  for (const ShardMember& member : table.members) {
+    writer.Bytes(member.id);
+    writer.Varint(member.weight);
+    writer.U64(member.session);
+  }
+  writer.Varint(table.rows.size());
+  for (const ShardRow& row : table.rows) {
+    writer.Varint(row.epoch);
+    writer.Varint(2 * row.copies.size() + (row.is_moving() ? 1 : 0));
+    for (const MemberIndex copy : row.copies) writer.Varint(copy);
+    if (!row.is_moving()) continue;
+    writer.Varint(row.to);
+    writer.Varint(row.instead);
+  }
+  writer.U32(Crc32c(bytes));
+  return bytes;
+}
+
+absl::StatusOr<ShardTable> DecodeShardTable(const VersionedValue& stored) {
+  if (stored.version == 0) {
+    return absl::NotFoundError(
+        "it does not exist; check its name and the store, or set create_table "
+        "for the first start");
+  }
+  ByteReader whole(stored.value);
+  const std::string_view body =
+      whole.Raw(stored.value.size() - sizeof(uint32_t));
+  ByteReader reader(body);
+  if (whole.U32() != Crc32c(body)) reader.Fail();
+  if (reader.Raw(kTableMagic.size()) != kTableMagic && reader.ok()) {
+    return absl::UnimplementedError(
+        "a newer version of trivet wrote it; upgrade this one");
+  }
+  ShardTable table;
+  table.version = stored.version;
+  table.replicas = ReadBelow<uint32_t>(kReplicasMax + 1, &reader);
+  table.begin_anew = ReadBelow<bool>(2, &reader);
+  table.members.resize(ReadBelow<size_t>(kNoMember, &reader));
+  std::set<std::string_view> ids = {""};
+  for (ShardMember& member : table.members) {
+    member.id = reader.Bytes(kMemberIdSizeMax);
+    member.weight = ReadBelow<uint32_t>(uint64_t{1} << 32, &reader);
+    member.session = reader.U64();
+    if (!ids.insert(member.id).second) reader.Fail();
+  }
+  table.rows.resize(ReadBelow<size_t>(kShardsMax + 1, &reader));
+  for (ShardRow& row : table.rows) row = ReadRow(table, &reader);
+  if (reader.Finished() && table.replicas > 0 && !table.rows.empty())
+    return table;
+  return absl::DataLossError(
+      absl::StrCat("version ", stored.version,
+                   " is damaged or is not a shard table; check the name, or "
+                   "write its last good value back"));
+}
+
+size_t ShardTableSizeMax(const ShardOptions& options,
+                         const std::vector<ShardMember>& members) {
+  const size_t index = members.size() <= 128     ? 1
+                       : members.size() <= 16384 ? 2
+                                                 : 3;
+  size_t size = 16 + size_t{9} * options.moves +
+                options.shards * (6 + index * options.replicas);
+  for (const ShardMember& member : members) size += member.id.size() + 15;
+  return size;
+}
+
+absl::Status OfTable(const std::string& name, const absl::Status& status) {
+  return {status.code(),
+          absl::StrCat("shard table ", Quoted(name), ": ", status.message())};
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

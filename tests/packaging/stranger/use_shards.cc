@@ -1,0 +1,7 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/shards/shard_router.h"
+
+int main() {
+  return trivet::ShardRouter(nullptr, "t").Find("k").node.empty() ? 0 : 1;
+}
