@@ -13,6 +13,7 @@ else()
                                       ${CMAKE_CURRENT_SOURCE_DIR}/servers)
 endif()
 add_subdirectory(adapters)
+trivet_add_room(shards TARGETS trivet_shards)
 trivet_add_room(testing TARGETS trivet_testkit)
 trivet_add_room(conformance TARGETS trivet_testkit)
 trivet_add_room(sim TARGETS trivet_testkit)  # Each module has its worlds.

@@ -58,6 +58,9 @@ int Run(int argc, char** argv) {
 #ifdef TRIVET_CLI_LOCK
   AddLock(&app, &commands);
 #endif
+#ifdef TRIVET_CLI_SHARDS
+  AddShards(&app, &commands);
+#endif
 #ifdef TRIVET_CLI_TXN
   AddTxn(&app, &commands);
 #endif

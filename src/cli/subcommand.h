@@ -49,6 +49,7 @@ inline int ExitStatus(absl::Status status, std::ostream& out) {
 }
 
 // Each registers one command with its subcommands and options.
+void AddShards(CLI::App* app, std::vector<Subcommand>* commands);
 void AddTxn(CLI::App* app, std::vector<Subcommand>* commands);
 void AddRing(CLI::App* app, std::vector<Subcommand>* commands);
 void AddLock(CLI::App* app, std::vector<Subcommand>* commands);

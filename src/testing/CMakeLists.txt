@@ -62,6 +62,10 @@ if(TARGET trivet_txn)
        recorder/txn_recorder.cc)
   list(APPEND modules trivet::txn)
 endif()
+if(TARGET trivet_shards)
+  list(APPEND sources conformance/shard_host_suite.cc)
+  list(APPEND modules trivet::shards)
+endif()
 trivet_library(
   NAME testkit
   HEADERS testing

@@ -13,7 +13,8 @@ list(TRANSFORM stores PREPEND trivet::)
 trivet_library(
   NAME backends
   SOURCES backend_url.cc holder.cc locked_worker.cc locks.cc
-          open_lock_backend.cc stop_state.cc url_options.cc
+          open_lock_backend.cc open_versioned_store.cc
+          stop_state.cc url_options.cc
   HEADERS adapters/backends
   PUBLIC_DEPS trivet::lock trivet::thread ${stores}
   PRIVATE_DEPS absl::cleanup absl::strings)

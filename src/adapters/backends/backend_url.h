@@ -28,6 +28,13 @@ struct BackendUrl {
   std::string path;     // Includes the leading '/'.
   std::map<std::string, std::string> options;
 
+  bool is_postgres() const {
+    return scheme == "postgres" || scheme == "postgresql";
+  }
+  bool is_etcd() const {
+    return scheme == "etcd" || scheme == "etcds" || scheme == "http" ||
+           scheme == "https";
+  }
   std::string Option(const std::string& name) const {  // Or empty.
     const auto found = options.find(name);
     return found == options.end() ? "" : found->second;

@@ -62,7 +62,7 @@ OpenedSource OpenTxnSource(const std::string& text) {
 #endif
 #ifdef TRIVET_HAS_POSTGRES
   forms += ", postgres://...[?log=NAME]";
-  if (scheme == "postgres" || scheme == "postgresql") {
+  if (url->is_postgres()) {
     const auto options =
         internal::PostgresOptionsOf(*url, internal::IsPostgresKeyword);
     if (options.ok() && !is_log)
@@ -72,8 +72,7 @@ OpenedSource OpenTxnSource(const std::string& text) {
 #endif
 #ifdef TRIVET_HAS_ETCD
   forms += ", etcd://...?log=NAME";
-  if (is_log && (scheme == "etcd" || scheme == "etcds" || scheme == "http" ||
-                 scheme == "https")) {
+  if (is_log && url->is_etcd()) {
     return SourceOf(internal::EtcdOptionsOf(*url), log, ReadEtcdLog);
   }
 #endif

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A gateway, or 100 devices that report to the gateways. See run.sh.
+
+#include <cstdlib>
+#include <exception>
+#include <iostream>
+#include <stdexcept>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
+#include "gateway.h"
+#include "rpc.h"
+#include "trivet/adapters/backends/open_lock_backend.h"
+#include "trivet/adapters/backends/open_versioned_store.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/completion.h"
+#include "trivet/shards/shard_node.h"
+#include "trivet/shards/shard_options.h"
+#include "trivet/shards/shard_router.h"
+
+namespace {
+
+int RunGateway(const std::string& url, const std::string& folder,
+               const std::string& id) {
+  const auto executor = trivet::ThreadExecutor::Create().value();
+  const auto threads =
+      trivet::ThreadExecutor::Create({16}).value();  // May block.
+  Gateway gateway(folder, id, threads.get());
+  trivet::ShardOptions options;
+  options.table = folder;
+  options.create_table = true;  // In a real service, only for the first start.
+  options.shards = Gateway::kShards;
+  options.replicas = 2;
+  options.ttl = options.avoid_for = absl::Seconds(1);  // Short, for the demo.
+  options.give_up_after = options.steady = options.poll =
+      absl::Milliseconds(100);
+  // [join]
+  const auto store = trivet::OpenVersionedStore(url).value();
+  const auto locks = trivet::OpenLockBackend(url, executor.get()).value();
+  const auto node = trivet::ShardNode::Join(
+      executor.get(), store.get(), locks.get(), &gateway, {id, 1, ""}, options);
+  // [/join]
+  gateway.node = node.value().get();
+  ServeRpc(folder + id, threads.get(), &gateway);
+  std::cerr << "cannot listen on " << folder << id << "\n";
+  std::_Exit(1);
+}
+
+// Each device checks its previous reading and reports the next. That goes on
+// until the gateways a, b and c share the shards, and then until a, c and d do.
+int RunDevices(const std::string& url, const std::string& folder) {
+  const auto store = trivet::OpenVersionedStore(url).value();
+  trivet::ShardRouter router(store.get(), folder);
+  const auto ask = [&](const char* verb, const std::string& device, int value) {
+    for (const auto end = absl::Now() + absl::Minutes(1); absl::Now() < end;) {
+      const auto [node, seen] = router.Find(device);
+      std::string reply =
+          Rpc(folder + node, absl::StrCat(verb, seen, " ", device, " ", value));
+      if (!reply.empty()) return reply;
+      router.Refresh(trivet::kFuture).wait();  // A real device also backs off.
+    }
+    throw std::runtime_error("no gateway answers; table: " +
+                             router.Health().ToString());
+  };
+  int round = 0;
+  for (const std::string gateways : {"abc", "acd"}) {
+    for (std::string holders; holders != gateways; ++round) {
+      holders.clear();
+      router.Refresh(trivet::kFuture).wait();
+      const trivet::ShardReport report = router.Report();
+      for (const auto& node : report.nodes) {
+        if (node.copies > 20 && report.short_of_copies.empty())
+          holders += node.id;
+      }
+      for (int i = 0; i < 100; ++i) {
+        const std::string device = absl::StrCat("meter-", i);
+        if (ask("get ", device, 0) != absl::StrCat(round))
+          throw std::runtime_error("lost a reading of " + device);
+        ask("put ", device, round + 1);
+      }
+    }
+    std::cout << "gateways " << gateways << " have every reading\n"
+              << std::flush;
+  }
+  return 0;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+  if (argc == 4) return RunGateway(argv[1], argv[2], argv[3]);
+  if (argc == 3) return RunDevices(argv[1], argv[2]);
+  throw std::runtime_error("usage: iot URL FOLDER/ [GATEWAY]");
+} catch (const std::exception& error) {
+  std::cerr << error.what() << "\n";
+  return 1;
+}

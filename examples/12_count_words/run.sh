@@ -1,0 +1,22 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+#
+# sh run.sh PROGRAM FILE [URL]: counts words with three workers. The one called
+# "doomed" is killed before it stores its first result.
+set -eu
+file=${2:?usage: sh run.sh PROGRAM FILE [URL]}
+folder=$(mktemp -d)
+url=${3:-sqlite://$folder/shards.db}
+pids=
+trap 'kill $pids 2>/dev/null || :; wait; rm -rf "$folder"' EXIT
+trap 'exit 130' INT TERM
+
+for worker in doomed one two; do
+  "$1" "$file" "$folder" "$url" "$worker" &
+  pids="$pids $!"
+done
+wait
+pids=
+[ ! -e "$folder/draft-doomed" ] || printf 'although a worker was killed' >&2
+echo >&2
+"$1" "$folder"

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// OpenVersionedStore: opens the registers of a store from its URL.
+
+#ifndef TRIVET_ADAPTERS_BACKENDS_OPEN_VERSIONED_STORE_H_
+#define TRIVET_ADAPTERS_BACKENDS_OPEN_VERSIONED_STORE_H_
+
+#include <memory>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+// Takes the SQLite, PostgreSQL and etcd URLs of OpenLockBackend, and fails like
+// it. Other stores have no registers, which is kUnimplemented.
+TRIVET_EXPORT absl::StatusOr<std::unique_ptr<VersionedStore>>
+OpenVersionedStore(std::string_view url);
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_BACKENDS_OPEN_VERSIONED_STORE_H_

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// MemoryRegisters: a thread-safe VersionedStore that answers inside the call.
+
+#ifndef TRIVET_SRC_TESTING_CONFORMANCE_MEMORY_REGISTERS_H_
+#define TRIVET_SRC_TESTING_CONFORMANCE_MEMORY_REGISTERS_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/internal/plain_mutex.h"
+#include "trivet/config.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+class MemoryRegisters : public VersionedStore {
+ public:
+  void Get(std::string key, Done<VersionedValue> done) override {
+    std::move(done)(Load(key));
+  }
+
+  void CompareAndSet(std::string key, uint64_t expected, std::string value,
+                     Done<uint64_t> done) override {
+    absl::StatusOr<uint64_t> result = absl::AbortedError("another version");
+    {
+      const PlainLock lock(&mu_);
+      if (values_[key].version == expected) {
+        values_[key] = {std::move(value), expected + 1};
+        result = expected + 1;
+      }
+    }
+    std::move(done)(result);
+  }
+
+  VersionedValue Load(const std::string& key) {
+    const PlainLock lock(&mu_);
+    return values_[key];
+  }
+
+ private:
+  PlainMutex mu_;
+  std::map<std::string, VersionedValue> values_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_TESTING_CONFORMANCE_MEMORY_REGISTERS_H_

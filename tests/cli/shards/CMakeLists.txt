@@ -1,0 +1,6 @@
+# SPDX-License-Identifier: Apache-2.0
+trivet_test(NAME cli_shards_test SOURCES status_test.cc
+            DEPS trivet::backends trivet::shards)
+target_compile_definitions(cli_shards_test
+                           PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>")
+add_dependencies(cli_shards_test trivet_cli)

@@ -1,0 +1,10 @@
+# SPDX-License-Identifier: Apache-2.0
+trivet_add_room(sim TARGETS trivet_testkit)
+trivet_add_room(processes TARGETS trivet_sqlite)
+trivet_test(NAME shards_test
+            SOURCES machine_test.cc node_test.cc planner_test.cc table_test.cc
+            DEPS trivet::shards trivet::memory trivet::thread)
+if(TARGET trivet_testkit)
+  target_sources(shards_test PRIVATE host_suite_test.cc)
+  target_link_libraries(shards_test PRIVATE trivet::testkit)
+endif()

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Scripts for node a with one shard. Each step shows the shard's new access in
+// brackets, then the calls of the host, then the row that is written.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "src/shards/shard_effects.h"
+#include "src/shards/shard_machine.h"
+#include "src/shards/shard_table.h"
+#include "src/shards/table_format.h"
+#include "tests/shards/table_text.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+namespace machine_test {
+namespace {
+
+using internal::ShardEffects;
+using internal::ShardMachine;
+
+struct ShardMachineTest : ::testing::Test {
+  static ShardOptions Options() {
+    ShardOptions options;
+    options.shards = 1;
+    options.replicas = 2;
+    return options;
+  }
+
+  std::string Step(ShardMachine::Event event) {
+    ShardEffects effects;
+    machine.Step(now, std::move(event), &effects);
+    std::vector<std::string> words;
+    for (const auto& change : effects.gates) {
+      const auto* const gate = std::get_if<ShardEffects::Gate>(&change);
+      if (gate == nullptr) continue;
+      words = {std::array{"[elsewhere]", "[none]", "[read]", "[write]",
+                          "[admit]"}[static_cast<size_t>(gate->access)]};
+      drain = gate->drain;
+    }
+    for (const auto& call : effects.calls)
+      words.emplace_back(
+          std::array{"lead", "follow", "send", "drop"}[call.kind]);
+    if (effects.write.has_value()) {
+      proposed = internal::DecodeShardTable({effects.write->value, UINT64_MAX})
+                     .value();
+      proposed.version = effects.write->expected;
+      words.push_back(RowText(proposed));
+    }
+    return absl::StrJoin(words, " ");
+  }
+  // Another node has written `row`.
+  std::string Read(const std::string& row, const char* dead = "") {
+    auto table = TableOf({row.substr(0, row.find('*'))}, dead);
+    ++version;
+    if (row.back() == '*') epoch = version;
+    table.rows[0].epoch = epoch;
+    return Step(ShardMachine::ReadDone{
+        VersionedValue{internal::EncodeShardTable(table), version}});
+  }
+  std::string Stored() {
+    epoch = proposed.rows[0].epoch;
+    return Step(ShardMachine::WriteDone{proposed.version, ++version});
+  }
+  std::string Lease(uint64_t grants) {
+    return Step(ShardMachine::Leases{grants, MonotonicTime::InfiniteFuture()});
+  }
+  std::string Join(const std::string& row, const char* dead = "") {
+    EXPECT_EQ(Read(row, dead), "[none]");
+    Lease(1);
+    return Stored();
+  }
+  std::string Done(bool ok = true) {
+    return Step(ShardMachine::CallDone{0, ok});
+  }
+  std::string Drained() { return Step(ShardMachine::Drained{0, drain}); }
+  std::string After(double seconds) {
+    now = now + absl::Seconds(seconds);
+    return Step(ShardMachine::Ticked{});
+  }
+  void Seal(const char* row) {
+    EXPECT_EQ(Join("ab"), "lead");
+    EXPECT_EQ(Done(), "[write]");
+    EXPECT_EQ(Read(row), "");
+    EXPECT_EQ(After(0.02), "[read]");
+  }
+  void Offer() {
+    Seal("ab>c-a");
+    EXPECT_EQ(Drained(), "send");
+    EXPECT_EQ(Done(), "[none] abc>c-a*");
+  }
+
+  ShardMachine machine{"a", 1, Options(), 0};
+  MonotonicTime now;
+  internal::ShardTable proposed;
+  uint64_t version = 1;
+  uint64_t epoch = 1;
+  uint64_t drain = 0;
+};
+
+TEST_F(ShardMachineTest, HandsOverAndDrops) {
+  Offer();
+  EXPECT_EQ(Stored(), "[elsewhere]");
+  EXPECT_EQ(Read("cb*"), "drop");
+  EXPECT_EQ(Done(false), "");
+  EXPECT_EQ(After(1), "drop");
+  EXPECT_EQ(Done(), "");
+}
+
+TEST_F(ShardMachineTest, WithdrawsAnOfferThatIsNotTaken) {
+  Offer();
+  Stored();
+  EXPECT_EQ(After(5.9), "");
+  EXPECT_EQ(After(0.1), "ab*");
+  EXPECT_EQ(Stored(), "[none] lead");
+}
+
+TEST_F(ShardMachineTest, RepeatsAnUnknownOfferAndStaysClosed) {
+  Offer();
+  EXPECT_EQ(Step(ShardMachine::WriteDone{version, absl::UnavailableError("")}),
+            "");
+  EXPECT_EQ(Step(ShardMachine::WriteDone{version - 1, version}), "");
+  EXPECT_EQ(After(1), "abc>c-a*");
+  EXPECT_EQ(Read("ab>c-a"), "[none] abc>c-a*");
+}
+
+TEST_F(ShardMachineTest, ReplacesAFollowerInOneWrite) {
+  Seal("ab>c-b");
+  Drained();
+  EXPECT_EQ(Done(), "[none] ac*");
+  EXPECT_EQ(Stored(), "lead");
+}
+
+TEST_F(ShardMachineTest, DeclinesAfterFiveFailures) {
+  Seal("ab>c-a");
+  for (int i = 0; i < 4; ++i) {
+    EXPECT_EQ(After(1), "[write]");
+    EXPECT_EQ(After(1), "[read]");
+  }
+  EXPECT_EQ(Drained(), "send");
+  EXPECT_EQ(Done(false), "[write] ab*");
+}
+
+TEST_F(ShardMachineTest, OffersNothingAfterACancelledMove) {
+  Seal("ab>c-a");
+  Drained();
+  EXPECT_EQ(Read("ab>c-a*"), "[none]");
+  EXPECT_EQ(Done(), "lead");
+}
+
+TEST_F(ShardMachineTest, ReceivesAndTakes) {
+  EXPECT_EQ(Join("bc"), "[elsewhere] drop");
+  EXPECT_EQ(Done(), "");
+  EXPECT_EQ(Read("bc>a-b"), "[admit]");
+  EXPECT_EQ(Read("bca>a-b*"), "[none] ac*");
+  EXPECT_EQ(Stored(), "");
+  EXPECT_EQ(Drained(), "lead");
+  EXPECT_EQ(Done(false), "");
+  EXPECT_EQ(After(1), "lead");
+  EXPECT_EQ(Done(), "[write]");
+}
+
+TEST_F(ShardMachineTest, KeepsALeftoverUntilTheShardIsComplete) {
+  EXPECT_EQ(Join("b"), "[elsewhere]");
+  EXPECT_EQ(Read("b>a"), "drop");
+  EXPECT_EQ(Done(), "[admit]");
+  EXPECT_EQ(Read("b*"), "[elsewhere]");
+  EXPECT_EQ(Drained(), "");
+  EXPECT_EQ(Read("bc*"), "drop");
+}
+
+TEST_F(ShardMachineTest, AFollowerStrikesItsDeadLeader) {
+  EXPECT_EQ(Join("ba"), "[elsewhere] follow");
+  EXPECT_EQ(Done(), "[admit]");
+  EXPECT_EQ(Read("ba", "b"), "a*");
+  EXPECT_EQ(Stored(), "[none]");
+  EXPECT_EQ(Drained(), "lead");
+}
+
+TEST_F(ShardMachineTest, ANewLeaseNeedsANewSession) {
+  Join("ab");
+  Done();
+  EXPECT_EQ(Lease(2), "[none] ab*");
+  EXPECT_EQ(Drained(), "");
+  EXPECT_EQ(Stored(), "lead");
+}
+
+}  // namespace
+}  // namespace machine_test
+}  // namespace trivet

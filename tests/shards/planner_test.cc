@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Balance, the number of moves, and the timing of the keeper.
+
+#include "src/shards/planner.h"
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "src/shards/keeper.h"
+#include "src/shards/shard_table.h"
+#include "tests/shards/table_text.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+namespace planner_test {
+namespace {
+
+using internal::ShardRow;
+using internal::ShardTable;
+
+// Plans and completes moves until none is left. Returns their number.
+int Settle(ShardTable* table) {
+  int moves = 0;
+  ShardOptions options;
+  options.moves_per_node = 4;
+  while (moves < 10'000 &&
+         internal::PlanShards(
+             options, {std::vector(table->members.size(), true)}, table)) {
+    std::map<int, int> received;
+    for (ShardRow& row : table->rows) {
+      if (!row.is_moving()) continue;
+      EXPECT_LE(++received[row.to], 4);
+      table->Offer(&row);
+      if (row.is_offered()) table->Take(&row);
+      ++moves;
+    }
+  }
+  return moves;
+}
+
+std::vector<int> Loads(const ShardTable& table) {
+  std::vector<int> loads(table.members.size());
+  for (const ShardRow& row : table.rows) {
+    for (const auto copy : row.copies) ++loads[copy];
+  }
+  return loads;
+}
+
+TEST(ShardPlannerTest, IsEvenAndMovesOnlyWhatItMust) {
+  for (const uint32_t replicas : {1U, 2U, 3U}) {
+    ShardTable table = {0, replicas, false, {}, std::vector<ShardRow>(4096)};
+    for (uint64_t i = 1; i < 100; ++i)
+      table.Enter({absl::StrCat(i), 1, i}, true);
+    Settle(&table);
+    table.Enter({"new", 1, 100}, true);
+    const int moves = Settle(&table);
+    const std::vector<int> loads = Loads(table);
+    EXPECT_EQ(moves, loads.back());
+    for (const int load : loads) EXPECT_NEAR(load, 40.96 * replicas, 1);
+    table.members[0].weight = 0;
+    EXPECT_NEAR(Settle(&table), loads[0], 1);
+    EXPECT_EQ(Loads(table)[0], 0);
+  }
+}
+
+TEST(ShardPlannerTest, FollowsWeightsUpToOneCopyOfEachShard) {
+  ShardTable table = TableOf(std::vector<std::string>(12));
+  Settle(&table);
+  table.members[0].weight = UINT32_MAX;
+  table.members[1].weight = 3;
+  Settle(&table);
+  EXPECT_EQ(Loads(table), (std::vector{12, 9, 3}));
+}
+
+struct ShardKeeperTest : ::testing::Test {
+  // Returns the seconds until the keeper changes the table.
+  int Wait(ShardTable table) {
+    keeper.Observe(options, now, table);
+    int seconds = 0;
+    for (; seconds < 999 && !keeper.Act(options, now, &table); ++seconds)
+      now = now + absl::Seconds(1);
+    return seconds;
+  }
+  ShardOptions options;
+  MonotonicTime now;
+  internal::ShardKeeper keeper;
+};
+
+TEST_F(ShardKeeperTest, WaitsLongerAfterEachRestartAndAfterAFailedMove) {
+  ShardTable table = TableOf({"a"});
+  table.members.pop_back();
+  for (const int seconds : {0, 20, 40, 80, 160, 160}) {
+    ++table.members[1].session;
+    EXPECT_EQ(Wait(table), seconds);
+  }
+  ShardTable moving = table;
+  moving.rows[0].to = 1;
+  keeper.Observe(options, now, moving);
+  EXPECT_EQ(Wait(table), 60);
+}
+
+TEST_F(ShardKeeperTest, EndsOnlyTheSessionWhoseLeaseEnded) {
+  keeper.Observe(options, now, TableOf({"ab"}));
+  keeper.OnLeaseEnded(now, "b", 77);
+  EXPECT_EQ(Wait(TableOf({"ab"})), 999);
+  keeper.OnLeaseEnded(now, "b", 2);
+  EXPECT_EQ(Wait(TableOf({"ab"})), 2);
+}
+
+}  // namespace
+}  // namespace planner_test
+}  // namespace trivet

@@ -1,0 +1,25 @@
+# SPDX-License-Identifier: Apache-2.0
+set(examples ${PROJECT_SOURCE_DIR}/examples)
+add_executable(iot ${examples}/11_iot_gateways/main.cc)
+add_executable(count_words ${examples}/12_count_words/main.cc)
+foreach(program iot count_words)
+  target_compile_options(${program} PRIVATE ${TRIVET_TEST_OPTIONS})
+  target_link_libraries(${program} PRIVATE trivet::shards trivet::backends)
+endforeach()
+add_test(NAME shards.ExamplesWork
+         COMMAND sh tests/shards/processes/examples.sh $<TARGET_FILE_DIR:iot>
+         WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+set_tests_properties(shards.ExamplesWork PROPERTIES LABELS examples TIMEOUT 300)
+
+if(TRIVET_SERVERS AND TARGET trivet_etcd AND TARGET trivet_postgres)
+  trivet_test(NAME shards_kill_test SOURCES kill_test.cc
+              DEPS trivet::shards trivet::backends trivet_test_servers
+              LABELS servers TIMEOUT 900)
+  target_compile_definitions(shards_kill_test
+                             PRIVATE TRIVET_PROGRAMS="$<TARGET_FILE_DIR:iot>")
+  add_dependencies(shards_kill_test iot count_words)
+  add_dependencies(servers shards_kill_test)
+else()
+  set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT
+                                      ${CMAKE_CURRENT_SOURCE_DIR}/kill_test.cc)
+endif()

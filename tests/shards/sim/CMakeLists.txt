@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: Apache-2.0
+function(trivet_shards_sim name)
+  add_executable(${name} audit.cc main.cc service.cc)
+  trivet_compile_options(${name})
+  target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
+  target_link_libraries(${name} PRIVATE ${ARGN})
+endfunction()
+
+trivet_shards_sim(shards_sim trivet::shards trivet::testkit)
+foreach(scenario one two three memory_one memory_two drift_one drift_two sql
+                 drift_sql cut_link)
+  add_test(NAME Sim.shards_${scenario} COMMAND shards_sim ${scenario} --seeds 1-25)
+  set_tests_properties(Sim.shards_${scenario} PROPERTIES LABELS sim-long)
+endforeach()
+
+if(TARGET trivet_mutants)
+  trivet_shards_sim(shards_sim_mutants trivet_mutants)
+  add_dependencies(mutants shards_sim_mutants)
+  foreach(rule RANGE 1 14)
+    set(bug shards_s${rule})
+    add_test(NAME Mutant.${bug} COMMAND shards_sim_mutants --bug ${bug})
+    set_tests_properties(Mutant.${bug} PROPERTIES LABELS mutant TIMEOUT 1200)
+  endforeach()
+endif()

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "tests/shards/sim/audit.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "src/shards/shard_table.h"
+#include "src/shards/table_format.h"
+#include "trivet/shards/shard_host.h"
+
+namespace trivet {
+namespace {
+
+using internal::MemberIndex;
+using internal::ShardRow;
+using internal::ShardTable;
+
+std::vector<std::string> CopiesOf(const ShardTable& table,
+                                  const ShardRow& row) {
+  std::vector<std::string> ids;
+  for (const MemberIndex copy : row.copies)
+    ids.push_back(table.members[copy].id);
+  return ids;
+}
+
+uint64_t SessionOf(const ShardTable& table, const std::string& id) {
+  return table.IsLive(table.Find(id)) ? table.members[table.Find(id)].session
+                                      : 0;
+}
+
+}  // namespace
+
+absl::StatusOr<uint64_t> ShardAudit::CompareAndSet(const std::string& writer,
+                                                   uint64_t expected,
+                                                   const std::string& value) {
+  if (expected != stored.version) return absl::AbortedError("another version");
+  stored = {value, expected + 1 + expected % 3};  // etcd's versions have gaps.
+  auto next = internal::DecodeShardTable(stored);
+  if (!next.ok()) {
+    violations.Add("Table", writer + " wrote an invalid table");
+    return stored.version;
+  }
+  const ShardTable before = std::exchange(table, *std::move(next));
+  const bool enters = SessionOf(before, writer) != SessionOf(table, writer);
+  for (ShardId shard = 0; shard < before.rows.size(); ++shard) {
+    CheckChange(writer, before, shard, enters);
+    CheckCopies(shard);
+  }
+  return stored.version;
+}
+
+void ShardAudit::CheckChange(const std::string& writer,
+                             const ShardTable& before, ShardId shard,
+                             bool enters) {
+  const ShardRow& old = before.rows[shard];
+  const ShardRow& row = table.rows[shard];
+  const auto was = CopiesOf(before, old);
+  const auto is = CopiesOf(table, row);
+  const auto require = [&](bool holds, const char* rule) {
+    if (!holds)
+      violations.Add(rule, absl::StrCat(writer, " changed shard ", shard, ": ",
+                                        Describe()));
+  };
+  require(epochs_.emplace(std::pair(shard, row.epoch), is).first->second == is,
+          "Epoch");
+  if (was.empty()) return;
+  const bool held = old.Has(before.Find(writer));
+  const bool all_dead = std::all_of(
+      was.begin(), was.end(),
+      [&](const std::string& id) { return SessionOf(table, id) == 0; });
+  if (table.begin_anew && all_dead) return;
+  require(is == was || held, "S3");
+  require(is[0] == was[0] || is[0] == writer || enters, "S2");
+  require(!old.is_moving() || row.is_moving() || row.epoch > old.epoch, "S6");
+  require(!old.is_offered() || row.is_offered() || held, "S9");
+  require(!enters || !held || row.epoch > old.epoch, "S12");
+  if (is != was) ++counters["changes of copies"];
+}
+
+void ShardAudit::Acknowledge(ShardId shard, const std::string& key,
+                             uint64_t value) {
+  uint64_t& floor = acknowledged_[shard][key];
+  floor = std::max(floor, value);
+  CheckCopies(shard);
+}
+
+void ShardAudit::CheckCopies(ShardId shard) {
+  bool any_intact = false;
+  for (const std::string& id : in_database
+                                   ? std::vector<std::string>{kDatabase}
+                                   : CopiesOf(table, table.rows[shard])) {
+    if (wiped.count(id) > 0) continue;
+    any_intact = true;
+    Rows& rows = disks[id][shard];
+    for (const auto& [key, value] : acknowledged_[shard]) {
+      if (rows[key] < value)
+        violations.Add("Lost", absl::StrCat(id, " has ", key, "=", rows[key],
+                                            ", not ", value, ", in shard ",
+                                            shard, ": ", Describe()));
+    }
+  }
+  if (!any_intact)
+    counters["shards with all disks wiped"] += acknowledged_.erase(shard);
+}
+
+void ShardAudit::CheckOpen(const ShardStamp& stamp,
+                           const std::vector<std::string>& copies) {
+  if (epochs_[{stamp.shard, stamp.epoch}] != copies)
+    violations.Add("Invented", "a node opened an epoch that was never stored");
+}
+
+void ShardAudit::CheckLeader(const std::string& node, ShardId shard) {
+  if (table.rows[shard].leader() != table.Find(node))
+    violations.Add("OneLeader", absl::StrCat(node, " serves shard ", shard,
+                                             ": ", Describe()));
+}
+
+bool ShardAudit::IsSettled() const {
+  return !table.rows.empty() &&
+         std::all_of(table.rows.begin(), table.rows.end(),
+                     [&](const ShardRow& row) {
+                       return !row.is_moving() &&
+                              table.LiveCopies(row) == table.replicas;
+                     });
+}
+
+bool ShardAudit::IsBalanced() const {
+  std::vector<size_t> loads(table.members.size());
+  for (const ShardRow& row : table.rows) {
+    for (const MemberIndex copy : row.copies) ++loads[copy];
+  }
+  // A node with a copy of every shard cannot get its full share.
+  size_t copies = 0;
+  size_t weights = 0;
+  for (size_t i = 0; i < loads.size(); ++i) {
+    if (loads[i] == table.rows.size()) continue;
+    copies += loads[i];
+    weights += table.members[i].weight;
+  }
+  for (size_t i = 0; i < loads.size(); ++i) {
+    const internal::ShardMember& member = table.members[i];
+    if (member.session == 0 || (member.weight == 0 && loads[i] > 0))
+      return false;
+    if (weights > 0 &&
+        loads[i] * weights >= copies * member.weight + 2 * weights)
+      return false;
+  }
+  return true;
+}
+
+std::string ShardAudit::Describe() const {
+  std::string text;
+  for (const internal::ShardMember& member : table.members)
+    absl::StrAppend(&text, member.id, member.weight,
+                    member.session == 0 ? "(dead) " : " ");
+  for (const ShardRow& row : table.rows) {
+    absl::StrAppend(&text, "|", absl::StrJoin(CopiesOf(table, row), ""),
+                    row.is_moving() ? ">" + table.members[row.to].id : "");
+  }
+  return text;
+}
+
+}  // namespace trivet

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ShardAudit: the true state of a simulated key-value service, and its checks.
+// Each key has one writer, whose values count up.
+
+#ifndef TRIVET_TESTS_SHARDS_SIM_AUDIT_H_
+#define TRIVET_TESTS_SHARDS_SIM_AUDIT_H_
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "src/shards/shard_table.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/testing/violations.h"
+
+namespace trivet {
+
+using Rows = std::map<std::string, uint64_t>;
+using Disk = std::map<ShardId, Rows>;
+
+class ShardAudit {
+ public:
+  static constexpr char kDatabase[] = "database";
+
+  // The register. Checks each change against the rules S2, S3, S6, S9 and S12.
+  absl::StatusOr<uint64_t> CompareAndSet(const std::string& writer,
+                                         uint64_t expected,
+                                         const std::string& value);
+
+  // A client has seen `value`, so every copy must keep at least that.
+  void Acknowledge(ShardId shard, const std::string& key, uint64_t value);
+  void CheckCopies(ShardId shard);
+  void CheckOpen(const ShardStamp& stamp,
+                 const std::vector<std::string>& copies);
+  // `node` would answer a read now.
+  void CheckLeader(const std::string& node, ShardId shard);
+
+  bool IsSettled() const;
+  // Each node has less than two copies above its share.
+  bool IsBalanced() const;
+  std::string Describe() const;
+
+  bool in_database = false;  // The rows are in disks[kDatabase].
+  VersionedValue stored;
+  internal::ShardTable table;
+  std::map<std::string, Disk> disks;
+  std::set<std::string>
+      wiped;  // Nodes that lost their data and have not said so.
+  std::map<std::string, uint64_t> counters;
+  testing::Violations violations;
+
+ private:
+  void CheckChange(const std::string& writer,
+                   const internal::ShardTable& before, ShardId shard,
+                   bool enters);
+
+  Disk acknowledged_;
+  std::map<std::pair<ShardId, uint64_t>, std::vector<std::string>> epochs_;
+};
+
+}  // namespace trivet
+
+#endif  // TRIVET_TESTS_SHARDS_SIM_AUDIT_H_

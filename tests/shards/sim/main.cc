@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Histories of a sharded service under load, while nodes join, leave and fail.
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "tests/shards/sim/audit.h"
+#include "tests/shards/sim/service.h"
+#include "trivet/shards/shard_options.h"
+#include "trivet/shards/shard_router.h"
+#include "trivet/testing/fault_options.h"
+#include "trivet/testing/history.h"
+#include "trivet/testing/sim_host.h"
+#include "trivet/testing/sim_main.h"
+#include "trivet/testing/simulation.h"
+
+namespace trivet {
+namespace {
+
+enum class Storage { kDisk, kMemory, kDatabase };
+enum class Trouble { kNone, kLostNode, kWrongClocks, kCutLink };
+
+struct Setup {
+  const char* name;
+  uint32_t replicas;
+  Storage storage;
+  Trouble trouble;
+};
+
+constexpr Setup kSetups[] = {
+    {"one", 1, Storage::kDisk, Trouble::kNone},
+    {"two", 2, Storage::kDisk, Trouble::kLostNode},
+    {"three", 3, Storage::kDisk, Trouble::kLostNode},
+    {"memory_one", 1, Storage::kMemory, Trouble::kNone},
+    {"memory_two", 2, Storage::kMemory, Trouble::kNone},
+    {"drift_one", 1, Storage::kDisk, Trouble::kWrongClocks},
+    {"drift_two", 2, Storage::kDisk, Trouble::kWrongClocks},
+    {"sql", 1, Storage::kDatabase, Trouble::kLostNode},
+    {"drift_sql", 1, Storage::kDatabase, Trouble::kWrongClocks},
+    {"cut_link", 1, Storage::kDisk, Trouble::kCutLink},
+};
+
+testing::FaultOptions FaultsOf(const Setup& setup, uint64_t seed) {
+  testing::FaultOptions faults;
+  faults.call_timeout = absl::Milliseconds(300);
+  if (setup.trouble == Trouble::kCutLink) return faults;
+  faults.request_loss = faults.reply_loss = faults.envelope_duplication =
+      seed % 4 == 0 ? 0 : 0.02;
+  faults.delay_tail = 0.04;
+  faults.delay_tail_max = absl::Milliseconds(seed % 2 == 0 ? 2000 : 500);
+  faults.partition = faults.partition_one_way = faults.pause = 0.03;
+  faults.partition_max = faults.pause_max = faults.restart_max =
+      absl::Seconds(5);
+  faults.clock_rate_spread =
+      setup.trouble == Trouble::kWrongClocks ? 0.45 : 0.004;
+  faults.crash = setup.storage == Storage::kMemory ? 0.0001 : 0.0003;
+  return faults;
+}
+
+// Writes and reads one key, and repeats each request until it succeeds.
+class Client {
+ public:
+  Client(SimCluster* cluster, testing::SimHost* host)
+      : cluster_(*cluster), host_(*host), store_(cluster, host) {
+    Next();
+  }
+  uint64_t requests() const { return requests_; }
+
+ private:
+  void Next() {
+    host_.executor()->PostAt(
+        host_.executor()->Now() +
+            absl::Milliseconds(1 + host_.Draw("think") % 300),
+        [this] { Request(); });
+  }
+
+  void Request() {
+    const std::string key(host_.name());
+    const ShardRouter::Route route = router_.Find(key);
+    if (route.node.empty()) return router_.Refresh([this] { Next(); });
+    cluster_.Call(
+        host_, route.node,
+        [key, seen = route.seen, value = requests_](
+            SimService& service, const SimCluster::Reply& reply) {
+          if (value % 3 == 0) return reply(service.Get(key, seen));
+          service.Put(key, value, seen, reply);
+        },
+        [this](const absl::Status& status) {
+          if (!status.ok() && host_.Draw("refresh") % 2 == 0)
+            return router_.Refresh([this] { Next(); });
+          if (status.ok()) ++requests_;
+          Next();
+        });
+  }
+
+  SimCluster& cluster_;
+  testing::SimHost& host_;
+  SimTableStore store_;
+  ShardRouter router_{&store_, "shards"};
+  uint64_t requests_ = 0;
+};
+
+class ShardWorld {
+ public:
+  ShardWorld(const Setup& setup, const testing::HistoryOptions& history)
+      : trouble_(setup.trouble),
+        seed_(history.seed),
+        sim_(history, FaultsOf(setup, history.seed)) {
+    ShardOptions& options = cluster_.options;
+    options.create_table = true;
+    options.shards = 12;
+    options.replicas = setup.replicas;
+    options.kept_data = setup.storage != Storage::kMemory;
+    options.begin_anew = audit_.in_database =
+        setup.storage == Storage::kDatabase;
+    options.ttl = absl::Seconds(2);
+    options.poll = absl::Seconds(1);
+    options.give_up_after = absl::Milliseconds(seed_ % 5 * 250);
+    options.steady = absl::Milliseconds(seed_ % 3 * 250);
+    options.avoid_for =
+        absl::Seconds(trouble_ == Trouble::kCutLink ? 60 : seed_ % 7);
+    cluster_.leases_hold = trouble_ != Trouble::kWrongClocks;
+    cluster_.tells = seed_ % 8 < 5;
+  }
+
+  testing::History Run() {
+    for (const char* const id : {"a", "b", "c"}) SetWeight(id, 1);
+    for (int i = 0; i < 10; ++i)
+      clients_.emplace_back(
+          &cluster_,
+          &sim_.AddHost(cluster_.keys.emplace_back(absl::StrCat("key", i))));
+    sim_.RunFor(absl::Seconds(5));
+    SetWeight("d", 2);
+    if (trouble_ == Trouble::kCutLink) sim_.Partition("a", "d");
+    sim_.RunFor(absl::Seconds(8));
+    if (trouble_ == Trouble::kLostNode && audit_.IsSettled())
+      sim_.FindHost("b")->Lose();
+    for (uint32_t round = 0; round < 4; ++round) {
+      SetWeight("e", 1 + round % 2);
+      SetWeight("c", static_cast<uint32_t>(sim_.Draw("weight", round) % 3));
+      sim_.RunFor(absl::Seconds(5));
+    }
+    if (trouble_ != Trouble::kCutLink) sim_.Calm();
+    sim_.RunFor(absl::Seconds(8));
+    if (trouble_ == Trouble::kWrongClocks) sim_.RunFor(absl::Seconds(5));
+    CheckRecovery();
+    testing::History history = sim_.Report(audit_.violations);
+    history.counters = audit_.counters;
+    return history;
+  }
+
+ private:
+  void SetWeight(const std::string& id, uint32_t weight) {
+    if (weights_.insert_or_assign(id, weight).second) {
+      sim_.AddHost(id, [this, id](testing::SimHost& host) {
+        return std::make_shared<SimService>(&cluster_, &host, weights_[id]);
+      });
+    } else if (cluster_.running.count(id) > 0) {
+      cluster_.running[id]->node().SetWeight(weight);
+    }
+  }
+
+  void Await(const char* property, absl::FunctionRef<bool()> goal) {
+    if (audit_.violations.empty() &&
+        !sim_.RunUntil(goal, absl::Minutes(3)).ok())
+      audit_.violations.Add(property, audit_.Describe());
+  }
+
+  void CheckRecovery() {
+    // A shard waits for ever if the lost node had just become its only copy.
+    for (const auto& row : audit_.table.rows) {
+      if (!audit_.in_database && sim_.FindHost("b")->IsLost() &&
+          row.copies.size() == 1 && row.Has(audit_.table.Find("b"))) {
+        ++audit_.counters["double failures"];
+        return;
+      }
+    }
+    Await("Balance", [&] { return audit_.IsSettled() && audit_.IsBalanced(); });
+    for (const Client& client : clients_) {
+      Await("Progress", [&client, goal = client.requests() + 2] {
+        return client.requests() >= goal;
+      });
+    }
+    if (weights_["c"] == 0)
+      Await("Leave",
+            [&] { return cluster_.running.at("c")->node().HasLeft(); });
+  }
+
+  const Trouble trouble_;
+  const uint64_t seed_;
+  SimCluster cluster_;
+  ShardAudit& audit_ = cluster_.audit;
+  std::map<std::string, uint32_t> weights_;
+  std::deque<Client> clients_;
+  testing::Simulation sim_;
+};
+
+// One for each rule in src/shards/DESIGN.md.
+testing::PlantedBugs Bugs() {
+  testing::PlantedBugs planted;
+#ifdef TRIVET_MUTANTS
+  for (int rule = 1; rule <= 14; ++rule) {
+    planted.bugs.push_back({absl::StrCat("shards_s", rule),
+                            rule == 13   ? "sql"
+                            : rule == 14 ? "three"
+                                         : "two",
+                            3000});
+  }
+  planted.activate = [](std::string_view name) {
+    static std::string active;
+    internal::active_mutant = active = name;
+  };
+#endif
+  return planted;
+}
+
+}  // namespace
+}  // namespace trivet
+
+// NOLINTNEXTLINE(bugprone-exception-escape): an exception fails the run.
+int main(int argc, char** argv) {
+  std::vector<trivet::testing::Scenario> scenarios;
+  for (const trivet::Setup& setup : trivet::kSetups) {
+    scenarios.push_back(
+        {setup.name, [&setup](const trivet::testing::HistoryOptions& options) {
+           return trivet::ShardWorld(setup, options).Run();
+         }});
+  }
+  return trivet::testing::SimMain(argc, argv, scenarios, trivet::Bugs());
+}

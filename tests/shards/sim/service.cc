@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "tests/shards/sim/service.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "tests/mutants/mutant.h"
+#include "tests/shards/sim/audit.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_node.h"
+#include "trivet/testing/sim_host.h"
+
+namespace trivet {
+namespace {
+
+using testing::SimHost;
+
+// Runs `act` at the shared store, and passes its result or a time-out to
+// `done`.
+template <typename Act, typename Done>
+void AtStore(SimHost& host, Act act, Done done) {
+  const auto result = std::make_shared<decltype(act())>();
+  host.Call(
+      SimHost::kWorld,
+      [result, act = std::move(act)](SimHost::Reply reply) {
+        *result = act();
+        std::move(reply)();
+      },
+      [result, done = std::move(done)](const absl::Status& status) mutable {
+        std::move(done)(status.ok() ? *result : status);
+      });
+}
+
+}  // namespace
+
+void SimCluster::Call(SimHost& from, const std::string& to,
+                      const Request& request, const Reply& done) {
+  if (from.Strikes("doubled request", from.faults().envelope_duplication, to))
+    Call(from, to, request, [](const absl::Status&) {});
+  const auto result = std::make_shared<absl::Status>();
+  from.Call(
+      to,
+      [this, to, request, result](SimHost::Reply reply) {
+        if (running.count(to) == 0) return;
+        request(*running[to],
+                [result, back = std::make_shared<SimHost::Reply>(
+                             std::move(reply))](const absl::Status& status) {
+                  *result = status;
+                  std::move (*back)();
+                });
+      },
+      [result, done](const absl::Status& status) {
+        done(status.ok() ? *result : status);
+      });
+}
+
+void SimCluster::CheckLeaders() {
+  if (!leases_hold) return;
+  for (const auto& [id, service] : running) {
+    for (const std::string& key : keys) {
+      if (service->node().Read(key, 0).ok())
+        audit.CheckLeader(id, service->node().ShardOf(key));
+    }
+  }
+}
+
+void SimTableStore::Get(std::string, Done<VersionedValue> done) {
+  AtStore(
+      host_,
+      [cluster = cluster_] {
+        return absl::StatusOr<VersionedValue>(cluster->audit.stored);
+      },
+      std::move(done));
+}
+
+void SimTableStore::CompareAndSet(std::string, uint64_t expected,
+                                  std::string value, Done<uint64_t> done) {
+  AtStore(
+      host_,
+      [cluster = cluster_, host = &host_, start = host_.starts(), expected,
+       value] {
+        const std::string id(host->name());
+        auto version = cluster->audit.CompareAndSet(id, expected, value);
+        if (!version.ok()) return version;
+        if (host->starts() == start) cluster->audit.wiped.erase(id);
+        cluster->CheckLeaders();
+        return version;
+      },
+      std::move(done));
+}
+
+SimService::SimService(SimCluster* cluster, SimHost* host, uint32_t weight)
+    : cluster_(*cluster),
+      audit_(cluster->audit),
+      host_(*host),
+      id_(host->name()),
+      store_(cluster, host),
+      locks_(host->executor(), host->versioned_store()) {
+  if (!cluster->options.kept_data) {
+    audit_.disks.erase(id_);
+    audit_.wiped.insert(id_);
+  }
+  node_ = *ShardNode::Join(host->executor(), &store_, &locks_, this,
+                           {id_, weight, ""}, cluster->options);
+  cluster_.running[id_] = this;
+}
+
+SimService::~SimService() { cluster_.running.erase(id_); }
+
+void SimService::Put(const std::string& key, uint64_t value, uint64_t seen,
+                     const Reply& done) {
+  auto admitted = node_->Write(key, seen);
+  if (!admitted.ok()) return done(admitted.status());
+  const auto pass = Hold(*std::move(admitted));
+  const Reply finish = [this, pass, key, value,
+                        done](const absl::Status& copied) {
+    if (!copied.ok()) return done(copied);
+    OnDisk([this, pass, key, value, done] {
+      uint64_t& row = rows(pass->shard())[key];
+      row = std::max(row, value);
+      audit_.Acknowledge(pass->shard(), key, value);
+      ++audit_.counters["writes"];
+      done(absl::OkStatus());
+    });
+  };
+  // A repeated request is answered from the leader's rows alone.
+  if (rows(pass->shard())[key] >= value) return finish(absl::OkStatus());
+  if (audit_.in_database)
+    return WriteDatabase(pass->NextStamp(), {{key, value}}, finish);
+  Replicate(pass->NextStamp(), pass->others(), {{key, value}},
+            /*replace=*/false, finish);
+}
+
+absl::Status SimService::Get(const std::string& key, uint64_t seen) {
+  absl::Status status = node_->Read(key, seen);
+  const ShardId shard = node_->ShardOf(key);
+  if (status.ok() && cluster_.leases_hold) {
+    audit_.CheckLeader(id_, shard);
+    audit_.Acknowledge(shard, key, rows(shard)[key]);
+  }
+  return status;
+}
+
+void SimService::Open(const ShardStamp& stamp, std::vector<std::string> copies,
+                      Done done) {
+  audit_.CheckOpen(stamp, copies);
+  const Reply reply = BeginCall(stamp.shard, std::move(done));
+  if (audit_.in_database) {
+    return WriteDatabase(
+        stamp, {}, [this, stamp, reply](const absl::Status& fenced) {
+          if (fenced.ok())
+            rows(stamp.shard) =
+                audit_.disks[ShardAudit::kDatabase][stamp.shard];
+          reply(fenced);
+        });
+  }
+  if (cluster_.options.replicas < 3 || copies[0] != id_ ||
+      TRIVET_MUTANT(shards_s14))
+    return reply(absl::OkStatus());
+  Replicate(stamp, {copies.begin() + 1, copies.end()}, rows(stamp.shard),
+            /*replace=*/true, reply);
+}
+
+void SimService::Send(const ShardStamp& stamp, std::string to, Done done) {
+  const Reply reply = BeginCall(stamp.shard, std::move(done));
+  if (audit_.in_database) return reply(absl::OkStatus());
+  Replicate(stamp, {to}, rows(stamp.shard), /*replace=*/true, reply);
+}
+
+void SimService::Drop(ShardId shard, Done done) {
+  OnDisk([this, shard, reply = BeginCall(shard, std::move(done))] {
+    rows(shard).clear();
+    audit_.CheckCopies(shard);
+    reply(absl::OkStatus());
+  });
+}
+
+void SimService::Tell(std::string to, uint64_t version) {
+  if (!cluster_.tells) return;
+  cluster_.Call(
+      host_, to,
+      [version](SimService& peer, const Reply&) { peer.node().Heard(version); },
+      [](const absl::Status&) {});
+}
+
+SimService::Reply SimService::BeginCall(ShardId shard, Done done) {
+  if (!in_call_.insert(shard).second || !last_pass_[shard].expired())
+    audit_.violations.Add("Overlap",
+                          "a call of the host overlaps another, or a pass");
+  return [this, shard, shared = std::make_shared<Done>(std::move(done))](
+             const absl::Status& status) {
+    in_call_.erase(shard);
+    std::move (*shared)(status);
+  };
+}
+
+std::shared_ptr<ShardNode::Pass> SimService::Hold(ShardNode::Pass pass) {
+  auto held = std::make_shared<ShardNode::Pass>(std::move(pass));
+  if (in_call_.count(held->shard()) > 0)
+    audit_.violations.Add("Overlap", "a pass began during a call of the host");
+  last_pass_[held->shard()] = held;
+  return held;
+}
+
+void SimService::OnDisk(std::function<void()> change) {
+  disk_free_at_ = std::max(disk_free_at_, host_.executor()->Now()) +
+                  absl::Microseconds(20 + host_.Draw("disk") % 3000);
+  host_.executor()->PostAt(disk_free_at_, std::move(change));
+}
+
+void SimService::Replicate(const ShardStamp& stamp,
+                           const std::vector<std::string>& to, const Rows& data,
+                           bool replace, const Reply& done) {
+  if (to.empty()) return done(absl::OkStatus());
+  cluster_.Call(
+      host_, to[0],
+      [=](SimService& peer, const Reply& reply) {
+        peer.Receive(stamp, data, replace, reply);
+      },
+      [this, stamp, to, data, replace, done](const absl::Status& status) {
+        if (!status.ok()) return done(status);
+        Replicate(stamp, {to.begin() + 1, to.end()}, data, replace, done);
+      });
+}
+
+void SimService::Receive(const ShardStamp& stamp, const Rows& data,
+                         bool replace, const Reply& done) {
+  auto admitted = node_->Admit(stamp);
+  if (!admitted.ok()) return done(admitted.status());
+  OnDisk([this, pass = Hold(*std::move(admitted)), data, replace, done] {
+    if (replace) rows(pass->shard()).clear();
+    for (const auto& [key, value] : data) rows(pass->shard())[key] = value;
+    audit_.CheckCopies(pass->shard());
+    done(absl::OkStatus());
+  });
+}
+
+void SimService::WriteDatabase(const ShardStamp& stamp, const Rows& data,
+                               const Reply& done) {
+  AtStore(
+      host_,
+      [cluster = &cluster_, stamp, data] {
+        auto& fence = cluster->fences[stamp.shard];
+        const bool is_stale = std::pair(stamp.epoch, stamp.order) < fence;
+        if (is_stale && !TRIVET_MUTANT(shards_s13))
+          return absl::FailedPreconditionError("fenced");
+        fence = {stamp.epoch, stamp.order};
+        for (const auto& [key, value] : data)
+          cluster->audit.disks[ShardAudit::kDatabase][stamp.shard][key] = value;
+        cluster->audit.CheckCopies(stamp.shard);
+        return absl::OkStatus();
+      },
+      done);
+}
+
+}  // namespace trivet
