@@ -7,6 +7,7 @@ else()
   set_property(GLOBAL APPEND PROPERTY TRIVET_ROOMS_LEFT_OUT
                                       ${CMAKE_CURRENT_SOURCE_DIR}/locks)
 endif()
+trivet_add_room(shards TARGETS lock_cost trivet_shards trivet_etcd)
 trivet_add_room(txn TARGETS trivet_txn)
 if(NOT TARGET trivet_ring)
   return()

@@ -75,9 +75,10 @@ Contest::Side Threads(const std::vector<Client>* clients,
 }
 
 void Compare() {
-  const std::vector<std::string> settings = {"max_prepared_transactions=32",
-                                             "max_connections=40", "fsync=on"};
+  std::vector<std::string> settings = {"max_prepared_transactions=32",
+                                       "max_connections=40", "fsync=on"};
   const PostgresServer east(settings);
+  settings.emplace_back("trivet.name=west");  // Both copy one template.
   const PostgresServer west(settings);
   std::vector<Client> clients;
   while (clients.size() < 16) {

@@ -79,7 +79,7 @@ mutants() {
   target=mutants
   build_full
   run_tests mutants full -L mutant
-  sed -n 's/^found \([a-z_]*\) after \([0-9]*\) histories.*/\2 \1/p' \
+  sed -n 's/^found \([a-z_0-9]*\) after \([0-9]*\) histories.*/\2 \1/p' \
     build/full/Testing/Temporary/LastTest.log | sort -n >build/mutants.txt
   say "histories until each planted bug was found"
   cat build/mutants.txt
@@ -102,10 +102,11 @@ servers() {
   nemeses=$(find tests/adapters -name '*_nemesis_test.cc' | sed 's/\.cc$//')
   # shellcheck disable=SC2046  # They are words.
   cmake --build build/on-servers -j "$jobs" \
-    --target lock_cost database_cost $(basename -a $nemeses)
+    --target lock_cost database_cost shards_cost $(basename -a $nemeses)
   printf 'build/on-servers/%s\n' $nemeses | sort |
     xargs -P "$jobs" -n 1 sh "$self" stage nemesis
   build/on-servers/bench/locks/database_cost
+  build/on-servers/bench/shards/shards_cost
   say "what a lock costs"
   log=build/lock_cost.md
   build/on-servers/bench/locks/lock_cost >"$log"
@@ -172,8 +173,12 @@ nemesis() {
 
 # Histories that nobody has seen before, of every scenario.
 sim() {
-  target=trivet_sim
+  target="trivet_sim shards_sim"
   build_full
+  program=build/full/tests/shards/sim/shards_sim
+  for scenario in $("$program" --list); do
+    "$program" "$scenario" --seeds 1-720 --jobs "$jobs"
+  done
   program=build/full/tests/sim/trivet_sim
   scenarios=$("$program" --list)
   parts=$(echo "$scenarios" | wc -l)
