@@ -105,8 +105,10 @@ CopyMachine::Phase CopyMachine::Open(const CopyContext& context,
     open.nodes.push_back(context.table.members[copy].id);
     if (copy != context.me) start.others.push_back(open.nodes.back());
   }
-  if (std::exchange(epoch_, row.epoch) != row.epoch)
+  if (std::exchange(epoch_, row.epoch) != row.epoch) {
     context.effects->gates.emplace_back(std::move(start));
+    failures_ = 0;  // Or every later move would be cancelled at once.
+  }
   context.effects->calls.push_back(std::move(open));
   return Phase::kOpening;
 }
