@@ -38,6 +38,10 @@ struct ShardRouter::State {
     for (auto& done : callbacks) std::move(done)();
   }
 
+  const internal::ShardTable& Table() const ABSL_SHARED_LOCKS_REQUIRED(mu) {
+    return table;
+  }
+
   VersionedStore* store = nullptr;
   std::string name;
   internal::PlainMutex mu;
@@ -55,7 +59,7 @@ ShardRouter::ShardRouter(VersionedStore* store, std::string table)
 
 ShardRouter::Route ShardRouter::Find(std::string_view key) const {
   const internal::PlainLock lock(&state_->mu);
-  const internal::ShardTable& table = state_->table;
+  const internal::ShardTable& table = state_->Table();
   if (table.rows.empty()) return {};
   const internal::MemberIndex leader = table.NextLeader(
       table.rows[internal::ShardOfKey(key, table.rows.size())]);
@@ -65,7 +69,7 @@ ShardRouter::Route ShardRouter::Find(std::string_view key) const {
 
 ShardReport ShardRouter::Report() const {
   const internal::PlainLock lock(&state_->mu);
-  const internal::ShardTable& table = state_->table;
+  const internal::ShardTable& table = state_->Table();
   ShardReport report = {
       table.version, table.rows.size(), table.replicas, {}, {}, {}};
   for (const internal::ShardMember& member : table.members)
