@@ -4,6 +4,7 @@
 
 #include "trivet/adapters/prometheus/txn_metrics.h"
 
+#include <prometheus/collectable.h>  // IWYU pragma: keep
 #include <prometheus/text_serializer.h>
 
 #include <string>
