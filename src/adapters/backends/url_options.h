@@ -26,7 +26,8 @@ namespace internal {
 absl::Status CheckIsBare(const BackendUrl& url);
 
 // The file is `url.path`.
-absl::StatusOr<SqliteOptions> SqliteOptionsOf(const BackendUrl& url);
+TRIVET_EXPORT absl::StatusOr<SqliteOptions> SqliteOptionsOf(
+    const BackendUrl& url);
 
 TRIVET_EXPORT absl::StatusOr<RedisOptions> RedisOptionsOf(
     const BackendUrl& url);

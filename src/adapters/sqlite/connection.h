@@ -85,7 +85,7 @@ class SqlStatement {
   std::unique_ptr<sqlite3_stmt, Finalize> statement_;
 };
 
-class SqliteConnection {
+class TRIVET_EXPORT SqliteConnection {
  public:
   // Called while another connection holds the write lock. `times` counts the
   // earlier calls for this wait. Returns false to give up.
