@@ -27,9 +27,12 @@ if(NOT result EQUAL 0)
   message(FATAL_ERROR "cannot configure:\n${said}")
 endif()
 
+if(RUN)
+  set(targets --target ${RUN})
+endif()
 execute_process(
   COMMAND ${CMAKE_COMMAND} --build ${BUILD} --config ${TYPE} --parallel 2
-          --target ${RUN}
+          ${targets}
   RESULT_VARIABLE result
   OUTPUT_VARIABLE said
   ERROR_VARIABLE said)
