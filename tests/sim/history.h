@@ -22,6 +22,9 @@ History RunTxnHistory(const HistoryOptions& options);
 // The same with so many transactions that logs are compacted.
 History RunLongTxnHistory(const HistoryOptions& options);
 
+// With crashes that tear compactions.
+History RunTornTxnHistory(const HistoryOptions& options);
+
 // With some of the logs on real files, on simulated disks.
 History RunTxnOnFilesHistory(const HistoryOptions& options);
 

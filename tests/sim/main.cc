@@ -23,9 +23,8 @@ namespace {
 std::vector<testing::Scenario> Scenarios() {
   return {
 #ifdef TRIVET_SIM_TXN
-      {"txn", RunTxnHistory},
-      {"long_txn", RunLongTxnHistory},
-      {"txn_on_files", RunTxnOnFilesHistory},
+      {"txn", RunTxnHistory},          {"long_txn", RunLongTxnHistory},
+      {"torn_txn", RunTornTxnHistory}, {"txn_on_files", RunTxnOnFilesHistory},
 #endif
 #ifdef TRIVET_SIM_LOCK
       {"lock", RunLockHistory},

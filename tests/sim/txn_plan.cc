@@ -61,6 +61,7 @@ TxnPlan::TxnPlan(uint64_t seed, TxnKind kind)
     faults = FaultOptions();
     no_percent = 0;
   }
+  if (kind == TxnKind::kTorn) TearCompactions();
   faults.call_timeout = absl::Milliseconds(300);
   faults.restart_max = absl::Milliseconds(800);
   faults.delay_tail_max = absl::Seconds(3);
@@ -90,6 +91,18 @@ void TxnPlan::PutOnFiles(uint64_t seed) {
     }
   }
   if (faults.bit_rot > 0) faults.host_loss = 0;  // One of all hosts goes.
+}
+
+// Some states need a crash inside a compaction and another soon after it.
+void TxnPlan::TearCompactions() {
+  faultless = false;
+  transactions = 60;
+  burst = 3;
+  log_lag.min = 4;
+  log_lag.min_riding = 2;
+  faults = FaultOptions();
+  faults.crash_in_append = 0.06;
+  faults.delay_max = absl::Milliseconds(20);
 }
 
 // And with many in flight when there is a crash.

@@ -20,6 +20,7 @@ enum class TxnKind {
   kShort,
   kLong,     // So many transactions that logs are compacted.
   kOnFiles,  // Some logs are real file logs, on simulated disks.
+  kTorn,     // Frequent compactions, and frequent crashes inside appends.
 };
 
 struct TxnPlan {
@@ -28,6 +29,7 @@ struct TxnPlan {
 
   // Of the constructor, as far as the kind of history decides.
   void PutOnFiles(uint64_t seed);
+  void TearCompactions();
   void MakeLong();
 
   struct Host {

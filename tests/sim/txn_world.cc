@@ -425,6 +425,10 @@ History RunLongTxnHistory(const HistoryOptions& options) {
   return RunHistory(options, TxnKind::kLong);
 }
 
+History RunTornTxnHistory(const HistoryOptions& options) {
+  return RunHistory(options, TxnKind::kTorn);
+}
+
 History RunTxnOnFilesHistory(const HistoryOptions& options) {
   return RunHistory(options, TxnKind::kOnFiles);
 }
