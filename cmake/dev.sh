@@ -47,6 +47,9 @@ quietly() {
   "$@" >"$output" 2>&1 || { cat "$output" >&2; fail "failed: $*"; }
 }
 
+# with_huge_pages COMMAND...: saves a compiler most of its page faults.
+with_huge_pages() { GLIBC_TUNABLES=glibc.malloc.hugetlb=1 "$@"; }
+
 . cmake/ci/packages.sh
 . cmake/ci/commit_stages.sh
 . cmake/ci/stages.sh
@@ -75,7 +78,7 @@ configure() {
 build() {
   configure "$@"
   # shellcheck disable=SC2086  # They are words.
-  cmake --build "build/$1" -j "$jobs" --target ${target:-all}
+  with_huge_pages cmake --build "build/$1" -j "$jobs" --target ${target:-all}
 }
 
 # run_tests STAGE NAME [CTEST-ARGUMENT...]: tests build/NAME. Leaves ctest's

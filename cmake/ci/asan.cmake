@@ -11,9 +11,11 @@ set(CMAKE_CXX_FLAGS
 set(CMAKE_CXX_FLAGS_DEBUG "-O1" CACHE STRING "")
 set(CMAKE_EXE_LINKER_FLAGS -fuse-ld=lld CACHE STRING "")
 # Optimizing these takes longer than it saves.
-set(TRIVET_UNOPTIMIZED shop_sources trivet_cli trivet_cli_lock trivet_cli_ring
-    trivet_cli_txn trivet_etcd trivet_grpc trivet_node trivet_postgres
-    trivet_cli_shards trivet_prometheus trivet_test_servers CACHE STRING "")
+set(TRIVET_UNOPTIMIZED shop_sources trivet_backends trivet_cli trivet_cli_lock
+    trivet_cli_ring trivet_cli_shards trivet_cli_txn trivet_databases trivet_etcd
+    trivet_grpc trivet_net trivet_node trivet_postgres trivet_prometheus
+    trivet_redis trivet_remote_log trivet_shards trivet_sqlite
+    trivet_test_servers trivet_zookeeper CACHE STRING "")
 set(TRIVET_WERROR ON CACHE BOOL "")
 set(TRIVET_BUILD_BENCH OFF CACHE BOOL "")
 set(TRIVET_BUILD_MUTANTS OFF CACHE BOOL "")

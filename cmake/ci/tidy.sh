@@ -29,8 +29,8 @@ run_tidy() {
     -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)
   say "$program: $(echo "$files" | wc -w) files"
   # Headers and examples have no compile command and borrow a neighbour's.
-  echo "$files" | xargs -P "$jobs" -n 1 "$program" -p build/tidy --quiet \
-    --checks="$checks" --extra-arg=-fno-caret-diagnostics \
+  echo "$files" | with_huge_pages xargs -P "$jobs" -n 1 "$program" --quiet \
+    -p build/tidy --checks="$checks" --extra-arg=-fno-caret-diagnostics \
     --extra-arg="-I$PWD" --extra-arg="-I$PWD/include"
 }
 
