@@ -53,6 +53,7 @@ class Planner {
     PlanMoves(Goal::kRebuild);
     PlanMoves(Goal::kBalance);
     if (moves_ == 0) PlanMoves(Goal::kDetour);
+    if (moves_ == 0) PlanRelay();
     return changed_;
   }
 
@@ -135,18 +136,28 @@ class Planner {
     changed_ = true;
   }
 
+  bool CanSend(const ShardRow& row) const {
+    return !row.is_moving() && table_.LiveCopies(row) == row.copies.size() &&
+           loads_[row.leader()].sends < options_.moves_per_node;
+  }
+  bool CanReceive(const ShardRow& row, MemberIndex to) const {
+    return !row.Has(to) && loads_[to].receives < options_.moves_per_node &&
+           input_.avoided.count({table_.members[row.leader()].session,
+                                 table_.members[to].session}) == 0;
+  }
+  MemberIndex Fullest(const ShardRow& row) const {
+    return *std::max_element(
+        row.copies.begin(), row.copies.end(),
+        [&](MemberIndex a, MemberIndex b) { return Excess(a) < Excess(b); });
+  }
+
   void PlanMoves(Goal goal) {
     for (ShardRow& row : table_.rows) {
       if (moves_ >= options_.moves) return;
-      const MemberIndex from = row.leader();
-      if (row.is_moving() || table_.LiveCopies(row) < row.copies.size() ||
-          loads_[from].sends >= options_.moves_per_node ||
+      if (!CanSend(row) ||
           (row.copies.size() < table_.replicas) != (goal == Goal::kRebuild))
         continue;
-      MemberIndex fullest = from;
-      for (const MemberIndex copy : row.copies) {
-        if (Excess(copy) > Excess(fullest)) fullest = copy;
-      }
+      const MemberIndex fullest = Fullest(row);
       if (goal == Goal::kBalance && Excess(fullest) <= 0) continue;
       if (goal == Goal::kDetour && !input_.steady[fullest] &&
           Weight(fullest) > 0)
@@ -154,15 +165,38 @@ class Planner {
       const int64_t below = goal == Goal::kRebuild   ? INT64_MAX
                             : goal == Goal::kBalance ? 0
                                                      : Excess(fullest) - 1;
-      row.to = Pick(row, below, [&](MemberIndex to) {
-        return loads_[to].receives < options_.moves_per_node &&
-               input_.avoided.count({table_.members[from].session,
-                                     table_.members[to].session}) == 0;
-      });
+      row.to =
+          Pick(row, below, [&](MemberIndex to) { return CanReceive(row, to); });
       if (!row.is_moving()) continue;
       if (goal != Goal::kRebuild) row.instead = fullest;
       CountMove(row);
       changed_ = true;
+    }
+  }
+
+  // The nodes below their quota may already have every shard of a node above
+  // it. One copy then goes to a relay, which gives them another in the next
+  // plan.
+  void PlanRelay() {
+    std::set<MemberIndex> relays;
+    for (const MemberIndex to : takers_) {
+      if (Excess(to) >= 0) continue;
+      for (const ShardRow& row : table_.rows) {
+        if (CanSend(row) && CanReceive(row, to))
+          relays.insert(row.copies.begin(), row.copies.end());
+      }
+    }
+    for (ShardRow& row : table_.rows) {
+      if (!CanSend(row) || Excess(Fullest(row)) <= 0 ||
+          row.copies.size() < table_.replicas)
+        continue;
+      row.to = Pick(row, /*below=*/1, [&](MemberIndex to) {
+        return relays.count(to) > 0 && CanReceive(row, to);
+      });
+      if (!row.is_moving()) continue;
+      row.instead = Fullest(row);
+      changed_ = true;
+      return;
     }
   }
 

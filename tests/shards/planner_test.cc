@@ -12,8 +12,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "src/internal/backoff.h"
 #include "src/shards/keeper.h"
 #include "src/shards/shard_table.h"
+#include "tests/shards/balance.h"
 #include "tests/shards/table_text.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/shards/shard_options.h"
@@ -77,6 +79,24 @@ TEST(ShardPlannerTest, FollowsWeightsUpToOneCopyOfEachShard) {
   table.members[1].weight = 3;
   Settle(&table);
   EXPECT_EQ(Loads(table), (std::vector{12, 9, 3}));
+}
+
+TEST(ShardPlannerTest, ReachesEveryShareAfterAnyChangeOfWeights) {
+  for (uint64_t seed = 0; seed < 300; ++seed) {
+    internal::SplitMix64 random(seed);
+    const auto up_to = [&](uint64_t n) {
+      return static_cast<uint32_t>(1 + random.Next() % n);
+    };
+    ShardTable table = {
+        0, up_to(3), false, {}, std::vector<ShardRow>(up_to(24))};
+    for (uint64_t i = 2 + up_to(5); i > 0; --i)
+      table.Enter({absl::StrCat(i), 1, i}, true);
+    for (int change = 0; change < 5; ++change) {
+      for (auto& member : table.members) member.weight = up_to(5);
+      ASSERT_LE(Settle(&table), 72) << seed;
+      ASSERT_TRUE(IsBalanced(table)) << seed;
+    }
+  }
 }
 
 struct ShardKeeperTest : ::testing::Test {

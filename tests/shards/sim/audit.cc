@@ -16,6 +16,7 @@
 #include "absl/strings/str_join.h"
 #include "src/shards/shard_table.h"
 #include "src/shards/table_format.h"
+#include "tests/shards/balance.h"
 #include "trivet/shards/shard_host.h"
 
 namespace trivet {
@@ -135,27 +136,10 @@ bool ShardAudit::IsSettled() const {
 }
 
 bool ShardAudit::IsBalanced() const {
-  std::vector<size_t> loads(table.members.size());
-  for (const ShardRow& row : table.rows) {
-    for (const MemberIndex copy : row.copies) ++loads[copy];
+  for (const internal::ShardMember& member : table.members) {
+    if (member.session == 0) return false;
   }
-  // A node with a copy of every shard cannot get its full share.
-  size_t copies = 0;
-  size_t weights = 0;
-  for (size_t i = 0; i < loads.size(); ++i) {
-    if (loads[i] == table.rows.size()) continue;
-    copies += loads[i];
-    weights += table.members[i].weight;
-  }
-  for (size_t i = 0; i < loads.size(); ++i) {
-    const internal::ShardMember& member = table.members[i];
-    if (member.session == 0 || (member.weight == 0 && loads[i] > 0))
-      return false;
-    if (weights > 0 &&
-        loads[i] * weights >= copies * member.weight + 2 * weights)
-      return false;
-  }
-  return true;
+  return trivet::IsBalanced(table);
 }
 
 std::string ShardAudit::Describe() const {
