@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
 #include <utility>
 
 #include "absl/time/time.h"
@@ -19,8 +20,20 @@ namespace {
 constexpr int kSendAttempts = 5;
 constexpr absl::Duration kSendRetry = absl::Milliseconds(100);
 constexpr absl::Duration kCallRetry = absl::Milliseconds(10);
-// Lets the receiver read the plan before writes pause.
-constexpr absl::Duration kHeadStart = absl::Milliseconds(20);
+// Enough for a receiver to read the plan, or for the two writes of a move.
+constexpr absl::Duration kTurn = absl::Milliseconds(20);
+
+// Leaders start their moves in turns. Concurrent moves would retry their writes
+// of the table while their shards are paused.
+absl::Duration TimeUntilTurn(const ShardTable& table, MemberIndex me) {
+  std::set<MemberIndex> leaders = {me};
+  for (const ShardRow& row : table.rows) {
+    if (!table.IsLive(row.to)) continue;
+    if (row.leader() == me) break;
+    leaders.insert(row.leader());
+  }
+  return kTurn * leaders.size();
+}
 
 }  // namespace
 
@@ -77,7 +90,8 @@ CopyMachine::Phase CopyMachine::NextWhileOpen(const CopyContext& context,
                                               const ShardRow& row) {
   if (row.leader() != context.me || !row.is_moving()) return Phase::kOpen;
   if (phase_ == Phase::kOpen) {
-    if (!std::exchange(move_seen_, true)) retry_at_ = context.now + kHeadStart;
+    if (!std::exchange(move_seen_, true))
+      retry_at_ = context.now + TimeUntilTurn(context.table, context.me);
     if (failures_ >= kSendAttempts || !context.IsDue(retry_at_)) return phase_;
     give_up_at_ = context.now + context.options.patience;
     return Phase::kSealed;

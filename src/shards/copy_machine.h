@@ -44,7 +44,7 @@ struct CopyContext {
   ShardEffects* effects;
 };
 
-class CopyMachine {
+class TRIVET_EXPORT CopyMachine {
  public:
   explicit CopyMachine(ShardId shard) : shard_(shard) {}
 

@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "src/shards/copy_machine.h"
 #include "src/shards/shard_effects.h"
 #include "src/shards/shard_machine.h"
 #include "src/shards/shard_table.h"
@@ -22,6 +23,7 @@
 #include "tests/shards/table_text.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_host.h"
 #include "trivet/shards/shard_options.h"
 
 namespace trivet {
@@ -153,6 +155,19 @@ TEST_F(ShardMachineTest, DeclinesAfterFiveFailures) {
   EXPECT_EQ(Done(false), "[write] ab*");
 }
 
+TEST_F(ShardMachineTest, FailedOpensDoNotCancelLaterMoves) {
+  EXPECT_EQ(Join("ab"), "lead");
+  for (int i = 0; i < 7; ++i) {
+    Done(false);
+    EXPECT_EQ(After(2), "lead");
+  }
+  EXPECT_EQ(Read("ab>c-b"), "ab*");
+  Stored();
+  Done(false);
+  EXPECT_EQ(After(2), "lead");
+  EXPECT_EQ(Read("ab>c-b"), "");
+}
+
 TEST_F(ShardMachineTest, OffersNothingAfterACancelledMove) {
   Seal("ab>c-a");
   Drained();
@@ -195,6 +210,26 @@ TEST_F(ShardMachineTest, ANewLeaseNeedsANewSession) {
   EXPECT_EQ(Lease(2), "[none] ab*");
   EXPECT_EQ(Drained(), "");
   EXPECT_EQ(Stored(), "lead");
+}
+
+TEST(CopyMachineTest, StartsAMoveAfterOneTurnForEachLeaderAhead) {
+  const auto table = TableOf({"b>c", "b>a", "c>a", "a>b", "c>b"});
+  const ShardOptions options;
+  const MonotonicTime now;
+  std::vector<int64_t> waits;
+  for (ShardId shard = 0; shard < table.rows.size(); ++shard) {
+    MonotonicTime wakeup = MonotonicTime::InfiniteFuture();
+    ShardEffects effects;
+    const internal::CopyContext context = {
+        options, table,   table.rows[shard].leader(), false, now,
+        &wakeup, &effects};
+    internal::CopyMachine copy(shard);
+    copy.Advance(context);
+    copy.OnCallDone(now, true);
+    copy.Advance(context);
+    waits.push_back(absl::ToInt64Milliseconds(wakeup - now));
+  }
+  EXPECT_EQ(waits, (std::vector<int64_t>{20, 20, 40, 60, 40}));
 }
 
 }  // namespace

@@ -12,10 +12,6 @@ foreach(scenario one two three memory_one memory_two drift_one drift_two sql
   add_test(NAME Sim.shards_${scenario} COMMAND shards_sim ${scenario} --seeds 1-25)
   set_tests_properties(Sim.shards_${scenario} PROPERTIES LABELS sim-long)
 endforeach()
-add_test(NAME Sim.shards_failed_opens_do_not_cancel_later_moves
-         COMMAND shards_sim three --seeds 231)
-set_tests_properties(Sim.shards_failed_opens_do_not_cancel_later_moves
-                     PROPERTIES LABELS sim-long)
 
 if(TARGET trivet_mutants)
   trivet_shards_sim(shards_sim_mutants trivet_mutants)
