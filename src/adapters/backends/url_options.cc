@@ -225,9 +225,11 @@ absl::StatusOr<PostgresOptions> PostgresOptionsOf(
   add("user", url.user);
   add("password", url.password);
   add("dbname", std::string(absl::StripPrefix(url.path, "/")));
-  if (url.Option("ssl") == "true") {  // JDBC's spelling, as libpq reads it.
+  // JDBC's spelling, with JDBC's meaning. libpq would read it as "require",
+  // which skips the check of the certificate.
+  if (url.Option("ssl") == "true") {
     in.Take("ssl");
-    add("sslmode", "require");
+    add("sslmode", "verify-full");
   }
   in.Read("schema", &options.schema);
   in.Read("password_file", &options.password_file);

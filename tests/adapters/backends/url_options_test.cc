@@ -71,6 +71,21 @@ TEST(UrlOptionsTest, PostgresGetsEverythingButTheSchema) {
   EXPECT_EQ(options.schema, "s");
 }
 
+TEST(UrlOptionsTest, PostgresVerifiesTheCertificateForSslTrue) {
+  const auto connection = [](const char* url) {
+    return internal::PostgresOptionsOf(
+               Url(url),
+               [](const std::string& word) { return word == "sslmode"; })
+        .value()
+        .connection;
+  };
+  EXPECT_EQ(connection("postgres://h?ssl=true"),
+            "host='h' sslmode='verify-full' ");
+  // libpq takes the last value.
+  EXPECT_EQ(connection("postgres://h?sslmode=require&ssl=true"),
+            "host='h' sslmode='verify-full' sslmode='require' ");
+}
+
 TEST(UrlOptionsTest, ErrorsShowTheWayOut) {
   EXPECT_THAT(ErrorOf("redis+sentinel://127.0.0.1"), HasSubstr("/MASTER"));
   EXPECT_THAT(ErrorOf("redis://127.0.0.1,127.0.0.2"),
