@@ -9,9 +9,12 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <fstream>
+#include <iostream>
 #include <istream>
 #include <map>
 #include <mutex>
@@ -124,9 +127,14 @@ class Gateway final : public trivet::ShardHost {
   std::string FileOf(trivet::ShardId shard) const {
     return absl::StrCat(folder_, id_, ".", shard);
   }
+  // A read error ends the gateway. Going on would overwrite the good copy.
   Readings Load(trivet::ShardId shard) const {
     std::ifstream file(FileOf(shard));
-    return Parse(file);
+    if (!file && errno == ENOENT) return {};
+    Readings readings = Parse(file);
+    if (file.eof()) return readings;
+    std::cerr << "cannot read " << FileOf(shard) << "\n";
+    std::_Exit(1);
   }
   std::string Save(trivet::ShardId shard, const Readings& readings) const {
     const std::string draft = FileOf(shard) + ".new";
