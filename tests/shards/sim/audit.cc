@@ -3,7 +3,6 @@
 #include "tests/shards/sim/audit.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <set>
 #include <string>
