@@ -44,6 +44,14 @@ absl::Status NoAnswer(const absl::Status& error) {
                                 std::string(error.message()));
 }
 
+// A backend may need longer than one request's timeout to find the cause, such
+// as a TLS handshake that gets no answer. Later timeouts must not hide it.
+absl::Status TimedOut(const absl::Status& last_reply) {
+  if (last_reply.ok()) return absl::UnavailableError("timed out");
+  return absl::UnavailableError("timed out; its last error: " +
+                                std::string(last_reply.message()));
+}
+
 }  // namespace
 
 std::string_view ToString(LeaseState state) {
@@ -133,7 +141,7 @@ void LeaseMachine::HandleTimers(Effects* effects) {
   if (now_ < act_at_) return;
   if (current_ == 0) return SendNext(effects);
   if (state_ == LeaseState::kAcquiring && !confirming_) in_doubt_ = true;
-  HandleError(absl::UnavailableError("timed out"), effects);
+  HandleError(TimedOut(last_reply_), effects);
 }
 
 void LeaseMachine::On(Started&& event, Effects* effects) {
@@ -157,6 +165,7 @@ void LeaseMachine::On(ReleaseRequested&&, Effects* effects) {
 void LeaseMachine::On(Ticked&&, Effects*) {}  // See HandleTimers.
 
 void LeaseMachine::On(Acquired&& event, Effects* effects) {
+  last_reply_ = event.reply.status();
   const bool is_current = event.request == current_;
   const Reply reply{event.request, is_current, CompleteRequest(event.request),
                     GrantOf(event.reply), event.reply.status()};
@@ -171,6 +180,7 @@ void LeaseMachine::On(Acquired&& event, Effects* effects) {
 }
 
 void LeaseMachine::On(Renewed&& event, Effects* effects) {
+  last_reply_ = event.reply.status();
   const bool is_current = event.request == current_;
   const Reply reply{event.request, is_current, CompleteRequest(event.request),
                     GrantOf(event.reply), event.reply.status()};

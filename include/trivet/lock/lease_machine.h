@@ -174,6 +174,7 @@ class TRIVET_EXPORT LeaseMachine {
   MonotonicTime valid_until_ = MonotonicTime::InfinitePast();
   absl::Duration renew_every_;
   absl::Status last_error_;  // Reported if the wait or the lease ends now.
+  absl::Status last_reply_;  // To an Acquire or a Renew, even a late one.
 
   MonotonicTime now_ = MonotonicTime::InfinitePast();
   MonotonicTime act_at_ = MonotonicTime::InfiniteFuture();    // Send, time out.
