@@ -175,9 +175,11 @@ endif()
 
 # Every planted bug is found; which there are, bugs.cc says.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS bugs.cc)
-file(STRINGS bugs.cc bugs REGEX "^ *{\"[a-z_]+\", ")
+file(STRINGS bugs.cc bugs REGEX "^ *{\"")
 foreach(bug IN LISTS bugs)
-  string(REGEX MATCH "{\"([a-z_]+)\", \"(long_)?([a-z]+)(_on_files)?\"" bug "${bug}")
+  if(NOT bug MATCHES "{\"([a-z_0-9]+)\", \"([a-z]+_)?(txn|lock|ring)[a-z_]*\"")
+    message(FATAL_ERROR "bugs.cc: no bug and module in this line:${bug}")
+  endif()
   if(NOT CMAKE_MATCH_3 IN_LIST modules)
     continue()
   endif()
