@@ -155,8 +155,12 @@ double Median(std::vector<double> values) {
 }
 
 void Hold(const Contest& contest) {
-  const int ours = Enough(contest.ours, contest.in_flight);
-  const int theirs = Enough(contest.theirs, contest.in_flight);
+  const auto times = [&](const Contest::Side& side) {
+    const int enough = Enough(side, contest.in_flight);  // Also warms up.
+    return contest.times > 0 ? contest.times : enough;
+  };
+  const int ours = times(contest.ours);
+  const int theirs = times(contest.theirs);
   std::vector<double> our_times;
   std::vector<double> their_times;
   std::vector<double> ratios;

@@ -30,6 +30,7 @@ struct Contest {
   Side theirs;
   int in_flight = 1;
   double goal = 0;  // Of ours / theirs, at most; 0: none.
+  int times = 0;    // Per round and side; 0: as many as take 100 ms.
 };
 
 // The name of the i-th lock.

@@ -112,8 +112,10 @@ void Compare() {
     if (outcome.decision != Decision::kCommit)
       Fail(absl::AbortedError(outcome.reason));
   });
-  Hold({{"DatabaseTransaction", "bare libpq", ours, bare, 1, 1.4},
-        {"DatabaseTransaction", "bare libpq", ours, bare, 16, 1.2}});
+  // Rounds must be long enough for 16 clients to get out of step, and for the
+  // decision rows to be deleted within them.
+  Hold({{"DatabaseTransaction", "bare libpq", ours, bare, 1, 1.4, 200},
+        {"DatabaseTransaction", "bare libpq", ours, bare, 16, 1.2, 640}});
 }
 
 }  // namespace
