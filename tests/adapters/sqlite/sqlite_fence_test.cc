@@ -183,8 +183,13 @@ class KilledWriters {
     sqlite3_busy_timeout(db.get(), /*ms=*/60'000);
     db.Run("PRAGMA synchronous = OFF");  // The machine itself stays up.
     char said = 0;
+    uint64_t held_back = 0;
     do {
-      said = Write(&db, {0, ++*last_});
+      // Every second token is stale, however the processes are scheduled.
+      const bool is_late = held_back != 0;
+      const uint64_t token = is_late ? held_back : (*last_ += 2);
+      held_back = is_late ? 0 : token - 1;
+      said = Write(&db, {0, token});
     } while (write(said_[1], &said, 1) == 1 && said != kFailed);
     _exit(1);
   }
