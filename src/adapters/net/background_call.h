@@ -73,9 +73,11 @@ class BackgroundCall {
 
  private:
   struct State {
-    void Finish(Result value) {
+    // Takes a Result or an error. g++ 16 warns about a temporary Result.
+    template <typename Value>
+    void Finish(Value value) {
       const MutexLock lock(&mu);
-      result = std::move(value);
+      result.emplace(std::move(value));
       if (event >= 0) eventfd_write(event, 1);
     }
 
