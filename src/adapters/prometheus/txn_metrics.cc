@@ -2,21 +2,18 @@
 
 #include "trivet/adapters/prometheus/txn_metrics.h"
 
-#include <prometheus/client_metric.h>
 #include <prometheus/collectable.h>
 #include <prometheus/metric_family.h>
-#include <prometheus/metric_type.h>
 
 #include <algorithm>
-#include <map>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/strings/match.h"
 #include "absl/time/time.h"
+#include "src/adapters/prometheus/scrape.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
@@ -26,8 +23,10 @@ namespace trivet {
 inline namespace v0_1 {
 namespace {
 
-class TxnScrape {
+class TxnScrape : public internal::Scrape {
  public:
+  TxnScrape() : Scrape("trivet_txn_") {}
+
   void Add(const std::string& name, const Coordinator& coordinator) {
     Begin("coordinator", name, coordinator.Health());
     const TxnCounters counters = coordinator.Counters();
@@ -58,17 +57,10 @@ class TxnScrape {
            databases.Lost().size());
   }
 
-  std::vector<prometheus::MetricFamily> Families() const {
-    std::vector<prometheus::MetricFamily> all;
-    all.reserve(families_.size());
-    for (const auto& [name, family] : families_) all.push_back(family);
-    return all;
-  }
-
  private:
   void Begin(const char* role, const std::string& name,
              const absl::Status& health) {
-    labels_ = {{"name", name}, {"role", role}};
+    SetLabels({{"name", name}, {"role", role}});
     Sample("healthy", "1 if Health() is OK.", health.ok());
   }
 
@@ -95,22 +87,6 @@ class TxnScrape {
     Sample("malformed_total", "Undecodable envelopes.", c.malformed);
     Sample("bad_names_total", "Dropped for an invalid name.", c.bad_names);
   }
-
-  template <typename Number>
-  void Sample(const std::string& name, const char* help, Number value) {
-    prometheus::MetricFamily& family = families_[name];
-    family.name = "trivet_txn_" + name;
-    family.help = help;
-    family.type = absl::EndsWith(name, "_total")
-                      ? prometheus::MetricType::Counter
-                      : prometheus::MetricType::Gauge;
-    prometheus::ClientMetric& metric = family.metric.emplace_back();
-    metric.label = labels_;
-    metric.counter.value = metric.gauge.value = static_cast<double>(value);
-  }
-
-  std::vector<prometheus::ClientMetric::Label> labels_;
-  std::map<std::string, prometheus::MetricFamily> families_;
 };
 
 class TxnMetrics final : public prometheus::Collectable {
