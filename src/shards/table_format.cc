@@ -7,14 +7,15 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/bytes.h"
-#include "src/internal/crc32c.h"
 #include "src/internal/quoted.h"
+#include "src/shards/frame.h"
 #include "src/shards/shard_table.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/shards/shard_options.h"
@@ -25,13 +26,6 @@ namespace internal {
 namespace {
 
 constexpr std::string_view kTableMagic = "TVS1";
-
-template <typename Number>
-Number ReadBelow(uint64_t end, ByteReader* reader) {
-  const uint64_t value = reader->Varint();
-  if (value >= end) reader->Fail();
-  return static_cast<Number>(reader->ok() ? value : 0);
-}
 
 ShardRow ReadRow(const ShardTable& table, ByteReader* reader) {
   ShardRow row;
@@ -79,8 +73,7 @@ std::string EncodeShardTable(const ShardTable& table) {
     writer.Varint(row.to);
     writer.Varint(row.instead);
   }
-  writer.U32(Crc32c(bytes));
-  return bytes;
+  return WithChecksum(std::move(bytes));
 }
 
 absl::StatusOr<ShardTable> DecodeShardTable(const VersionedValue& stored) {
@@ -89,15 +82,9 @@ absl::StatusOr<ShardTable> DecodeShardTable(const VersionedValue& stored) {
         "it does not exist; check its name and the store, or set create_table "
         "for the first start");
   }
-  ByteReader whole(stored.value);
-  const std::string_view body =
-      whole.Raw(stored.value.size() - sizeof(uint32_t));
-  ByteReader reader(body);
-  if (whole.U32() != Crc32c(body)) reader.Fail();
-  if (reader.Raw(kTableMagic.size()) != kTableMagic && reader.ok()) {
-    return absl::UnimplementedError(
-        "a newer version of trivet wrote it; upgrade this one");
-  }
+  absl::StatusOr<ByteReader> body = ReadFrame(kTableMagic, stored.value);
+  if (!body.ok()) return body.status();
+  ByteReader& reader = *body;
   ShardTable table;
   table.version = stored.version;
   table.replicas = ReadBelow<uint32_t>(kReplicasMax + 1, &reader);

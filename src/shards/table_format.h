@@ -6,8 +6,8 @@
 //   member  size, id | weight | u64 session
 //   row     epoch | 2 * copies + is_moving | copies | if moving: to, instead
 //
-// Numbers are varints unless marked. `instead` is 65535 for none. `crc` is the
-// little-endian CRC-32C of all bytes before it.
+// Numbers are varints unless marked. `instead` is 65535 for none. See frame.h
+// for `crc`.
 
 #ifndef TRIVET_SRC_SHARDS_TABLE_FORMAT_H_
 #define TRIVET_SRC_SHARDS_TABLE_FORMAT_H_

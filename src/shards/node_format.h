@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The two registers of each node, version 1 (tests/golden/shard_node_v1.txt).
+//
+//   mark    "TVM1" | table | id | u64 series | count | table_version
+//                  | is_accepted | must_yield | crc
+//   status  "TVN1" | drain | twin_beats | u64 process | short_runs
+//                  | count, notes | crc
+//   note    kind | shard + 1, or 0 | text
+//
+// Numbers are varints unless marked, and a string follows its size. See frame.h
+// for `crc`.
+
+#ifndef TRIVET_SRC_SHARDS_NODE_FORMAT_H_
+#define TRIVET_SRC_SHARDS_NODE_FORMAT_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_host.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+// Stored in TABLE/disk/ID, and on the node's disk. See mark_machine.h.
+struct DiskMark {
+  std::string table;
+  std::string id;
+  uint64_t series = 0;  // Random, so it differs between clusters.
+  uint64_t count = 0;
+  uint64_t table_version = 0;  // The latest that the node had seen.
+  bool is_accepted = false;    // An operator admits the next disk.
+  bool must_yield = false;     // This disk was admitted, and has not entered.
+};
+
+// Stored in TABLE/status/ID. See status_machine.h.
+struct NodeStatus {
+  enum class Drain { kNone, kUntilRestart, kLasting };
+  struct Note {
+    std::string kind;  // As in ShardReport::Note.
+    std::string text;
+    std::optional<ShardId> shard = std::nullopt;
+  };
+
+  // Whether the process that has this session wrote the status.
+  bool IsOf(uint64_t session) const {
+    return process != 0 && session - process <= UINT32_MAX;
+  }
+
+  Drain drain = Drain::kNone;
+  uint64_t twin_beats = 0;  // A second process with the node's id raises it.
+  uint64_t process = 0;     // The first session of the writer.
+  uint64_t short_runs = 0;  // Of the latest processes, in a row.
+  std::vector<Note> notes = {};
+};
+
+inline constexpr char kLocalMarkKey[] = "shard-mark";
+TRIVET_EXPORT std::string MarkKey(const std::string& table,
+                                  const std::string& id);
+TRIVET_EXPORT std::string StatusKey(const std::string& table,
+                                    const std::string& id);
+
+TRIVET_EXPORT std::string EncodeMark(const DiskMark& mark);
+TRIVET_EXPORT std::string EncodeStatus(const NodeStatus& status);
+
+// A register that was never written gives the default value.
+// kDataLoss: damaged. kUnimplemented: a later version.
+TRIVET_EXPORT absl::StatusOr<DiskMark> DecodeMark(const VersionedValue& stored);
+TRIVET_EXPORT absl::StatusOr<NodeStatus> DecodeStatus(
+    const VersionedValue& stored);
+
+// Adds the register's key to an error.
+absl::Status OfRegister(const std::string& key, const absl::Status& status);
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_NODE_FORMAT_H_

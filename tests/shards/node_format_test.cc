@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The stored forms of a node's mark and status.
+
+#include "src/shards/node_format.h"
+
+#include <cstddef>
+#include <fstream>
+#include <string>
+
+#include "absl/status/status.h"
+#include "gtest/gtest.h"
+#include "src/shards/frame.h"
+#include "tests/support/hex.h"
+
+namespace trivet {
+namespace node_format_test {
+namespace {
+
+using internal::NodeStatus;
+
+struct ShardNodeFormatTest : ::testing::Test {
+  ShardNodeFormatTest() {
+    std::ifstream("tests/golden/shard_node_v1.txt") >> mark >> status;
+    mark = BytesFromHex(mark);
+    status = BytesFromHex(status);
+  }
+
+  template <typename Decode, typename Encode>
+  static void Damage(const std::string& golden, Decode decode, Encode encode) {
+    EXPECT_EQ(encode(decode({golden, 1}).value()), golden);
+    for (size_t bit = 0; bit < 8 * golden.size(); ++bit) {
+      std::string bytes = golden;
+      bytes[bit / 8] = static_cast<char>(bytes[bit / 8] ^ (1 << bit % 8));
+      EXPECT_TRUE(absl::IsDataLoss(decode({bytes, 1}).status()));
+      EXPECT_TRUE(
+          absl::IsDataLoss(decode({golden.substr(0, bit / 8), 1}).status()));
+      // With a matching checksum, it is either refused or read exactly.
+      bytes = internal::WithChecksum(bytes.substr(0, bytes.size() - 4));
+      const auto value = decode({bytes, 1});
+      EXPECT_TRUE(!value.ok() || encode(*value) == bytes);
+      EXPECT_EQ(absl::IsUnimplemented(value.status()), bit < 32);
+    }
+  }
+
+  std::string mark;
+  std::string status;
+};
+
+TEST_F(ShardNodeFormatTest, HasTheGoldenKeysAndBytes) {
+  EXPECT_EQ(internal::MarkKey("t", "a"), "t/disk/a");
+  EXPECT_EQ(internal::StatusKey("t", "a"), "t/status/a");
+  EXPECT_STREQ(internal::kLocalMarkKey, "shard-mark");
+  EXPECT_EQ(internal::EncodeMark({"t", "a", 7, 300, 9, true, false}), mark);
+  NodeStatus value = {NodeStatus::Drain::kLasting, 5, 7, 3};
+  value.notes = {{"no_local", "x"}, {"host_error", "y", 0}};
+  EXPECT_EQ(internal::EncodeStatus(value), status);
+}
+
+TEST_F(ShardNodeFormatTest, RefusesEveryTruncationAndFlippedBit) {
+  Damage(mark, internal::DecodeMark, internal::EncodeMark);
+  Damage(status, internal::DecodeStatus, internal::EncodeStatus);
+}
+
+}  // namespace
+}  // namespace node_format_test
+}  // namespace trivet
