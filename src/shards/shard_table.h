@@ -2,7 +2,7 @@
 //
 // ShardTable: which nodes hold each shard, and the changes that nodes may make.
 // Each change rests only on the table and on facts that stay true, so its
-// compare-and-set may arrive late. S1 to S14 are the rules in DESIGN.md.
+// compare-and-set may arrive late. S1, S2 and so on are in DESIGN.md.
 
 #ifndef TRIVET_SRC_SHARDS_SHARD_TABLE_H_
 #define TRIVET_SRC_SHARDS_SHARD_TABLE_H_
@@ -67,7 +67,8 @@ struct TRIVET_EXPORT ShardTable {
 
   // By NextLeader: removes the dead copies.
   void Strike(ShardRow* row) const;
-  // By the leader, once `to` has all data and writes have stopped.
+  // By the leader, once `to` has all data and writes have stopped. A leader
+  // above its share becomes the follower of `to`.
   void Offer(ShardRow* row) const;
   // By `to`, for an offered shard.
   void Take(ShardRow* row) const;

@@ -4,6 +4,7 @@
 
 #include "src/shards/planner.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -55,12 +56,23 @@ std::vector<int> Loads(const ShardTable& table) {
   return loads;
 }
 
+std::vector<int> Leads(const ShardTable& table) {
+  std::vector<int> leads(table.members.size());
+  for (const ShardRow& row : table.rows) ++leads[row.leader()];
+  return leads;
+}
+
+ShardTable Cluster(uint64_t nodes, size_t shards, uint32_t replicas) {
+  ShardTable table = {0, replicas, false, {}, std::vector<ShardRow>(shards)};
+  for (uint64_t i = 1; i <= nodes; ++i)
+    table.Enter({absl::StrCat(i), 1, i}, true);
+  Settle(&table);
+  return table;
+}
+
 TEST(ShardPlannerTest, IsEvenAndMovesOnlyWhatItMust) {
   for (const uint32_t replicas : {1U, 2U, 3U}) {
-    ShardTable table = {0, replicas, false, {}, std::vector<ShardRow>(4096)};
-    for (uint64_t i = 1; i < 100; ++i)
-      table.Enter({absl::StrCat(i), 1, i}, true);
-    Settle(&table);
+    ShardTable table = Cluster(99, 4096, replicas);
     table.Enter({"new", 1, 100}, true);
     const int moves = Settle(&table);
     const std::vector<int> loads = Loads(table);
@@ -99,6 +111,34 @@ TEST(ShardPlannerTest, ReachesEveryShareAfterAnyChangeOfWeights) {
   }
 }
 
+TEST(ShardPlannerTest, LeadersReturnToTheirShareAfterEachRestart) {
+  for (const uint32_t replicas : {2U, 3U}) {
+    for (uint64_t nodes = replicas; nodes <= 7; ++nodes) {
+      ShardTable table = Cluster(nodes, 120, replicas);
+      const double share = 120.0 / static_cast<double>(nodes);
+      for (internal::MemberIndex node = 0; node < nodes; ++node) {
+        const internal::ShardMember member = table.members[node];
+        table.End(node);
+        for (ShardRow& row : table.rows) table.Strike(&row);
+        if (node % 2 == 0) Settle(&table);
+        table.Enter(member, true);
+        Settle(&table);
+        for (const int leads : Leads(table))
+          ASSERT_NEAR(leads, share, 1 + share / 10) << replicas << nodes;
+      }
+    }
+  }
+}
+
+TEST(ShardPlannerTest, ExchangesCopiesToEvenOutTheLeaders) {
+  std::vector<std::string> rows;
+  for (int i = 0; i < 8; ++i) rows.insert(rows.end(), {"ab", "ac", "bc"});
+  ShardTable table = TableOf(rows);
+  EXPECT_LE(Settle(&table), 16);
+  EXPECT_EQ(Loads(table), (std::vector{16, 16, 16}));
+  for (const int leads : Leads(table)) EXPECT_NEAR(leads, 8, 1);
+}
+
 struct ShardKeeperTest : ::testing::Test {
   // Returns the seconds until the keeper changes the table.
   int Wait(ShardTable table) {
@@ -124,6 +164,19 @@ TEST_F(ShardKeeperTest, WaitsLongerAfterEachRestartAndAfterAFailedMove) {
   moving.rows[0].to = 1;
   keeper.Observe(options, now, moving);
   EXPECT_EQ(Wait(table), 60);
+}
+
+TEST_F(ShardKeeperTest, AFailedMoveBlocksItsShardAndASecondTheLink) {
+  ShardTable table = TableOf({"a", "a", "a"});
+  table.members.pop_back();
+  keeper.Observe(options, now, table);
+  for (const size_t shard : {0U, 1U, 2U, 0U}) {
+    EXPECT_EQ(Wait(table), shard == 2 ? 60 : 0);
+    ASSERT_TRUE(keeper.Act(options, now, &table));
+    ASSERT_TRUE(table.rows[shard].is_moving());
+    keeper.Observe(options, now, table);
+    table.Cancel(&table.rows[shard]);
+  }
 }
 
 TEST_F(ShardKeeperTest, EndsOnlyTheSessionWhoseLeaseEnded) {
