@@ -232,6 +232,13 @@ absl::StatusOr<std::unique_ptr<FileVersionedStore>> FileVersionedStore::Open(
                                               std::move(directory));
 }
 
+absl::StatusOr<std::unique_ptr<FileVersionedStore>>
+FileVersionedStore::OpenOrCreate(std::string directory) {
+  auto store = Open(directory);
+  if (!absl::IsNotFound(store.status())) return store;
+  return Create(std::move(directory));
+}
+
 FileVersionedStore::FileVersionedStore(std::unique_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 

@@ -59,6 +59,11 @@ class TRIVET_EXPORT FileVersionedStore : public VersionedStore {
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> Open(
       std::string directory);
 
+  // Open, or Create if there is no store. Use it for ShardOptions::local, where
+  // the node notices a store that was lost. Never use it for leases.
+  static absl::StatusOr<std::unique_ptr<FileVersionedStore>> OpenOrCreate(
+      std::string directory);
+
   // Completes the pending operations.
   // REQUIRES: not called by one of its own callbacks.
   ~FileVersionedStore() override;
