@@ -12,55 +12,37 @@
 #ifndef TRIVET_SRC_SHARDS_COPY_MACHINE_H_
 #define TRIVET_SRC_SHARDS_COPY_MACHINE_H_
 
-#include <algorithm>
 #include <cstdint>
 
 #include "absl/time/time.h"
 #include "src/shards/shard_effects.h"
 #include "src/shards/shard_table.h"
+#include "src/shards/step_context.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_options.h"
 
 namespace trivet {
 inline namespace v0_1 {
 namespace internal {
-
-// The inputs and outputs of one step, shared by all shards.
-struct CopyContext {
-  // Also asks to be woken at `when`.
-  bool IsDue(MonotonicTime when) const {
-    if (now < when) *wakeup = std::min(*wakeup, when);
-    return now >= when;
-  }
-
-  const ShardOptions& options;
-  const ShardTable& table;
-  MemberIndex me;   // kNoMember unless this process has its lease and session.
-  bool is_writing;  // A write of the table may still take effect.
-  MonotonicTime now;
-  MonotonicTime* wakeup;
-  ShardEffects* effects;
-};
 
 class TRIVET_EXPORT CopyMachine {
  public:
   explicit CopyMachine(ShardId shard) : shard_(shard) {}
 
   // Takes all possible steps towards the table's row.
-  void Advance(const CopyContext& context);
+  void Advance(const StepContext& context);
 
   void OnCallDone(MonotonicTime now, bool ok);
   void OnDrained(uint64_t drain) {
     drained_ = drained_ || (drain == drain_ && !GivesPasses(access_));
   }
 
-  bool WantsChange(const CopyContext& context) const {
+  bool WantsChange(const StepContext& context) const {
     return NextChange(context) != nullptr;
   }
   // Applies the wanted change, if any, to the table that is written next.
-  void Change(const CopyContext& context, ShardTable* next);
+  void Change(const StepContext& context, ShardTable* next);
 
  private:
   enum class Phase {
@@ -82,19 +64,20 @@ class TRIVET_EXPORT CopyMachine {
     return access >= ShardAccess::kWrite;
   }
 
-  Phase Next(const CopyContext& context, const ShardRow& row);
-  Phase NextWhileOpen(const CopyContext& context, const ShardRow& row);
-  Phase Open(const CopyContext& context, const ShardRow& row);
-  Phase Close(const CopyContext& context);
+  Phase Next(const StepContext& context, const ShardRow& row);
+  Phase NextWhileOpen(const StepContext& context, const ShardRow& row);
+  Phase Open(const StepContext& context, const ShardRow& row);
+  Phase Close(const StepContext& context);
   Phase Retry(MonotonicTime now, absl::Duration first_delay, Phase phase);
-  ShardAccess Access(const CopyContext& context, const ShardRow& row) const;
-  void UpdateGate(const CopyContext& context);
-  RowChange NextChange(const CopyContext& context) const;
+  ShardAccess Access(const StepContext& context, const ShardRow& row) const;
+  void UpdateGate(const StepContext& context);
+  RowChange NextChange(const StepContext& context) const;
 
   ShardId shard_;
   Phase phase_ = Phase::kClosed;  // An earlier process may have left data.
   uint64_t epoch_ = 0;
   ShardAccess access_ = ShardAccess::kElsewhere;
+  uint64_t gate_epoch_ = 0;  // Of the row that the gate last followed.
   uint64_t drain_ = 0;
   bool drained_ = true;  // No pass exists, and the gate gives none.
   bool move_seen_ = false;

@@ -55,12 +55,22 @@ struct TRIVET_EXPORT ShardTable {
     return member != kNoMember && members[member].session != 0;
   }
   size_t LiveCopies(const ShardRow& row) const;
+  // The shard has copies, but all on dead nodes.
+  bool IsLost(const ShardRow& row) const {
+    return !row.copies.empty() && LiveCopies(row) == 0;
+  }
+  std::vector<std::string> IdsOf(const ShardRow& row) const;
+  // The number of shards that a node has or is about to get.
+  size_t Listings(std::string_view id) const;
   // The live node that leads the shard or is about to.
   MemberIndex NextLeader(const ShardRow& row) const;
 
   // By a process that holds its node's lease.
   void Enter(const ShardMember& self, bool kept_data);
-  // By the keeper, after the member's lease has ended.
+  // With Enter, by a node that no live node shares a shard with. Removes the
+  // dead copies at once, so that none returns beside an accepted disk.
+  void TakeOver(MemberIndex member);
+  // By the keeper or a successor, after the member's lease has ended.
   void End(MemberIndex member);
   // By the keeper. Removes dead members without copies; returns whether any.
   bool RemoveUnused();

@@ -118,6 +118,12 @@ size_t ShardTableSizeMax(const ShardOptions& options,
   return size;
 }
 
+absl::Status TableWentBackError(uint64_t from, uint64_t to) {
+  return absl::DataLossError(
+      absl::StrCat("it went back from version ", from, " to ", to,
+                   "; restore its latest value before you restart a node"));
+}
+
 absl::Status OfTable(const std::string& name, const absl::Status& status) {
   return {status.code(),
           absl::StrCat("shard table ", Quoted(name), ": ", status.message())};

@@ -13,6 +13,7 @@
 #define TRIVET_SRC_SHARDS_TABLE_FORMAT_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,8 @@ TRIVET_EXPORT absl::StatusOr<ShardTable> DecodeShardTable(
 // Bounds the size of a table with these members, while epochs are below 2^35.
 size_t ShardTableSizeMax(const ShardOptions& options,
                          const std::vector<ShardMember>& members);
+
+absl::Status TableWentBackError(uint64_t from, uint64_t to);
 
 // Adds the table's name to an error.
 absl::Status OfTable(const std::string& name, const absl::Status& status);

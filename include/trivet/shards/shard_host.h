@@ -31,7 +31,7 @@ struct ShardStamp {
 // The methods run on the executor and must not block. Calls for one shard never
 // overlap each other or a Pass. Call `done` exactly once, on any thread, and
 // with OK only when the result is durable. It never re-enters the host, and may
-// outlive the node. Errors are retried.
+// outlive the node. Errors are retried, and ShardNode::HostErrors shows them.
 class TRIVET_EXPORT ShardHost {
  public:
   using Done = absl::AnyInvocable<void(absl::Status) &&>;

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The state of a sharded service, for operators and monitoring.
+
+#ifndef TRIVET_SHARDS_SHARD_REPORT_H_
+#define TRIVET_SHARDS_SHARD_REPORT_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/shards/shard_host.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+// A summary of the table.
+struct ShardReport {
+  struct Member {
+    std::string id;
+    uint32_t weight = 0;
+    bool is_live = false;
+    size_t copies = 0;
+    size_t leads = 0;
+  };
+  struct Move {
+    ShardId shard = 0;
+    std::string from;
+    std::string to;
+  };
+  // A fact about a node that an operator should know. `kind` is one of these,
+  // and later releases may add more:
+  //   no_local      It keeps data without ShardOptions::local.
+  //   no_status     Its status is missing or unreadable.
+  //   not_joined    It waits or has stopped. The process may be gone by now.
+  //   duplicate_id  A second process has its id.
+  //   host_error    A call of its host fails or hangs.
+  //   drain         Its weight is 0. Says what the remaining copies wait for.
+  struct Note {
+    std::string node;
+    std::string kind;
+    std::string text;
+  };
+
+  uint64_t version = 0;  // 0: no table has been read.
+  size_t shards = 0;
+  size_t replicas = 0;
+  std::vector<Member> nodes;
+  std::vector<Move> moves;
+  std::map<ShardId, size_t> short_of_copies;  // With their live copies.
+  // For each set of dead nodes, the number of shards that have no other copy.
+  std::map<std::vector<std::string>, size_t> waiting_for = {};
+  std::vector<Note> notes = {};  // Only from ShardRouter::Diagnose.
+};
+
+// A call of the host that failed, or has taken longer than ShardOptions::ttl.
+struct ShardHostError {
+  ShardId shard = 0;
+  // "Open", "Send" or "Drop". "Pass" if a ShardNode::Pass is held for so long
+  // that it blocks those calls.
+  std::string call;
+  std::vector<std::string> peers;  // The receiver, or the other copies.
+  absl::Duration age;              // Since the first failure in a row.
+  // The host's error. Its message also gives the fields above.
+  absl::Status status;
+};
+
+struct ShardCounters {
+  // The node's copies in the table, and those of them that it leads.
+  size_t copies = 0;
+  size_t leads = 0;
+  // Finished calls of the host since Join, and the failures among them.
+  uint64_t opens = 0;
+  uint64_t sends = 0;
+  uint64_t drops = 0;
+  uint64_t failed_opens = 0;
+  uint64_t failed_sends = 0;
+  uint64_t failed_drops = 0;
+};
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SHARDS_SHARD_REPORT_H_

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/host_calls.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "src/shards/message_text.h"
+#include "src/shards/shard_effects.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
+#include "trivet/shards/shard_report.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+HostCalls::HostCalls(const ShardOptions& options, std::string self)
+    : self_(std::move(self)),
+      slow_after_(options.ttl),
+      forget_after_(2 * options.avoid_for + options.poll + options.ttl) {}
+
+void HostCalls::OnCall(MonotonicTime now, const ShardEffects::Call& call) {
+  Attempt attempt = {call.kind == ShardEffects::Call::kSend   ? Kind::kSend
+                     : call.kind == ShardEffects::Call::kDrop ? Kind::kDrop
+                                                              : Kind::kOpen,
+                     now};
+  for (const std::string& node : call.nodes) {
+    if (node != self_) attempt.peers.push_back(node);
+  }
+  running_.insert_or_assign(call.shard, std::move(attempt));
+}
+
+void HostCalls::OnCallDone(MonotonicTime now, ShardId shard,
+                           const absl::Status& status) {
+  std::optional<Attempt> attempt = Take(shard);
+  if (!attempt.has_value()) return;
+  const auto kind = static_cast<size_t>(attempt->kind);
+  ++*std::array{&counters_.opens, &counters_.sends, &counters_.drops}[kind];
+  if (!status.ok()) {
+    ++*std::array{&counters_.failed_opens, &counters_.failed_sends,
+                  &counters_.failed_drops}[kind];
+    return Fail(now, shard, *std::move(attempt), status);
+  }
+  // A failed move is cancelled, and the Open that follows does not mend it.
+  const auto failure = failed_.find(shard);
+  if (failure != failed_.end() &&
+      (attempt->kind != Kind::kOpen || failure->second.kind == Kind::kOpen ||
+       failure->second.kind == Kind::kDrop))
+    failed_.erase(failure);
+}
+
+void HostCalls::OnGate(MonotonicTime now, const ShardEffects::Gate& gate) {
+  if (gate.drain != 0) {
+    running_.try_emplace(gate.shard, Attempt{Kind::kPass, now})
+        .first->second.drain = gate.drain;
+  } else if (gate.access == ShardAccess::kWrite) {
+    if (std::optional<Attempt> wait = Take(gate.shard)) {
+      Fail(now, gate.shard, *std::move(wait),
+           absl::DeadlineExceededError(
+               "it outlasts ShardOptions::patience, so the shard cannot move"));
+    }
+  }
+}
+
+void HostCalls::OnDrained(ShardId shard, uint64_t drain) {
+  const auto wait = running_.find(shard);
+  if (wait != running_.end() && wait->second.drain == drain)
+    running_.erase(wait);
+}
+
+std::optional<HostCalls::Attempt> HostCalls::Take(ShardId shard) {
+  auto entry = running_.extract(shard);
+  if (entry.empty()) return std::nullopt;
+  return std::move(entry.mapped());
+}
+
+void HostCalls::Fail(MonotonicTime now, ShardId shard, Attempt attempt,
+                     absl::Status status) {
+  const auto earlier = failed_.find(shard);
+  if (earlier != failed_.end() &&
+      attempt.began < earlier->second.ended + forget_after_)
+    attempt.began = earlier->second.began;
+  attempt.ended = now;
+  attempt.status = std::move(status);
+  failed_.insert_or_assign(shard, std::move(attempt));
+}
+
+std::vector<ShardHostError> HostCalls::Errors(MonotonicTime now) const {
+  std::vector<std::pair<ShardId, const Attempt*>> found;
+  const auto is_slow = [&](ShardId shard) {
+    const auto at = running_.find(shard);
+    return at != running_.end() && now >= at->second.began + slow_after_;
+  };
+  for (const auto& [shard, attempt] : running_) {
+    if (is_slow(shard)) found.emplace_back(shard, &attempt);
+  }
+  for (const auto& [shard, attempt] : failed_) {
+    if (!is_slow(shard) && now < attempt.ended + forget_after_)
+      found.emplace_back(shard, &attempt);
+  }
+  std::stable_sort(found.begin(), found.end(), [](auto a, auto b) {
+    return a.second->ended > b.second->ended;
+  });
+
+  std::vector<ShardHostError> errors;
+  for (const auto& [shard, attempt] : found) {
+    const char* const call = std::array{
+        "Open", "Send", "Drop", "Pass"}[static_cast<size_t>(attempt->kind)];
+    std::string text = absl::StrCat(call, " of shard ", shard);
+    if (!attempt->peers.empty()) {
+      absl::StrAppend(&text, attempt->kind == Kind::kSend ? " to " : " with ",
+                      NodesText(attempt->peers));
+    }
+    const std::string age = AgeText(now - attempt->began);
+    const absl::Status& cause = attempt->status;
+    errors.push_back(
+        {shard, call, attempt->peers, now - attempt->began,
+         cause.ok() ? absl::DeadlineExceededError(
+                          absl::StrCat(text, " has not ended after ", age))
+                    : absl::Status(cause.code(),
+                                   absl::StrCat(text, " has failed for ", age,
+                                                ": ", cause.message()))});
+  }
+  return errors;
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

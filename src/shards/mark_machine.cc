@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/mark_machine.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/internal/quoted.h"
+#include "src/shards/message_text.h"
+#include "src/shards/node_format.h"
+#include "src/shards/shard_effects.h"
+#include "src/shards/shard_table.h"
+#include "src/shards/step_context.h"
+#include "src/shards/table_format.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+MarkMachine::MarkMachine(const ShardOptions& options, const std::string& id,
+                         uint64_t random)
+    : next_{options.table, id},
+      new_series_(random | 1U),
+      kept_data_(options.kept_data) {}
+
+void MarkMachine::OnNewLease() {
+  rounds_ = 0;
+  has_entered_ = false;
+  is_outdated_ = calling_since_.has_value();
+  step_ = Step::kReadLocal;
+  next_round_ = MonotonicTime::InfinitePast();
+}
+
+void MarkMachine::OnEntered() {
+  if (std::exchange(has_entered_, true)) return;
+  must_yield_ = false;
+  // Records that, and the version of a table that the node has just created.
+  next_round_ = MonotonicTime::InfinitePast();
+}
+
+absl::Status MarkMachine::Advance(const StepContext& context,
+                                  bool knows_table) {
+  if (calling_since_.has_value()) return absl::OkStatus();
+  if (step_ == Step::kJudged) {
+    absl::Status status = Conclude(context, knows_table);
+    if (!status.ok() || step_ == Step::kJudged) return status;
+  }
+  if (step_ == Step::kReadLocal) {
+    if (!context.IsDue(next_round_)) return absl::OkStatus();
+    next_round_ = context.now + context.options.poll;
+  }
+  calling_since_ = context.now;
+  ShardEffects::RegisterCall& call = context.effects->registers.emplace_back();
+  call.which = IsLocalStep() ? Register::kLocalMark : Register::kSharedMark;
+  if (step_ >= Step::kWriteLocal) {
+    call.write = {IsLocalStep() ? local_version_ : shared_version_,
+                  EncodeMark(next_)};
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MarkMachine::OnDone(const StepContext& context,
+                                 const absl::StatusOr<VersionedValue>& result) {
+  calling_since_.reset();
+  if (std::exchange(is_outdated_, false)) return absl::OkStatus();
+  const bool is_local = IsLocalStep();
+  if (!result.ok() && is_local) {
+    return absl::DataLossError(
+        absl::StrCat("the local store failed: ", result.status().ToString(),
+                     "; repair or replace the disk, and start the node again"));
+  }
+  if (!result.ok()) {
+    if (!absl::IsAborted(result.status())) shared_error_ = result.status();
+    step_ = Step::kReadLocal;
+    next_round_ = context.now + kStoreRetry;
+  } else if (step_ == Step::kWriteLocal) {
+    kept_data_ = true;
+    step_ = Step::kWriteShared;
+  } else if (step_ == Step::kWriteShared) {
+    shared_error_ = absl::OkStatus();
+    is_behind_ = false;
+    ++rounds_;
+    step_ = Step::kReadLocal;
+    if (!is_proven()) next_round_ = context.now;
+  } else {
+    absl::StatusOr<DiskMark> mark = DecodeMark(*result);
+    if (!mark.ok()) {
+      return OfRegister(
+          is_local ? kLocalMarkKey : MarkKey(next_.table, next_.id),
+          mark.status());
+    }
+    (is_local ? local_ : shared_) = *std::move(mark);
+    (is_local ? local_version_ : shared_version_) = result->version;
+    step_ = is_local ? Step::kReadShared : Step::kJudged;
+    if (!is_local) return Judge(context);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MarkMachine::Judge(const StepContext& context) {
+  // A disk with the count 1 has never served, so it counts as empty.
+  if (local_.series != shared_.series && local_.count <= 1)
+    local_ = {next_.table, next_.id, shared_.series};
+  // After a crash between the two writes, the disk is ahead by one.
+  if (local_.series != shared_.series || local_.count > shared_.count + 1)
+    return ForeignDiskError();  // S17
+  is_behind_ = !kept_data_ || local_.count < shared_.count;
+  if (is_behind_ && is_proven()) {
+    return absl::DataLossError(
+        "the disk was replaced while the node ran, or another process has its "
+        "id; start the node again");
+  }
+  if (is_behind_) shared_error_ = absl::OkStatus();  // It writes nothing.
+  must_yield_ = local_.must_yield && !is_behind_ && !has_entered_;
+  if (is_behind_ && (shared_.is_accepted || context.options.begin_anew)) {
+    is_behind_ = false;
+    must_yield_ = true;
+  }
+  return absl::OkStatus();
+}
+
+// Raises the mark, waits, or starts over to see whether the disk was accepted.
+absl::Status MarkMachine::Conclude(const StepContext& context,
+                                   bool knows_table) {
+  const ShardTable& table = context.table;
+  const uint64_t seen = std::max(local_.table_version, shared_.table_version);
+  if (knows_table && table.version < seen)
+    return TableWentBackError(seen, table.version);                    // S17
+  if (!knows_table || (is_behind_ && table.Listings(next_.id) > 0)) {  // S15
+    if (context.IsDue(next_round_)) step_ = Step::kReadLocal;
+    return absl::OkStatus();
+  }
+  next_.series = shared_.series != 0 ? shared_.series : new_series_;
+  next_.count = shared_.count + 1;
+  next_.table_version = table.version;
+  next_.must_yield = must_yield_;
+  step_ = Step::kWriteLocal;  // S16
+  return absl::OkStatus();
+}
+
+absl::Status MarkMachine::ForeignDiskError() const {
+  if (local_.count > 0 &&
+      (local_.table != next_.table || local_.id != next_.id)) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the disk belongs to node ", Quoted(local_.id), " of table ",
+        Quoted(local_.table), ", not to ", Quoted(next_.id),
+        "; check the id, the table and the volume"));
+  }
+  if (local_.series != shared_.series) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the disk of ", Quoted(next_.id),
+        " belongs to a cluster in another store; check the store's URL"));
+  }
+  return absl::DataLossError(
+      absl::StrCat("the store went back: the mark of ", Quoted(next_.id),
+                   " is ", local_.count, " on its disk, but ", shared_.count,
+                   " in the store; restore the store's latest state"));
+}
+
+absl::Status MarkMachine::Health(const ShardOptions& options,
+                                 MonotonicTime now) const {
+  if (IsLocalStep() && now > calling_since_.value_or(now) + options.ttl) {
+    return absl::UnavailableError(absl::StrCat(
+        "the local store has not answered for ",
+        AgeText(now - calling_since_.value_or(now)), "; check the disk"));
+  }
+  return shared_error_;
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// MarkMachine: proves that a node's disk is the one that it used last. The node
+// keeps a counter, its mark, on that disk and in the register TABLE/disk/ID. It
+// raises both in rounds, while it holds its lease:
+//
+//   kReadLocal -> kReadShared -> kJudged -> kWriteLocal -> kWriteShared
+//
+// An empty disk, a backup and a clone all fall behind the register.
+
+#ifndef TRIVET_SRC_SHARDS_MARK_MACHINE_H_
+#define TRIVET_SRC_SHARDS_MARK_MACHINE_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/shards/node_format.h"
+#include "src/shards/step_context.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+class TRIVET_EXPORT MarkMachine {
+ public:
+  MarkMachine(const ShardOptions& options, const std::string& id,
+              uint64_t random);
+
+  // Another process may have used this id since the previous lease.
+  void OnNewLease();
+  void OnEntered();
+
+  // An error from one of these two stops the node.
+  absl::Status OnDone(const StepContext& context,
+                      const absl::StatusOr<VersionedValue>& result);
+  // `knows_table`: the table was read under the present lease.
+  // REQUIRES: the node has its lease.
+  absl::Status Advance(const StepContext& context, bool knows_table);
+
+  // After two rounds, no other disk can match the register.
+  bool is_proven() const { return rounds_ >= 2; }  // S16
+  bool is_behind() const { return is_behind_; }
+  // The disk was accepted, so any other live copy is better than its own.
+  bool must_yield() const { return must_yield_; }
+
+  // Why the mark does not rise.
+  absl::Status Health(const ShardOptions& options, MonotonicTime now) const;
+
+ private:
+  enum class Step {
+    kReadLocal,
+    kReadShared,
+    kJudged,
+    kWriteLocal,
+    kWriteShared
+  };
+
+  bool IsLocalStep() const {
+    return step_ == Step::kReadLocal || step_ == Step::kWriteLocal;
+  }
+  absl::Status Judge(const StepContext& context);
+  absl::Status Conclude(const StepContext& context, bool knows_table);
+  absl::Status ForeignDiskError() const;
+
+  DiskMark next_;  // The mark that this round writes.
+  DiskMark local_;
+  DiskMark shared_;
+  uint64_t local_version_ = 0;
+  uint64_t shared_version_ = 0;
+  const uint64_t new_series_;
+  bool kept_data_;
+
+  Step step_ = Step::kReadLocal;
+  std::optional<MonotonicTime> calling_since_;
+  bool is_outdated_ = false;  // The call began under an earlier lease.
+  MonotonicTime next_round_ = MonotonicTime::InfinitePast();
+  uint64_t rounds_ = 0;  // Under this lease.
+  bool is_behind_ = false;
+  bool must_yield_ = false;
+  bool has_entered_ = false;  // Under this lease.
+  absl::Status shared_error_;
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_MARK_MACHINE_H_

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Parts of messages for operators.
+
+#ifndef TRIVET_SRC_SHARDS_MESSAGE_TEXT_H_
+#define TRIVET_SRC_SHARDS_MESSAGE_TEXT_H_
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/quoted.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+inline std::string AgeText(absl::Duration age) {
+  return absl::FormatDuration(absl::Trunc(age, absl::Seconds(1)));
+}
+
+// "1 shard", "2 shards".
+inline std::string CountText(size_t count, const char* noun) {
+  return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
+}
+
+// Quotes the first few ids, and counts the rest.
+inline std::string NodesText(const std::vector<std::string>& ids) {
+  constexpr size_t kShownMax = 5;
+  std::string text;
+  for (size_t i = 0; i < ids.size(); ++i) {
+    if (i == kShownMax)
+      return absl::StrCat(text, " and ", ids.size() - i, " more");
+    absl::StrAppend(&text, i == 0 ? "" : ", ", Quoted(ids[i]));
+  }
+  return text;
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_MESSAGE_TEXT_H_

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/report.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/internal/quoted.h"
+#include "src/shards/message_text.h"
+#include "src/shards/node_format.h"
+#include "src/shards/shard_table.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_report.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+class Diagnosis {
+ public:
+  Diagnosis(const ShardTable& table,
+            const std::vector<absl::StatusOr<NodeStatus>>& statuses)
+      : table_(table), statuses_(statuses) {}
+
+  void AddNotes(MemberIndex node, std::vector<ShardReport::Note>* notes) const {
+    const auto add = [&](std::string kind, std::string text) {
+      notes->push_back(
+          {table_.members[node].id, std::move(kind), std::move(text)});
+    };
+    const absl::StatusOr<NodeStatus>& status = statuses_[node];
+    const bool is_live = table_.IsLive(node);
+    if (!status.ok()) {
+      add("no_status", std::string(status.status().message()));
+    } else {
+      // A process that does not join leaves its predecessor in the table.
+      bool is_outside = false;
+      for (const NodeStatus::Note& note : status->notes) {
+        is_outside = is_outside || note.kind == kNotJoinedNote;
+        if (IsCurrent(node) || note.kind == kNotJoinedNote)
+          add(note.kind, note.text);
+      }
+      if (is_live && !IsCurrent(node) && !is_outside) {
+        add("no_status",
+            "reports nothing, so it probably runs a version without "
+            "ShardOptions::local; if it keeps data, a start with an empty disk "
+            "can erase the good copies");
+      }
+      if (is_live && status->twin_beats > 0) {
+        add("duplicate_id",
+            "two processes have this id, and the second waits to take over; "
+            "stop it, or give it its own id");
+      }
+    }
+    const bool is_ordered =
+        status.ok() && status->drain == NodeStatus::Drain::kLasting;
+    if (is_live && table_.members[node].weight == 0) {
+      add("drain", DrainText(node, is_ordered));
+    } else if (is_ordered) {
+      add("drain", "is to be drained, and has not read that order yet");
+    }
+  }
+
+ private:
+  // Whether the node's status is that of the process in the table.
+  bool IsCurrent(MemberIndex node) const {
+    return table_.IsLive(node) && statuses_[node].ok() &&
+           statuses_[node]->IsOf(table_.members[node].session);
+  }
+
+  std::string DrainText(MemberIndex node, bool lasts) const {
+    const size_t left = table_.Listings(table_.members[node].id);
+    if (left > 0) {
+      return absl::StrCat("still has ", CountText(left, "shard"), "; ",
+                          WhyCopiesRemain(node));
+    }
+    return absl::StrCat(
+        "has no shards left, and can be stopped",
+        lasts ? "; it stays empty until `trivet shards undrain`" : "");
+  }
+
+  std::string WhyCopiesRemain(MemberIndex node) const {
+    size_t takers = 0;
+    for (const ShardMember& member : table_.members)
+      takers += member.session != 0 && member.weight > 0 ? 1U : 0U;
+    if (takers < table_.replicas) {
+      return absl::StrCat("the drain is stuck, because it needs ",
+                          CountText(table_.replicas, "live node"),
+                          " with a weight above 0, and the cluster has ",
+                          takers, "; add a node");
+    }
+    for (size_t i = 0; i < statuses_.size(); ++i) {
+      if (!IsCurrent(static_cast<MemberIndex>(i))) continue;
+      for (const NodeStatus::Note& note : statuses_[i]->notes) {
+        if (note.shard.has_value() && *note.shard < table_.rows.size() &&
+            table_.rows[*note.shard].Has(node)) {
+          return absl::StrCat("the drain is held up on ",
+                              Quoted(table_.members[i].id), ": ", note.text);
+        }
+      }
+    }
+    if (std::any_of(table_.rows.begin(), table_.rows.end(),
+                    [](const ShardRow& row) { return row.is_moving(); }))
+      return "moves are under way";
+    return "no move is under way now. A node that has just started gets shards "
+           "after `steady`, and a failed move is repeated after `avoid_for`";
+  }
+
+  const ShardTable& table_;
+  const std::vector<absl::StatusOr<NodeStatus>>& statuses_;
+};
+
+}  // namespace
+
+ShardReport Summarize(const ShardTable& table) {
+  ShardReport report = {
+      table.version, table.rows.size(), table.replicas, {}, {}, {}};
+  for (const ShardMember& member : table.members)
+    report.nodes.push_back({member.id, member.weight, member.session != 0});
+  for (ShardId shard = 0; shard < table.rows.size(); ++shard) {
+    const ShardRow& row = table.rows[shard];
+    for (const MemberIndex copy : row.copies) ++report.nodes[copy].copies;
+    if (!row.copies.empty()) ++report.nodes[row.leader()].leads;
+    if (row.is_moving())
+      report.moves.push_back(
+          {shard, table.members[row.leader()].id, table.members[row.to].id});
+    if (const size_t live = table.LiveCopies(row); live < table.replicas)
+      report.short_of_copies[shard] = live;
+    if (!table.IsLost(row)) continue;
+    std::vector<std::string> dead = table.IdsOf(row);
+    std::sort(dead.begin(), dead.end());
+    ++report.waiting_for[dead];
+  }
+  std::sort(report.nodes.begin(), report.nodes.end(),
+            [](const auto& a, const auto& b) { return a.id < b.id; });
+  return report;
+}
+
+std::vector<ShardReport::Note> NotesOf(
+    const ShardTable& table,
+    const std::vector<absl::StatusOr<NodeStatus>>& statuses) {
+  const Diagnosis diagnosis(table, statuses);
+  std::vector<ShardReport::Note> notes;
+  for (size_t node = 0; node < table.members.size(); ++node)
+    diagnosis.AddNotes(static_cast<MemberIndex>(node), &notes);
+  std::stable_sort(
+      notes.begin(), notes.end(),
+      [](const auto& a, const auto& b) { return a.node < b.node; });
+  return notes;
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// StepContext: the inputs and outputs of one step of a ShardMachine, which its
+// parts share.
+
+#ifndef TRIVET_SRC_SHARDS_STEP_CONTEXT_H_
+#define TRIVET_SRC_SHARDS_STEP_CONTEXT_H_
+
+#include <algorithm>
+
+#include "absl/time/time.h"
+#include "src/shards/shard_effects.h"
+#include "src/shards/shard_table.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+inline constexpr absl::Duration kStoreRetry = absl::Milliseconds(200);
+
+struct StepContext {
+  // Also asks to be woken at `when`.
+  bool IsDue(MonotonicTime when) const {
+    if (now < when) *wakeup = std::min(*wakeup, when);
+    return now >= when;
+  }
+
+  const ShardOptions& options;
+  const ShardTable& table;
+  MemberIndex me;   // kNoMember unless this process has its lease and session.
+  bool is_writing;  // A write of the table may still take effect.
+  MonotonicTime now;
+  MonotonicTime* wakeup;
+  ShardEffects* effects;
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_STEP_CONTEXT_H_

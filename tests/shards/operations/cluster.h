@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A key-value service that follows the guide, in virtual time and with default
+// timing. Tests act as its operator. Nodes have names of one letter, and every
+// start of a process uses the same options unless a test changes them.
+
+#ifndef TRIVET_TESTS_SHARDS_OPERATIONS_CLUSTER_H_
+#define TRIVET_TESTS_SHARDS_OPERATIONS_CLUSTER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_node.h"
+#include "trivet/shards/shard_options.h"
+#include "trivet/shards/shard_report.h"
+#include "trivet/shards/shard_router.h"
+#include "trivet/testing/simulation.h"
+
+namespace trivet {
+namespace operations {
+
+inline constexpr size_t kKeys = 200;
+
+// Registers that can be copied, as a backup is.
+struct Registers : VersionedStore {
+  void Get(std::string key, Done<VersionedValue> done) override;
+  void CompareAndSet(std::string key, uint64_t expected, std::string value,
+                     Done<uint64_t> done) override;
+
+  std::map<std::string, VersionedValue> values;
+  absl::Status write_error;
+  bool hangs = false;
+};
+
+using Rows = std::map<std::string, int>;
+
+struct Volume {
+  std::map<ShardId, Rows> shards;
+  Registers mark;
+};
+
+class Process;
+
+// A machine, which runs one process at a time.
+struct Machine {
+  std::string id;  // Empty: the machine's name.
+  std::string url = "store";
+  bool has_local = true;
+  // Uses no register but the table, like a release without marks and status.
+  bool is_old = false;
+  std::function<void(ShardOptions*)> configure;
+  Volume volume;
+  bool is_full = false;  // Refuses data from other nodes.
+  Process* process = nullptr;
+};
+
+class ShardOperationsTest : public ::testing::Test {
+ public:
+  ShardOperationsTest();
+
+  void Start(std::string_view names);
+  void Kill(std::string_view names);
+  void Pause(char name, absl::Duration span);
+  void Wait(absl::Duration span) { sim_.RunFor(span); }
+  // Fails the test if `goal` does not hold within ten minutes.
+  bool Await(absl::FunctionRef<bool()> goal);
+
+  // Starts the nodes, waits for balance, and sets every key to 1.
+  void Begin(std::string_view names, uint32_t replicas);
+  // Waits until exactly these machines share all copies.
+  void Settle(std::string_view names);
+  void Fill(int value);
+
+  Volume& volume(char name) { return machines[name].volume; }
+  ShardNode& node(char name);
+  // The process that is a member under this id, or null.
+  Process* Serving(const std::string& id);
+  // Waits until the node's Health contains `text`.
+  void ExpectHealth(char name, const std::string& text);
+  ShardReport Report();
+  ShardReport::Member Member(char name);
+  // The notes of Diagnose, each as a line "NODE KIND: TEXT".
+  std::string Notes();
+  void ExpectNote(const std::string& text);
+
+  // These count keys. The first two make one attempt for each.
+  size_t Write(int value);
+  size_t Readable(int value);
+  size_t Stored(char name, int value);
+  // Every key is on as many volumes as it should be, and can be read.
+  void ExpectAllCopies(std::string_view names, int value);
+
+  ShardOptions options;
+  std::map<char, Machine> machines;
+  std::map<std::string, Registers> stores;  // By URL.
+  ShardRouter router{&stores["store"], "shards"};
+  // Runs first in each call of a host, and may fail it. After kCancelled the
+  // call never ends.
+  std::function<absl::Status(char name, std::string_view call, ShardId)> fault;
+
+ private:
+  testing::Simulation sim_{1};
+};
+
+}  // namespace operations
+}  // namespace trivet
+
+#endif  // TRIVET_TESTS_SHARDS_OPERATIONS_CLUSTER_H_
