@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_cli_library(
   trivet_cli_shards
-  SOURCES shards_status.cc
+  SOURCES report_text.cc shards_command.cc
   DEPS trivet_cli_text
   PRIVATE_DEPS trivet::backends trivet::shards nlohmann_json::nlohmann_json)
 target_sources(trivet_cli PRIVATE shards_arguments.cc)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `trivet shards status` on a table in SQLite.
+// `trivet shards` on a table in SQLite.
 
 #include <cstdint>
 #include <string>
@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/shards/node_format.h"
 #include "src/shards/table_format.h"
 #include "tests/cli/lock/lock_run_fixture.h"
 #include "tests/shards/table_text.h"
@@ -21,24 +22,31 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST(ShardsStatusTest, ShowsNodesMovesAndMissingCopies) {
-  const TempDir folder(WhereSyncsAreCheap());
-  const std::string url = "sqlite://" + folder.Sub("db");
-  const auto run = [&](const char* option, int status) {
-    Process tool({TRIVET_TOOL, "shards", "status", url, option});
+struct ShardsToolTest : ::testing::Test {
+  std::string Run(const char* verb, const char* argument, int status) {
+    Process tool({TRIVET_TOOL, "shards", verb, url, argument});
     EXPECT_EQ(tool.Status(), status);
     return tool.said();
-  };
-  EXPECT_THAT(run("--json", 1), HasSubstr("cannot find the file"));
-  const auto store = OpenVersionedStore(url).value();
-  Awaiter<absl::StatusOr<uint64_t>> version;
-  store->CompareAndSet("shards", 0,
-                       internal::EncodeShardTable(TableOf({"ac", "a>b"}, "c")),
-                       version.Done());
-  ASSERT_TRUE(version.Wait().ok());
-  EXPECT_THAT(run("--table=other", 1), HasSubstr("does not exist"));
-  EXPECT_THAT(run("--json", 0), HasSubstr(R"("share": 0.25)"));
-  EXPECT_EQ(run("--table=shards", 0), R"(shards: 2, replicas: 2
+  }
+  void Store(const std::string& key, const std::string& value) {
+    const auto store = OpenVersionedStore(url).value();
+    Awaiter<absl::StatusOr<uint64_t>> version;
+    store->CompareAndSet(key, 0, value, version.Done());
+    ASSERT_TRUE(version.Wait().ok());
+  }
+
+  const TempDir folder{WhereSyncsAreCheap()};
+  const std::string url = "sqlite://" + folder.Sub("db");
+};
+
+TEST_F(ShardsToolTest, ShowsNodesMovesAndMissingCopies) {
+  EXPECT_THAT(Run("status", "--json", 1), HasSubstr("cannot find the file"));
+  Store("shards", internal::EncodeShardTable(TableOf({"ac", "a>b"}, "c")));
+  Store("shards/status/a", internal::EncodeStatus({{}, 0, 1}));
+  Store("shards/status/b", internal::EncodeStatus({{}, 0, 2}));
+  EXPECT_THAT(Run("status", "--table=other", 1), HasSubstr("does not exist"));
+  EXPECT_THAT(Run("status", "--json", 0), HasSubstr(R"("share": 0.25)"));
+  EXPECT_EQ(Run("status", "--table=shards", 0), R"(shards: 2, replicas: 2
 
 node  state  weight  copies  leads  share
 a     live   1       2       2      50%
@@ -51,6 +59,27 @@ short of copies: 2
   shard 0: 1 live
   shard 1: 1 live
 )");
+}
+
+TEST_F(ShardsToolTest, ShowsWhatIsStuckAndEscapesIt) {
+  Store("shards", internal::EncodeShardTable(TableOf({"ab", "c"}, "c")));
+  for (const char* const key : {"shards/status/a", "shards/status/b"}) {
+    Store(key, internal::EncodeStatus(
+                   {{}, 0, 1, 0, {{"host_error", "x\x1b[2J\xff"}}}));
+  }
+  EXPECT_THAT(Run("status", "--table=shards", 0),
+              ::testing::AllOf(HasSubstr("1 shard waits for one of: c\n"),
+                               HasSubstr(R"(  a b: x\x1b[2J\xff)")));
+  EXPECT_THAT(Run("status", "--json", 0), HasSubstr(R"("kind": "host_error")"));
+}
+
+TEST_F(ShardsToolTest, RefusesOrdersThatCouldNotWork) {
+  Store("shards", internal::EncodeShardTable(TableOf({"ab", "c"}, "c")));
+  for (const char* const verb : {"accept", "drain", "undrain"})
+    EXPECT_THAT(Run(verb, "x", 1), HasSubstr(R"(the table has no node "x")"));
+  EXPECT_THAT(Run("accept", "a", 1), HasSubstr("no shard waits"));
+  EXPECT_THAT(Run("drain", "a", 1), HasSubstr("takes no orders"));
+  EXPECT_THAT(Run("accept", "c", 0), HasSubstr("c will join once"));
 }
 
 }  // namespace

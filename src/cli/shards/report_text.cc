@@ -1,25 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/cli/shards/shards_status.h"
-
-#include <unistd.h>
+#include "src/cli/shards/report_text.h"
 
 #include <cmath>
 #include <cstddef>
 #include <map>
 #include <ostream>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "src/adapters/backends/backend_url.h"
+#include "absl/strings/str_format.h"
 #include "src/cli/json_text.h"
 #include "src/cli/text.h"
-#include "trivet/adapters/backends/open_versioned_store.h"
-#include "trivet/host/completion.h"
 #include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_router.h"
+#include "trivet/shards/shard_report.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -35,11 +31,56 @@ double ShareOf(const ShardReport& report, const ShardReport::Member& node) {
          static_cast<double>(report.shards * report.replicas);
 }
 
+void PrintLostShards(const ShardReport& report, std::ostream& out) {
+  if (report.waiting_for.empty()) return;
+  out << "\n";
+  for (const auto& [ids, shards] : report.waiting_for) {
+    out << shards << (shards == 1 ? " shard waits" : " shards wait")
+        << " for one of:";
+    for (const std::string& id : ids) out << " " << Shown(id);
+    out << "\n";
+  }
+  out << "Start one of them with its latest disk. If all those disks are lost, "
+         "start one\nwith a backup or an empty disk, and run: trivet shards "
+         "accept URL ID\n";
+}
+
+// Nodes with the same note share a line.
+void PrintNotes(const ShardReport& report, std::ostream& out) {
+  std::map<std::string, std::string> nodes_by_text;
+  for (const ShardReport::Note& note : report.notes) {
+    std::string& nodes = nodes_by_text[note.text];
+    absl::StrAppend(&nodes, nodes.empty() ? "" : " ", Shown(note.node));
+  }
+  if (!report.notes.empty()) out << "\nwarnings:\n";
+  for (const ShardReport::Note& note : report.notes) {
+    if (const auto line = nodes_by_text.extract(note.text))
+      out << "  " << line.mapped() << ": " << NoteText(note.text) << "\n";
+  }
+}
+
+}  // namespace
+
+std::string NoteText(std::string_view text) {
+  const bool is_visible = IsUtf8(text) && !HasInvisibleCharacter(text);
+  std::string shown;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte < ' ' || byte == 0x7F || (byte > 0x7F && !is_visible)) {
+      absl::StrAppendFormat(&shown, "\\x%02x", byte);
+    } else {
+      shown += c;
+    }
+  }
+  return shown;
+}
+
 void PrintShardsJson(const ShardReport& report, std::ostream& out) {
   Json all = {
-      {"version", report.version},   {"shards", report.shards},
-      {"replicas", report.replicas}, {"nodes", Json::array()},
-      {"moves", Json::array()},      {"short_of_copies", Json::array()}};
+      {"version", report.version},    {"shards", report.shards},
+      {"replicas", report.replicas},  {"nodes", Json::array()},
+      {"moves", Json::array()},       {"short_of_copies", Json::array()},
+      {"waiting_for", Json::array()}, {"notes", Json::array()}};
   for (const auto& node : report.nodes) {
     all["nodes"].push_back({{"id", JsonText(node.id)},
                             {"state", StateOf(node)},
@@ -54,6 +95,15 @@ void PrintShardsJson(const ShardReport& report, std::ostream& out) {
                             {"to", JsonText(move.to)}});
   for (const auto& [shard, live] : report.short_of_copies)
     all["short_of_copies"].push_back({{"shard", shard}, {"live_copies", live}});
+  for (const auto& [ids, shards] : report.waiting_for) {
+    Json nodes = Json::array();
+    for (const std::string& id : ids) nodes.push_back(JsonText(id));
+    all["waiting_for"].push_back({{"nodes", nodes}, {"shards", shards}});
+  }
+  for (const auto& note : report.notes)
+    all["notes"].push_back({{"node", JsonText(note.node)},
+                            {"kind", NoteText(note.kind)},
+                            {"text", NoteText(note.text)}});
   out << all.dump(2) << "\n";
 }
 
@@ -84,24 +134,8 @@ void PrintShardsText(const ShardReport& report, std::ostream& out) {
     }
     out << "  shard " << shard << ": " << live << " live\n";
   }
-}
-
-}  // namespace
-
-absl::Status ShowShards(const ShardsStatus& command, std::ostream& out) {
-  // Opening would create a mistyped file.
-  const auto url = internal::ParseBackendUrl(command.url);
-  if (url.ok() && url->scheme == "sqlite" &&
-      access(url->path.c_str(), F_OK) != 0) {
-    return absl::NotFoundError("cannot find the file " + Shown(url->path));
-  }
-  const auto store = OpenVersionedStore(command.url);
-  if (!store.ok()) return store.status();
-  ShardRouter router(store->get(), command.table);
-  absl::Status read = router.Refresh(kFuture).get();
-  if (read.ok())
-    (command.json ? PrintShardsJson : PrintShardsText)(router.Report(), out);
-  return read;
+  PrintLostShards(report, out);
+  PrintNotes(report, out);
 }
 
 }  // namespace cli

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Prints a ShardReport.
+
+#ifndef TRIVET_SRC_CLI_SHARDS_REPORT_TEXT_H_
+#define TRIVET_SRC_CLI_SHARDS_REPORT_TEXT_H_
+
+#include <iosfwd>
+#include <string>
+#include <string_view>
+
+#include "trivet/config.h"
+#include "trivet/shards/shard_report.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace cli {
+
+void PrintShardsJson(const ShardReport& report, std::ostream& out);
+void PrintShardsText(const ShardReport& report, std::ostream& out);
+
+// Escapes what a terminal would not show. A note can quote any host's error.
+std::string NoteText(std::string_view text);
+
+}  // namespace cli
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLI_SHARDS_REPORT_TEXT_H_
