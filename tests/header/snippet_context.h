@@ -28,6 +28,7 @@
 #include "trivet/ring/placement.h"
 #include "trivet/ring/ring_diff.h"
 #include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_node.h"
 #include "trivet/testing/conformance/executor_suite.h"
 #include "trivet/testing/conformance/lock_backend_suite.h"
 #include "trivet/testing/conformance/pace.h"
@@ -104,6 +105,7 @@ void Ship(const std::string& order);
 // Shards.
 extern VersionedStore& registers;
 extern ShardHost& storage;
+extern ShardNode& shard_node;
 extern uint64_t seen;
 
 // Testkit.

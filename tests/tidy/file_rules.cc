@@ -76,7 +76,9 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
       return true;  // It assembles a process from them.
     }
     if (room == "adapters/grpc" && target == "adapters/inprocess") return true;
-    if (room == "adapters/prometheus" && target == "txn") return true;
+    if (room == "adapters/prometheus" &&
+        (target == "txn" || target == "shards"))
+      return true;
     // What the stores share.
     return target == "host" || target == "adapters/net" ||
            target == "adapters/common" || target == "adapters/databases" ||
