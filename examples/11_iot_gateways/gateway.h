@@ -35,8 +35,9 @@ class Gateway final : public trivet::ShardHost {
  public:
   static constexpr trivet::ShardId kShards = 32;
 
-  Gateway(std::string folder, std::string id, trivet::Executor* threads)
-      : folder_(std::move(folder)), id_(std::move(id)), threads_(threads) {}
+  // `folder` has the sockets of all gateways, and `disk` this one's data.
+  Gateway(std::string folder, std::string disk, trivet::Executor* threads)
+      : folder_(std::move(folder)), disk_(std::move(disk)), threads_(threads) {}
 
   void Open(const trivet::ShardStamp&, std::vector<std::string>,
             Done done) override {
@@ -46,7 +47,8 @@ class Gateway final : public trivet::ShardHost {
             Done done) override {
     threads_->Post([this, stamp, to, done = std::move(done)]() mutable {
       const bool copied = Copy(stamp, to, Load(stamp.shard));
-      std::move(done)(copied ? absl::OkStatus() : absl::UnavailableError(to));
+      std::move(done)(copied ? absl::OkStatus()
+                             : absl::UnavailableError("refused or timed out"));
     });
   }
   void Drop(trivet::ShardId shard, Done done) override {
@@ -70,6 +72,7 @@ class Gateway final : public trivet::ShardHost {
     if (verb == "put" || verb == "get") return Serve(verb, number, in);
     if (verb == "copy" && number < kShards)
       return Install({static_cast<trivet::ShardId>(number)}, in);
+    if (verb == "health") return node->Health().ToString();
     if (verb == "heard") node->Heard(number);
     if (verb == "weight") node->SetWeight(static_cast<uint32_t>(number));
     return node->HasLeft() ? "left" : "ok";
@@ -125,7 +128,7 @@ class Gateway final : public trivet::ShardHost {
     return readings;
   }
   std::string FileOf(trivet::ShardId shard) const {
-    return absl::StrCat(folder_, id_, ".", shard);
+    return absl::StrCat(disk_, "/", shard);
   }
   // A read error ends the gateway. Going on would overwrite the good copy.
   Readings Load(trivet::ShardId shard) const {
@@ -136,14 +139,18 @@ class Gateway final : public trivet::ShardHost {
     std::cerr << "cannot read " << FileOf(shard) << "\n";
     std::_Exit(1);
   }
+  // So does a write error. Otherwise the gateway would block its shards.
   std::string Save(trivet::ShardId shard, const Readings& readings) const {
     const std::string draft = FileOf(shard) + ".new";
-    if (!(std::ofstream(draft) << Format(readings)).flush()) return "";
-    return std::rename(draft.c_str(), FileOf(shard).c_str()) == 0 ? "ok" : "";
+    if ((std::ofstream(draft) << Format(readings)).flush() &&
+        std::rename(draft.c_str(), FileOf(shard).c_str()) == 0)
+      return "ok";
+    std::cerr << "cannot write " << FileOf(shard) << "\n";
+    std::_Exit(1);
   }
 
   const std::string folder_;
-  const std::string id_;
+  const std::string disk_;
   trivet::Executor* const threads_;
   std::array<std::mutex, kShards> mutexes_;
 };

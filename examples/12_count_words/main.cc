@@ -128,6 +128,7 @@ void Work(const std::string& path, const std::string& folder,
   NoData host;
   trivet::ShardOptions options;
   options.table = folder;
+  // A worker keeps no data. One that does must set options.local.
   options.create_table = options.begin_anew = true;
   options.shards = 24;
   options.ttl = absl::Seconds(2);

@@ -13,7 +13,7 @@ sh examples/11_iot_gateways/run.sh "$programs/iot" "$@" >"$to/iot"
 grep '^gateways\|^killing' examples/11_iot_gateways/README.md | diff - "$to/iot"
 
 # A gateway that cannot read a shard stops, instead of serving it as empty.
-for shard in $(seq 0 31); do mkdir -p "$to/g/a.$shard"; done
+for shard in $(seq 0 31); do mkdir -p "$to/g/a.disk/$shard"; done
 "$programs/iot" "sqlite://$to/g/db" "$to/g/" >/dev/null 2>&1 &
 devices=$!
 timeout 60 "$programs/iot" "sqlite://$to/g/db" "$to/g/" a 2>"$to/error" || :
