@@ -97,11 +97,15 @@ class Cluster final : public ShardHost, public VersionedStore {
 
   void Get(std::string key,
            VersionedStore::Done<VersionedValue> done) override {
-    ++reads_;
+    if (key == options_.table) ++reads_;
     store_->Get(std::move(key), std::move(done));
   }
   void CompareAndSet(std::string key, uint64_t expected, std::string value,
                      VersionedStore::Done<uint64_t> done) override {
+    if (key != options_.table) {
+      return store_->CompareAndSet(std::move(key), expected, std::move(value),
+                                   std::move(done));
+    }
     size_ = value.size();
     store_->CompareAndSet(std::move(key), expected, std::move(value),
                           [this, done = std::move(done)](

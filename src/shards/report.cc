@@ -47,9 +47,9 @@ class Diagnosis {
       }
       if (is_live && !IsCurrent(node) && !is_outside) {
         add("no_status",
-            "reports nothing, so it probably runs a version without "
-            "ShardOptions::local; if it keeps data, a start with an empty disk "
-            "can erase the good copies");
+            "reports nothing. Unless it is restarting, it runs a version "
+            "without ShardOptions::local; if it keeps data, a start with an "
+            "empty disk can erase the good copies");
       }
       if (is_live && status->twin_beats > 0) {
         add("duplicate_id",

@@ -46,7 +46,7 @@ absl::Status AwaitDrain(const ShardRouter& router, const std::string& id,
     if (HasNoShards(*report, id)) break;
     std::string text;
     for (const ShardReport::Note& note : report->notes) {
-      if (note.node == id && note.kind == "drain")
+      if (note.node == id && (note.kind == "drain" || note.kind == "no_status"))
         text = Shown(id) + ": " + NoteText(note.text) + "\n";
     }
     if (text.empty())

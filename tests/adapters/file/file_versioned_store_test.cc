@@ -266,5 +266,17 @@ TEST(FileVersionedStorePosix, KeepsRegistersInADirectoryForOneProcess) {
   EXPECT_EQ(Get(store->get(), "a")->value, "one");
 }
 
+TEST(FileVersionedStorePosix, OpenOrCreateCreatesOnlyAMissingStore) {
+  TempDir dir;
+  const std::string path = dir.Sub("mark");
+  auto store = FileVersionedStore::OpenOrCreate(path).value();
+  EXPECT_EQ(*Set(store.get(), "a", 0, "one"), 1U);
+  EXPECT_TRUE(absl::IsFailedPrecondition(
+      FileVersionedStore::OpenOrCreate(path).status()));
+  store = nullptr;
+  store = FileVersionedStore::OpenOrCreate(path).value();
+  EXPECT_EQ(Get(store.get(), "a")->value, "one");
+}
+
 }  // namespace
 }  // namespace trivet

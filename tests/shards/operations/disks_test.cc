@@ -58,6 +58,17 @@ TEST_F(ShardOperationsTest, ABackupThatReturnsFirstReplacesNothing) {
   ExpectAllCopies("abc", 2);
 }
 
+TEST_F(ShardOperationsTest, AFreshBackupIsNoticedOnceItsMarkIsDeleted) {
+  Begin("abc", 3);
+  const Volume backup = volume('a');
+  Fill(2);
+  Kill("a");
+  volume('a').shards = backup.shards;
+  volume('a').mark = {};
+  Start("a");
+  ExpectAllCopies("abc", 2);
+}
+
 TEST_F(ShardOperationsTest, AVolumeThatIsMountedLateIsWelcome) {
   Begin("ab", 1);
   Kill("a");

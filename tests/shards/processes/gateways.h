@@ -18,7 +18,7 @@
 #include "examples/11_iot_gateways/rpc.h"
 #include "gtest/gtest.h"
 #include "src/shards/key_hash.h"
-#include "tests/cli/lock/lock_run_fixture.h"
+#include "tests/support/process.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/backends/open_versioned_store.h"

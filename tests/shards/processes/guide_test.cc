@@ -12,8 +12,8 @@
 #include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/cli/lock/lock_run_fixture.h"
 #include "tests/shards/processes/gateways.h"
+#include "tests/support/process.h"
 #include "tests/support/real_time.h"
 
 namespace trivet {

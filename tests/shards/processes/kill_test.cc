@@ -21,10 +21,10 @@
 #include "gtest/gtest.h"
 #include "src/internal/backoff.h"
 #include "src/internal/random.h"
-#include "tests/cli/lock/lock_run_fixture.h"
 #include "tests/servers/etcd_server.h"
 #include "tests/servers/postgres_server.h"
 #include "tests/shards/processes/gateways.h"
+#include "tests/support/process.h"
 #include "tests/support/real_time.h"
 #include "trivet/host/completion.h"
 
