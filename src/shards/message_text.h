@@ -19,6 +19,7 @@ inline namespace v0_1 {
 namespace internal {
 
 inline std::string AgeText(absl::Duration age) {
+  if (age < absl::Seconds(1)) return "under 1s";
   return absl::FormatDuration(absl::Trunc(age, absl::Seconds(1)));
 }
 

@@ -116,9 +116,9 @@ TEST(ShardPlannerTest, LeadersReturnToTheirShareAfterEachRestart) {
     for (uint64_t nodes = replicas; nodes <= 7; ++nodes) {
       ShardTable table = Cluster(nodes, 120, replicas);
       const double share = 120.0 / static_cast<double>(nodes);
-      for (internal::MemberIndex node = 0; node < nodes; ++node) {
+      for (size_t node = 0; node < nodes; ++node) {
         const internal::ShardMember member = table.members[node];
-        table.End(node);
+        table.End(table.Find(member.id));
         for (ShardRow& row : table.rows) table.Strike(&row);
         if (node % 2 == 0) Settle(&table);
         table.Enter(member, true);

@@ -2,7 +2,7 @@
 
 #include "src/cli/shards/shards_command.h"
 
-#include <poll.h>
+#include <sys/poll.h>
 #include <unistd.h>
 
 #include <algorithm>

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -54,8 +55,7 @@ DiskChanger::Image DiskChanger::Current(const std::string& id) {
   return {audit_.disks[id], cluster_.local_marks[id], audit_.mounted[id]};
 }
 
-void DiskChanger::Mount(const std::string& id, const Image& image) {
-  const Image next = image;  // It may be on the shelf.
+void DiskChanger::Mount(const std::string& id, Image next) {
   // The documented limit: a backup from the latest round cannot be noticed.
   if (next.is_backup && internal::DecodeMark(next.mark)->count >=
                             internal::DecodeMark(audit_.MarkOf(id))->count)
@@ -65,7 +65,7 @@ void DiskChanger::Mount(const std::string& id, const Image& image) {
   for (auto at = shelf.begin(); at != shelf.end();)
     at = at->serial == next.serial ? shelf.erase(at) : at + 1;
   shelf.push_back(Current(id));
-  audit_.disks[id] = next.data;
+  audit_.disks[id] = std::move(next.data);
   cluster_.local_marks[id] = next.mark;
   audit_.Mount(id, next.serial);
 }

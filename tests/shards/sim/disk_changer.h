@@ -40,7 +40,7 @@ class DiskChanger {
   };
 
   Image Current(const std::string& id);
-  void Mount(const std::string& id, const Image& image);
+  void Mount(const std::string& id, Image next);
   void Accept(const std::string& id);
   void RestartAll();
 
