@@ -7,6 +7,7 @@ trivet_library(
           coordinator_machine.cc
           coordinator_replay.cc
           describe.cc
+          describe_pending.cc
           log_id.cc
           log_lag.cc
           log_writer.cc

@@ -249,6 +249,11 @@ void AppendFrame(const TxnMessage& message, const PeerTable& peers,
   head.copy(payload->data() + start, kFrameHeadSize);
 }
 
+size_t PrepareFrameSizeMax(size_t name_size, size_t work_size) {
+  constexpr size_t kVarints = 2 + 4 * 10 + 5;  // Two sizes and two numbers.
+  return kFrameHeadSize + kVarints + name_size + work_size;
+}
+
 DecodedPayload DecodePayload(std::string_view payload,
                              CoordinatorResolver resolve) {
   DecodedPayload decoded;

@@ -38,6 +38,10 @@ namespace internal {
 TRIVET_EXPORT void AppendFrame(const TxnMessage& message,
                                const PeerTable& peers, std::string* payload);
 
+// Returns an upper bound for the frame of a PrepareRequest with a coordinator
+// name and work of these sizes, whatever its id and horizon.
+TRIVET_EXPORT size_t PrepareFrameSizeMax(size_t name_size, size_t work_size);
+
 // Maps the coordinator named in a frame to its PeerId, or returns nullopt to
 // drop the frame. Called before the frame's other fields are read.
 using CoordinatorResolver =

@@ -26,6 +26,7 @@
 #include "src/internal/pump.h"
 #include "src/internal/quoted.h"
 #include "src/internal/wait.h"
+#include "src/txn/codec.h"
 #include "src/txn/log_id.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
@@ -36,6 +37,7 @@
 #include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator_machine.h"
+#include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_counters.h"
 #include "trivet/txn/txn_effects.h"
@@ -145,6 +147,7 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   void CheckDrained();
   static absl::Status CheckArguments(const std::vector<Branch>& branches,
                                      const RunOptions& options);
+  absl::Status CheckRoutes(const std::vector<Branch>& branches) const;
   void Complete(RunDone done, absl::StatusOr<Outcome> outcome);
 
   const RoleIdentity self_;
@@ -188,6 +191,22 @@ absl::Status Coordinator::Impl::CheckArguments(
   return absl::OkStatus();
 }
 
+absl::Status Coordinator::Impl::CheckRoutes(
+    const std::vector<Branch>& branches) const {
+  for (size_t i = 0; i < branches.size() && IsOpen(); ++i) {
+    const Branch& branch = branches[i];
+    if (branch.work.size() > options_.max_work_bytes) continue;  // See CO-25.
+    const absl::Status route = transport().CheckRoute(
+        address(), branch.participant,
+        internal::PrepareFrameSizeMax(self_.name.size(), branch.work.size()));
+    if (route.ok()) continue;
+    return {route.code(),
+            absl::StrCat("branches[", i,
+                         "] cannot be delivered: ", route.message())};
+  }
+  return absl::OkStatus();
+}
+
 void Coordinator::Impl::Complete(RunDone done,
                                  absl::StatusOr<Outcome> outcome) {
   CallBack([done = std::move(done), outcome = std::move(outcome)]() mutable {
@@ -199,6 +218,9 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
                                  RunOptions options, RunDone done) {
   if (IsForked()) return std::move(done)(Health());
   if (absl::Status status = CheckArguments(branches, options); !status.ok()) {
+    return Complete(std::move(done), std::move(status));
+  }
+  if (absl::Status status = CheckRoutes(branches); !status.ok()) {
     return Complete(std::move(done), std::move(status));
   }
   CoordinatorMachine::Begun begun;
@@ -477,6 +499,8 @@ void Coordinator::Drain(absl::AnyInvocable<void() &&> done) {
 }
 
 absl::Status Coordinator::Health() const { return impl_->Health(); }
+
+RoleStatus Coordinator::Status() const { return impl_->Status(); }
 
 TxnCounters Coordinator::Counters() const { return impl_->Counters(); }
 

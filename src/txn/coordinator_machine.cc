@@ -25,6 +25,7 @@
 #include "src/txn/coordinator_state.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
@@ -92,6 +93,19 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     return untold;
   }
 
+  std::vector<PendingBranch> Unfinished() const {
+    std::vector<PendingBranch> pending;
+    table_.ForEach([&](TxnNumber number, const CoordinatorTxn& txn) {
+      if (txn.state != State::kCommitting) return;
+      for (const Member& member : txn.members) {
+        if (member.vote != Vote::kYes || member.acked) continue;
+        pending.push_back({Key(number), UnfinishedBranch::kUnacknowledged,
+                           member.participant, txn.committing_since});
+      }
+    });
+    return pending;
+  }
+
  private:
   using State = CoordinatorTxn::State;
 
@@ -103,6 +117,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
             {CoordinatorWriteTag::kLogIdentity, {}}, &identity_ticket_);
     }
     table_.ForEach([this](TxnNumber number, CoordinatorTxn& txn) {  // CO-19
+      txn.committing_since = now_;
       ResendCommit(number, &txn);
     });
   }
@@ -297,6 +312,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   void OnDecisionDurable(TxnNumber number, CoordinatorTxn* txn) {
     txn->state = State::kCommitting;
     txn->decided_durable = true;
+    txn->committing_since = now_;
     ReportOutcome(number, txn, Decision::kCommit, "");
     for (Member& member : txn->members) {
       member.work = std::string();
@@ -575,6 +591,9 @@ absl::StatusOr<std::optional<Decision>> CoordinatorMachine::OutcomeOf(
 }
 std::vector<TxnNumber> CoordinatorMachine::Untold() const {
   return impl_->Untold();
+}
+std::vector<PendingBranch> CoordinatorMachine::Unfinished() const {
+  return impl_->Unfinished();
 }
 
 }  // namespace v0_1

@@ -53,6 +53,7 @@ struct CoordinatorTxn {
   uint32_t attempt = 0;    // Sends so far, for the backoff.
   uint64_t call = 0;
   MonotonicTime deadline;
+  MonotonicTime committing_since;
   MonotonicTime due = MonotonicTime::InfiniteFuture();
   absl::InlinedVector<Member, 2> members;
   size_t missing_votes = 0;
@@ -74,7 +75,7 @@ struct CoordinatorTxn {
 
 // Identifies the state that waits for a write to complete.
 struct CoordinatorWriteTag {
-  enum Kind { kNone, kLogIdentity, kCommitDecided };
+  enum Kind { kNone, kLogIdentity, kCommitDecided, kOutdated };
   Kind kind = kNone;
   TxnNumber number;
 };

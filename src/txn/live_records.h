@@ -110,6 +110,7 @@ class LiveRecords {
   void EndCopies() { copies_last_ = next_ - 1; }
 
   size_t live() const { return live_; }
+  bool has_writes_in_flight() const { return unappended_ < next_; }
 
  private:
   struct Entry {

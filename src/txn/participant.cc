@@ -2,6 +2,8 @@
 
 #include "trivet/txn/participant.h"
 
+#include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -11,10 +13,13 @@
 #include <variant>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
@@ -27,6 +32,7 @@
 #include "trivet/host/transport.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/resource.h"
+#include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_counters.h"
 #include "trivet/txn/txn_effects.h"
@@ -73,19 +79,26 @@ absl::Status CheckLogOwner(const std::vector<LoggedRecord>& records,
 
 class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
  public:
-  Impl(const internal::TxnPorts& ports, Resource* resource, Epoch epoch,
-       PeerTable table, Machine machine, internal::StepHook<Machine> hook)
-      : TxnDriver(ports, epoch, internal::Mailer::Peers::kCoordinators,
+  Impl(const internal::TxnPorts& ports, Resource* resource,
+       const RoleIdentity& self, PeerTable table, Machine machine,
+       internal::StepHook<Machine> hook)
+      : TxnDriver(ports, self.epoch, internal::Mailer::Peers::kCoordinators,
                   std::move(table), std::move(machine), std::move(hook)),
-        resource_(resource) {}
+        resource_(resource),
+        lacks_fence_(!self.has_fence && ports.log->IsShared()) {}
 
   void Receive(Envelope&& envelope);
   std::vector<Doubt> InDoubt() const;
   absl::Status Resolve(const TxnId& id, Decision decision);
   std::vector<Verdict> Verdicts() const;
+  RoleStatus StatusWithWarnings() const;
+  void Drain(Callback done);
+  void Shutdown();
 
  private:
   void Perform(Effects& effects) override;
+  void CheckDrained(size_t refused);
+  void CompleteDrains();
   void ListPrepared();
   void Prepare(Machine::Prepare prepare);
   void Apply(Machine::Apply apply);
@@ -113,8 +126,13 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
   }
 
   Resource* const resource_;
+  const bool lacks_fence_;
   std::optional<PeerId> id_coordinator_;
   TxnId id_;
+
+  std::atomic<bool> draining_{false};
+  internal::PlainMutex drains_mu_;
+  std::vector<Callback> drains_ ABSL_GUARDED_BY(drains_mu_);
 };
 
 // --- Calls ------------------------------------------------------------------
@@ -191,18 +209,83 @@ absl::Status Participant::Impl::Resolve(const TxnId& id, Decision decision) {
   return absl::NotFoundError(absl::StrCat(id.ToString(), " is not in doubt"));
 }
 
+RoleStatus Participant::Impl::StatusWithWarnings() const {
+  RoleStatus status = Status();
+  if (IsForked()) return status;
+  if (lacks_fence_) {
+    status.warnings.emplace_back(
+        "the log is shared, but the resource has no fence, so a deposed "
+        "process can roll back its successor's branches; implement "
+        "Resource::Fence");
+  }
+  const absl::Status scan =
+      Inspect([](const Machine& machine) { return machine.scan_error(); });
+  if (!scan.ok() && status.health.ok()) {
+    status.warnings.push_back(
+        "branches orphaned by a crash stay prepared until "
+        "Resource::ListPrepared succeeds; it failed with " +
+        scan.ToString());
+  }
+  return status;
+}
+
+void Participant::Impl::Drain(Callback done) {
+  if (IsForked()) return std::move(done)();
+  draining_ = true;
+  {
+    const internal::PlainLock lock(&drains_mu_);
+    if (IsOpen()) drains_.push_back(std::exchange(done, nullptr));
+  }
+  if (done != nullptr) return CallBack(std::move(done));
+  Enqueue(Ticked{});  // Triggers CheckDrained.
+}
+
+void Participant::Impl::Shutdown() {
+  Close();
+  CompleteDrains();
+  Close();  // Runs them.
+}
+
 // --- Effects ----------------------------------------------------------------
 
 void Participant::Impl::Perform(Effects& effects) {
-  if (effects.stopped.has_value()) return Stop(*effects.stopped);
+  if (effects.stopped.has_value()) {
+    Stop(*effects.stopped);
+    return CompleteDrains();
+  }
+  const bool draining = draining_;
   WriteAndSend(effects);
   if (effects.list_prepared && IsOpen()) ListPrepared();
   for (Machine::Prepare& prepare : effects.prepares) {
-    if (IsOpen()) Prepare(std::move(prepare));
+    if (draining) {
+      Enqueue(Machine::Voted{prepare.txn,
+                             {Vote::kNo, "the participant is draining"}});
+    } else if (IsOpen()) {
+      Prepare(std::move(prepare));
+    }
   }
   for (Machine::Apply& apply : effects.applies) {
     if (IsOpen()) Apply(std::move(apply));
   }
+  if (draining) CheckDrained(effects.prepares.size());
+}
+
+// The machine counts the branches just refused until their votes arrive. They
+// are excluded, or a steady stream of requests could delay the drain for ever.
+void Participant::Impl::CheckDrained(size_t refused) {
+  const bool is_idle = Inspect([refused](const Machine& machine) {
+    return machine.in_flight() == refused && !machine.awaits_host();
+  });
+  if (is_idle || !Health().ok()) CompleteDrains();
+}
+
+void Participant::Impl::CompleteDrains() {
+  std::vector<Callback> drains;
+  {
+    const internal::PlainLock lock(&drains_mu_);
+    drains.swap(drains_);
+  }
+  for (Callback& done : drains) CallBack(std::move(done));
 }
 
 void Participant::Impl::ListPrepared() {
@@ -271,7 +354,13 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
   }
 
   const Epoch epoch = claimed->epoch;
-  const RoleIdentity self{name, table.Intern(name), epoch};
+  const absl::Status fenced = resource->Fence(name, epoch);  // P7
+  if (!fenced.ok() && !absl::IsUnimplemented(fenced)) {
+    return absl::Status(fenced.code(), absl::StrCat("fencing the resource of ",
+                                                    owner, " at epoch ", epoch,
+                                                    ": ", fenced.message()));
+  }
+  const RoleIdentity self{name, table.Intern(name), epoch, fenced.ok()};
   const uint64_t seed = internal::JitterSeed(name, epoch);
   Machine machine(self, options, seed, claimed->records);
   internal::StepHook<Machine> hook;
@@ -280,7 +369,7 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
   }
   // With make_shared, the timers' weak pointers would pin the memory.
   std::shared_ptr<Impl> impl(
-      new Impl({executor, transport, log, std::move(name)}, resource, epoch,
+      new Impl({executor, transport, log, std::move(name)}, resource, self,
                std::move(table), std::move(machine), std::move(hook)));
   impl->Enqueue(Ticked{});
   return std::unique_ptr<Participant>(new Participant(std::move(impl)));
@@ -292,7 +381,7 @@ Participant::~Participant() {
   if (impl_->IsForked()) {
     internal::LeaveToParent(std::move(impl_));
   } else {
-    impl_->Close();
+    impl_->Shutdown();
   }
 }
 
@@ -312,7 +401,13 @@ std::vector<Participant::Verdict> Participant::Verdicts() const {
   return impl_->Verdicts();
 }
 
+void Participant::Drain(absl::AnyInvocable<void() &&> done) {
+  impl_->Drain(std::move(done));
+}
+
 absl::Status Participant::Health() const { return impl_->Health(); }
+
+RoleStatus Participant::Status() const { return impl_->StatusWithWarnings(); }
 
 TxnCounters Participant::Counters() const { return impl_->Counters(); }
 

@@ -19,9 +19,11 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/internal/invariant.h"
+#include "src/txn/below_horizon.h"
 #include "src/txn/participant_state.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
@@ -36,9 +38,10 @@ using internal::Peer;
 
 class ParticipantMachine::Impl : private internal::ParticipantState {
  public:
-  Impl(std::string name, ParticipantOptions options, uint64_t jitter_seed,
-       absl::Span<const LoggedRecord> recovered)
-      : ParticipantState(std::move(name), options, jitter_seed, recovered) {
+  Impl(const RoleIdentity& self, ParticipantOptions options,
+       uint64_t jitter_seed, absl::Span<const LoggedRecord> recovered)
+      : ParticipantState(self.name, options, jitter_seed, recovered),
+        has_fence_(self.has_fence) {
     TRIVET_INVARIANT(options.Validate().ok(), "REQUIRES of the constructor");
   }
 
@@ -46,19 +49,20 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (stopped_) return;  // PA-32
     BeginStep(now, effects);
     out_ = effects;
+    if (!data_loss_.ok()) return AwaitProbe(event);
     if (!std::exchange(started_, true)) Start();
     std::visit(
         [this](auto&& alternative) {
           On(std::forward<decltype(alternative)>(alternative));
         },
         std::move(event));
-    if (stopped_) return;
+    if (stopped_ || !data_loss_.ok()) return;
     EndStep();
   }
 
   MonotonicTime NextWakeup() {
     if (!started_) return MonotonicTime::InfinitePast();
-    if (stopped_) return MonotonicTime::InfiniteFuture();
+    if (stopped_ || !data_loss_.ok()) return MonotonicTime::InfiniteFuture();
     return std::min(
         {timers_.Earliest(IsCurrent()), NextHorizonWakeup(), scan_at_});
   }
@@ -87,6 +91,27 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     }
     return verdicts;
   }
+
+  std::vector<PendingBranch> Unfinished() const {
+    std::vector<PendingBranch> pending;
+    for (const TxnKey& key : SortedKeys()) {
+      const LocalBranch& branch = *Find(key);
+      const auto add = [&](UnfinishedBranch::State state, absl::Status error) {
+        pending.push_back(
+            {key, state, key.coordinator, branch.since, std::move(error)});
+      };
+      if (branch.state == State::kInDoubt) add(UnfinishedBranch::kInDoubt, {});
+      if (branch.state == State::kOverriding ||
+          branch.state == State::kApplying) {
+        add(UnfinishedBranch::kUnapplied, branch.apply_error);
+      }
+      if (branch.Mixed()) add(UnfinishedBranch::kMixed, {});
+    }
+    return pending;
+  }
+
+  const absl::Status& scan_error() const { return scan_error_; }
+  bool awaits_host() const { return listing_ || log_.has_writes_in_flight(); }
 
   size_t in_flight() const { return in_flight_; }
   size_t remembered() const { return branches_.size() - in_flight_; }
@@ -124,7 +149,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       return OnDuplicatePrepare(txn, *branch);
     }
     if (txn.number < peer->durable) {  // PA-18
-      return SendVote(txn, {Vote::kNo, "finished long ago"});
+      return SendVote(txn, {Vote::kNo, internal::kBelowHorizon});
     }
     if (txn.number < peer->received) {  // PA-19
       peer->refused = true;
@@ -160,6 +185,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     LocalBranch* const branch = Find(txn);
     if (branch == nullptr || branch->state != State::kVoting) return;
     if (voted.vote.kind != Vote::kYes) {  // PA-5
+      if (voted.vote.kind == Vote::kNo) OnHostRefused(&voted.vote);
       if (!branch->answer) SendVote(txn, std::move(voted.vote));
       return Drop(txn, branch);
     }
@@ -167,6 +193,17 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     branch->state = State::kLogging;                // PA-3
     Write(Durability::kForced, Prepared{txn, branch->work},
           {ParticipantWriteTag::kPrepared, txn}, &branch->prepared_ticket);
+  }
+
+  void OnHostRefused(Vote* vote) {
+    if (vote->reason == internal::kBelowHorizon) {
+      vote->reason.insert(0, "the resource says: ");
+    }
+    // PA-36: a fence shows in Prepare only as a no vote, and those would abort
+    // the successor's transactions until the next scan.
+    if (has_fence_ && !listing_) {
+      scan_at_ = std::min(scan_at_, now_ + options_.inquire_min);
+    }
   }
 
   // --- Decisions -----------------------------------------------------------
@@ -207,6 +244,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   void SetAnswer(LocalBranch* branch, Decision decision) {
     branch->answer = decision;
+    branch->since = now_;
     branch->inquire_at = MonotonicTime::InfiniteFuture();
   }
 
@@ -231,10 +269,24 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (txn.number < peers_[txn.coordinator].durable) {
       return Acknowledge(txn, true);  // PA-20
     }
-    Stop(absl::DataLossError(absl::StrCat(  // PA-21
+    // PA-21: either the log was lost, or a successor voted. Only an append can
+    // tell, so the owner's record is written again.
+    data_loss_ = absl::DataLossError(absl::StrCat(
         "transaction ", txn.number.epoch, ".", txn.number.sequence,
         " was committed with this participant's vote, but its log has no "
-        "record of it; the log was lost or replaced")));
+        "record of it; the log was lost or replaced"));
+    Write(Durability::kForced, LogOwner{name_},
+          {ParticipantWriteTag::kProbe, txn}, nullptr);
+  }
+
+  void AwaitProbe(const Event& event) {  // PA-34
+    const auto* const appended = std::get_if<Appended>(&event);
+    if (appended == nullptr) return;
+    const absl::Status& status = appended->index.status();
+    const std::optional<ParticipantWriteTag> tag =
+        log_.TakeAppended(appended->ticket, appended->index.value_or(0));
+    if (tag && !status.ok()) return Stop(status);
+    if (tag && tag->kind == ParticipantWriteTag::kProbe) Stop(data_loss_);
   }
 
   // --- Applying ------------------------------------------------------------
@@ -254,6 +306,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     LocalBranch* const branch = Find(txn);
     if (branch == nullptr || !std::exchange(branch->apply_pending, false))
       return;
+    if (IsDeposedBy(returned.status)) return Stop(returned.status);
+    branch->apply_error = returned.status;
     if (!returned.status.ok()) {  // PA-14
       branch->retry_at =
           AfterBackoff(options_.apply_retry_min, options_.apply_retry_max,
@@ -291,6 +345,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (branch == nullptr || branch->state != State::kInDoubt) return;
     branch->state = State::kOverriding;
     branch->verdict = resolve.decision;
+    branch->since = now_;
     Write(Durability::kForced, Heuristic{resolve.txn, resolve.decision},
           {ParticipantWriteTag::kHeuristic, resolve.txn},
           &branch->heuristic_ticket);
@@ -327,6 +382,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         return OnVerdictDurable(tag->txn, Find(tag->txn));
       case ParticipantWriteTag::kHorizon:
         return OnHorizonDurable(*tag);
+      case ParticipantWriteTag::kProbe:
       case ParticipantWriteTag::kNone:
         return;
     }
@@ -356,7 +412,16 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     WriteResolved(txn, branch);  // PA-13
   }
 
+  // PA-35. From a resource without a fence, kAborted is an ordinary error.
+  bool IsDeposedBy(const absl::Status& resource_status) const {
+    return has_fence_ && absl::IsAborted(resource_status);
+  }
+
   void Stop(absl::Status why) {
+    if (absl::IsAborted(why)) {
+      why = absl::AbortedError(absl::StrCat(
+          "deposed by a later Open of this participant: ", why.message()));
+    }
     stopped_ = true;
     out_->stopped = std::move(why);
   }
@@ -373,6 +438,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   // before Prepared was durable, so no yes was sent and aborting is safe.
   void On(Listed listed) {
     if (!std::exchange(listing_, false)) return;
+    scan_error_ = listed.prepared.status();
+    if (IsDeposedBy(scan_error_)) return Stop(scan_error_);
     scan_at_ = now_ + options_.orphan_scan;
     if (listed.prepared.ok()) {
       for (const TxnKey& txn : *listed.prepared) {
@@ -381,6 +448,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
           continue;
         LocalBranch* const branch = Add(txn);
         branch->orphan = true;
+        branch->since = now_;
         branch->answer = Decision::kAbort;
         Apply(txn, branch);
       }
@@ -437,8 +505,11 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     Send(txn.coordinator, DecisionAck{txn});
   }
 
+  const bool has_fence_;
   bool started_ = false;
   bool stopped_ = false;
+  absl::Status data_loss_;  // Reported unless the probe is fenced (PA-21).
+  absl::Status scan_error_;
   MonotonicTime scan_at_ = MonotonicTime::InfiniteFuture();
   Effects* out_ = nullptr;  // Valid during Step.
 };
@@ -461,8 +532,7 @@ ParticipantMachine::ParticipantMachine(const RoleIdentity& self,
                                        ParticipantOptions options,
                                        uint64_t jitter_seed,
                                        absl::Span<const LoggedRecord> recovered)
-    : impl_(
-          std::make_unique<Impl>(self.name, options, jitter_seed, recovered)) {}
+    : impl_(std::make_unique<Impl>(self, options, jitter_seed, recovered)) {}
 ParticipantMachine::~ParticipantMachine() = default;
 ParticipantMachine::ParticipantMachine(ParticipantMachine&&) noexcept = default;
 ParticipantMachine& ParticipantMachine::operator=(
@@ -484,6 +554,13 @@ bool ParticipantMachine::IsInDoubt(const TxnKey& txn) const {
 std::vector<ParticipantMachine::Verdict> ParticipantMachine::Verdicts() const {
   return impl_->Verdicts();
 }
+std::vector<PendingBranch> ParticipantMachine::Unfinished() const {
+  return impl_->Unfinished();
+}
+absl::Status ParticipantMachine::scan_error() const {
+  return impl_->scan_error();
+}
+bool ParticipantMachine::awaits_host() const { return impl_->awaits_host(); }
 size_t ParticipantMachine::in_flight() const { return impl_->in_flight(); }
 size_t ParticipantMachine::remembered() const { return impl_->remembered(); }
 

@@ -23,6 +23,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/internal/backoff.h"
@@ -66,7 +67,9 @@ struct LocalBranch {
   bool apply_pending = false;  // Apply has not returned yet.
   bool applied = false;
 
-  MonotonicTime since;  // When the branch became in doubt.
+  absl::Status apply_error;  // Of the last Apply, until one succeeds.
+
+  MonotonicTime since;  // When the branch became in doubt, or was decided.
   MonotonicTime inquire_at = MonotonicTime::InfiniteFuture();
   MonotonicTime retry_at = MonotonicTime::InfiniteFuture();
   uint32_t inquiries = 0;
@@ -87,6 +90,10 @@ struct LocalBranch {
 
   bool Aborting() const {
     return state != State::kDone && !verdict && answer == Decision::kAbort;
+  }
+
+  bool Mixed() const {
+    return verdict_durable && !forgotten && answer && answer != verdict;
   }
 
   // Returns whether the branch can be dropped once a horizon passes it.
@@ -124,7 +131,7 @@ struct Peer {
 
 // Identifies the state that waits for a write to complete.
 struct ParticipantWriteTag {
-  enum Kind { kNone, kPrepared, kResolved, kHeuristic, kHorizon };
+  enum Kind { kNone, kPrepared, kResolved, kHeuristic, kHorizon, kProbe };
   Kind kind = kNone;
   TxnKey txn;             // kHorizon: the coordinator, and its horizon.
   uint64_t replaces = 0;  // kHorizon: the previous horizon's ticket.

@@ -27,6 +27,7 @@
 #include "src/internal/pump.h"
 #include "src/internal/strings.h"
 #include "src/txn/codec.h"
+#include "src/txn/describe_pending.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
 #include "src/txn/shared_peers.h"
@@ -35,6 +36,7 @@
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
+#include "trivet/txn/role_status.h"
 #include "trivet/txn/txn_counters.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
@@ -105,17 +107,31 @@ class TxnDriver : public Pump<Machine> {
     return counters_;
   }
 
+  // Returns the part of the status that both roles share.
+  RoleStatus Status() const {
+    RoleStatus status;
+    status.health = Health();
+    if (!this->IsOpen()) return status;
+    const std::vector<PendingBranch> pending = this->Inspect(
+        [](const Machine& machine) { return machine.Unfinished(); });
+    DescribePending(pending, this->executor()->Now(), peers_, *transport_,
+                    address_, &status);
+    return status;
+  }
+
  protected:
   TxnDriver(const TxnPorts& ports, Epoch epoch, Mailer::Peers peers,
             PeerTable table, Machine machine, StepHook<Machine> hook)
       : Pump<Machine>(ports.executor, std::move(machine)),
         hook_(std::move(hook)),
+        transport_(ports.transport),
         address_(ports.address),
         peers_(std::move(table)),
         log_writer_(ports.log, epoch),
         mailer_(ports.transport, ports.address, peers) {}
 
   const std::string& address() const { return address_; }
+  const Transport& transport() const { return *transport_; }
   SharedPeers& peers() { return peers_; }
   const SharedPeers& peers() const { return peers_; }
 
@@ -208,6 +224,7 @@ class TxnDriver : public Pump<Machine> {
   }
 
   StepHook<Machine> hook_;
+  const Transport* const transport_;
   const std::string address_;
   SharedPeers peers_;
   LogWriter log_writer_;  // Used only by the pump's runner.

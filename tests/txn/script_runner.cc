@@ -132,6 +132,7 @@ class Script {
     self.name = role_.Word(1);
     self.self = peers_.Intern(self.name);
     self.epoch = ToInt(role_.Field("epoch").value_or("1"));
+    self.has_fence = role_.Field("fence") == "1";
     const uint64_t seed = ToInt(role_.Field("seed").value_or("7"));
     internal::LogLag lag;
     if (const auto text = role_.Field("lag")) lag.min = ToInt(*text);

@@ -97,6 +97,11 @@ class TRIVET_EXPORT LogStore {
   // participant fails to open if its options allow larger records. A wrapper
   // around a LogStore must forward this method.
   virtual size_t RecordSizeMax() const { return SIZE_MAX; }
+
+  // Returns whether another process can claim the log while this one runs, as
+  // with a log on a server. A participant then warns if its resource has no
+  // fence. A wrapper around a LogStore must forward this method.
+  virtual bool IsShared() const { return false; }
 };
 
 }  // namespace v0_1

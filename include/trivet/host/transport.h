@@ -8,8 +8,14 @@
 #ifndef TRIVET_HOST_TRANSPORT_H_
 #define TRIVET_HOST_TRANSPORT_H_
 
+#include <cstddef>
+#include <cstdint>
+#include <map>
 #include <string>
+#include <vector>
 
+#include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -25,6 +31,28 @@ struct Envelope {
   std::string payload;
 };
 
+// A transport's state, for monitoring.
+struct TransportStatus {
+  // One address of one role. The numbers count envelopes.
+  struct Link {
+    std::string role;
+    std::string address;
+    bool connected = false;
+    size_t queued = 0;
+    uint64_t written = 0;
+    uint64_t dropped = 0;
+    absl::Status error;  // Why it is not connected; OK if it never failed.
+  };
+  std::vector<Link> links;
+
+  uint64_t received = 0;
+  // The envelopes dropped outside of any link, by cause, such as "too_large".
+  std::map<std::string, uint64_t> dropped;
+
+  // When this process's certificate, or one that it depends on, expires.
+  absl::Time certificate_expiry = absl::InfiniteFuture();
+};
+
 class TRIVET_EXPORT Transport {
  public:
   virtual ~Transport() = default;
@@ -38,6 +66,20 @@ class TRIVET_EXPORT Transport {
   //
   // Thread safety: callable from any thread.
   virtual void Send(Envelope envelope) = 0;
+
+  // The other methods are optional. They must be thread-safe, and must neither
+  // block nor call a role. A wrapper around a Transport should forward them.
+
+  // Returns an error if Send would drop such an envelope however often it were
+  // repeated. A destination that is only down is OK. A coordinator refuses a
+  // transaction with this error.
+  virtual absl::Status CheckRoute(const std::string& /*from*/,
+                                  const std::string& /*to*/,
+                                  size_t /*payload_size*/) const {
+    return absl::OkStatus();
+  }
+
+  virtual TransportStatus Diagnose() const { return {}; }
 };
 
 }  // namespace v0_1

@@ -43,6 +43,7 @@
 #include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator_machine.h"
+#include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_counters.h"
 
@@ -75,7 +76,8 @@ class TRIVET_EXPORT Coordinator {
   //                     records larger than the log's RecordSizeMax.
   //   kAborted          A later epoch has claimed the log.
   //   kDataLoss         The log is damaged, belongs to a participant or another
-  //                     coordinator, or has issued the same epoch twice.
+  //                     coordinator, has issued the same epoch twice, or was
+  //                     found to be older than a participant's log.
   //   kUnimplemented    A newer version of trivet wrote the log.
   static absl::StatusOr<std::unique_ptr<Coordinator>> Open(
       Executor* executor, Transport* transport, LogStore* log, std::string name,
@@ -97,6 +99,8 @@ class TRIVET_EXPORT Coordinator {
   //   kResourceExhausted   max_in_flight transactions are in flight.
   //   kFailedPrecondition  The coordinator has stopped or is draining.
   //   kCancelled           The coordinator was destroyed; see Destruction.
+  //   Any error of Transport::CheckRoute, for a branch that cannot be
+  //   delivered.
   void RunAsync(std::vector<Branch> branches, RunDone done);
   void RunAsync(std::vector<Branch> branches, RunOptions options, RunDone done);
 
@@ -147,9 +151,14 @@ class TRIVET_EXPORT Coordinator {
   void Drain(absl::AnyInvocable<void() &&> done);
 
   // Returns OK, or the reason why the coordinator stopped permanently: kAborted
-  // if it was fenced, otherwise the log's error. A stopped coordinator sends
-  // nothing. To recover, destroy it and call Open again.
+  // if it was fenced, kDataLoss if its log is older than a participant's, as
+  // after a restore from a backup, otherwise the log's error. A stopped
+  // coordinator sends nothing. To recover, destroy it and call Open again.
   absl::Status Health() const;
+
+  // Lists the committed branches that are not acknowledged. Takes time linear
+  // in the number of transactions.
+  RoleStatus Status() const;
 
   TxnCounters Counters() const;
 

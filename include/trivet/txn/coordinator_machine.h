@@ -156,6 +156,9 @@ class TRIVET_EXPORT CoordinatorMachine {
   absl::StatusOr<std::optional<Decision>> OutcomeOf(TxnNumber number) const;
   std::vector<TxnNumber> Untold() const;
 
+  // Returns the committed branches without an ack, in the order of their ids.
+  std::vector<PendingBranch> Unfinished() const;
+
  private:
   class Impl;
   std::unique_ptr<Impl> impl_;

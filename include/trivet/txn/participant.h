@@ -13,8 +13,9 @@
 // Destruction: after the destructor returns, neither the resource nor any other
 // host interface is called, and late completions are ignored. The destructor
 // waits for host calls in progress on other threads, but never for I/O. It may
-// run inside a call to the resource or another host interface. The next Open on
-// the log resumes unfinished transactions.
+// run inside a call to the resource or another host interface. It runs the
+// pending callbacks of Drain. The next Open on the log resumes unfinished
+// transactions.
 //
 // After fork(), the child's copy does nothing, and its Health() returns
 // kFailedPrecondition.
@@ -27,6 +28,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -36,6 +38,7 @@
 #include "trivet/host/transport.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/resource.h"
+#include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_counters.h"
 
@@ -44,19 +47,20 @@ inline namespace v0_1 {
 
 class TRIVET_EXPORT Participant {
  public:
-  // Claims `log` and replays it. The participant then inquires about in-doubt
-  // transactions and repeats every Apply that may not have finished. Blocks on
-  // the log. Does not own the pointer arguments, which must outlive the
-  // participant. `name` is its transport address, 1 to 512 bytes.
+  // Claims `log`, replays it and calls Resource::Fence. The participant then
+  // inquires about in-doubt transactions and repeats every Apply that may not
+  // have finished. Blocks on the log and the fence. Does not own the pointer
+  // arguments, which must outlive the participant. `name` is its transport
+  // address, 1 to 512 bytes.
   //
   // An empty log is bound to `name`. Do not replace a lost log with an empty
   // one: the participant would forget its yes votes, and it stops if it
   // receives a commit for one of them.
   //
-  // Returns any error of LogStore::Claim, or:
+  // Returns any error of LogStore::Claim or Resource::Fence, or:
   //   kInvalidArgument  `name` or `options` is invalid, or `options` needs
   //                     records larger than the log's RecordSizeMax.
-  //   kAborted          A later epoch has claimed the log.
+  //   kAborted          A later epoch has claimed the log or the resource.
   //   kDataLoss         The log is damaged, or belongs to a coordinator or
   //                     another participant.
   //   kUnimplemented    A newer version of trivet wrote the log.
@@ -107,11 +111,23 @@ class TRIVET_EXPORT Participant {
   };
   std::vector<Verdict> Verdicts() const;
 
+  // Votes no on new branches from now on. Calls `done` on the executor once
+  // every other branch is applied and every commit acknowledged, or the
+  // participant has stopped. There is no timeout: a branch in doubt waits for
+  // its coordinator, and a failing Apply is retried.
+  void Drain(absl::AnyInvocable<void() &&> done);
+
   // Returns OK, or the reason why the participant stopped permanently: kAborted
-  // if it was fenced, kDataLoss if a commit revealed that its previous log was
+  // if it was deposed, kDataLoss if a commit revealed that its previous log was
   // lost, otherwise the log's error. A stopped participant sends nothing and no
-  // longer calls its resource. To recover, destroy it and call Open again.
+  // longer calls its resource. To recover, destroy it and call Open again,
+  // which deposes a successor.
   absl::Status Health() const;
+
+  // Lists the branches that are in doubt, unapplied or mixed. Warns if
+  // ListPrepared fails, or if the log is shared and the resource has no fence.
+  // Sorts all branches in memory, so call it at the rate of a health check.
+  RoleStatus Status() const;
 
   TxnCounters Counters() const;
 

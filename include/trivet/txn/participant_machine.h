@@ -17,7 +17,7 @@
 //        forgotten <-- a horizon above it durable --  Done    DecisionAck once
 //                                                             Resolved(commit)
 //                                                             is durable
-// Invariants (P5 holds by construction; the others are asserted):
+// Invariants (P5 holds by construction; P1 to P4 and P6 are asserted):
 //   P1  VoteReply(kYes) is sent only after Prepared is durable.
 //   P2  In doubt, the machine never decides by itself, however long it takes.
 //   P3  DecisionAck is sent only after Resolved is durable. Otherwise a crash
@@ -27,6 +27,9 @@
 //       resolved, is never passed to the host.
 //   P5  A horizon is durable before any Resolved below it is trimmed.
 //   P6  A branch is not forgotten before Apply has returned OK.
+//   P7  No call of an older epoch changes a fenced resource. The host keeps
+//   this
+//       one: it calls Resource::Fence before the first Step.
 //
 // src/txn/DESIGN.md has the full state table, and tests/txn/scripts has an
 // example of each row.
@@ -157,6 +160,13 @@ class TRIVET_EXPORT ParticipantMachine {
     std::optional<Decision> answer;        // The coordinator's.
   };
   std::vector<Verdict> Verdicts() const;
+
+  // Returns the branches that are in doubt, unapplied or mixed, sorted by key.
+  std::vector<PendingBranch> Unfinished() const;
+  // Returns the error of the last Listed event, or OK.
+  absl::Status scan_error() const;
+  // Returns whether an Appended or Listed event is outstanding.
+  bool awaits_host() const;
 
   // Returns the number of branches that the host has not finished.
   size_t in_flight() const;

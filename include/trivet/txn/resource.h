@@ -21,6 +21,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
+#include "trivet/host/log_store.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -28,8 +29,8 @@ inline namespace v0_1 {
 
 // The Participant calls these methods from any thread, with none of its mutexes
 // held. Calls for one transaction never overlap; calls for different ones may.
-// A method must start its work and return, because blocking stalls all of the
-// participant's transactions.
+// A method with a `done` must start its work and return, because blocking
+// stalls all of the participant's transactions.
 //
 // Call `done` exactly once, on any thread or inside the call. Report kYes or OK
 // only once the result is durable. `done` may re-enter the resource, so do not
@@ -61,6 +62,27 @@ class TRIVET_EXPORT Resource {
   // error is retried with backoff.
   virtual void Apply(const TxnId& id, Decision decision, std::string work,
                      absl::AnyInvocable<void(absl::Status) &&> done) = 0;
+
+  // Shuts out the earlier processes of `participant`. Implement it if the
+  // participant has standbys: without it, a deposed process that is still
+  // running rolls back the branches of its successor.
+  //
+  // Participant::Open calls it after claiming the log at `epoch`, and before
+  // any other method. It may block. Store `epoch` durably, unless the stored
+  // one is as large. Each later call belongs to the epoch that this object had
+  // when the call was made, and must compare that with the stored one
+  // atomically with its own change.
+  //
+  // After OK, no call of a smaller epoch changes anything, in any process:
+  // Prepare votes no, and Apply and ListPrepared fail with kAborted. That code
+  // stops the participant, so do not return it for any other failure. A wrapper
+  // around a Resource must forward this method.
+  //   kAborted        An epoch at or above `epoch` was stored before.
+  //   kUnimplemented  The resource has no fence. Open continues without one.
+  virtual absl::Status Fence(const std::string& /*participant*/,
+                             Epoch /*epoch*/) {
+    return absl::UnimplementedError("the resource does not implement Fence");
+  }
 };
 
 }  // namespace v0_1

@@ -27,6 +27,8 @@
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_message.h"
 #include "trivet/txn/txn_record.h"
@@ -40,14 +42,24 @@ struct RoleIdentity {
   // address, '#', and the id in the log's LogIdentity (a new id if the log is
   // empty).
   std::string name;
-  PeerId self{};    // `name`, interned.
-  Epoch epoch = 0;  // The result of LogStore::Claim.
+  PeerId self{};           // `name`, interned.
+  Epoch epoch = 0;         // The result of LogStore::Claim.
+  bool has_fence = false;  // For a participant: Resource::Fence returned OK.
 };
 
 // A record read back at recovery.
 struct LoggedRecord {
   LogIndex index = 0;
   TxnRecord record;
+};
+
+// An UnfinishedBranch as a machine reports it.
+struct PendingBranch {
+  TxnKey txn;
+  UnfinishedBranch::State state = UnfinishedBranch::kInDoubt;
+  PeerId peer{};
+  MonotonicTime since;
+  absl::Status last_error = {};  // Of Resource::Apply.
 };
 
 // --- Events of both roles ----------------------------------------------------

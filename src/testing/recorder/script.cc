@@ -217,7 +217,8 @@ std::unique_ptr<ScriptWriter> ScriptWriter::StartAs(
       new ScriptWriter(std::move(transcript), self.self));
   std::string text = absl::StrCat(
       role, " ", self.name, " epoch=", self.epoch, " seed=", jitter_seed,
-      ShortLag(), ChangedOptions(options), "\n", writer->NewNames(peers));
+      self.has_fence ? " fence=1" : "", ShortLag(), ChangedOptions(options),
+      "\n", writer->NewNames(peers));
   for (const LoggedRecord& logged : recovered) {
     absl::StrAppend(&text, "record ", logged.index, " ",
                     Describe(logged.record, peers), "\n");

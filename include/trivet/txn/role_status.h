@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RoleStatus: the work that a Coordinator or Participant has not finished, and
+// why. A running role retries without limit while its Health() stays OK, so
+// alert on the age of these entries.
+//
+// Thread safety: values.
+
+#ifndef TRIVET_TXN_ROLE_STATUS_H_
+#define TRIVET_TXN_ROLE_STATUS_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+inline namespace v0_1 {
+
+struct UnfinishedBranch {
+  enum State {
+    kInDoubt,         // The participant voted yes and awaits the decision.
+    kUnapplied,       // Resource::Apply has not returned OK yet.
+    kMixed,           // An operator and the coordinator decided differently.
+    kUnacknowledged,  // The coordinator awaits the participant's ack.
+  };
+
+  TxnId id;
+  State state = kInDoubt;
+  std::string peer;    // The transport address of the branch's other role.
+  absl::Duration age;  // In this state, or since Open if recovered.
+
+  // For kUnapplied, the last error of Apply. For kInDoubt and kUnacknowledged,
+  // why the transport cannot reach `peer`. OK if no error is known.
+  absl::Status last_error;
+};
+
+struct RoleStatus {
+  absl::Status health;  // As Health().
+
+  // Includes healthy branches that began a moment ago. A mixed branch that is
+  // also unapplied has two entries.
+  std::vector<UnfinishedBranch> unfinished;
+
+  // Dangers that do not stop the role, each with its remedy.
+  std::vector<std::string> warnings;
+
+  // From Transport::Diagnose.
+  absl::Time certificate_expiry = absl::InfiniteFuture();
+};
+
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_TXN_ROLE_STATUS_H_

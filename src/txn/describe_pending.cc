@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/txn/describe_pending.h"
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "src/txn/peer_table.h"
+#include "src/txn/shared_peers.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/transport.h"
+#include "trivet/txn/role_status.h"
+#include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_message.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+// Names every failed address, because any of them may be the current primary's.
+absl::Status ErrorOfLinks(const TransportStatus& network,
+                          const std::string& role) {
+  absl::StatusCode code = absl::StatusCode::kOk;
+  std::string text;
+  for (const TransportStatus::Link& link : network.links) {
+    if (link.role != role || link.error.ok()) continue;
+    code = link.error.code();
+    absl::StrAppend(&text, text.empty() ? "" : "; ", link.address, ": ",
+                    link.error.message());
+  }
+  return {code, text};
+}
+
+}  // namespace
+
+void DescribePending(const std::vector<PendingBranch>& pending,
+                     MonotonicTime now, const SharedPeers& peers,
+                     const Transport& transport, const std::string& self,
+                     RoleStatus* status) {
+  const TransportStatus network = transport.Diagnose();
+  status->certificate_expiry = network.certificate_expiry;
+  std::map<PeerId, absl::Status> route_errors;
+  for (const PendingBranch& branch : pending) {
+    UnfinishedBranch& entry = status->unfinished.emplace_back();
+    entry.id = peers.IdOf(branch.txn);
+    entry.state = branch.state;
+    entry.peer = branch.state == UnfinishedBranch::kUnacknowledged
+                     ? peers.Read([&](const PeerTable& table) {
+                         return table.Name(branch.peer);
+                       })
+                     : std::string(AddressOf(entry.id.coordinator));
+    entry.age = now - branch.since;
+    entry.last_error = branch.last_error;
+    if (branch.state == UnfinishedBranch::kUnapplied ||
+        branch.state == UnfinishedBranch::kMixed) {
+      continue;
+    }
+    const auto [route, is_new] = route_errors.try_emplace(branch.peer);
+    if (is_new) {
+      route->second = transport.CheckRoute(self, entry.peer, 0);
+      route->second.Update(ErrorOfLinks(network, entry.peer));
+    }
+    entry.last_error = route->second;
+  }
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet

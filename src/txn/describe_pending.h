@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns a machine's unfinished branches into a RoleStatus.
+
+#ifndef TRIVET_SRC_TXN_DESCRIBE_PENDING_H_
+#define TRIVET_SRC_TXN_DESCRIBE_PENDING_H_
+
+#include <string>
+#include <vector>
+
+#include "src/txn/shared_peers.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/transport.h"
+#include "trivet/txn/role_status.h"
+#include "trivet/txn/txn_effects.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+// Sets `unfinished` and `certificate_expiry` for the role at address `self`.
+void DescribePending(const std::vector<PendingBranch>& pending,
+                     MonotonicTime now, const SharedPeers& peers,
+                     const Transport& transport, const std::string& self,
+                     RoleStatus* status);
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_TXN_DESCRIBE_PENDING_H_

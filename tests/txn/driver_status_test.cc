@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a role reports about unfinished work, and how a participant drains.
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "src/txn/codec.h"
+#include "src/txn/peer_table.h"
+#include "tests/support/memory_log_store.h"
+#include "tests/txn/driver_fixture.h"
+#include "trivet/txn/participant.h"
+#include "trivet/txn/role_status.h"
+#include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_message.h"
+
+namespace trivet {
+namespace driver_status_test {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::FieldsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+struct RoleStatusTest : ::testing::Test {
+  // Leaves "a" in doubt until b's resource is released.
+  Answer BeginAndHold() {
+    b.resource.hold = true;
+    const Answer answer =
+        world.Begin({{"a", "w"}, {"b", "w"}}, {absl::Hours(1)});
+    world.executor.RunUntilIdle();
+    return answer;
+  }
+  void Release() {
+    b.resource.Release();
+    world.executor.RunUntilIdle();
+  }
+  void StartDrain() {
+    a.role->Drain([this] { drained = true; });
+    world.executor.RunUntilIdle();
+  }
+
+  bool drained = false;
+  DriverWorld world{{"a", "b"}};
+  DriverWorld::Shard& a = world.shards["a"];
+  DriverWorld::Shard& b = world.shards["b"];
+  const absl::Status read_only = absl::UnavailableError("read-only ledger");
+  const absl::Duration minute = absl::Minutes(1);
+};
+
+TEST_F(RoleStatusTest, FollowsABranchFromDoubtThroughAFailingApply) {
+  const Answer answer = BeginAndHold();
+  world.executor.AdvanceBy(minute);
+  const RoleStatus in_doubt = a.role->Status();
+  a.resource.apply_status = read_only;
+  Release();
+  EXPECT_THAT(in_doubt.unfinished,
+              ElementsAre(FieldsAre(answer.id(), UnfinishedBranch::kInDoubt,
+                                    "bank", minute, absl::OkStatus())));
+  world.executor.AdvanceBy(2 * minute);
+  EXPECT_THAT(a.role->Status().unfinished,
+              ElementsAre(FieldsAre(answer.id(), UnfinishedBranch::kUnapplied,
+                                    "bank", 2 * minute, read_only)));
+  a.resource.apply_status = absl::OkStatus();
+  world.executor.AdvanceBy(minute);
+  EXPECT_THAT(a.role->Status().unfinished, IsEmpty());
+}
+
+TEST_F(RoleStatusTest, TheCoordinatorNamesAMissingAckAlsoAfterARestart) {
+  const Answer answer = BeginAndHold();
+  world.CrashShard("a");
+  Release();
+  const auto waits_for_a =
+      ElementsAre(FieldsAre(answer.id(), UnfinishedBranch::kUnacknowledged, "a",
+                            minute, absl::OkStatus()));
+  world.executor.AdvanceBy(minute);
+  EXPECT_THAT(world.bank->Status().unfinished, waits_for_a);
+  world.CrashBank();
+  world.OpenBank();
+  world.executor.AdvanceBy(minute);
+  EXPECT_THAT(world.bank->Status().unfinished, waits_for_a);
+}
+
+TEST_F(RoleStatusTest, AMixedOutcomeStaysUntilItsVerdictIsRemoved) {
+  BeginAndHold();
+  const TxnId id = a.role->InDoubt().at(0).id;
+  ASSERT_EQ(a.role->Resolve(id, Decision::kAbort), absl::OkStatus());
+  EXPECT_THAT(a.role->Status().unfinished, IsEmpty());
+  Release();
+  world.executor.AdvanceBy(minute);
+  EXPECT_THAT(a.role->Status().unfinished,
+              ElementsAre(FieldsAre(id, UnfinishedBranch::kMixed, "bank",
+                                    minute, absl::OkStatus())));
+  ASSERT_EQ(a.role->Resolve(id, Decision::kAbort), absl::OkStatus());
+  EXPECT_THAT(a.role->Status().unfinished, IsEmpty());
+}
+
+TEST_F(RoleStatusTest, WarnsWhileTheOrphanScanFails) {
+  struct Unlistable final : TestResource {
+    void ListPrepared(
+        absl::AnyInvocable<void(absl::StatusOr<Ids>) &&> done) override {
+      if (is_mended) return TestResource::ListPrepared(std::move(done));
+      std::move(done)(absl::PermissionDeniedError("no grant"));
+    }
+    bool is_mended = false;
+  } resource;
+  MemoryLogStore log;
+  const auto role =
+      Participant::Open(&world.executor, &world.net, &log, &resource, "c", {})
+          .value();
+  EXPECT_THAT(role->Status().warnings, ElementsAre(HasSubstr("no grant")));
+  resource.is_mended = true;
+  world.executor.AdvanceBy(minute);
+  EXPECT_THAT(role->Status().warnings, IsEmpty());
+}
+
+TEST_F(RoleStatusTest, DrainVotesNoAndWaitsForTheDecisionTheApplyAndTheAck) {
+  const Answer answer = BeginAndHold();
+  StartDrain();
+  EXPECT_EQ(world.Run({{"a", "new"}}).reason(), "the participant is draining");
+  EXPECT_EQ(a.resource.prepared.size(), 1U);
+  a.resource.apply_status = read_only;
+  Release();
+  world.executor.AdvanceBy(minute);
+  EXPECT_FALSE(drained);
+
+  a.log.Hold();
+  a.resource.apply_status = absl::OkStatus();
+  world.executor.AdvanceBy(minute);
+  EXPECT_THAT(a.resource.committed, ElementsAre(answer.id()));
+  EXPECT_FALSE(drained);
+  a.log.Release();
+  world.executor.RunUntilIdle();
+  EXPECT_TRUE(drained);
+}
+
+TEST_F(RoleStatusTest, DrainEndsWhenTheParticipantStops) {
+  BeginAndHold();
+  StartDrain();
+  a.log.FailNextAppend(read_only, MemoryLogStore::Written::kNo);
+  Release();
+  EXPECT_TRUE(std::exchange(drained, false));
+  EXPECT_EQ(a.role->Status().health, read_only);
+  StartDrain();
+  EXPECT_TRUE(drained);
+}
+
+TEST_F(RoleStatusTest, TheDestructorEndsADrain) {
+  BeginAndHold();
+  StartDrain();
+  EXPECT_FALSE(drained);
+  world.CrashShard("a");
+  EXPECT_TRUE(drained);
+}
+
+TEST(PrepareFrameTest, NeverExceedsTheSizeThatRoutesAreCheckedWith) {
+  internal::PeerTable peers;
+  const std::string name(512, 'n');
+  const std::string work(1 << 21, 'w');
+  const TxnNumber last = {UINT64_MAX, UINT64_MAX};
+  std::string frame;
+  internal::AppendFrame(PrepareRequest{{peers.Intern(name), last}, last, work},
+                        peers, &frame);
+  // The size of work takes its fifth byte only from 256 MiB.
+  EXPECT_EQ(frame.size() + 1,
+            internal::PrepareFrameSizeMax(name.size(), work.size()));
+}
+
+}  // namespace
+}  // namespace driver_status_test
+}  // namespace trivet
