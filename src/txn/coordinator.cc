@@ -26,6 +26,7 @@
 #include "src/internal/pump.h"
 #include "src/internal/quoted.h"
 #include "src/internal/wait.h"
+#include "src/txn/below_horizon.h"
 #include "src/txn/codec.h"
 #include "src/txn/log_id.h"
 #include "src/txn/log_writer.h"
@@ -56,7 +57,8 @@ bool BelongsToCoordinator(const TxnRecord& record) {
   return std::holds_alternative<LogIdentity>(record) ||
          std::holds_alternative<CommitDecided>(record) ||
          std::holds_alternative<Ended>(record) ||
-         std::holds_alternative<Forgotten>(record);
+         std::holds_alternative<Forgotten>(record) ||
+         std::holds_alternative<HorizonPassed>(record);
 }
 
 // Returns nullptr if the record is not about a transaction.
@@ -91,6 +93,18 @@ absl::Status CheckLogOwner(const std::vector<LoggedRecord>& records,
                      ", but the epoch just claimed is ", self.epoch);
     return epoch > self.epoch ? absl::AbortedError(text)
                               : absl::DataLossError(text);
+  }
+  return absl::OkStatus();
+}
+
+// CO-28. Each Open raises the epoch, so without this record a few restarts
+// would pass the participants' horizons, and then presume abort for lost
+// commits.
+absl::Status CheckNotOutdated(const std::vector<LoggedRecord>& records) {
+  for (const LoggedRecord& logged : records) {
+    if (const auto* passed = std::get_if<HorizonPassed>(&logged.record)) {
+      return internal::OutdatedLogError(passed->horizon);
+    }
   }
   return absl::OkStatus();
 }
@@ -433,6 +447,10 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
   if (const absl::Status own = CheckLogOwner(claimed->records, self, table);
       !own.ok()) {
     return internal::LogReplayError(owner, own);
+  }
+  if (const absl::Status current = CheckNotOutdated(claimed->records);
+      !current.ok()) {
+    return internal::LogReplayError(owner, current);
   }
   if (internal::NamesAnotherOwner(*id, name)) {
     return internal::LogReplayError(

@@ -22,6 +22,7 @@
 #include "absl/types/span.h"
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
+#include "src/txn/below_horizon.h"
 #include "src/txn/coordinator_state.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
@@ -226,6 +227,9 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     // C5: only the first vote of a participant counts.
     TRIVET_INVARIANT(!member->vote, "C5");
     member->vote = vote.kind;
+    if (vote.kind == Vote::kNo && vote.reason == internal::kBelowHorizon) {
+      return OnBelowHorizon(number, txn);
+    }
     if (vote.kind == Vote::kNo) {  // CO-4
       return Abort(
           number, txn,
@@ -233,6 +237,18 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     }
     --txn->missing_votes;  // CO-2
     if (txn->missing_votes == 0) Decide(number, txn);
+  }
+
+  // CO-27: this machine holds the horizon back for `txn`, so another one has
+  // moved it. That is a successor, or else a past that the log has lost. The
+  // append tells them apart, and makes the finding outlast a restart.
+  void OnBelowHorizon(TxnNumber number, CoordinatorTxn* txn) {
+    Abort(number, txn,
+          "a participant is past this id: the coordinator was deposed, or its "
+          "log is outdated");
+    if (std::exchange(probing_, true)) return;
+    Write(Durability::kForced, HorizonPassed{self_.self, number},
+          {CoordinatorWriteTag::kOutdated, number}, nullptr);
   }
 
   // REQUIRES: every member has voted yes or read-only.
@@ -298,6 +314,9 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       return OnAppendFailed(appended.index.status(), tag->number, deciding);
     }
     if (tag->kind == CoordinatorWriteTag::kLogIdentity) OnIdentityDurable();
+    if (tag->kind == CoordinatorWriteTag::kOutdated) {  // CO-28
+      Stop(internal::OutdatedLogError(tag->number));
+    }
     if (deciding != nullptr) OnDecisionDurable(tag->number, deciding);
   }
 
@@ -552,6 +571,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   CoordinatorOptions options_;
   internal::SplitMix64 random_;
   bool started_ = false;
+  bool probing_ = false;  // CO-27 has written its record.
   std::optional<absl::Status> stopped_;
   LogIndex trimmed_ = 1;
 

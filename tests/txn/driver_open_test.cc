@@ -296,7 +296,6 @@ TEST_F(DriverOpenTest, NoRecordOfTheOtherRoleIsPassedOver) {
   for (const TxnRecord& record :
        {TxnRecord(LogOwner{"shard"}), TxnRecord(Prepared{txn, "debit"}),
         TxnRecord(Resolved{txn, Decision::kCommit}), TxnRecord(Applied{txn}),
-        TxnRecord(HorizonPassed{txn.coordinator, txn.number}),
         TxnRecord(Heuristic{txn, Decision::kCommit})}) {
     MemoryLogStore log;
     log.Plant(

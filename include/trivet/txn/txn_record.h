@@ -7,6 +7,8 @@
 //                 Ended          lazy, after the last DecisionAck, once the
 //                                outcome was reported
 //                 Forgotten      lazy, after Coordinator::Forget
+//                 HorizonPassed  forced, if a participant's horizon shows that
+//                                the log is outdated; it never opens again
 //   participant   LogOwner       lazy, first in a new log, always retained
 //                 Prepared       forced, before VoteReply(kYes)
 //                 Resolved       commit: forced, before DecisionAck
