@@ -23,9 +23,11 @@
 #include "gtest/gtest.h"
 #include "tests/conformance/broken_by.h"
 #include "tests/sim/sim_database.h"
+#include "tests/support/fenced_resource.h"
 #include "tests/support/manual_executor.h"
 #include "tests/txn/driver_fixture.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/testing/conformance/gtest.h"
 #include "trivet/testing/conformance/pace.h"
@@ -124,6 +126,33 @@ class OverTheNetwork final : public Simulated {
 
 TRIVET_TEST_CONFORMANCE(SimResource, ResourceSuite,
                         [] { return std::make_unique<OverTheNetwork>(); });
+
+// Two processes over the same data and stored epoch.
+template <typename View, bool kKeepsEpoch = true>
+class WithStandby final : public Simulated {
+ public:
+  WithStandby() {
+    Start([this](SimHost* host) {
+      if (!kKeepsEpoch) stored_ = 0;
+      return std::make_shared<testing::FaultyResource>(host, "shard", &primary_,
+                                                       0);
+    });
+  }
+  Resource* standby_resource() override { return &standby_; }
+  std::string NewWork() override { return "work"; }
+  int CountDone() override { return static_cast<int>(data_.committed.size()); }
+  std::string refused_work() override { return "no: shut"; }
+
+ private:
+  TestResource data_;
+  Epoch stored_ = 0;
+  View primary_{&data_, &stored_};
+  View standby_{&data_, &stored_};
+};
+
+TRIVET_TEST_CONFORMANCE(FencedResource, ResourceSuite, [] {
+  return std::make_unique<WithStandby<FencedResource>>();
+});
 
 // --- Liars -------------------------------------------------------------------
 
@@ -404,6 +433,41 @@ TEST(LyingResources, AreCaughtByWhatTheyBreak) {
               ElementsAre("ACommitOutlivesARestart"));
   EXPECT_THAT(Broken<LosesAnAbortInARestart>(),
               ElementsAre("AnAbortOutlivesARestart"));
+}
+
+class TakesAnyEpoch final : public FencedResource {
+ public:
+  using FencedResource::FencedResource;
+  absl::Status Fence(const std::string&, Epoch epoch) override {
+    *stored_ = own_ = epoch;
+    return absl::OkStatus();
+  }
+};
+
+class AbortsBeforeItChecks final : public FencedResource {
+ public:
+  using FencedResource::FencedResource;
+  void Apply(const TxnId& id, Decision decision, std::string work,
+             ApplyDone done) override {
+    if (decision == Decision::kAbort) {
+      data_->Apply(id, decision, work, [](const absl::Status&) {});
+    }
+    FencedResource::Apply(id, decision, std::move(work), std::move(done));
+  }
+};
+
+template <typename Subject>
+std::vector<std::string> BrokenFence() {
+  return BrokenBy<ResourceSuite>([] { return std::make_unique<Subject>(); });
+}
+
+TEST(LyingResources, AreCaughtByTheFenceThatTheyLack) {
+  EXPECT_THAT(BrokenFence<WithStandby<TakesAnyEpoch>>(),
+              ElementsAre("AFenceOnlyMovesForward", "AFenceOutlivesARestart"));
+  EXPECT_THAT((BrokenFence<WithStandby<FencedResource, false>>()),
+              ElementsAre("AFenceOutlivesARestart"));
+  EXPECT_THAT(BrokenFence<WithStandby<AbortsBeforeItChecks>>(),
+              ElementsAre("AFenceShutsOutOlderEpochs"));
 }
 
 // Real time, in which the suite has threads.

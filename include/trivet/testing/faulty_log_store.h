@@ -49,6 +49,7 @@ class TRIVET_EXPORT FaultyLogStore : public LogStore {
               Durability durability, AppendDone done) override;
   void Trim(Epoch epoch, LogIndex first_needed) override;
   size_t RecordSizeMax() const override { return log_->RecordSizeMax(); }
+  bool IsShared() const override { return log_->IsShared(); }
 
  private:
   class CompletionQueue;

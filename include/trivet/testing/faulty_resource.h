@@ -11,6 +11,7 @@
 // With probability `error`, Prepare votes no, and ListPrepared and Apply fail
 // with kUnavailable. A failed Apply may or may not have taken effect. The
 // Resource contract allows all of this, so a participant must tolerate it.
+// Fence is forwarded without faults.
 //
 // The process may crash before and after your resource handles each call. Each
 // completion is delayed by up to FaultOptions::sync_max.
@@ -28,6 +29,7 @@
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/log_store.h"
 #include "trivet/testing/sim_host.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
@@ -52,6 +54,9 @@ class TRIVET_EXPORT FaultyResource : public Resource {
                absl::AnyInvocable<void(Vote) &&> done) override;
   void Apply(const TxnId& id, Decision decision, std::string work,
              absl::AnyInvocable<void(absl::Status) &&> done) override;
+  absl::Status Fence(const std::string& participant, Epoch epoch) override {
+    return resource_->Fence(participant, epoch);
+  }
 
  private:
   template <typename T>

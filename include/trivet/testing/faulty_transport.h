@@ -18,6 +18,10 @@
 #ifndef TRIVET_TESTING_FAULTY_TRANSPORT_H_
 #define TRIVET_TESTING_FAULTY_TRANSPORT_H_
 
+#include <cstddef>
+#include <string>
+
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
@@ -35,6 +39,11 @@ class TRIVET_EXPORT FaultyTransport : public Transport {
   FaultyTransport(SimHost* host, Transport* transport);
 
   void Send(Envelope envelope) override;
+  absl::Status CheckRoute(const std::string& from, const std::string& to,
+                          size_t payload_size) const override {
+    return transport_->CheckRoute(from, to, payload_size);
+  }
+  TransportStatus Diagnose() const override { return transport_->Diagnose(); }
 
  private:
   void SendAfter(absl::Duration delay, Envelope envelope);

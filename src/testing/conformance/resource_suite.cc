@@ -21,6 +21,7 @@
 #include "absl/time/time.h"
 #include "src/internal/random.h"
 #include "src/testing/conformance/trial.h"
+#include "trivet/host/log_store.h"
 #include "trivet/testing/conformance/pace.h"
 #include "trivet/testing/conformance/promise.h"
 #include "trivet/txn/resource.h"
@@ -35,6 +36,7 @@ using internal::Trial;
 using Ids = std::vector<TxnId>;
 
 constexpr char kNoRestart[] = "the subject does not support Restart()";
+constexpr char kNoFence[] = "the resource does not implement Fence";
 
 // The state of one call. The callback shares ownership because it may run late.
 template <typename T>
@@ -57,25 +59,69 @@ struct Part {
 class ResourceClient {
  public:
   explicit ResourceClient(ResourceSubject* subject)
-      : subject_(subject), trial_(subject->pace()) {}
+      : subject_(subject), trial_(subject->pace()) {
+    FenceNextEpoch();
+  }
+
+  bool Restart() {
+    if (!subject_->Restart()) return false;
+    FenceNextEpoch();
+    return true;
+  }
+
+  // Directs later calls to `standby`, or to the subject's resource if null.
+  void Use(Resource* standby) { standby_ = standby; }
+
+  // Retries other errors than those of Fence's contract.
+  absl::Status Fence(Epoch epoch) {
+    absl::Status status;
+    Retry([&] {
+      status = resource()->Fence(participant_, epoch);
+      return status.ok() || absl::IsAborted(status) ||
+             absl::IsUnimplemented(status);
+    });
+    return status;
+  }
+
+  void FenceNextEpoch() {
+    const absl::Status status = Fence(++epoch_);
+    has_fence_ = !absl::IsUnimplemented(status);
+    trial_.Expect(status.ok() || !has_fence_,
+                  "Fence refused a new epoch: " + status.ToString());
+  }
+
+  // Expects that `call` fails with kAborted, possibly after other errors.
+  void ExpectDeposed(absl::FunctionRef<absl::Status()> call,
+                     const std::string& method) {
+    absl::Status status;
+    Retry([&] {
+      status = call();
+      return status.ok() || absl::IsAborted(status);
+    });
+    trial_.Expect(absl::IsAborted(status),
+                  method + " of an older epoch returned " + status.ToString() +
+                      ", not kAborted");
+  }
+
+  bool has_fence() const { return has_fence_; }
+  Epoch epoch() const { return epoch_; }
 
   Part NewPart() { return {NewId(), subject_->NewWork()}; }
   Part Unknown() { return {NewId(), ""}; }
 
   Pending<Vote> StartPrepare(const Part& part) {
     auto call = std::make_shared<ResourceCall<Vote>>();
-    subject_->resource()->Prepare(part.id, part.work, MakeCallback(call));
+    resource()->Prepare(part.id, part.work, MakeCallback(call));
     return call;
   }
   Pending<absl::Status> StartApply(const Part& part, Decision decision) {
     auto call = std::make_shared<ResourceCall<absl::Status>>();
-    subject_->resource()->Apply(part.id, decision, part.work,
-                                MakeCallback(call));
+    resource()->Apply(part.id, decision, part.work, MakeCallback(call));
     return call;
   }
   Pending<absl::StatusOr<Ids>> StartList() {
     auto call = std::make_shared<ResourceCall<absl::StatusOr<Ids>>>();
-    subject_->resource()->ListPrepared(MakeCallback(call));
+    resource()->ListPrepared(MakeCallback(call));
     return call;
   }
 
@@ -150,6 +196,9 @@ class ResourceClient {
   Trial& trial() { return trial_; }
 
  private:
+  Resource* resource() const {
+    return standby_ != nullptr ? standby_ : subject_->resource();
+  }
   TxnId NewId() { return {coordinator_, {1, ++last_}}; }
 
   template <typename T>
@@ -176,6 +225,10 @@ class ResourceClient {
   ResourceSubject* const subject_;
   // Unique, because earlier or concurrent test runs may use the same server.
   const std::string coordinator_ = "coordinator#" + internal::UniqueId();
+  const std::string participant_ = "participant-" + internal::UniqueId();
+  Resource* standby_ = nullptr;
+  Epoch epoch_ = 0;
+  bool has_fence_ = false;
   std::atomic<uint64_t> last_ = 0;
   Trial trial_;
 };
@@ -228,7 +281,7 @@ Finding NothingIsOwedAfterItsEnd(ResourceSubject& subject) {
   for (int i = 0; i < ResourceSubject::kRoom; ++i) {
     calls.push_back(client.StartPrepare(client.NewPart()));
   }
-  if (!subject.Restart()) return Finding::NotChecked(kNoRestart);
+  if (!client.Restart()) return Finding::NotChecked(kNoRestart);
   for (const auto& call : calls) {
     const Pending<Vote> left = call.lock();
     client.trial().Expect(left == nullptr || left->completions > 0,
@@ -281,7 +334,7 @@ Finding AYesOutlivesARestart(ResourceSubject& subject) {
   ResourceClient client(&subject);
   const Part a = client.Prepare();
   const Part b = client.Prepare();
-  if (!subject.Restart()) return Finding::NotChecked(kNoRestart);
+  if (!client.Restart()) return Finding::NotChecked(kNoRestart);
   client.ExpectPrepared({a, b});
   client.Apply(a, Decision::kCommit);
   client.Apply(b, Decision::kAbort);
@@ -305,7 +358,7 @@ Finding ANoKeepsNothing(ResourceSubject& subject) {
 Finding PreparedAgainIsPreparedOnce(ResourceSubject& subject) {
   ResourceClient client(&subject);
   const Part part = client.Prepare();
-  if (!subject.Restart()) return Finding::NotChecked(kNoRestart);
+  if (!client.Restart()) return Finding::NotChecked(kNoRestart);
   client.ExpectPrepared({part});
   const Vote again = client.Wait(client.StartPrepare(part));
   client.Commit(again.kind == Vote::kYes ? std::vector<Part>{part}
@@ -352,7 +405,7 @@ Finding ACommitOutlivesARestart(ResourceSubject& subject) {
   ResourceClient client(&subject);
   const Part part = client.Prepare();
   client.Apply(part, Decision::kCommit);
-  if (!subject.Restart()) return Finding::NotChecked(kNoRestart);
+  if (!client.Restart()) return Finding::NotChecked(kNoRestart);
   client.ExpectDone(1, "a commit and a restart");
   client.Apply(part, Decision::kCommit);
   client.ExpectDone(1, "a commit that was applied again after a restart");
@@ -362,8 +415,61 @@ Finding ACommitOutlivesARestart(ResourceSubject& subject) {
 Finding AnAbortOutlivesARestart(ResourceSubject& subject) {
   ResourceClient client(&subject);
   client.Apply(client.Prepare(), Decision::kAbort);
-  if (!subject.Restart()) return Finding::NotChecked(kNoRestart);
+  if (!client.Restart()) return Finding::NotChecked(kNoRestart);
   client.ExpectDone(0, "an abort and a restart");
+  return client.trial().Result();
+}
+
+Finding AFenceOnlyMovesForward(ResourceSubject& subject) {
+  ResourceClient client(&subject);
+  if (!client.has_fence()) return Finding::NotChecked(kNoFence);
+  client.FenceNextEpoch();
+  for (const Epoch old : {client.epoch(), client.epoch() - 1}) {
+    client.ExpectDeposed([&] { return client.Fence(old); }, "Fence");
+  }
+  return client.trial().Result();
+}
+
+Finding AFenceOutlivesARestart(ResourceSubject& subject) {
+  ResourceClient client(&subject);
+  if (!client.has_fence()) return Finding::NotChecked(kNoFence);
+  if (!subject.Restart()) return Finding::NotChecked(kNoRestart);
+  client.ExpectDeposed([&] { return client.Fence(client.epoch()); },
+                       "after a restart, Fence");
+  return client.trial().Result();
+}
+
+Finding AFenceShutsOutOlderEpochs(ResourceSubject& subject) {
+  ResourceClient client(&subject);
+  if (!client.has_fence()) return Finding::NotChecked(kNoFence);
+  Resource* const standby = subject.standby_resource();
+  if (standby == nullptr) {
+    return Finding::NotChecked(
+        "the subject does not support standby_resource()");
+  }
+  const Part inherited = client.Prepare();
+  client.Use(standby);
+  client.FenceNextEpoch();
+  const Part own = client.Prepare();
+
+  client.Use(nullptr);
+  client.trial().Expect(
+      client.Wait(client.StartPrepare(client.NewPart())).kind == Vote::kNo,
+      "Prepare of an older epoch did not vote no");
+  client.ExpectDeposed([&] { return client.Wait(client.StartList()).status(); },
+                       "ListPrepared");
+  client.ExpectDeposed(
+      [&] {
+        return client.Wait(client.StartApply(inherited, Decision::kCommit));
+      },
+      "a commit");
+  const Part orphan = {own.id, ""};
+  client.ExpectDeposed(
+      [&] { return client.Wait(client.StartApply(orphan, Decision::kAbort)); },
+      "an abort");
+
+  client.Use(standby);
+  client.Commit({inherited, own});
   return client.trial().Result();
 }
 
@@ -385,6 +491,9 @@ const std::vector<Promise<ResourceSubject>>& ResourceSuite::Promises() {
       {"AnUnknownIdMayBeAborted", AnUnknownIdMayBeAborted},
       {"ACommitOutlivesARestart", ACommitOutlivesARestart},
       {"AnAbortOutlivesARestart", AnAbortOutlivesARestart},
+      {"AFenceOnlyMovesForward", AFenceOnlyMovesForward},
+      {"AFenceOutlivesARestart", AFenceOutlivesARestart},
+      {"AFenceShutsOutOlderEpochs", AFenceShutsOutOlderEpochs},
   };
   return *promises;
 }

@@ -11,9 +11,13 @@
 //   Apply         ApplyDoesWhatWasDecided, AnAbortGivesBackWhatWasReserved,
 //                 AppliedAgainChangesNothing, AnUnknownIdMayBeAborted,
 //                 ACommitOutlivesARestart*, AnAbortOutlivesARestart*
+//   Fence         AFenceOnlyMovesForward, AFenceOutlivesARestart*,
+//                 AFenceShutsOutOlderEpochs (standby_resource)
 //
 // Parentheses name the hook or condition that a promise needs, and * means that
-// it needs Restart. Without it, the promise is not checked.
+// it needs Restart. Without it, the promise is not checked. The promises of
+// Fence are not checked for a resource without one. Like a participant, the
+// suite calls Fence before any other method, also after each Restart.
 //
 // A resource may vote no at any time, and Apply may fail temporarily, so the
 // suite retries for up to Pace::patience(). The suite cannot test that calls
@@ -65,6 +69,10 @@ class TRIVET_EXPORT ResourceSubject {
   // runs the resource's callbacks, since it may still hold a `done`. Returns
   // false if unsupported.
   virtual bool Restart() { return false; }
+
+  // Optional hook: returns a second object for the same data, as a standby
+  // process would open it, or nullptr. The subject owns it.
+  virtual Resource* standby_resource() { return nullptr; }
 };
 
 struct TRIVET_EXPORT ResourceSuite {
