@@ -50,6 +50,13 @@ bool IsFromLearner(const grpc::Status& status) {
   return absl::StrContains(status.error_message(), "not supported for learner");
 }
 
+// gRPC fails a call with this text, and no distinct code, when it found no
+// connection to write the call to.
+bool IsNeverSent(const grpc::Status& status) {
+  return absl::StartsWith(status.error_message(),
+                          "failed to connect to all addresses");
+}
+
 // Whether etcd rejected the username or password.
 bool IsLoginRejected(const grpc::Status& status) {
   return status.error_code() == grpc::StatusCode::INVALID_ARGUMENT ||
@@ -182,7 +189,7 @@ void EtcdClient::HandleResponse(PendingRequest pending,
     connector_.Drop(*pending.to);
   }
   // If authentication failed, the request itself was never sent.
-  const bool unsent = pending.awaits_login;
+  const bool unsent = pending.awaits_login || IsNeverSent(status);
   const bool may_retry =
       learner || (unavailable && (unsent || pending.retry == Retry::kAllowed));
   if (may_retry && ++pending.failures < connector_.address_count() &&

@@ -3,8 +3,8 @@
 // EtcdClient: sends requests to etcd asynchronously.
 //
 // All requests share one connection to one endpoint. When it fails, the client
-// drops it and connects to the next endpoint. An idempotent request that found
-// its endpoint unavailable is retried there at once.
+// drops it and connects to the next endpoint. A request that found its endpoint
+// unavailable is retried there at once if it is idempotent or was never sent.
 //
 // With a username, the client first fetches an authentication token, and
 // fetches a new one when etcd rejects it.

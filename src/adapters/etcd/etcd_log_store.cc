@@ -2,6 +2,7 @@
 
 #include "trivet/adapters/etcd/etcd_log_store.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -86,15 +87,22 @@ class EtcdLogTable final : public LogTable {
   }
 
   absl::StatusOr<LogHead> ReadHead() override {
-    auto values = Read("head/", "head/~");
+    auto values = Read("head/", "head/~", kLogBatchesPerRead);
     if (!values.ok()) return values.status();
     if (values->empty()) return NoSuchLog();
     values->resize(3);
     return LogHead::Parse((*values)[0], (*values)[1], (*values)[2]);
   }
 
+  // A slow link may carry one batch within answer_timeout, as it did for the
+  // write, but not many.
   absl::StatusOr<std::vector<std::string>> ReadBatches(LogIndex from) override {
-    return Read(BatchKey(from), "batch/~");
+    for (;; batches_per_read_ = std::max(batches_per_read_ / 4, 1)) {
+      auto batches = Read(BatchKey(from), "batch/~", batches_per_read_);
+      if (!absl::IsUnavailable(batches.status()) || batches_per_read_ == 1) {
+        return batches;
+      }
+    }
   }
 
  private:
@@ -126,11 +134,11 @@ class EtcdLogTable final : public LogTable {
 
   // Returns values in the order of their keys.
   absl::StatusOr<std::vector<std::string>> Read(const std::string& from,
-                                                const char* end) {
+                                                const char* end, int limit) {
     trivet_v0_1_etcd::RangeRequest request;
     request.set_key(base_ + from);
     request.set_range_end(base_ + end);
-    request.set_limit(kLogBatchesPerRead);
+    request.set_limit(limit);
     const auto range = client_->Call<trivet_v0_1_etcd::RangeResponse>(
         EtcdClient::kRange, request, EtcdClient::Retry::kAllowed);
     if (!range.ok()) return range.status();
@@ -142,6 +150,7 @@ class EtcdLogTable final : public LogTable {
   const std::unique_ptr<EtcdClient> client_;
   const std::string name_;
   const std::string base_;
+  int batches_per_read_ = kLogBatchesPerRead;
 };
 
 }  // namespace

@@ -4,17 +4,25 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/etcd/etcd_test_support.h"
 #include "tests/servers/etcd_server.h"
 #include "tests/support/lease_calls.h"
+#include "tests/support/real_time.h"
+#include "trivet/adapters/etcd/etcd_fence.h"
 #include "trivet/adapters/etcd/etcd_lock_backend.h"
+#include "trivet/adapters/etcd/etcd_log_store.h"
 #include "trivet/adapters/etcd/etcd_options.h"
+#include "trivet/adapters/etcd/etcd_versioned_store.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -46,6 +54,35 @@ TEST_F(EtcdClusterTest, AnEndpointThatEndsIsReplacedWithinAQuestion) {
     if (member == leader) continue;  // Its end takes longer, for all.
     server_.Kill(member);
     EXPECT_EQ(TokenOf(Renew(backend_.get(), key_, absl::Minutes(1))), token);
+    server_.Start(member);
+  }
+}
+
+// These writes must not be repeated once sent. Each client is connected to one
+// of the members, so the loop stops its member at least once.
+TEST_F(EtcdClusterTest, AWriteThatWasNeverSentGoesToTheNextMember) {
+  const EtcdOptions options = At(server_);
+  const auto log = CreateEtcdLog(options, "bank").value();
+  const auto registers = EtcdVersionedStore::Open(options).value();
+  const auto fence = EtcdFence::Open(options).value();
+  const Epoch epoch =
+      log->Claim(0, [](auto, auto) { return absl::OkStatus(); }).value();
+  const auto write_to_each = [&](const std::string& key) {
+    Awaiter<absl::StatusOr<LogIndex>> appended;
+    log->Append(epoch, {key}, Durability::kForced, appended.Done());
+    EXPECT_EQ(appended.Wait().status(), absl::OkStatus());
+    Awaiter<absl::StatusOr<uint64_t>> set;
+    registers->CompareAndSet(key, 0, "value", set.Done());
+    EXPECT_EQ(set.Wait().status(), absl::OkStatus());
+    FencingToken token;
+    token.value = 1;
+    EXPECT_EQ(fence->Write("fence", token, {{key, "value"}}), absl::OkStatus());
+  };
+  write_to_each("first");
+  for (int member = 0; member < 3; ++member) {
+    server_.Kill(member);
+    Eventually([&] { return server_.Run({"put", "has", "leader"}) == "OK"; });
+    write_to_each(std::to_string(member));
     server_.Start(member);
   }
 }

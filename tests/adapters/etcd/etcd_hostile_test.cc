@@ -16,11 +16,14 @@
 #include "etcd_messages.pb.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/internal/bytes.h"
+#include "src/internal/crc32c.h"
 #include "tests/adapters/etcd/etcd_test_support.h"
 #include "tests/adapters/etcd/fake_etcd.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/etcd/etcd_lock_backend.h"
+#include "trivet/adapters/etcd/etcd_log_store.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/adapters/etcd/etcd_versioned_store.h"
 #include "trivet/host/monotonic_time.h"
@@ -225,6 +228,52 @@ TEST(EtcdHostileTest, ALearnerIsPassedOverEvenForAWrite) {
     }
     EXPECT_GT(asked, 0);
   }
+}
+
+TEST(EtcdHostileTest, AWriteThatMayHaveArrivedIsNotRepeated) {
+  std::atomic<int> writes = 0;
+  const FakeEtcd::Answers lost = [&](const std::string& method, const auto&) {
+    writes += absl::EndsWith(method, "/Txn") ? 1 : 0;
+    return FakeEtcd::Answer{{},
+                            {grpc::StatusCode::UNAVAILABLE, "Socket closed"}};
+  };
+  const FakeEtcd one(lost);
+  const FakeEtcd two(lost);
+  const auto store = *EtcdVersionedStore::Open(At({one.port(), two.port()}));
+  Awaiter<absl::StatusOr<uint64_t>> written;
+  store->CompareAndSet("x", 0, "y", written.Done());
+  EXPECT_TRUE(absl::IsUnavailable(written.Wait().status()));
+  EXPECT_EQ(writes, 1);
+}
+
+TEST(EtcdHostileTest, ALogIsReadInSmallerPiecesAfterATimeOut) {
+  std::string batch = "TVL1";
+  internal::ByteWriter writer(&batch);
+  writer.U64(1);
+  writer.Bytes("record");
+  writer.U32(internal::Crc32c(batch));
+  const FakeEtcd slow([&](const std::string&, const std::string& said) {
+    trivet_v0_1_etcd::RangeRequest request;
+    EXPECT_TRUE(request.ParseFromString(said));
+    RangeResponse range;
+    if (absl::StrContains(request.key(), "/head/")) {
+      for (const char* const value : {"1", "1", "2"})
+        range.add_kvs()->set_value(value);
+    } else if (request.limit() > 1) {
+      return FakeEtcd::Answer{{}, {grpc::StatusCode::DEADLINE_EXCEEDED, ""}};
+    } else {
+      range.add_kvs()->set_value(batch);
+    }
+    return FakeEtcd::Answer{{range.SerializeAsString()}, {}};
+  });
+  std::string records;
+  EXPECT_EQ(ReadEtcdLog(At({slow.port()}), "bank",
+                        [&](auto, auto record) {
+                          records += record;
+                          return absl::OkStatus();
+                        }),
+            absl::OkStatus());
+  EXPECT_EQ(records, "record");
 }
 
 }  // namespace
