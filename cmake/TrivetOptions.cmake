@@ -32,7 +32,7 @@ set(needs_ETCD "gRPC and protobuf")
 set(needs_GRPC "gRPC and protobuf")
 set(needs_POSTGRES "libpq")
 set(needs_PROMETHEUS "prometheus-cpp")
-set(needs_OPENSSL "OpenSSL, for TLS to Redis and ZooKeeper")
+set(needs_OPENSSL "OpenSSL, for TLS to Redis and ZooKeeper and to check gRPC certificates")
 foreach(client SQLITE REDIS ZOOKEEPER ETCD GRPC POSTGRES PROMETHEUS OPENSSL)
   set(TRIVET_WITH_${client} AUTO CACHE STRING
       "Build this part, which needs ${needs_${client}}: ON, OFF, or AUTO (if it can be built)")

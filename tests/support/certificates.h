@@ -40,10 +40,29 @@ class Certificates {
     NewKey("ca");
     Issue("ca", {});
     for (const auto& [name, subject] : subjects_) {
-      Issue(name, {"-CA", File("ca.pem"), "-CAkey", File("ca.key"), "-addext",
-                   "subjectAltName=" + subject, "-addext",
-                   "basicConstraints=CA:FALSE"});
+      Reissue(name, subject);
     }
+  }
+
+  // Replaces one certificate.
+  void Reissue(const std::string& name, const std::string& subject,
+               const std::string& usage = "") const {
+    std::vector<std::string> words = {"-CA",     File("ca.pem"),
+                                      "-CAkey",  File("ca.key"),
+                                      "-addext", "subjectAltName=" + subject,
+                                      "-addext", "basicConstraints=CA:FALSE"};
+    if (!usage.empty())
+      words.insert(words.end(), {"-addext", "extendedKeyUsage=" + usage});
+    Issue(name, std::move(words));
+  }
+
+  // Replaces one certificate by one that has just expired.
+  void Expire(const std::string& name) const {
+    OpenSsl({"req", "-new", "-subj", "/O=" + name, "-key", File(name + ".key"),
+             "-out", File("request")});
+    OpenSsl({"x509", "-req", "-in", File("request"), "-days", "0", "-CA",
+             File("ca.pem"), "-CAkey", File("ca.key"), "-out", File("new")});
+    std::filesystem::rename(File("new"), File(name + ".pem"));
   }
 
   std::string File(const std::string& name) const { return folder_.Sub(name); }

@@ -1,10 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_protoc(generated transport GRPC)
+if(tls_deps)
+  set(own_certificate own_certificate_openssl.cc)
+  set(left_out own_certificate_absent.cc)
+else()
+  set(own_certificate own_certificate_absent.cc)
+  set(left_out own_certificate_openssl.cc)
+endif()
+set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT
+                                    ${CMAKE_CURRENT_SOURCE_DIR}/${left_out})
 trivet_library(
   NAME grpc
   SOURCES $<TARGET_OBJECTS:trivet_net> grpc_peer.cc grpc_service.cc
-          grpc_settings.cc grpc_transport.cc ${generated}
+          grpc_settings.cc grpc_transport.cc listen_check.cc ${own_certificate}
+          ${generated}
   HEADERS adapters/grpc
   PUBLIC_DEPS trivet::inprocess
-  PRIVATE_DEPS absl::strings gRPC::grpc++ protobuf::libprotobuf)
+  PRIVATE_DEPS absl::cleanup absl::strings gRPC::grpc++ protobuf::libprotobuf
+               ${tls_deps})
 target_include_directories(trivet_grpc SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})

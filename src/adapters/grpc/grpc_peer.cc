@@ -21,6 +21,7 @@
 #include "transport.pb.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
 
 namespace trivet {
@@ -52,6 +53,7 @@ class GrpcPeer::Stream final
       if (!ok || peer_->phase_ != Phase::kConnecting) return;
       peer_->phase_ = Phase::kOpen;
       peer_->failures_ = 0;
+      peer_->DropStale();
     }
     peer_->WriteBatch();
   }
@@ -86,10 +88,10 @@ class GrpcPeer::Stream final
   void OnDone(const grpc::Status& status) override {
     const GrpcTransportOptions& options = peer_->settings_->options();
     const MutexLock lock(&peer_->mu_);
-    peer_->state_.last_error =
+    peer_->error_ =
         absl::Status(static_cast<absl::StatusCode>(status.error_code()),
-                     status.error_message())
-            .ToString();
+                     status.error_message());
+    peer_->state_.last_error = peer_->error_.ToString();
     peer_->Schedule(BackoffDelay(options.retry_min, options.retry_max,
                                  peer_->failures_++, RandomSeed()));
   }
@@ -105,12 +107,14 @@ class GrpcPeer::Stream final
 GrpcPeer::GrpcPeer(Executor* executor,
                    std::shared_ptr<const GrpcSettings> settings,
                    const std::string& role, const std::string& address)
-    : executor_(executor), settings_(std::move(settings)) {
+    : executor_(executor),
+      settings_(std::move(settings)),
+      validity_(settings_->CheckPeer(role, address)) {
   state_.role = role;
   state_.address = address;
-  if (const absl::Status valid = settings_->CheckPeer(role, address);
-      !valid.ok()) {
-    state_.last_error = valid.ToString();
+  if (!validity_.ok()) {
+    error_ = validity_;
+    state_.last_error = error_.ToString();
     stopped_ = true;
   }
 }
@@ -124,7 +128,7 @@ void GrpcPeer::Push(Envelope envelope) {
       return;
     }
     queue_size_ += SizeOf(envelope);
-    queue_.push_back(std::move(envelope));
+    queue_.push_back({std::move(envelope), executor_->Now()});
     while (queue_.size() > options.queue_length_max ||
            queue_size_ > options.queue_size_max) {
       Pop();
@@ -155,6 +159,18 @@ GrpcPeerState GrpcPeer::State() const {
   return state;
 }
 
+TransportStatus::Link GrpcPeer::Link() const {
+  const MutexLock lock(&mu_);
+  const bool connected = phase_ == Phase::kOpen;
+  return {state_.role,
+          state_.address,
+          connected,
+          queue_.size(),
+          state_.written,
+          state_.dropped,
+          connected ? absl::OkStatus() : error_};
+}
+
 void GrpcPeer::Schedule(absl::Duration delay) {
   phase_ = Phase::kScheduled;
   executor_->PostAt(executor_->Now() + delay, [weak = weak_from_this()] {
@@ -163,10 +179,21 @@ void GrpcPeer::Schedule(absl::Duration delay) {
 }
 
 Envelope GrpcPeer::Pop() {
-  Envelope envelope = std::move(queue_.front());
+  Envelope envelope = std::move(queue_.front().envelope);
   queue_.pop_front();
   queue_size_ -= SizeOf(envelope);
   return envelope;
+}
+
+// Their senders have given up or repeated them. A returning participant would
+// otherwise prepare every transaction that timed out during its absence.
+void GrpcPeer::DropStale() {
+  const MonotonicTime now = executor_->Now();
+  while (!queue_.empty() &&
+         now - queue_.front().since > settings_->options().queue_age_max) {
+    Pop();
+    ++state_.dropped;
+  }
 }
 
 void GrpcPeer::Connect() {
@@ -175,6 +202,7 @@ void GrpcPeer::Connect() {
   {
     const MutexLock lock(&mu_);
     stream.swap(stream_);
+    DropStale();
     if (stopped_ || queue_.empty()) {
       phase_ = Phase::kIdle;
       return;
@@ -202,7 +230,7 @@ void GrpcPeer::WriteBatch() {
       return;
     stream = stream_.get();
     for (size_t size = 0; !queue_.empty(); ++writing_) {
-      size += SizeOf(queue_.front()) + kFraming;
+      size += SizeOf(queue_.front().envelope) + kFraming;
       if (size > kBatchSize && writing_ > 0) break;
       Envelope envelope = Pop();
       wire::Envelope& added = *stream->batch()->add_envelopes();

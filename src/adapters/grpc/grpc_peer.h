@@ -21,12 +21,14 @@
 #include <string>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/grpc/grpc_settings.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
 
 namespace trivet {
@@ -45,13 +47,22 @@ class GrpcPeer : public std::enable_shared_from_this<GrpcPeer> {
   void Stop();
 
   GrpcPeerState State() const;
+  TransportStatus::Link Link() const;
+
+  // An error if the address is invalid, so that every envelope is dropped.
+  const absl::Status& validity() const { return validity_; }
 
  private:
   class Stream;
   enum class Phase { kIdle, kScheduled, kConnecting, kOpen, kClosing };
+  struct Queued {
+    Envelope envelope;
+    MonotonicTime since;
+  };
 
   void Schedule(absl::Duration delay) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Envelope Pop() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void DropStale() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool HasNoStream() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
     return phase_ < Phase::kConnecting;
   }
@@ -60,10 +71,12 @@ class GrpcPeer : public std::enable_shared_from_this<GrpcPeer> {
 
   Executor* const executor_;
   const std::shared_ptr<const GrpcSettings> settings_;
+  const absl::Status validity_;
 
   mutable absl::Mutex mu_;
   GrpcPeerState state_ ABSL_GUARDED_BY(mu_);
-  std::deque<Envelope> queue_ ABSL_GUARDED_BY(mu_);
+  absl::Status error_ ABSL_GUARDED_BY(mu_);  // Of the last stream.
+  std::deque<Queued> queue_ ABSL_GUARDED_BY(mu_);
   size_t queue_size_ ABSL_GUARDED_BY(mu_) = 0;
   Phase phase_ ABSL_GUARDED_BY(mu_) = Phase::kIdle;
   std::shared_ptr<Stream> stream_ ABSL_GUARDED_BY(mu_);

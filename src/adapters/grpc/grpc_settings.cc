@@ -3,10 +3,7 @@
 #include "src/adapters/grpc/grpc_settings.h"
 
 #include <grpcpp/grpcpp.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
-#include <cerrno>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -20,8 +17,12 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "src/adapters/grpc/listen_check.h"
+#include "src/adapters/grpc/own_certificate.h"
 #include "src/adapters/net/credentials.h"
 #include "src/adapters/net/endpoint.h"
 #include "src/internal/argument_checks.h"
@@ -47,6 +48,11 @@ bool IsDnsName(const std::string& name) {
              std::string::npos;
 }
 
+std::string LacksUsage(const char* usage) {
+  return absl::StrCat("does not allow ", usage,
+                      "; issue it with extendedKeyUsage=serverAuth,clientAuth");
+}
+
 int Milliseconds(absl::Duration duration) {
   return static_cast<int>(absl::ToInt64Milliseconds(duration));
 }
@@ -57,20 +63,6 @@ std::map<std::string, int> KeepAliveArguments(absl::Duration dead_after) {
           {GRPC_ARG_KEEPALIVE_TIMEOUT_MS, half},
           {"grpc.http2.ping_timeout_ms", half},  // For newer versions of gRPC.
           {GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0}};
-}
-
-// gRPC would unlink a socket that another process listens on.
-bool IsUnixSocketInUse(const std::string& path) {
-  const auto address = SocketAddress::OfLiteral({path, 0, /*is_path=*/true});
-  const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (fd < 0) return false;
-  const bool in_use =
-      address.has_value() &&
-      (connect(fd, reinterpret_cast<const sockaddr*>(&address->storage),
-               address->size) == 0 ||
-       errno == EAGAIN);
-  close(fd);
-  return in_use;
 }
 
 }  // namespace
@@ -105,6 +97,10 @@ absl::Status GrpcSettings::Check() const {
   status.Update(CheckDuration("retry_max", o.retry_max, o.retry_min, hour));
   status.Update(
       CheckDuration("dead_after", o.dead_after, absl::Milliseconds(200), hour));
+  if (o.queue_age_max != absl::InfiniteDuration()) {
+    status.Update(CheckDuration("queue_age_max", o.queue_age_max,
+                                absl::Milliseconds(1), hour));
+  }
   if (!o.listen.empty()) status.Update(CheckAddress("listen", o.listen));
   for (const auto& [role, addresses] : o.peers) {
     for (const std::string& address : SplitAddresses(addresses))
@@ -153,25 +149,69 @@ std::string GrpcSettings::CertificateName(const std::string& role) const {
   return options_.certificate_name ? options_.certificate_name(role) : role;
 }
 
-absl::StatusOr<PemFiles> GrpcSettings::ReadCertificates() const {
-  if (!options_.tls.has_value()) return PemFiles();
+absl::Status GrpcSettings::Unfit(absl::string_view fault) const {
+  return absl::InvalidArgumentError(absl::StrCat(
+      "the certificate ",
+      Quoted(options_.tls.value_or(TlsFiles()).certificate, 512), " ", fault));
+}
+
+absl::StatusOr<GrpcSettings::Certificate> GrpcSettings::ReadCertificate(
+    bool has_peers, const std::set<std::string>& roles) const {
+  if (!options_.tls.has_value()) return certificate();
   const PemFiles paths = {options_.tls->ca, options_.tls->certificate,
                           options_.tls->key};
   if (paths.ca.empty() || paths.cert.empty() || paths.key.empty()) {
     return absl::InvalidArgumentError(
         "tls needs all of ca, certificate and key");
   }
-  return paths.Read();
+  const absl::StatusOr<PemFiles> contents = paths.Read();
+  if (!contents.ok()) return contents.status();
+  absl::StatusOr<OwnCertificate> own = OwnCertificate::Inspect(*contents);
+  if (!own.ok()) return Unfit(own.status().message());
+  if (!options_.listen.empty() && !own->for_servers)
+    return Unfit(LacksUsage("serverAuth"));
+  if (has_peers && !own->for_clients) return Unfit(LacksUsage("clientAuth"));
+
+  // A replacement must be good for whatever the current one is good for.
+  const Certificate current = certificate();
+  if (current->names.has_value() && current->untrusted.empty() &&
+      !own->untrusted.empty()) {
+    return Unfit(absl::StrCat("is not signed by ", Quoted(paths.ca, 512), " (",
+                              own->untrusted, "); add its CA to that file"));
+  }
+  for (const std::string& role : roles) {
+    if (!CheckSender(*current, role).ok()) continue;
+    if (absl::Status fit = CheckSender(*own, role); !fit.ok()) return fit;
+  }
+  return std::make_shared<const OwnCertificate>(*std::move(own));
 }
 
-PemFiles GrpcSettings::UseCertificates(PemFiles certificates) {
-  const MutexLock lock(&mu_);
-  return std::exchange(certificates_, std::move(certificates));
+absl::Status GrpcSettings::CheckSender(const OwnCertificate& own,
+                                       const std::string& role) const {
+  if (!own.names.has_value()) return absl::OkStatus();
+  if (!own.for_clients) return Unfit(LacksUsage("clientAuth"));
+  const std::string name = CertificateName(role);
+  if (own.names->count(name) > 0) return absl::OkStatus();
+  return Unfit(absl::StrCat(
+      "has the DNS names ", Quoted(absl::StrJoin(*own.names, ","), 512),
+      "; issue one with ", Quoted(name, 255), " for the role ", Quoted(role)));
 }
 
-PemFiles GrpcSettings::certificates() const {
+absl::Status GrpcSettings::CheckStillValid() const {
+  if (!options_.tls.has_value()) return absl::OkStatus();
+  const absl::Status status =
+      OwnCertificate::Inspect(certificate()->pem).status();
+  return status.ok() ? status : Unfit(status.message());
+}
+
+GrpcSettings::Certificate GrpcSettings::UseCertificate(Certificate next) {
   const MutexLock lock(&mu_);
-  return certificates_;
+  return std::exchange(certificate_, std::move(next));
+}
+
+GrpcSettings::Certificate GrpcSettings::certificate() const {
+  const MutexLock lock(&mu_);
+  return certificate_;
 }
 
 std::shared_ptr<grpc::Channel> GrpcSettings::NewChannel(
@@ -188,7 +228,7 @@ std::shared_ptr<grpc::Channel> GrpcSettings::NewChannel(
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   auto credentials = grpc::InsecureChannelCredentials();
   if (options_.tls.has_value()) {
-    const PemFiles pem = certificates();
+    const PemFiles pem = certificate()->pem;
     credentials = grpc::SslCredentials({pem.ca, pem.key, pem.cert});
     arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, CertificateName(role));
   }
@@ -211,7 +251,7 @@ absl::StatusOr<std::unique_ptr<grpc::Server>> GrpcSettings::Listen(
     const std::string& address, grpc::Service* service, int* port) const {
   auto credentials = grpc::InsecureServerCredentials();
   if (options_.tls.has_value()) {
-    const PemFiles pem = certificates();
+    const PemFiles pem = certificate()->pem;
     grpc::SslServerCredentialsOptions tls(
         GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
     tls.pem_root_certs = pem.ca;

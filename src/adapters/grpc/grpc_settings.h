@@ -19,8 +19,9 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
-#include "src/adapters/net/credentials.h"
+#include "src/adapters/grpc/own_certificate.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/config.h"
 #include "trivet/host/transport.h"
@@ -42,6 +43,8 @@ bool IsLocalAddress(const std::string& address);
 
 class GrpcSettings {
  public:
+  using Certificate = std::shared_ptr<const OwnCertificate>;
+
   explicit GrpcSettings(GrpcTransportOptions options)
       : options_(std::move(options)) {}
 
@@ -51,10 +54,18 @@ class GrpcSettings {
                          const std::string& address) const;
   std::string CertificateName(const std::string& role) const;
 
-  // The contents of the PEM files; empty without TLS.
-  absl::StatusOr<PemFiles> ReadCertificates() const;
-  // Returns the previous ones.
-  PemFiles UseCertificates(PemFiles certificates);
+  // Reads the PEM files, and checks that they are fit for a transport that
+  // serves `roles`. Without TLS the certificate is empty.
+  absl::StatusOr<Certificate> ReadCertificate(
+      bool has_peers, const std::set<std::string>& roles) const;
+  Certificate UseCertificate(Certificate next);  // Returns the previous one.
+  Certificate certificate() const;
+
+  // Checks that peers would accept envelopes from `role` under `own`.
+  absl::Status CheckSender(const OwnCertificate& own,
+                           const std::string& role) const;
+  // Checks that the current certificate has not expired since it was read.
+  absl::Status CheckStillValid() const;
 
   std::shared_ptr<grpc::Channel> NewChannel(const std::string& role,
                                             const std::string& address) const;
@@ -65,11 +76,12 @@ class GrpcSettings {
  private:
   absl::Status CheckAddress(const std::string& what,
                             const std::string& address) const;
-  PemFiles certificates() const;
+  absl::Status Unfit(absl::string_view fault) const;
 
   const GrpcTransportOptions options_;
   mutable absl::Mutex mu_;
-  PemFiles certificates_ ABSL_GUARDED_BY(mu_);
+  Certificate certificate_ ABSL_GUARDED_BY(mu_) =
+      std::make_shared<OwnCertificate>();
 };
 
 }  // namespace internal

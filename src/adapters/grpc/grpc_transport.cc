@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -25,8 +26,10 @@
 #include "src/adapters/grpc/grpc_peer.h"
 #include "src/adapters/grpc/grpc_service.h"
 #include "src/adapters/grpc/grpc_settings.h"
+#include "src/adapters/grpc/listen_check.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/quoted.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/transport.h"
@@ -51,17 +54,20 @@ class GrpcTransport::Impl : public internal::ForkGuard {
 
   // gRPC's stable credentials are immutable, so new ones need a new server.
   absl::Status LoadAndListen() {
-    auto certificates = settings_->ReadCertificates();
-    if (!certificates.ok()) return certificates.status();
     const MutexLock lock(&control_mu_);
     if (stopped_)
       return absl::FailedPreconditionError("the transport has stopped");
-    auto previous = settings_->UseCertificates(*std::move(certificates));
+    auto certificate = settings_->ReadCertificate(
+        !settings_->options().peers.empty() || !AllPeers().empty(), Served());
+    if (!certificate.ok()) return certificate.status();
+    auto previous = settings_->UseCertificate(*std::move(certificate));
     if (listen_.empty()) return absl::OkStatus();
     const bool was_listening = server_ != nullptr;
-    absl::Status status = RestartServer();
+    absl::Status status;
+    if (!was_listening) status = internal::CheckEveryAddressIsFree(listen_);
+    if (status.ok()) status = RestartServer();
     if (!status.ok() && was_listening) {
-      settings_->UseCertificates(std::move(previous));
+      settings_->UseCertificate(std::move(previous));
       status.Update(RestartServer());
     }
     return status;
@@ -75,6 +81,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
   void Register(std::string role, Receiver receiver) {
     local_.Register(role, std::move(receiver));
     const MutexLock lock(&mu_);
+    own_roles_.insert(role);
     served_.insert(std::move(role));
   }
 
@@ -103,11 +110,38 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     peers.front()->Push(std::move(envelope));
   }
 
+  absl::Status CheckRoute(const std::string& from, const std::string& to,
+                          size_t payload_size) const {
+    if (stopped_)
+      return absl::FailedPreconditionError("the transport has stopped");
+    const size_t size = from.size() + to.size() + payload_size;
+    const size_t size_max = settings_->options().envelope_size_max;
+    if (size > size_max) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("an envelope for ", internal::Quoted(to), " needs ",
+                       size, " bytes; envelope_size_max is ", size_max,
+                       "; send less, or raise it in all processes"));
+    }
+    if (IsOwn(to)) return absl::OkStatus();
+    const PeerList peers = PeersOf(to);
+    for (const auto& peer : peers) {
+      if (peer->validity().ok()) return CheckCertificate(from);
+    }
+    if (!peers.empty()) return peers.front()->validity();
+    return absl::NotFoundError(absl::StrCat(
+        "the role ", internal::Quoted(to),
+        " has no address; check its name, or add it to peers or with SetPeer"));
+  }
+
+  absl::Status CheckCertificate(const std::string& role) const {
+    return settings_->CheckSender(*settings_->certificate(), role);
+  }
+
   void SetPeer(const std::string& role, const std::string& addresses) {
     const MutexLock control(&control_mu_);
     if (stopped_) return;
     std::set<std::string> added = internal::SplitAddresses(addresses);
-    added.erase(listen_);
+    const bool is_own = added.erase(listen_) > 0;
     PeerList peers;
     for (const auto& peer : PeersOf(role)) {
       if (added.erase(peer->State().address) > 0) {
@@ -120,6 +154,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
       peers.push_back(
           std::make_shared<GrpcPeer>(executor_, settings_, role, address));
     const MutexLock lock(&mu_);
+    if (is_own) own_roles_.insert(role);
     peers_.erase(role);
     if (!peers.empty()) peers_[role] = std::move(peers);
   }
@@ -146,6 +181,27 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     return counters;
   }
 
+  TransportStatus Diagnose() const {
+    TransportStatus status;
+    for (const auto& peer : AllPeers()) status.links.push_back(peer->Link());
+    // A peer rejects an expired certificate with a bare "Socket closed".
+    std::optional<absl::Status> own;
+    for (TransportStatus::Link& link : status.links) {
+      if (link.error.ok()) continue;
+      if (!own.has_value()) own = settings_->CheckStillValid();
+      if (!own->ok()) link.error = *own;
+    }
+    const GrpcTransportCounters counters = Counters();
+    status.received = counters.received;
+    status.dropped = {{"no_address", counters.no_address},
+                      {"too_large", counters.too_large},
+                      {"unserved", counters.unserved},
+                      {"forged", counters.forged},
+                      {"malformed", counters.malformed}};
+    status.certificate_expiry = settings_->certificate()->expiry;
+    return status;
+  }
+
  private:
   using PeerList = std::vector<std::shared_ptr<GrpcPeer>>;
 
@@ -158,6 +214,16 @@ class GrpcTransport::Impl : public internal::ForkGuard {
   bool IsServed(const std::string& role) const {
     const MutexLock lock(&mu_);
     return served_.count(role) > 0;
+  }
+
+  bool IsOwn(const std::string& role) const {
+    const MutexLock lock(&mu_);
+    return own_roles_.count(role) > 0;
+  }
+
+  std::set<std::string> Served() const {
+    const MutexLock lock(&mu_);
+    return served_;
   }
 
   PeerList PeersOf(const std::string& role) const {
@@ -211,6 +277,9 @@ class GrpcTransport::Impl : public internal::ForkGuard {
 
   mutable absl::Mutex mu_;
   std::set<std::string> served_ ABSL_GUARDED_BY(mu_);
+  // Roles that were ever registered or given this transport's address. One that
+  // is not served is only down, for example between Remove and Add.
+  std::set<std::string> own_roles_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, PeerList> peers_ ABSL_GUARDED_BY(mu_);
 
   // Last, because its destructor waits for receivers, which may call Send.
@@ -251,6 +320,22 @@ void GrpcTransport::Unregister(std::string_view role) {
 
 void GrpcTransport::Send(Envelope envelope) {
   if (!impl_->IsForked()) impl_->Send(std::move(envelope));
+}
+
+absl::Status GrpcTransport::CheckRoute(const std::string& from,
+                                       const std::string& to,
+                                       size_t payload_size) const {
+  return impl_->IsForked() ? internal::CheckGrpcNotForked()
+                           : impl_->CheckRoute(from, to, payload_size);
+}
+
+TransportStatus GrpcTransport::Diagnose() const {
+  return impl_->IsForked() ? TransportStatus() : impl_->Diagnose();
+}
+
+absl::Status GrpcTransport::CheckCertificate(const std::string& role) const {
+  return impl_->IsForked() ? internal::CheckGrpcNotForked()
+                           : impl_->CheckCertificate(role);
 }
 
 void GrpcTransport::SetPeer(const std::string& role,

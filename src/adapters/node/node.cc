@@ -2,11 +2,13 @@
 
 #include "trivet/adapters/node/node.h"
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <string>
+#include <thread>
+#include <type_traits>
 #include <utility>
-#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
@@ -17,10 +19,10 @@
 #include "absl/time/time.h"
 #include "src/adapters/file/directory.h"
 #include "src/adapters/file/file_ops.h"
+#include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
-#include "src/internal/wait.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
@@ -70,16 +72,65 @@ absl::StatusOr<std::unique_ptr<FileLogStore>> OpenRoleLog(
   return FileLogStore::Create(path, options.logs);
 }
 
-// A coordinator or a participant.
-struct NodeRole {
-  absl::Status Health() const {
-    return coordinator != nullptr ? coordinator->Health()
-                                  : participant->Health();
+// A coordinator or a participant. Other threads may keep this object after
+// Remove, so they use the role only through the gate.
+class NodeRole : public std::enable_shared_from_this<NodeRole> {
+ public:
+  // OK once the role is being removed.
+  absl::Status Health() {
+    absl::Status health;
+    Use([&](const auto& role) { health = role.Health(); });
+    return health;
   }
 
+  // The first call starts the drain. Later ones share its result.
+  void StartDrain() {
+    if (is_draining_.exchange(true)) return;
+    Use([this](auto& role) {
+      role.Drain([self = shared_from_this()] { self->EndDrain(); });
+    });
+  }
+
+  // Returns whether the drain ended in time, and not by the role's removal.
+  bool AwaitDrain(absl::Duration patience) {
+    const MutexLock lock(&mu_);
+    return mu_.AwaitWithTimeout(absl::Condition(&has_drain_ended_), patience) &&
+           is_drained_;
+  }
+
+  // Waits for calls on other threads. Runs the role's pending callbacks.
+  void Destroy() {
+    gate_.Close();
+    coordinator = nullptr;
+    participant = nullptr;
+    log = nullptr;
+    EndDrain();
+  }
+
+  bool is_coordinator = false;
   std::unique_ptr<LogStore> log;  // Null if it is the user's.
   std::unique_ptr<Coordinator> coordinator;
   std::unique_ptr<Participant> participant;
+  std::thread::id remover;  // Guarded by the node's mutex.
+
+ private:
+  template <typename Call>
+  void Use(Call call) {
+    if (!gate_.Enter()) return;
+    is_coordinator ? call(*coordinator) : call(*participant);
+    gate_.Leave();
+  }
+
+  void EndDrain() {
+    const MutexLock lock(&mu_);
+    if (!std::exchange(has_drain_ended_, true)) is_drained_ = gate_.IsOpen();
+  }
+
+  internal::CallGate gate_;
+  std::atomic<bool> is_draining_{false};
+  absl::Mutex mu_;
+  bool has_drain_ended_ ABSL_GUARDED_BY(mu_) = false;
+  bool is_drained_ ABSL_GUARDED_BY(mu_) = false;
 };
 
 }  // namespace
@@ -100,32 +151,50 @@ class Node::Impl : public internal::ForkGuard {
                             std::unique_ptr<Role> NodeRole::*member,
                             OpenRole open) {
     const MutexLock lock(&mu_);
+    AwaitRemoval(name);
     if (roles_.count(name) > 0)
       return OfRole(name, absl::AlreadyExistsError(
                               "it was added before; call Remove first"));
-    NodeRole role;
+    if (const absl::Status fit = transport_->CheckCertificate(name); !fit.ok())
+      return OfRole(name, fit);
+    const auto role = std::make_shared<NodeRole>();
+    role->is_coordinator = std::is_same_v<Role, Coordinator>;
     if (log == nullptr) {
       auto file = OpenRoleLog(options_, name);
       if (!file.ok()) return OfRole(name, file.status());
-      role.log = *std::move(file);
-      log = role.log.get();
+      role->log = *std::move(file);
+      log = role->log.get();
     }
     auto opened = open(log);
     if (!opened.ok()) return OfRole(name, opened.status());
     Role* const added = opened->get();
-    role.*member = *std::move(opened);
-    roles_[name] = std::make_shared<NodeRole>(std::move(role));
+    (*role).*member = *std::move(opened);
+    roles_[name] = role;
     transport_->Register(name, [added](Envelope envelope) {
       added->Receive(std::move(envelope));
     });
     return added;
   }
 
+  // The role stays listed until it is destroyed, so that Add and Remove on
+  // other threads can wait for that. Destroying it waits for user code, which
+  // may call Health, so the mutex is not held.
   void Remove(const std::string& name) {
-    Roles::node_type removed;  // Runs callbacks, so it is destroyed unlocked.
+    std::shared_ptr<NodeRole> role;
+    {
+      const MutexLock lock(&mu_);
+      const auto found = roles_.find(name);
+      if (found == roles_.end()) return;
+      if (found->second->remover != std::thread::id())
+        return AwaitRemoval(name);
+      role = found->second;
+      role->remover = std::this_thread::get_id();
+    }
+    transport_->Unregister(name);
+    role->Destroy();
     const MutexLock lock(&mu_);
-    removed = roles_.extract(name);
-    if (!removed.empty()) transport_->Unregister(name);
+    roles_.erase(name);
+    removed_.SignalAll();
   }
 
   Roles roles() const {
@@ -136,10 +205,26 @@ class Node::Impl : public internal::ForkGuard {
   GrpcTransport* transport() const { return transport_.get(); }
 
  private:
+  // Waits while another thread removes the role. That thread may be waiting for
+  // a task of the executor, so such a task does not wait.
+  void AwaitRemoval(const std::string& name)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    while (executor_->MayBlock()) {
+      const auto found = roles_.find(name);
+      if (found == roles_.end() ||
+          found->second->remover == std::thread::id() ||
+          found->second->remover == std::this_thread::get_id()) {
+        return;
+      }
+      removed_.Wait(&mu_);
+    }
+  }
+
   const NodeOptions options_;
   const std::unique_ptr<Executor> executor_;
   const std::unique_ptr<GrpcTransport> transport_;
   mutable absl::Mutex mu_;
+  absl::CondVar removed_;
   Roles roles_ ABSL_GUARDED_BY(mu_);
 };
 
@@ -195,27 +280,19 @@ bool Node::Drain(absl::Duration patience) {
   const MonotonicTime start = executor()->Now();
   const auto left = [&] { return patience - (executor()->Now() - start); };
   const Impl::Roles roles = impl_->roles();
-  std::vector<internal::PendingResult<bool>> draining;
-  for (const auto& [name, role] : roles) {
-    if (role->coordinator == nullptr) continue;
-    role->coordinator->Drain(
-        [done = draining.emplace_back().Callback()] { done(true); });
-  }
-  for (const auto& coordinator : draining) {
-    if (!coordinator.Wait(left()).has_value()) return false;
-  }
-  // A participant has no event for this, so it is polled.
-  for (const auto& [name, role] : roles) {
-    while (role->participant != nullptr &&
-           !role->participant->InDoubt().empty()) {
-      if (left() <= absl::ZeroDuration() || !role->Health().ok()) return false;
-      internal::BlockOn<bool>(executor(), [&](auto done) {
-        executor()->PostAt(executor()->Now() + absl::Milliseconds(5),
-                           [done = std::move(done)] { done(true); });
-      });
+  bool is_drained = true;
+  // Coordinators go first, because they may need this node's participants.
+  for (const bool coordinators : {true, false}) {
+    for (const auto& [name, role] : roles) {
+      if (role->is_coordinator == coordinators) role->StartDrain();
+    }
+    for (const auto& [name, role] : roles) {
+      if (role->is_coordinator == coordinators && !role->AwaitDrain(left())) {
+        is_drained = false;
+      }
     }
   }
-  return Health().ok();
+  return is_drained && Health().ok();
 }
 
 absl::Status Node::Health() const {

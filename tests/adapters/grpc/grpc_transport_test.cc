@@ -8,11 +8,13 @@
 #include <grpcpp/grpcpp.h>
 
 #include <atomic>
+#include <cstddef>
 #include <fstream>
 #include <string>
 #include <thread>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/grpc/grpc_side.h"
@@ -187,6 +189,52 @@ TEST(GrpcTransportTest, AForkedChildLeavesTheParentsStreamAlone) {
   EXPECT_TRUE(a.Reach(b, "after"));
   EXPECT_THAT(b.Inbox(), ElementsAre("after", "before"));
   EXPECT_EQ(a.peer().last_error, "");
+}
+
+TEST(GrpcTransportTest, EnvelopesThatWaitedTooLongNeverReachALatePeer) {
+  const TempDir folder;
+  GrpcTransportOptions options;
+  options.queue_age_max = absl::Milliseconds(200);
+  options.retry_max = options.retry_min;
+  options.peers["b"] = "unix:" + folder.Sub("b");
+  const GrpcSide a("a", options);
+  for (int i = 0; i < 2000; ++i) a.net->Send({"a", "b", "stale"});
+  Eventually([&] { return a.peer().dropped == 2000; });
+  options.listen = options.peers["b"];
+  GrpcSide b("b", options);
+  EXPECT_TRUE(a.Reach(b, "new"));
+  EXPECT_THAT(b.Inbox(), ElementsAre("new"));
+}
+
+TEST(GrpcTransportTest, ANameIsRefusedIfOneOfItsAddressesIsTaken) {
+  GrpcSide first("a");
+  GrpcTransportOptions options;
+  options.listen = "localhost:" + std::to_string(first.net->port());
+  const auto create = [&] {
+    return GrpcTransport::Create(first.executor.get(), options).status();
+  };
+  EXPECT_THAT(create().ToString(), HasSubstr("in use at 127.0.0.1"));
+  first.net = nullptr;
+  EXPECT_EQ(create(), absl::OkStatus());
+}
+
+TEST(GrpcTransportTest, OnlyWhatSendAlwaysDropsHasNoRoute) {
+  const GrpcSide a("a");
+  const auto route = [&](const char* to, size_t size = 0) {
+    return a.net->CheckRoute("a", to, size).code();
+  };
+  a.net->Unregister("a");
+  EXPECT_EQ(route("a", (3 << 20) - 2), absl::StatusCode::kOk);
+  EXPECT_EQ(route("a", (3 << 20) - 1), absl::StatusCode::kInvalidArgument);
+  EXPECT_EQ(route("b"), absl::StatusCode::kNotFound);
+  a.net->SetPeer("b", "no port");
+  EXPECT_EQ(route("b"), absl::StatusCode::kInvalidArgument);
+  a.net->SetPeer("b", "no port,unix:down");
+  EXPECT_EQ(route("b"), absl::StatusCode::kOk);
+  a.net->SetPeer("c", a.address());
+  EXPECT_EQ(route("c"), absl::StatusCode::kOk);
+  a.net->Stop();
+  EXPECT_EQ(route("b"), absl::StatusCode::kFailedPrecondition);
 }
 
 }  // namespace

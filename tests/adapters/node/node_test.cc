@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -24,8 +25,16 @@
 #include "trivet/txn/participant.h"
 #include "trivet/txn/transaction.h"
 
+#ifdef TRIVET_HAS_OPENSSL
+#include "tests/support/certificates.h"
+#endif
+
 #ifdef __cpp_impl_coroutine
+#include <atomic>
+#include <chrono>
 #include <coroutine>
+#include <future>
+#include <thread>
 #endif
 
 namespace trivet {
@@ -39,7 +48,8 @@ struct NodeTest : ::testing::Test {
     NodeOptions options;
     options.directory = folder.Sub("logs");
     options.create_logs = create_logs;
-    for (const char* const name : {"bank", "a"})
+    options.net.envelope_size_max = 1 << 19;
+    for (const char* const name : {"bank", "a", "absent", "north", "south"})
       options.net.peers[name] = "unix:" + folder.Sub(name);
     options.net.listen = options.net.peers[role];
     return Node::Open(options).value();
@@ -59,7 +69,7 @@ TEST_F(NodeTest, CommitsByFutureAndDrains) {
   EXPECT_TRUE(near->Drain(absl::InfiniteDuration()) && far->Drain(kPatience));
   EXPECT_EQ(bank->Counters().commits, 1U);
   EXPECT_TRUE(absl::IsFailedPrecondition(bank->Run({{"a", "w"}}).status()));
-  Eventually([&] { return files.committed().size() == 1; });
+  EXPECT_EQ(files.committed().size(), 1U);
 }
 
 #ifdef __cpp_impl_coroutine
@@ -119,6 +129,95 @@ TEST_F(NodeTest, CreatesLogsOnlyOnRequestAndOnlyInItsDirectory) {
   near->Remove("bank");
   EXPECT_TRUE(near->AddCoordinator("bank").ok());
 }
+
+TEST_F(NodeTest, RefusesABranchThatCanNeverBeDelivered) {
+  const absl::Status typo = bank->Run({{"a", "w"}, {"aa", "w"}}).status();
+  EXPECT_TRUE(absl::IsNotFound(typo));
+  EXPECT_THAT(typo.ToString(),
+              HasSubstr(R"(branches[1] cannot be delivered: the role "aa")"));
+  EXPECT_THAT(bank->Run({{"a", std::string(1 << 19, 'w')}}).status().ToString(),
+              HasSubstr("envelope_size_max is 524288"));
+  EXPECT_EQ(bank->Counters().messages_sent, 0U);
+}
+
+TEST_F(NodeTest, TheStatusSaysWhyAPeerIsUnreachable) {
+  bank->RunAsync({{"a", "w"}, {"absent", "w"}}, {kPatience},
+                 [](const auto&) {});
+  Eventually([&] { return !a->InDoubt().empty(); });
+  near = nullptr;
+  const auto error = [&] {
+    return a->Status().unfinished.at(0).last_error.ToString();
+  };
+  Eventually([&] { return absl::StrContains(error(), folder.Sub("bank")); });
+  far->transport()->SetPeer("bank", "");
+  EXPECT_THAT(error(), HasSubstr("has no address"));
+}
+
+TEST_F(NodeTest, DrainFailsUntilTheCommitIsAppliedAndAdmitsNoNewBranch) {
+  std::atomic<bool> is_broken = true;
+  files.on_apply = [&](const std::string&) {
+    return is_broken ? absl::UnavailableError("read-only") : absl::OkStatus();
+  };
+  EXPECT_EQ(bank->Run({{"a", "w"}}).value().decision, Decision::kCommit);
+  Eventually([&] { return a->InDoubt().empty(); });
+  EXPECT_FALSE(far->Drain(absl::Milliseconds(20)));
+  EXPECT_THAT(bank->Run({{"a", "w"}}).value().reason, HasSubstr("draining"));
+  is_broken = false;
+  EXPECT_TRUE(far->Drain(kPatience));
+  EXPECT_EQ(files.committed().size(), 1U);
+}
+
+TEST_F(NodeTest, ARoleCanBeAddedRightAfterRemoveBesideOtherCalls) {
+  NodeOptions options;
+  options.directory = folder.Sub("small");
+  options.create_logs = true;
+  options.logs = {1 << 20, 600 << 10};
+  const auto node = Node::Open(options).value();
+  std::atomic<bool> stop = false;
+  std::thread checker([&] {
+    while (!stop) {
+      EXPECT_EQ(node->Health(), absl::OkStatus());
+      node->Remove("c");
+    }
+  });
+  for (int round = 0; round < 100; ++round) {
+    for (const char* const name : {"b", "c"}) {
+      node->Remove(name);
+      EXPECT_EQ(node->AddCoordinator(name).status(), absl::OkStatus());
+    }
+  }
+  stop = true;
+  checker.join();
+}
+
+TEST_F(NodeTest, RemoveDestroysARoleThatAnotherThreadDrains) {
+  auto outcome = bank->RunAsync({{"absent", "w"}}, {kPatience}, kFuture);
+  std::thread drainer([&] { EXPECT_FALSE(near->Drain(kPatience)); });
+  Eventually(
+      [&] { return absl::IsFailedPrecondition(bank->Run({}).status()); });
+  near->Remove("bank");
+  EXPECT_EQ(outcome.wait_for(std::chrono::seconds(0)),
+            std::future_status::ready);
+  EXPECT_EQ(near->AddCoordinator("bank").status(), absl::OkStatus());
+  drainer.join();
+}
+
+#ifdef TRIVET_HAS_OPENSSL
+TEST_F(NodeTest, RefusesARoleThatItsCertificateLacks) {
+  const Certificates pem;
+  NodeOptions options;
+  options.directory = folder.Sub("tls");
+  options.create_logs = true;
+  options.net.tls = {pem.File("ca.pem"), pem.File("client.pem"),
+                     pem.File("client.key")};
+  const auto node = Node::Open(options).value();
+  EXPECT_THAT(node->AddCoordinator("bank").status().ToString(),
+              HasSubstr(R"(issue one with "bank")"));
+  EXPECT_FALSE(std::filesystem::exists(options.directory));
+  EXPECT_NE(node->AddCoordinator("client").value()->Status().certificate_expiry,
+            absl::InfiniteFuture());
+}
+#endif
 
 }  // namespace
 }  // namespace node_test

@@ -57,7 +57,8 @@ struct GrpcTransportOptions {
   std::string listen;
 
   // The address of each role. Separate those of standbys by commas; each gets a
-  // copy of every envelope.
+  // copy of every envelope. A host name with several IP addresses reaches only
+  // one of them, so each standby needs a name of its own.
   std::map<std::string, std::string> peers;
 
   // Without TLS, any process that can connect can pose as any role. Only
@@ -84,6 +85,10 @@ struct GrpcTransportOptions {
 
   // A connection that is silent for this long is replaced. 200 ms to 1 h.
   absl::Duration dead_after = absl::Seconds(5);
+
+  // An envelope that has waited this long for a connection is dropped. Keep it
+  // above retry_max. 1 ms to 1 h, or infinite.
+  absl::Duration queue_age_max = absl::Seconds(5);
 };
 
 // One address of one role. The numbers count envelopes.
@@ -93,7 +98,7 @@ struct GrpcPeerState {
   bool connected = false;
   size_t queued = 0;
   uint64_t written = 0;  // Handed to gRPC, but not necessarily delivered.
-  uint64_t dropped = 0;  // By a full queue or a failed write.
+  uint64_t dropped = 0;  // By a full queue, old age or a failed write.
   std::string last_error;
 };
 
@@ -113,8 +118,10 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
 
   // Starts listening. A peer is connected with its first envelope. `executor`
   // must outlive the transport.
-  //   kInvalidArgument     An option or a PEM file is invalid.
-  //   kUnavailable         It cannot listen on the address.
+  //   kInvalidArgument     An option or a PEM file is invalid, or the
+  //                        certificate is unfit; see ReloadCertificates.
+  //   kUnavailable         It cannot listen on the address, or on one of this
+  //                        machine's addresses of that name.
   //   kFailedPrecondition  The process was forked after trivet used gRPC.
   static absl::StatusOr<std::unique_ptr<GrpcTransport>> Create(
       Executor* executor, GrpcTransportOptions options);
@@ -128,6 +135,22 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
 
   void Send(Envelope envelope) override;
 
+  //   kNotFound            `to` has no address and was never registered here.
+  //   kInvalidArgument     The envelope exceeds envelope_size_max, all
+  //   addresses
+  //                        of `to` are invalid, or CheckCertificate(from)
+  //                        fails.
+  //   kFailedPrecondition  The transport has stopped.
+  absl::Status CheckRoute(const std::string& from, const std::string& to,
+                          size_t payload_size) const override;
+
+  // Peers(), Counters() and the certificate's expiry.
+  TransportStatus Diagnose() const override;
+
+  // Returns kInvalidArgument if peers would reject envelopes from `role`,
+  // because the certificate lacks its name or clientAuth. OK without TLS.
+  absl::Status CheckCertificate(const std::string& role) const;
+
   // Replaces the addresses of `role`; "" removes them. Envelopes queued for a
   // removed address are lost. Peers() reports an invalid address.
   void SetPeer(const std::string& role, const std::string& address);
@@ -138,7 +161,11 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
   void AddTo(grpc::ServerBuilder* builder);
 
   // Reads the PEM files again for new connections, and restarts its own server.
-  // If the files are invalid, the previous certificates stay in use.
+  // After an error the previous ones stay in use. kInvalidArgument means that a
+  // file is damaged, the key does not match, or the certificate is not valid
+  // now or lacks serverAuth or clientAuth; or that, unlike the previous one, it
+  // lacks a registered role or is not signed by `ca`. A trivet built without
+  // OpenSSL inspects no certificate, here or elsewhere.
   absl::Status ReloadCertificates();
 
   // Ends all streams and its own server. Later envelopes are dropped.

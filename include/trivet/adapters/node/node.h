@@ -69,7 +69,8 @@ class TRIVET_EXPORT Node {
   // Recovers a role from its log and connects it. The node owns the role, and
   // `resource` must outlive it. Fails like the role's Open and
   // FileLogStore::Open, or with:
-  //   kInvalidArgument  `name` cannot be the name of a directory.
+  //   kInvalidArgument  `name` cannot be the name of a directory, or the
+  //                     certificate does not let this node speak for it.
   //   kNotFound         There is no log, and create_logs is not set.
   //   kAlreadyExists    This node has a role of that name.
   absl::StatusOr<Participant*> AddParticipant(
@@ -79,7 +80,8 @@ class TRIVET_EXPORT Node {
       const std::string& name, const CoordinatorOptions& options = {});
 
   // The same on your own log, such as one in PostgreSQL or etcd that standbys
-  // share. `log` must outlive the role.
+  // share. `log` must outlive the role. With standbys, `resource` must
+  // implement Resource::Fence; Participant::Status warns if it does not.
   absl::StatusOr<Participant*> AddParticipant(const std::string& name,
                                               Resource* resource,
                                               const ParticipantOptions& options,
@@ -88,12 +90,16 @@ class TRIVET_EXPORT Node {
                                               const CoordinatorOptions& options,
                                               LogStore* log);
 
-  // Destroys the role, if it exists. It can then be added again.
+  // Destroys the role, if it exists. When it returns, the role's log and
+  // resource are no longer used, and the role can be added again. Other threads
+  // may be calling the node meanwhile, but not the role itself.
   void Remove(const std::string& name);
 
-  // For a clean shutdown. Coordinators refuse new transactions from now on.
-  // Waits up to `patience`, and returns whether they have finished all others,
-  // no participant is in doubt, and Health is OK.
+  // For a clean shutdown. Drains the coordinators, which refuse new
+  // transactions from now on, and then the participants, which vote no. Waits
+  // up to `patience`, and returns whether all have finished their work and
+  // Health is OK. If not, each role's Status() lists the rest. To serve again,
+  // remove the roles and add them.
   bool Drain(absl::Duration patience);
 
   // OK, or the error of a role that has stopped, with its name.

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// OwnCertificate: a process's PEM files, and what its peers will find in them.
+// gRPC accepts an unfit certificate, and a peer that rejects it only closes the
+// connection, so the files are inspected here first.
+//
+// own_certificate_openssl.cc implements it. A build without OpenSSL has
+// own_certificate_absent.cc, which inspects nothing.
+
+#ifndef TRIVET_SRC_ADAPTERS_GRPC_OWN_CERTIFICATE_H_
+#define TRIVET_SRC_ADAPTERS_GRPC_OWN_CERTIFICATE_H_
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/adapters/net/credentials.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+// The defaults accept everything.
+struct OwnCertificate {
+  // kInvalidArgument: a file is damaged, the key is another certificate's, or a
+  // certificate is not valid now. The message continues "the certificate ".
+  static absl::StatusOr<OwnCertificate> Inspect(const PemFiles& contents);
+
+  PemFiles pem;
+  // The DNS names, in lower case; nullopt if it was not inspected.
+  std::optional<std::set<std::string>> names = {};
+  bool for_clients = true;
+  bool for_servers = true;
+  // Why pem.ca does not verify it, or "". Peers may trust other authorities.
+  std::string untrusted = {};
+  absl::Time expiry = absl::InfiniteFuture();  // The earliest of its chain.
+};
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_GRPC_OWN_CERTIFICATE_H_
