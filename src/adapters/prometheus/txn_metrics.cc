@@ -6,6 +6,7 @@
 #include <prometheus/metric_family.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <memory>
 #include <string>
 #include <utility>
@@ -15,8 +16,10 @@
 #include "absl/time/time.h"
 #include "src/adapters/prometheus/scrape.h"
 #include "trivet/adapters/databases/databases.h"
+#include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/role_status.h"
 #include "trivet/txn/txn_counters.h"
 
 namespace trivet {
@@ -28,21 +31,45 @@ class TxnScrape : public internal::Scrape {
   TxnScrape() : Scrape("trivet_txn_") {}
 
   void Add(const std::string& name, const Coordinator& coordinator) {
-    Begin("coordinator", name, coordinator.Health());
+    const RoleStatus status = coordinator.Status();
+    BeginRole("coordinator", name, status);
+    AddBranches("unacknowledged", "Committed branches without an ack.", status,
+                UnfinishedBranch::kUnacknowledged);
     const TxnCounters counters = coordinator.Counters();
     AddOutcomes(counters);
     AddTraffic(counters);
   }
 
+  void Add(const std::string& name, const Transport& transport) {
+    const TransportStatus status = transport.Diagnose();
+    SetLabels({{"name", name}, {"role", "transport"}});
+    AddExpiry(status.certificate_expiry);
+    Sample("transport_received_total", "Envelopes delivered to a role.",
+           status.received);
+    for (const auto& [cause, count] : status.dropped) {
+      Sample("transport_dropped_total", "Envelopes dropped outside of a link.",
+             count, {{"cause", cause}});
+    }
+    for (const TransportStatus::Link& link : status.links) {
+      const Labels to = {{"peer", link.role}, {"address", link.address}};
+      Sample("link_connected", "1 if the link is connected.", link.connected,
+             to);
+      Sample("link_queued", "Envelopes that wait to be sent.", link.queued, to);
+      Sample("link_written_total", "Envelopes sent.", link.written, to);
+      Sample("link_dropped_total", "Envelopes dropped.", link.dropped, to);
+    }
+  }
+
   void Add(const std::string& name, const Participant& participant) {
-    Begin("participant", name, participant.Health());
+    const RoleStatus status = participant.Status();
+    BeginRole("participant", name, status);
     AddTraffic(participant.Counters());
-    const auto doubts = participant.InDoubt();
-    absl::Duration oldest;
-    for (const auto& doubt : doubts) oldest = std::max(oldest, doubt.age);
-    Sample("in_doubt", "Branches that await their decision.", doubts.size());
-    Sample("oldest_in_doubt_seconds", "Age of the oldest such branch.",
-           absl::ToDoubleSeconds(oldest));
+    AddBranches("in_doubt", "Branches that await their decision.", status,
+                UnfinishedBranch::kInDoubt);
+    AddBranches("unapplied", "Decided branches that are not applied.", status,
+                UnfinishedBranch::kUnapplied);
+    AddBranches("mixed", "Branches resolved against their coordinator.", status,
+                UnfinishedBranch::kMixed);
   }
 
   void Add(const std::string& name, const Databases& databases) {
@@ -62,6 +89,37 @@ class TxnScrape : public internal::Scrape {
              const absl::Status& health) {
     SetLabels({{"name", name}, {"role", role}});
     Sample("healthy", "1 if Health() is OK.", health.ok());
+  }
+
+  void BeginRole(const char* role, const std::string& name,
+                 const RoleStatus& status) {
+    Begin(role, name, status.health);
+    Sample("warnings", "Warnings in Status().", status.warnings.size());
+    Sample("failing", "Unfinished branches with an error.",
+           std::count_if(status.unfinished.begin(), status.unfinished.end(),
+                         [](const auto& b) { return !b.last_error.ok(); }));
+    AddExpiry(status.certificate_expiry);
+  }
+
+  void AddBranches(const std::string& name, const char* help,
+                   const RoleStatus& status, UnfinishedBranch::State state) {
+    size_t count = 0;
+    absl::Duration oldest;
+    for (const UnfinishedBranch& branch : status.unfinished) {
+      if (branch.state != state) continue;
+      ++count;
+      oldest = std::max(oldest, branch.age);
+    }
+    Sample(name, help, count);
+    Sample("oldest_" + name + "_seconds", "Age of the oldest such branch.",
+           absl::ToDoubleSeconds(oldest));
+  }
+
+  void AddExpiry(absl::Time expiry) {
+    if (expiry == absl::InfiniteFuture()) return;
+    Sample("certificate_expiry_timestamp_seconds",
+           "When the certificate expires, in Unix time.",
+           absl::ToUnixSeconds(expiry));
   }
 
   template <typename Counters>
@@ -101,6 +159,7 @@ class TxnMetrics final : public prometheus::Collectable {
     for (const auto& [name, role] : sources_.participants)
       scrape.Add(name, *role);
     for (const auto& [name, all] : sources_.databases) scrape.Add(name, *all);
+    for (const auto& [name, net] : sources_.transports) scrape.Add(name, *net);
     return scrape.Families();
   }
 

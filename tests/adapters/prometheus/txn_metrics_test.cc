@@ -10,12 +10,14 @@
 #include <string>
 #include <utility>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/file_resource.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
+#include "tests/txn/driver_fixture.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
@@ -24,6 +26,7 @@
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace txn_metrics_test {
@@ -60,6 +63,55 @@ TEST(TxnMetricsTest, ExportsOutcomesDoubtsAndHealth) {
         R"(trivet_txn_aborts_total{name="bank",role="coordinator"} 1)",
         R"(trivet_txn_in_doubt{name="a",role="participant"} 1)",
         R"(trivet_txn_healthy{name="db",role="databases"} 0)"}) {
+    EXPECT_THAT(text, ::testing::HasSubstr(line));
+  }
+}
+
+// Reports a certificate and a link that is down.
+class BrokenLink final : public Transport {
+ public:
+  void Send(Envelope) override {}
+  TransportStatus Diagnose() const override {
+    return {
+        {{"bank", "unix:b", false, 1, 2, 3, absl::UnavailableError("down")}},
+        4,
+        {{"forged", 5}},
+        absl::FromUnixSeconds(6)};
+  }
+};
+
+TEST(TxnMetricsTest, ExportsStuckBranchesAndTheTransport) {
+  DriverWorld world({"a", "b", "c"});
+  DriverWorld::Shard& a = world.shards["a"];
+  a.resource.apply_status = absl::UnavailableError("read-only");
+  world.shards["c"].resource.hold = true;
+  world.Begin({{"a", "w"}, {"b", "w"}, {"c", "w"}});
+  world.executor.RunUntilIdle();
+  ASSERT_TRUE(
+      a.role->Resolve(a.role->InDoubt().at(0).id, Decision::kAbort).ok());
+  world.CrashShard("b");
+  world.shards["c"].resource.Release();
+  world.executor.AdvanceBy(absl::Seconds(7));
+
+  const BrokenLink net;
+  const std::string text = prometheus::TextSerializer().Serialize(
+      NewTxnMetrics({{{"bank", world.bank.get()}},
+                     {{"a", a.role.get()}},
+                     {},
+                     {{"net", &net}}})
+          ->Collect());
+  for (const char* const line :
+       {R"(_unapplied{name="a",role="participant"} 1)",
+        R"(_oldest_unapplied_seconds{name="a",role="participant"} 7)",
+        R"(_mixed{name="a",role="participant"} 1)",
+        R"(_failing{name="a",role="participant"} 1)",
+        R"(_warnings{name="a",role="participant"} 0)",
+        R"(_unacknowledged{name="bank",role="coordinator"} 1)",
+        R"(_received_total{name="net",role="transport"} 4)",
+        R"(_dropped_total{name="net",role="transport",cause="forged"} 5)",
+        R"(_expiry_timestamp_seconds{name="net",role="transport"} 6)",
+        R"(_link_dropped_total{name="net",role="transport",peer="bank",)"
+        R"(address="unix:b"} 3)"}) {
     EXPECT_THAT(text, ::testing::HasSubstr(line));
   }
 }

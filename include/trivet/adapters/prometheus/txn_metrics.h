@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// NewTxnMetrics: exports the counters of transaction roles to prometheus-cpp.
+// NewTxnMetrics: exports the status and counters of transaction roles and their
+// transports to prometheus-cpp.
 //
 //   TxnMetricSources sources;
 //   sources.participants["shard-a"] = &shard_a;
@@ -18,6 +19,7 @@
 
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/config.h"
+#include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
 
@@ -33,6 +35,7 @@ struct TxnMetricSources {
   std::map<std::string, const Coordinator*> coordinators;
   std::map<std::string, const Participant*> participants;
   std::map<std::string, const Databases*> databases;
+  std::map<std::string, const Transport*> transports = {};
 };
 
 // Returns a thread-safe collectable that reads the sources at each scrape.
