@@ -2,12 +2,15 @@
 //
 // EtcdLockBackend on a cluster of three, whose members end and stand still.
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/etcd/etcd_test_support.h"
@@ -59,9 +62,16 @@ TEST_F(EtcdClusterTest, AnEndpointThatEndsIsReplacedWithinAQuestion) {
 }
 
 // These writes must not be repeated once sent. Each client is connected to one
-// of the members, so the loop stops its member at least once.
+// of the followers, so the loop stops its member at least once. The leader
+// stays, because an idle client would find the fault by itself during an
+// election.
 TEST_F(EtcdClusterTest, AWriteThatWasNeverSentGoesToTheNextMember) {
-  const EtcdOptions options = At(server_);
+  const int leader = server_.Leader();
+  const std::vector<int> followers = {(leader + 1) % 3, (leader + 2) % 3};
+  const auto port = [&](int member) {
+    return server_.ports()[static_cast<size_t>(member)];
+  };
+  const EtcdOptions options = At({port(followers[0]), port(followers[1])});
   const auto log = CreateEtcdLog(options, "bank").value();
   const auto registers = EtcdVersionedStore::Open(options).value();
   const auto fence = EtcdFence::Open(options).value();
@@ -79,9 +89,15 @@ TEST_F(EtcdClusterTest, AWriteThatWasNeverSentGoesToTheNextMember) {
     EXPECT_EQ(fence->Write("fence", token, {{key, "value"}}), absl::OkStatus());
   };
   write_to_each("first");
-  for (int member = 0; member < 3; ++member) {
+  for (const int member : followers) {
+    const auto witness = EtcdFence::Open(At({port(member)})).value();
+    ASSERT_EQ(witness->Read("first").status(), absl::OkStatus());
     server_.Kill(member);
-    Eventually([&] { return server_.Run({"put", "has", "leader"}) == "OK"; });
+    // By then gRPC has seen the ends of this member's connections.
+    Eventually([&] {
+      return absl::StrContains(witness->Read("first").status().message(),
+                               "Connection refused");
+    });
     write_to_each(std::to_string(member));
     server_.Start(member);
   }
