@@ -158,7 +158,7 @@ absl::StatusOr<OwnCertificate> OwnCertificate::Inspect(
   OwnCertificate own{contents, DnsNamesOf(leaf)};
   own.for_clients = X509_check_purpose(leaf, X509_PURPOSE_SSL_CLIENT, 0) == 1;
   own.for_servers = X509_check_purpose(leaf, X509_PURPOSE_SSL_SERVER, 0) == 1;
-  const absl::Status status =
+  absl::Status status =
       InspectIssuers(presented.get(), authorities.get(), &own);
   if (!status.ok()) return status;
   return own;
