@@ -128,11 +128,23 @@ class TableWriter {
       if (absl::IsAborted(written.status()))
         return absl::UnavailableError(written.status().message());
       if (!written.ok()) return written.status();
-      if (!*written) return Fenced();
+      if (!*written) return WhyRefused();
       if (!batch.empty()) batch_starts_.push_back(head_.next);
       head_ = to;
     } while (!records.empty());
     return absl::OkStatus();
+  }
+
+  // Nothing was written in any case, so a failed read only costs the detail.
+  absl::Status WhyRefused() {
+    const absl::StatusOr<LogHead> stored = table_->ReadHead();
+    if (absl::IsNotFound(stored.status()))
+      return absl::AbortedError("it is gone: it was deleted while in use");
+    if (!stored.ok() || stored->epoch > head_.epoch) return Fenced();
+    return absl::AbortedError(absl::StrCat(
+        "it is at epoch ", stored->epoch, " and record ", stored->next,
+        " instead of ", head_.epoch, " and ", head_.next,
+        "; it was restored from a backup, or a fail-over lost writes"));
   }
 
   static absl::Status NotClaimed() {

@@ -14,6 +14,7 @@ trivet_library(
           postgres_sql.cc
           postgres_target.cc
           postgres_versioned_store.cc
+          postgres_waits.cc
   TXN_SOURCES postgres_branch.cc postgres_database.cc
   HEADERS adapters/postgres
   PUBLIC_DEPS trivet::lock

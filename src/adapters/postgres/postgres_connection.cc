@@ -21,6 +21,7 @@
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/adapters/postgres/postgres_waits.h"
 #include "src/internal/random.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -48,6 +49,7 @@ SELECT pg_catalog.pg_backend_pid(),
   pg_catalog.set_config(name, value, pg_catalog.pg_backend_pid() <> {own})
 FROM (VALUES
   ('synchronous_commit', 'on'),
+  ('client_min_messages', 'warning'),
   ('search_path', 'pg_catalog'),
   ('lock_timeout', '{row}'),
   ('idle_in_transaction_session_timeout', '{us}s'),
@@ -81,6 +83,7 @@ PostgresConnection::PostgresConnection(const PostgresTarget* target,
     : target_(*target),
       setup_sql_(setup_sql),
       settings_(Settings(/*own_session=*/0, target->answer_timeout)),
+      check_standbys_(CheckStandbysSql(target->answer_timeout)),
       client_id_(RandomSeed()) {
   RefreshHosts();
 }
@@ -93,6 +96,7 @@ void PostgresConnection::Close() {
   pending_.clear();
   results_.clear();
   prepared_.clear();
+  has_replicated_ = false;
 }
 
 absl::Status PostgresConnection::Disconnect(const absl::Status& why,
@@ -151,7 +155,8 @@ absl::Status PostgresConnection::StartHandshake() {
   state_ = State::kHandshake;
   const int own_session = is_pooled_ ? 0 : PQbackendPID(connection_);
   const std::string setup_sql =
-      absl::StrCat(setup_sql_, Settings(own_session, target_.answer_timeout));
+      absl::StrCat(LimitLockWaitsSql(target_.answer_timeout), setup_sql_,
+                   Settings(own_session, target_.answer_timeout));
   if (PQsetnonblocking(connection_, 1) != 0 ||
       PQsendQuery(connection_, setup_sql.c_str()) != 1) {
     return LastError("cannot send");
@@ -191,7 +196,8 @@ void PostgresConnection::Run(
     Durability durability, MonotonicTime now) {
   error_ = absl::OkStatus();
   committed_ = false;
-  warning_.clear();
+  unreplicated_ = false;
+  durability_ = durability;
   last_activity_ = now;
   bool sent = Send({kBegin, {}}, /*is_internal=*/true);
   if (!has_own_session_) {
@@ -199,6 +205,8 @@ void PostgresConnection::Run(
   }
   if (durability == Durability::kAsync) {
     sent = sent && Send({kAsyncCommit, {}}, /*is_internal=*/true);
+  } else if (!has_replicated_) {
+    sent = sent && Send({check_standbys_.c_str(), {}}, /*is_internal=*/true);
   }
   for (const PostgresStatement* const statement : statements) {
     sent = sent && Send(*statement, /*is_internal=*/false);
@@ -252,12 +260,9 @@ absl::Status PostgresConnection::LastError(const char* fallback) const {
   return status.message().empty() ? absl::UnavailableError(fallback) : status;
 }
 
-// If the wait for a synchronous standby is cancelled, PostgreSQL commits
-// locally and only sends a warning. That must not count as success.
 void PostgresConnection::HandleNotice(void* self, const PGresult* notice) {
-  if (SqlStateOf(notice) != "01000") return;
-  static_cast<PostgresConnection*>(self)->warning_ =
-      std::string(StatusOf(notice).message());
+  if (IsCancelledStandbyWait(notice))
+    static_cast<PostgresConnection*>(self)->unreplicated_ = true;
 }
 
 absl::Status PostgresConnection::ReadResults(Progress* progress) {
@@ -313,13 +318,14 @@ PostgresConnection::Outcome PostgresConnection::FinishTransaction() {
   outcome.results = std::exchange(results_, {});
   const bool complete =
       pending_.empty() && outcome.results.size() == statements_;
-  if (committed_ && complete && error_.ok() && warning_.empty()) {
+  if (committed_ && complete && error_.ok() && !unreplicated_) {
+    has_replicated_ = has_replicated_ || durability_ == Durability::kSync;
     dialer_->Confirm();
     return outcome;
   }
   outcome.rolled_back = !committed_ && !error_.ok();
   outcome.status = error_;
-  if (!warning_.empty()) outcome.status = absl::UnavailableError(warning_);
+  if (unreplicated_) outcome.status = absl::UnavailableError(kNotReplicated);
   outcome.status.Update(
       absl::UnavailableError("PostgreSQL did not confirm the commit"));
   return outcome;

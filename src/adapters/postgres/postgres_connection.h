@@ -118,7 +118,8 @@ class PostgresConnection {
   const PostgresTarget& target_;
   const std::string setup_sql_;
   const std::string settings_;  // For one transaction.
-  const uint64_t client_id_;    // Random; part of our statements' names.
+  const std::string check_standbys_;
+  const uint64_t client_id_;  // Random; part of our statements' names.
 
   State state_ = State::kDown;
   PostgresTarget::Hosts hosts_;
@@ -130,17 +131,19 @@ class PostgresConnection {
   int next_name_ = 0;
   std::map<const char*, std::string> prepared_;  // Names, by text.
   bool has_own_session_ = false;
-  bool is_pooled_ = false;  // Proven by a missing prepared statement.
+  bool is_pooled_ = false;       // Proven by a missing prepared statement.
+  bool has_replicated_ = false;  // This connection has made a durable commit.
 
   // State of the current transaction.
+  Durability durability_ = Durability::kAsync;
   bool committed_ = false;
+  bool unreplicated_ = false;
   int syncs_due_ = 0;
   size_t statements_ = 0;
   std::deque<PendingResult> pending_;
   std::vector<PostgresResult> results_;
   absl::Status send_error_;
   absl::Status error_;
-  std::string warning_;
 };
 
 }  // namespace internal

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
@@ -21,6 +22,7 @@
 #include "src/adapters/net/remote_log.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/adapters/postgres/postgres_waits.h"
 #include "src/internal/argument_checks.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/adapters/postgres/postgres_options.h"
@@ -138,18 +140,27 @@ class PostgresLogTable final : public LogTable {
 
   // The transaction is one message, so a stopped client never holds the lock.
   absl::StatusOr<bool> Change(const std::string& sql) {
-    const QueryReply reply =
-        Query(absl::StrCat("BEGIN ISOLATION LEVEL READ COMMITTED; SELECT ",
-                           kMakeDurable, ";", sql, "; COMMIT"));
+    const QueryReply reply = Run([&] {
+      const absl::Duration timeout = target_.answer_timeout;
+      return absl::StrCat(BeginDurableSql(timeout),
+                          has_replicated_ ? "" : CheckStandbysSql(timeout), ";",
+                          sql, "; COMMIT");
+    });
     if (!reply.status.ok()) return reply.status;
+    has_replicated_ = true;
     return !reply.rows.empty();
   }
 
   QueryReply Query(const std::string& sql) {
+    return Run([&] { return LimitLockWaitsSql(target_.answer_timeout) + sql; });
+  }
+
+  // Calls `sql` once there is a connection.
+  QueryReply Run(absl::FunctionRef<std::string()> sql) {
     QueryReply reply;
     reply.status = Connect();
     if (!reply.status.ok()) return reply;
-    reply = PostgresQuery(connection_.get(), target_.answer_timeout).Run(sql);
+    reply = PostgresQuery(connection_.get(), target_.answer_timeout).Run(sql());
     used_ = PollLoop::Now();
     if (reply.status.ok()) return reply;
     connection_ = nullptr;
@@ -170,6 +181,7 @@ class PostgresLogTable final : public LogTable {
         return absl::OkStatus();
     }
     connection_ = nullptr;
+    has_replicated_ = false;
     auto connection = target_.ConnectAndWait();
     if (!connection.ok()) return connection.status();
     connection_ = *std::move(connection);
@@ -181,6 +193,7 @@ class PostgresLogTable final : public LogTable {
   const std::string name_;
   PostgresTarget::Connection connection_{nullptr, PQfinish};
   MonotonicTime used_;
+  bool has_replicated_ = false;  // This connection has made a durable commit.
 };
 
 }  // namespace

@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_result.h"
+#include "src/adapters/postgres/postgres_waits.h"
 
 namespace trivet {
 inline namespace v0_1 {
@@ -47,7 +48,33 @@ void AddResult(PGresult* result, QueryReply* reply) {
   }
 }
 
+// The receiver that calls a connection's notice processor. It takes no
+// argument.
+PQnoticeReceiver DefaultReceiver() {
+  static const PQnoticeReceiver receiver = [] {
+    PGconn* const unused = PQconnectStart("=");  // Malformed: contacts nothing.
+    const PQnoticeReceiver found =
+        PQsetNoticeReceiver(unused, nullptr, nullptr);
+    PQfinish(unused);
+    return found;
+  }();
+  return receiver;
+}
+
+void AddNotice(void* reply, const PGresult* notice) {
+  if (IsCancelledStandbyWait(notice))
+    static_cast<QueryReply*>(reply)->unreplicated = true;
+  DefaultReceiver()(nullptr, notice);
+}
+
 }  // namespace
+
+std::string BeginDurableSql(absl::Duration answer_timeout) {
+  return absl::StrCat("BEGIN ISOLATION LEVEL READ COMMITTED, READ WRITE; ",
+                      LimitLockWaitsSql(answer_timeout),
+                      "SET LOCAL client_min_messages = warning; SELECT ",
+                      kMakeDurable, "; ");
+}
 
 void PostgresQuery::Send(const std::string& sql) {
   deadline_ = PollLoop::Now() + timeout_;
@@ -65,26 +92,41 @@ bool PostgresQuery::AwaitResult() {
   return true;
 }
 
-QueryReply PostgresQuery::Await() {
-  QueryReply reply;
-  reply.lost = !sent_;
+void PostgresQuery::ReadResults(QueryReply* reply) {
   while (sent_) {
     if (!AwaitResult()) {
       shutdown(PQsocket(connection_), SHUT_RDWR);
-      reply.lost = true;
-      reply.status.Update(absl::UnavailableError(
+      reply->lost = true;
+      reply->status.Update(absl::UnavailableError(
           "no answer for " + absl::FormatDuration(timeout_)));
     }
     const PostgresResult result(PQgetResult(connection_));
     if (result.get() == nullptr) break;
-    AddResult(result.get(), &reply);
+    AddResult(result.get(), reply);
   }
+}
+
+QueryReply PostgresQuery::Await() {
+  QueryReply reply;
+  reply.lost = !sent_;
+  const bool listens = SeesWarnings();
+  if (listens) PQsetNoticeReceiver(connection_, AddNotice, &reply);
+  ReadResults(&reply);
+  if (listens) PQsetNoticeReceiver(connection_, DefaultReceiver(), nullptr);
   if (reply.lost || PQstatus(connection_) != CONNECTION_OK) {
     reply.lost = true;
     reply.status.Update(ConnectError(connection_));
     reply.status = absl::UnavailableError(reply.status.message());
   }
+  if (reply.unreplicated)
+    reply.status.Update(absl::UnavailableError(kNotReplicated));
   return reply;
+}
+
+bool PostgresQuery::SeesWarnings() const {
+  const PQnoticeReceiver current =
+      PQsetNoticeReceiver(connection_, nullptr, nullptr);
+  return current != nullptr && current == DefaultReceiver();
 }
 
 void PostgresQuery::Rollback() {

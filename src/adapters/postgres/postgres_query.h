@@ -28,6 +28,10 @@ inline constexpr char kMakeDurable[] =
     "current_setting('synchronous_commit') IN ('off', 'local') THEN 'on' ELSE "
     "current_setting('synchronous_commit') END, true)";
 
+// Begins a transaction on a connection of trivet's. Its commit is durable, and
+// a cancelled wait for a standby is noticed.
+std::string BeginDurableSql(absl::Duration answer_timeout);
+
 struct QueryReply {
   // The text of a column in the first row; "" if there is none.
   std::string Value(size_t column) const {
@@ -40,6 +44,9 @@ struct QueryReply {
   std::string tag;       // Of the last statement that succeeded.
   std::vector<std::vector<std::string>>
       rows;  // Of the last result with columns.
+
+  // The statements ran, but `status` is kUnavailable: no standby may have them.
+  bool unreplicated = false;
 };
 
 // One round trip of one or more statements.
@@ -61,8 +68,13 @@ class PostgresQuery {
   // Ends the connection's transaction, if it has one.
   void Rollback();
 
+  // False if the connection's owner has set a notice receiver. libpq cannot
+  // restore one, so QueryReply::unreplicated is then never set.
+  bool SeesWarnings() const;
+
  private:
   bool AwaitResult();
+  void ReadResults(QueryReply* reply);
 
   PGconn* const connection_;
   const absl::Duration timeout_;

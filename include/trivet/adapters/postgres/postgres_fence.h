@@ -27,6 +27,9 @@
 // token order. At levels stricter than READ COMMITTED, a transaction that
 // waited for the row may fail with a serialization error. Retry it as usual.
 //
+// The COMMIT is yours. If its wait for a synchronous standby is cancelled,
+// PostgreSQL only warns, and a fail-over may lose the token with the data.
+//
 // Thread safety: the same as for the connection.
 
 #ifndef TRIVET_ADAPTERS_POSTGRES_POSTGRES_FENCE_H_

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(subject access fence hints lock_backend pooler conformance nemesis)
+foreach(subject access fence hints lock_backend pooler waits conformance nemesis)
   trivet_test(NAME postgres_${subject}_test SOURCES postgres_${subject}_test.cc
               DEPS trivet::testkit trivet::postgres trivet::thread
                    PostgreSQL::PostgreSQL trivet_test_servers

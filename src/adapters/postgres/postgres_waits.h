@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The server's waits for locks and for synchronous standbys. A server process
+// goes on waiting after its client has timed out and left.
+
+#ifndef TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_WAITS_H_
+#define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_WAITS_H_
+
+#include <libpq-fe.h>
+
+#include <string>
+
+#include "absl/time/time.h"
+#include "trivet/config.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+
+// A statement that ends this transaction's waits for locks before the client
+// gives up. It must be followed by another statement of the same message.
+std::string LimitLockWaitsSql(absl::Duration answer_timeout);
+
+// A statement that fails while a commit of this user and application has been
+// waiting for a standby for more than `answer_timeout`. It precedes the first
+// durable write of a connection, or each reconnect would leave one more waiting
+// process. Cancelling those instead would make unreplicated writes visible.
+std::string CheckStandbysSql(absl::Duration answer_timeout);
+
+// If the wait for a standby is cancelled, PostgreSQL commits locally, reports
+// success, and sends only this warning.
+bool IsCancelledStandbyWait(const PGresult* notice);
+
+inline constexpr char kNotReplicated[] =
+    "the wait for a synchronous standby was cancelled, so a fail-over may lose "
+    "the commit";
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_WAITS_H_
