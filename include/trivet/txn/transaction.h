@@ -95,6 +95,15 @@ struct Vote {
 
 enum class Decision { kCommit, kAbort };
 
+// Why an aborted transaction may succeed if it is run again from its start.
+enum class RetryCause {
+  kNone,  // It did not abort, or no such cause is known.
+  kSerializationFailure,
+  kDeadlock,
+  kLockTimeout,
+  kUnavailable,  // A database was unreachable or too slow. Pause first.
+};
+
 // The result of a transaction. It commits only if every participant voted yes
 // or read-only.
 struct Outcome {
@@ -104,6 +113,8 @@ struct Outcome {
   std::optional<Decision> decision;
   // Why it did not commit: a no vote's reason, or the coordinator's own.
   std::string reason;
+  // Set by DatabaseTransaction. A Coordinator leaves it at kNone.
+  RetryCause retry_cause = RetryCause::kNone;
 };
 
 }  // namespace v0_1

@@ -53,6 +53,7 @@ absl::Status Database::Forget(const std::vector<TxnId>&) {
   return CannotDecide();
 }
 absl::Status Database::Expire() { return absl::OkStatus(); }
+absl::Status Database::KeepDecision(const TxnId&) { return CannotDecide(); }
 
 }  // namespace v0_1
 }  // namespace trivet

@@ -11,8 +11,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "src/adapters/databases/databases_impl.h"
 #include "src/adapters/databases/decision_format.h"
+#include "src/adapters/databases/retry_cause.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
 #include "trivet/adapters/databases/database.h"
@@ -31,7 +33,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
       absl::FunctionRef<absl::StatusOr<std::unique_ptr<DatabaseBranch>>()>
           begin) {
     // The error sticks, so that an ignored Begin cannot cause a partial commit.
-    error_.Update(CheckNewMember(*database));
+    error_.Update(CheckNewMember(database));
     if (!error_.ok()) return error_;
     auto branch = begin();
     error_ = branch.status();
@@ -68,22 +70,20 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     std::unique_ptr<DatabaseBranch> branch;
   };
 
-  absl::Status CheckNewMember(const Database& database) const {
-    if (absl::Status usable = all_.CheckUsable(); !usable.ok()) return usable;
-    const std::string& id = database.id();
-    if (all_.Find(id) != &database) {
-      return absl::InvalidArgumentError(
-          id + " was not passed to Databases, so it could not be recovered");
-    }
+  absl::Status CheckNewMember(Database* database) const {
+    absl::Status status = all_.CheckUsable();
+    if (status.ok()) status = all_.databases().Admit(database);
+    if (!status.ok()) return status;
     for (const Member& member : members_) {
-      if (member.database == &database) {
+      if (member.database == database) {
         return absl::InvalidArgumentError(
-            id +
+            database->display_name() +
             " is already part of this transaction; use its first connection");
       }
-      if (!member.database->can_prepare() && !database.can_prepare()) {
+      if (!member.database->can_prepare() && !database->can_prepare()) {
         return absl::FailedPreconditionError(absl::StrCat(
-            "neither ", member.database->id(), " nor ", id,
+            "neither ", member.database->display_name(), " nor ",
+            database->display_name(),
             " can prepare, and a transaction may have one such database; in "
             "PostgreSQL, raise max_prepared_transactions"));
       }
@@ -91,25 +91,37 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     return absl::OkStatus();
   }
 
-  // The member that cannot prepare, or else the first that can decide.
+  // The databases that may become the commit point, best first.
+  std::vector<Database*> Candidates() const {
+    std::vector<Database*> candidates;
+    std::vector<Database*> unfit;
+    for (const Member& member : members_) {
+      if (!member.database->can_prepare()) return {member.database};
+      if (!member.database->can_decide()) continue;
+      (all_.HasUnfitTable(member.database) ? unfit : candidates)
+          .push_back(member.database);
+    }
+    candidates.insert(candidates.end(), unfit.begin(), unfit.end());
+    return candidates;
+  }
+
   absl::StatusOr<Member> TakeCommitPoint() {
-    auto chosen = members_.end();
-    for (auto at = members_.begin(); at != members_.end(); ++at) {
-      if (!at->database->can_prepare() ||
-          (chosen == members_.end() && at->database->can_decide())) {
-        chosen = at;
-      }
+    absl::Status error;
+    for (Database* const candidate : Candidates()) {
+      const absl::Status fit = all_.CheckDecisionTable(candidate);
+      error.Update(fit);
+      if (!fit.ok()) continue;
+      const auto chosen = std::find_if(
+          members_.begin(), members_.end(),
+          [&](const Member& m) { return m.database == candidate; });
+      Member member = std::move(*chosen);
+      members_.erase(chosen);
+      return member;
     }
-    if (chosen == members_.end()) {
-      return absl::FailedPreconditionError(
-          "the transaction needs a PostgreSQL or SQLite branch to store its "
-          "decision");
-    }
-    absl::Status ready = chosen->database->CheckDecisionTable();
-    if (!ready.ok()) return ready;
-    Member member = std::move(*chosen);
-    members_.erase(chosen);
-    return member;
+    if (!error.ok()) return error;
+    return absl::FailedPreconditionError(
+        "the transaction needs a PostgreSQL or SQLite branch to store its "
+        "decision");
   }
 
   // Returns whether all members agreed. Recovery aborts a branch whose reply
@@ -165,8 +177,11 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   // Keeps the first error as the outcome's reason.
   void Blame(const Member& member, const absl::Status& status) {
     if (status.ok() || !outcome_.reason.empty()) return;
+    const std::string name = member.database->display_name() + ": ";
     outcome_.reason =
-        absl::StrCat(member.database->id(), ": ", status.message());
+        absl::StrCat(name, absl::StripPrefix(status.message(), name));
+    if (outcome_.decision == Decision::kAbort)
+      outcome_.retry_cause = internal::RetryCauseOf(status);
   }
 
   Databases::Impl& all_;

@@ -14,9 +14,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/adapters/databases/database_set.h"
 #include "src/adapters/databases/databases_impl.h"
 #include "src/adapters/databases/decision_format.h"
 #include "src/adapters/databases/recovery.h"
@@ -33,27 +33,21 @@ inline namespace v0_1 {
 
 Databases::Impl::Impl(const std::vector<Database*>& databases,
                       DatabasesOptions options)
-    : recovery_(&databases_, options.patience) {
+    : databases_(databases), recovery_(&databases_, options.patience) {
   invalid_ = internal::CheckDuration(
       "DatabasesOptions.recovery_interval", options.recovery_interval,
       absl::Milliseconds(1), absl::InfiniteDuration());
   invalid_.Update(
       internal::CheckDuration("DatabasesOptions.patience", options.patience,
                               absl::ZeroDuration(), absl::Hours(1)));
-  // NOLINTNEXTLINE(misc-const-correctness): the map needs a mutable pointer.
   for (Database* const database : databases) {
     TRIVET_INVARIANT(database != nullptr, "REQUIRES: no database is null");
-    const std::string& id = database->id();
-    if (!internal::IsDatabaseWord(id) || id.size() > 100) {
-      invalid_.Update(absl::InvalidArgumentError(absl::StrCat(
-          "the database id ", internal::Quoted(id),
-          " is invalid; use up to 100 letters, digits, '.', '_' and '-'")));
-    } else if (!databases_.emplace(id, database).second) {
+    if (std::count(databases.begin(), databases.end(), database) > 1) {
       invalid_.Update(absl::InvalidArgumentError(
-          absl::StrCat("two databases have the id ", id,
-                       "; if one is a copy of a PostgreSQL server, run ALTER "
-                       "DATABASE ... SET trivet.name = 'NAME' in it")));
+          database->display_name() + " was passed to Databases twice"));
     }
+    // The others are admitted at their first use, because that may block.
+    if (!database->id().empty()) invalid_.Update(databases_.Admit(database));
   }
   if (invalid_.ok() && options.recovery_interval < absl::InfiniteDuration()) {
     invalid_ =
@@ -71,15 +65,23 @@ Databases::Impl::~Impl() {
   DeleteRows();
 }
 
-Database* Databases::Impl::Find(const std::string& id) const {
-  const auto found = databases_.find(id);
-  return found == databases_.end() ? nullptr : found->second;
+absl::Status Databases::Impl::CheckDecisionTable(Database* database) {
+  absl::Status status = database->CheckDecisionTable();
+  if (status.ok()) return status;
+  const internal::MutexLock lock(&mu_);
+  unfit_.insert(database);
+  return status;
+}
+
+bool Databases::Impl::HasUnfitTable(const Database* database) {
+  const internal::MutexLock lock(&mu_);
+  return unfit_.count(database) > 0;
 }
 
 TxnId Databases::Impl::StartCommit(const Database& commit_point) {
+  std::string coordinator = commit_point.decision_table_id() + process_;
   const internal::MutexLock lock(&mu_);
-  return *committing_.insert({commit_point.id() + process_, {0, ++sequence_}})
-              .first;
+  return *committing_.insert({std::move(coordinator), {0, ++sequence_}}).first;
 }
 
 void Databases::Impl::EndCommit(const Outcome& outcome, bool forget) {
@@ -127,7 +129,7 @@ void Databases::Impl::DeleteRows() {
   for (const TxnId& id : all)
     by_database[internal::CommitPointOf(id)].push_back(id);
   for (const auto& [name, ids] : by_database)
-    Find(name)->Forget(ids).IgnoreError();
+    databases_.FindCommitPoint(ids.front())->Forget(ids).IgnoreError();
 }
 
 absl::Status Databases::Impl::Recover() {
@@ -140,11 +142,12 @@ absl::Status Databases::Impl::Recover() {
   const internal::MutexLock lock(&mu_);
   findings_ = std::move(findings);
   counters_.recovered += findings_.recovered;
-  return findings_.error;
+  unfit_.clear();
+  return findings_.status.health;
 }
 
 internal::DatabaseRecovery::Findings Databases::Impl::findings() {
-  if (!CheckUsable().ok()) return {CheckUsable(), {}, {}};
+  if (!CheckUsable().ok()) return {{CheckUsable(), {}}, {}, {}, {}};
   const internal::MutexLock lock(&mu_);
   return findings_;
 }
@@ -166,8 +169,16 @@ Databases::~Databases() {
 absl::StatusOr<std::optional<Decision>> Databases::OutcomeOf(const TxnId& id) {
   if (absl::Status usable = impl_->CheckUsable(); !usable.ok()) return usable;
   const std::string name = internal::Quoted(id.ToString(), 200);
-  Database* const commit_point = impl_->Find(internal::CommitPointOf(id));
+  internal::DatabaseSet& databases = impl_->databases();
+  absl::Status admitted;
+  for (Database* const database : databases.all()) {
+    if (databases.FindCommitPoint(id) == nullptr)
+      admitted.Update(databases.Admit(database));
+  }
+  Database* const commit_point = databases.FindCommitPoint(id);
   if (commit_point == nullptr) {
+    if (absl::IsUnavailable(admitted)) return std::nullopt;
+    if (!admitted.ok()) return admitted;
     return absl::InvalidArgumentError("none of these databases decides " +
                                       name);
   }
@@ -175,7 +186,7 @@ absl::StatusOr<std::optional<Decision>> Databases::OutcomeOf(const TxnId& id) {
     return absl::NotFoundError("Commit has already reported the decision of " +
                                name);
   }
-  const absl::StatusOr<Database::DecisionRow> row = commit_point->Settle(id);
+  const auto row = internal::SettleIn(commit_point, id);
   if (absl::IsUnavailable(row.status())) return std::nullopt;
   if (!row.ok()) return row.status();
   return row->parts.has_value() ? Decision::kCommit : Decision::kAbort;
@@ -185,12 +196,21 @@ absl::Status Databases::Recover() {
   return impl_->CheckUsable().ok() ? impl_->Recover() : impl_->CheckUsable();
 }
 
-absl::Status Databases::Health() const { return impl_->findings().error; }
+absl::Status Databases::Health() const {
+  return impl_->findings().status.health;
+}
 std::vector<LostBranch> Databases::Lost() const {
   return impl_->findings().lost;
 }
 std::vector<std::string> Databases::Stuck() const {
   return impl_->findings().stuck;
+}
+DatabasesStatus Databases::Status() const {
+  internal::DatabaseRecovery::Findings findings = impl_->findings();
+  const absl::Duration elapsed = absl::FromChrono(
+      internal::DatabaseRecovery::Clock::now() - findings.time);
+  for (auto& branch : findings.status.unfinished) branch.age += elapsed;
+  return std::move(findings.status);
 }
 DatabaseCounters Databases::Counters() const { return impl_->counters(); }
 

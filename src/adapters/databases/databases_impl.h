@@ -17,6 +17,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/common/background_thread.h"
+#include "src/adapters/databases/database_set.h"
 #include "src/adapters/databases/recovery.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/random.h"
@@ -37,7 +38,12 @@ class Databases::Impl : public internal::ForkGuard {
   absl::Status CheckUsable() const {
     return IsForked() ? CheckNotForked() : invalid_;
   }
-  Database* Find(const std::string& id) const;  // Or null.
+  internal::DatabaseSet& databases() { return databases_; }
+
+  // Database::CheckDecisionTable. A failure is remembered until the next
+  // recovery, so that commits can try other databases first.
+  absl::Status CheckDecisionTable(Database* database);
+  bool HasUnfitTable(const Database* database);
 
   // Recovery skips a transaction between these calls. `forget` has its row
   // deleted in the background.
@@ -54,7 +60,7 @@ class Databases::Impl : public internal::ForkGuard {
   void DeleteRows() ABSL_EXCLUSIVE_LOCKS_REQUIRED(recovery_mu_);
 
   const std::string process_ = "#" + internal::UniqueId();
-  internal::DatabaseMap databases_;
+  internal::DatabaseSet databases_;
   absl::Status invalid_;
 
   // Also held while rows are deleted, so that a scan's rows outlast its run.
@@ -64,6 +70,7 @@ class Databases::Impl : public internal::ForkGuard {
   absl::Mutex mu_;
   uint64_t sequence_ ABSL_GUARDED_BY(mu_) = 0;
   std::set<TxnId> committing_ ABSL_GUARDED_BY(mu_);
+  std::set<const Database*> unfit_ ABSL_GUARDED_BY(mu_);
   std::set<TxnId> unknown_ ABSL_GUARDED_BY(mu_);
   std::set<TxnId> to_forget_ ABSL_GUARDED_BY(mu_);
   internal::DatabaseRecovery::Findings findings_ ABSL_GUARDED_BY(mu_);

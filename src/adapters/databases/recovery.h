@@ -8,16 +8,16 @@
 #ifndef TRIVET_SRC_ADAPTERS_DATABASES_RECOVERY_H_
 #define TRIVET_SRC_ADAPTERS_DATABASES_RECOVERY_H_
 
+#include <chrono>
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/adapters/databases/database_set.h"
 #include "src/adapters/databases/decision_format.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
@@ -28,39 +28,55 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
-using DatabaseMap = std::map<std::string, Database*>;  // By id.
-
 class DatabaseRecovery {
  public:
+  using Clock = std::chrono::steady_clock;
+
   struct Findings {
-    absl::Status error;  // The first.
+    DatabasesStatus status;  // With the first error, and the ages at `time`.
+    Clock::time_point time;
     std::vector<LostBranch> lost;
     std::vector<std::string> stuck;
     uint64_t recovered = 0;
   };
 
   // `databases` must outlive this.
-  DatabaseRecovery(const DatabaseMap* databases, absl::Duration patience)
+  DatabaseRecovery(DatabaseSet* databases, absl::Duration patience)
       : databases_(*databases), patience_(patience) {}
 
   // Leaves a transaction alone if `skip` returns true.
   Findings Run(absl::FunctionRef<bool(const TxnId&)> skip);
 
  private:
-  // Each transaction that needs recovery, with the databases that list it.
-  using Backlog = std::map<TxnId, Receipts>;
+  using Unfinished = DatabasesStatus::UnfinishedBranch;
 
-  Backlog Scan();
-  absl::Status Recover(const TxnId& id, Receipts branches);
-  absl::StatusOr<Database*> Find(const std::string& id) const;
+  struct Sighting {
+    absl::Duration age;
+    Receipts prepared;   // The databases that list it as old enough.
+    std::string row_in;  // The database that has its unfinished commit.
+    bool is_due = false;
+    // By database. The evidence in the database may not last.
+    std::map<std::string, absl::Status> lost;
+  };
 
-  const DatabaseMap& databases_;
+  void Scan();
+  absl::Status ScanOne(Database* database);
+  Sighting& See(const TxnId& id);
+  absl::Status Recover(const TxnId& id, Sighting* sighting);
+  absl::Status Finish(const TxnId& id, Decision decision,
+                      const Receipts& branches, Sighting* sighting);
+  absl::Status CheckReachable(Database* database, const std::string& id) const;
+  void Report(const TxnId& id, Unfinished::State state,
+              const std::string& database, const absl::Status& error);
+
+  DatabaseSet& databases_;
   const absl::Duration patience_;
-  std::set<TxnId> commits_seen_;  // By the previous scan.
+  std::map<TxnId, Sighting> previous_;  // With ages as of the current run.
 
   // Of the current run.
+  std::map<TxnId, Sighting> sightings_;
   Findings findings_;
-  std::map<std::string, absl::Status> unreachable_;
+  std::map<const Database*, absl::Status> unreachable_;
 };
 
 }  // namespace internal

@@ -15,10 +15,15 @@ trivet_library(
           postgres_target.cc
           postgres_versioned_store.cc
           postgres_waits.cc
-  TXN_SOURCES postgres_branch.cc postgres_database.cc
+  TXN_SOURCES postgres_branch.cc
+              postgres_database.cc
+              postgres_decision_table.cc
+              postgres_inventory.cc
+              postgres_own_connection.cc
+              postgres_receipt.cc
   HEADERS adapters/postgres
   PUBLIC_DEPS trivet::lock
-  PRIVATE_DEPS absl::strings PostgreSQL::PostgreSQL)
+  PRIVATE_DEPS absl::cord absl::strings PostgreSQL::PostgreSQL)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # clang 19 reports a deprecated call inside libstdc++ 12's std::stable_sort.
   set_source_files_properties(

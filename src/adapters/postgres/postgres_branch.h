@@ -11,7 +11,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "absl/time/time.h"
+#include "src/adapters/postgres/postgres_own_connection.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
@@ -20,15 +20,17 @@ namespace trivet {
 inline namespace v0_1 {
 namespace internal {
 
+// "trivet:OID:". A gid is unique in its cluster.
+std::string GidPrefix(const PostgresIdentity& database);
+
+// COMMIT PREPARED or ROLLBACK PREPARED.
+std::string FinishSql(const PostgresIdentity& database, const TxnId& id,
+                      Decision decision);
+
 // What all branches in one database share.
 struct PostgresBranchSettings {
-  // COMMIT PREPARED or ROLLBACK PREPARED.
-  std::string FinishSql(const TxnId& id, Decision decision) const;
-
-  std::string gid_prefix;  // "trivet:OID:". A gid is unique in its cluster.
-  std::string table;       // Qualified and quoted.
-  std::string user;
-  absl::Duration timeout;
+  PostgresOwnConnection* own;  // Identified.
+  std::string table;           // Qualified and quoted.
 };
 
 // Starts a transaction, or marks the open one if `adopt` is set. `settings`

@@ -38,6 +38,15 @@ struct QueryReply {
     return rows.empty() || column >= rows[0].size() ? "" : rows[0][column];
   }
 
+  // The first value of each row.
+  std::vector<std::string> Column() const {
+    std::vector<std::string> values;
+    for (const std::vector<std::string>& row : rows) {
+      if (!row.empty()) values.push_back(row[0]);
+    }
+    return values;
+  }
+
   absl::Status status;   // The first error.
   std::string sqlstate;  // Its code, if the server sent it.
   bool lost = false;     // The connection failed, so the effect is unknown.

@@ -20,4 +20,4 @@ trivet_library(
   TXN_SOURCES sqlite_database.cc
   HEADERS adapters/sqlite
   PUBLIC_DEPS trivet::lock
-  PRIVATE_DEPS absl::strings SQLite3::SQLite3)
+  PRIVATE_DEPS absl::cord absl::strings SQLite3::SQLite3)

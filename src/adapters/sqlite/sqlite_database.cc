@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,6 +20,8 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/substitute.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/adapters/databases/retry_cause.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/connection_count.h"
 #include "src/adapters/sqlite/file_checks.h"
@@ -49,6 +52,17 @@ constexpr char kSettleInSqlite[] = R"sql(
 INSERT OR IGNORE INTO trivet_decision VALUES ($0, NULL, strftime('%s'));
 UPDATE trivet_identity SET settled = settled + 1;
 SELECT txn, parts FROM trivet_decision WHERE txn = $0)sql";
+
+// Compiling these shows that the tables have their columns and key.
+constexpr char kCheckTables[] = R"sql(
+EXPLAIN INSERT INTO trivet_decision VALUES (1, 2, 3)
+  ON CONFLICT (txn) DO UPDATE SET parts = NULL, finished = NULL;
+EXPLAIN UPDATE trivet_identity SET settled = 0)sql";
+
+// How long recovery waits for the write lock. With priority, that must outlast
+// a holder that is waiting for a PostgreSQL row, up to 5.5 s at a time.
+constexpr absl::Duration kBusyTimeout = absl::Seconds(2);
+constexpr absl::Duration kPriorityBusyTimeout = absl::Seconds(12);
 
 // The first two columns of each row.
 using TextRows =
@@ -94,6 +108,31 @@ class DeferredSql {
   std::string sql_ ABSL_GUARDED_BY(mu_);
 };
 
+// Lets recovery have the write lock before new transactions. SQLite's waiters
+// poll, so a caller that retries without a pause would always win.
+class WritePriority {
+ public:
+  void Claim() {
+    const MutexLock lock(&mu_);
+    ++claims_;
+  }
+  void Release() {
+    const MutexLock lock(&mu_);
+    --claims_;
+  }
+  void Yield() {
+    const MutexLock lock(&mu_);
+    mu_.AwaitWithTimeout(absl::Condition(this, &WritePriority::IsFree),
+                         kPriorityBusyTimeout);
+  }
+
+ private:
+  bool IsFree() const ABSL_SHARED_LOCKS_REQUIRED(mu_) { return claims_ == 0; }
+
+  absl::Mutex mu_;
+  int claims_ ABSL_GUARDED_BY(mu_) = 0;
+};
+
 class SqliteBranch final : public DatabaseBranch {
  public:
   SqliteBranch(sqlite3* connection, DeferredSql* deferred)
@@ -122,9 +161,10 @@ class SqliteBranch final : public DatabaseBranch {
     const int code = sqlite3_errcode(connection_) & 0xff;
     const bool is_certain = code == SQLITE_BUSY || code == SQLITE_CONSTRAINT;
     RollbackIfOpen(connection_);
-    return {is_certain ? absl::StatusCode::kAborted
-                       : absl::StatusCode::kUnavailable,
-            status.message()};
+    if (!is_certain) return absl::UnavailableError(status.message());
+    return WithRetryCause(
+        absl::AbortedError(status.message()),
+        code == SQLITE_BUSY ? RetryCause::kLockTimeout : RetryCause::kNone);
   }
 
  private:
@@ -145,7 +185,6 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
     const int code =
         sqlite3_open_v2(path.c_str(), &own_, SQLITE_OPEN_READWRITE, nullptr);
     if (code != SQLITE_OK) return SqliteError(path, code, sqlite3_errstr(code));
-    sqlite3_busy_timeout(own_, 2000);
     file_ = sqlite3_db_filename(own_, "main");
     const std::string read = "SELECT id FROM trivet_identity";
     auto identity = Query(read);
@@ -157,7 +196,12 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
       return absl::DataLossError(path + ": trivet_identity must have one row");
     }
     id_ = "sqlite." + identity->front().first;
-    return absl::OkStatus();
+    const absl::Status fit = Query(kCheckTables).status();
+    if (fit.ok() || absl::IsUnavailable(fit)) return fit;
+    return absl::FailedPreconditionError(absl::StrCat(
+        fit.message(),
+        "; trivet_decision or trivet_identity was changed or dropped; restore "
+        "it"));
   }
 
   absl::Status Begin(sqlite3* connection, DatabaseTransaction* txn) override {
@@ -165,12 +209,13 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
   }
 
   const std::string& id() const override { return id_; }
+  std::string display_name() const override { return file_; }
   bool can_decide() const override { return true; }
 
   absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
-    const auto rows =
-        Write("EXTRA",
-              absl::Substitute(kSettleInSqlite, TextLiteral(txn.ToString())));
+    const auto rows = Write(
+        "EXTRA", absl::Substitute(kSettleInSqlite, TextLiteral(txn.ToString())),
+        /*has_priority=*/true);
     if (!rows.ok()) return rows.status();
     if (rows->size() == 1) return DecisionRow{txn, rows->front().second};
     return absl::DataLossError(file_ + ": trivet_decision did not keep a row");
@@ -194,7 +239,17 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
   absl::Status MarkFinished(const TxnId& txn) override {
     return WriteLazily(
         "UPDATE trivet_decision SET finished = strftime('%s') WHERE txn = " +
-        TextLiteral(txn.ToString()));
+            TextLiteral(txn.ToString()),
+        /*has_priority=*/true);
+  }
+
+  absl::Status KeepDecision(const TxnId& txn) override {
+    return Write(
+               "EXTRA",
+               absl::StrCat("UPDATE trivet_decision SET finished = ", INT64_MAX,
+                            " WHERE txn = ", TextLiteral(txn.ToString())),
+               /*has_priority=*/true)
+        .status();
   }
 
   absl::Status Forget(const std::vector<TxnId>& txns) override {
@@ -230,6 +285,7 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
       return absl::FailedPreconditionError(
           "Begin: a transaction is already open; end it first");
     }
+    priority_.Yield();
     auto branch = std::make_unique<SqliteBranch>(connection, &deferred_);
     const auto mode = Exec(connection,
                            "PRAGMA main.synchronous = EXTRA; BEGIN IMMEDIATE; "
@@ -243,22 +299,33 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
   }
 
   // NORMAL saves the sync in WAL mode, but risks the file in the others.
-  absl::Status WriteLazily(const std::string& sql) {
+  absl::Status WriteLazily(const std::string& sql, bool has_priority = false) {
     const auto mode = Query("PRAGMA journal_mode");
     const bool is_wal =
         mode.ok() && !mode->empty() && mode->front().first == "wal";
-    return Write(is_wal ? "NORMAL" : "FULL", sql).status();
+    return Write(is_wal ? "NORMAL" : "FULL", sql, has_priority).status();
   }
 
   absl::StatusOr<TextRows> Write(const char* synchronous,
-                                 const std::string& sql) {
-    return Query(absl::StrCat("PRAGMA synchronous = ", synchronous,
-                              "; BEGIN IMMEDIATE; ", sql, "; COMMIT"));
+                                 const std::string& sql,
+                                 bool has_priority = false) {
+    if (IsForked()) return CheckNotForked();
+    const std::string all =
+        absl::StrCat("PRAGMA synchronous = ", synchronous,
+                     "; BEGIN IMMEDIATE; ", sql, "; COMMIT");
+    if (!has_priority) return Query(all);
+    priority_.Claim();
+    auto rows = Query(all, kPriorityBusyTimeout);
+    priority_.Release();
+    return rows;
   }
 
-  absl::StatusOr<TextRows> Query(const std::string& sql) {
+  absl::StatusOr<TextRows> Query(const std::string& sql,
+                                 absl::Duration busy_timeout = kBusyTimeout) {
     if (IsForked()) return CheckNotForked();
     const MutexLock lock(&own_mu_);
+    sqlite3_busy_timeout(
+        own_, static_cast<int>(absl::ToInt64Milliseconds(busy_timeout)));
     auto rows = Exec(own_, sql);
     RollbackIfOpen(own_);
     return rows;
@@ -268,6 +335,7 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
   std::string file_;
   std::string id_;
   DeferredSql deferred_;
+  WritePriority priority_;
   absl::Mutex own_mu_;
   sqlite3* own_ = nullptr;
 };

@@ -3,10 +3,13 @@
 // A database of DatabaseTransaction as a TxnSource.
 
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "src/adapters/databases/database_set.h"
 #include "src/adapters/databases/decision_format.h"
 #include "src/cli/txn/txn_source.h"
 #include "trivet/adapters/databases/database.h"
@@ -19,8 +22,8 @@ namespace {
 
 class DatabaseSource final : public TxnSource {
  public:
-  explicit DatabaseSource(std::unique_ptr<Database> database)
-      : database_(std::move(database)) {}
+  DatabaseSource(std::unique_ptr<Database> database, bool is_named)
+      : database_(std::move(database)), is_named_(is_named) {}
 
   absl::Status Read(TxnReports* reports) override {
     const auto prepared = database_->ListPrepared();
@@ -30,36 +33,65 @@ class DatabaseSource final : public TxnSource {
       (*reports)[id].branches[name()] = {"prepared", true, {}, age, {}};
     }
     const auto rows = database_->ReadDecisions(nullptr);
+    if (!is_named_ && absl::IsPermissionDenied(rows.status())) {
+      unread_ =
+          absl::StrCat("the decision table ", database_->decision_table_id(),
+                       "; ", rows.status().message());
+      return absl::OkStatus();
+    }
     if (!rows.ok()) return rows.status();
     absl::Status status;
+    commits_.clear();
     for (const Database::DecisionRow& row : *rows) {
+      commits_.insert(row.id);
       (*reports)[row.id].is_unfinished = true;
       status.Update(Add(row, &(*reports)[row.id]));
     }
     return status;
   }
 
+  std::string unread() const override { return unread_; }
+
   absl::Status ReadDecision(const TxnId& id, TxnReport* report) override {
-    if (!Decides(id) || report->decision.has_value()) return absl::OkStatus();
-    const auto rows = database_->ReadDecisions(&id);
-    return rows.ok() && !rows->empty() ? Add(rows->front(), report)
-                                       : rows.status();
+    if (Decides(id)) report->commit_point = database_->display_name();
+    // An id of version 1 can have rows in several tables, and a commit wins.
+    const bool may_hold = internal::MayHoldDecision(*database_, id) &&
+                          (unread_.empty() || Decides(id));
+    if (may_hold && report->decision != Decision::kCommit) {
+      const auto rows = database_->ReadDecisions(&id);
+      return rows.ok() && !rows->empty() ? Add(rows->front(), report)
+                                         : rows.status();
+    }
+    return absl::OkStatus();
   }
 
+  std::string display_name() const override {
+    return database_->display_name();
+  }
   std::string name() const override { return database_->id(); }
 
   bool Decides(const TxnId& id) const override {
-    return internal::CommitPointOf(id) == name();
+    return internal::Decides(*database_, id);
   }
 
-  absl::Status ForbidCommit(const TxnId& id) override {
+  absl::Status Settle(const TxnId& id, Decision decision) override {
+    if (decision == Decision::kCommit && commits_.count(id) == 0)
+      return absl::OkStatus();  // The row is finished, or in another table.
     const auto row = database_->Settle(id);
-    if (!row.ok() || !row->parts.has_value()) return row.status();
+    if (!row.ok() || !row->parts.has_value() || decision == Decision::kCommit)
+      return row.status();
     return absl::FailedPreconditionError("the transaction has just committed");
   }
 
   absl::Status Resolve(const TxnId& id, Decision decision) override {
     return database_->Finish(id, decision, "");
+  }
+
+  bool CanGiveUp(const TxnId& id) const override {
+    return commits_.count(id) > 0;
+  }
+  absl::Status GiveUp(const TxnId& id) override {
+    return database_->KeepDecision(id);
   }
 
  private:
@@ -77,13 +109,16 @@ class DatabaseSource final : public TxnSource {
   }
 
   const std::unique_ptr<Database> database_;
+  const bool is_named_;
+  std::string unread_;
+  std::set<TxnId> commits_;  // The unfinished ones.
 };
 
 }  // namespace
 
-std::unique_ptr<TxnSource> NewDatabaseSource(
-    std::unique_ptr<Database> database) {
-  return std::make_unique<DatabaseSource>(std::move(database));
+std::unique_ptr<TxnSource> NewDatabaseSource(std::unique_ptr<Database> database,
+                                             bool is_named) {
+  return std::make_unique<DatabaseSource>(std::move(database), is_named);
 }
 
 }  // namespace cli

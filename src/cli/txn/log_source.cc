@@ -135,6 +135,13 @@ class LogSource : public TxnSource {
         " would depose it; call Participant::Resolve in its process");
   }
 
+  absl::Status LockCoordinator(const TxnReport& report) override {
+    if (report.decision.has_value()) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        "the coordinator has a shared log, so it may be running and may still "
+        "commit; start it if it is down, and it will finish the transaction");
+  }
+
   absl::Status Resolve(const TxnId&, Decision) override { return Lock(); }
 
  private:
@@ -160,22 +167,10 @@ class FileLogSource final : public LogSource {
     return status;
   }
 
-  absl::Status Lock() override {
-    struct stat info {};
-    if (stat((directory_ + "/lock").c_str(), &info) == 0 &&
-        info.st_uid != geteuid()) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          Shown(directory_), " belongs to user ", info.st_uid,
-          ", who could not read the new files; run this command as that user"));
-    }
-    auto log = FileLogStore::Open(directory_);
-    if (absl::IsFailedPrecondition(log.status())) {
-      return absl::FailedPreconditionError(
-          Shown(directory_) + " is in use; stop its participant first");
-    }
-    if (!log.ok()) return log.status();
-    log_ = *std::move(log);
-    return absl::OkStatus();
+  absl::Status Lock() override { return Open("stop its participant first"); }
+
+  absl::Status LockCoordinator(const TxnReport&) override {
+    return Open("its coordinator is running, and will finish the transaction");
   }
 
   absl::Status Resolve(const TxnId& id, Decision decision) override {
@@ -193,6 +188,24 @@ class FileLogSource final : public LogSource {
   }
 
  private:
+  absl::Status Open(const char* if_in_use) {
+    struct stat info {};
+    if (stat((directory_ + "/lock").c_str(), &info) == 0 &&
+        info.st_uid != geteuid()) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          Shown(directory_), " belongs to user ", info.st_uid,
+          ", who could not read the new files; run this command as that user"));
+    }
+    auto log = FileLogStore::Open(directory_);
+    if (absl::IsFailedPrecondition(log.status())) {
+      return absl::FailedPreconditionError(Shown(directory_) + " is in use; " +
+                                           if_in_use);
+    }
+    if (!log.ok()) return log.status();
+    log_ = *std::move(log);
+    return absl::OkStatus();
+  }
+
   const std::string directory_;
   std::unique_ptr<FileLogStore> log_;
 };

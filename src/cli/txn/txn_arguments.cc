@@ -27,7 +27,7 @@ void AddTxn(CLI::App* app, std::vector<Subcommand>* commands) {
       "participant\n"
       "  postgres://...?log=NAME   such a log in PostgreSQL\n"
       "  etcd://...?log=NAME       such a log in etcd\n"
-      "  postgres://...            a database, with the service's user\n"
+      "  postgres://...            a database, with all its schemas\n"
       "  sqlite:///FILE            a database");
   CLI::App* const list = txn->add_subcommand(
       "list", "List unfinished transactions; changes nothing");

@@ -4,7 +4,6 @@
 
 #include <istream>
 #include <ostream>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,8 +33,11 @@ absl::StatusOr<TxnReports> Collect(const TxnSources& sources,
   TxnReports selected;
   for (auto& [id, report] : all) {
     if (wanted != nullptr ? id != *wanted : !report.is_unfinished) continue;
-    for (const auto& source : sources)
-      status.Update(source->ReadDecision(id, &report));
+    for (const auto& source : sources) {
+      // `list` names such a source instead of failing.
+      if (wanted != nullptr || source->unread().empty())
+        status.Update(source->ReadDecision(id, &report));
+    }
     if (!status.ok()) return status;
     if (report.branches.empty()) {
       return absl::NotFoundError("these sources have no record of " +
@@ -44,8 +46,9 @@ absl::StatusOr<TxnReports> Collect(const TxnSources& sources,
     }
     for (const auto& source : sources) {
       const auto branch = report.branches.find(source->name());
-      if (branch != report.branches.end() &&
-          branch->second.state == BranchReport().state)
+      if (branch == report.branches.end()) continue;
+      branch->second.display_name = source->display_name();
+      if (branch->second.state == BranchReport().state)
         branch->second.state = "no record";
     }
     selected[id] = std::move(report);
@@ -79,44 +82,64 @@ absl::Status CheckAgrees(const TxnSources& sources, const TxnId& id,
   return absl::OkStatus();
 }
 
+constexpr char kResolveWarning[] =
+    "Danger: this cannot be undone. If the coordinator has decided otherwise, "
+    "or\nstill does, the transaction stays half committed. Restarting the "
+    "coordinator\nor the service finishes it safely.\n";
+
+constexpr char kGiveUpWarning[] =
+    "No branch is prepared in these sources. This gives up the other "
+    "branches:\n"
+    "recovery stops reporting them, and their changes may be missing. The\n"
+    "decision is kept, so a branch whose database returns still commits.\n";
+
+using Confirmation =
+    absl::FunctionRef<absl::Status(const TxnReport&, const char* warning)>;
+
 bool Confirm(const TxnCommand& command, std::istream& in, std::ostream& err) {
-  err << "Danger: this cannot be undone. If the coordinator has decided "
-         "otherwise, or\n"
-         "still does, the transaction stays half committed. Restarting the "
-         "coordinator\n"
-         "or the service finishes it safely.\n";
   if (command.yes) return true;
   err << "Type " << NameOf(command.decision) << " to go on: " << std::flush;
   std::string answer;
   return in >> answer && answer == NameOf(command.decision);
 }
 
+absl::Status GiveUp(const TxnSources& sources, const TxnId& id,
+                    const TxnReport& report, Confirmation confirm) {
+  for (const auto& source : sources) {
+    if (!source->CanGiveUp(id)) continue;
+    const absl::Status confirmed = confirm(report, kGiveUpWarning);
+    return confirmed.ok() ? source->GiveUp(id) : confirmed;
+  }
+  return absl::FailedPreconditionError(
+      "it has no prepared branch in these sources");
+}
+
 absl::Status Resolve(const TxnSources& sources, const TxnId& id,
-                     Decision decision,
-                     absl::FunctionRef<bool(const TxnReport&)> confirm) {
+                     Decision decision, Confirmation confirm) {
   auto reports = Collect(sources, &id);
   if (!reports.ok()) return reports.status();
   absl::Status status = CheckAgrees(sources, id, reports->at(id), decision);
   std::vector<TxnSource*> locked;
   for (const auto& source : sources) {
-    if (!IsPreparedIn(*source, reports->at(id))) continue;
-    status.Update(source->Lock());
+    if (status.ok() && source->Decides(id))
+      status = source->LockCoordinator(reports->at(id));
+  }
+  for (const auto& source : sources) {
+    if (!status.ok() || !IsPreparedIn(*source, reports->at(id))) continue;
+    status = source->Lock();
     locked.push_back(source.get());
   }
   if (!status.ok()) return status;
-  if (locked.empty())
-    return absl::FailedPreconditionError(
-        "it has no prepared branch in these sources");
-  if (!confirm(reports->at(id)))
-    return absl::CancelledError(
-        "not confirmed, so nothing was changed; scripts can pass --yes");
+  if (locked.empty()) return GiveUp(sources, id, reports->at(id), confirm);
+  status = confirm(reports->at(id), kResolveWarning);
+  if (!status.ok()) return status;
 
   reports = Collect(sources, &id);  // It may have been decided meanwhile.
   if (!reports.ok()) return reports.status();
   status = CheckAgrees(sources, id, reports->at(id), decision);
   for (const auto& source : sources) {
-    if (status.ok() && decision == Decision::kAbort && source->Decides(id))
-      status = source->ForbidCommit(id);
+    if (status.ok() && source->Decides(id))
+      status = source->Settle(id, decision);
   }
   if (!status.ok()) return status;
   for (TxnSource* const source : locked) {
@@ -128,14 +151,26 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
                        "; repeat the command for the remaining branches")};
 }
 
-absl::Status List(const TxnSources& sources, bool json, std::ostream& out) {
-  const auto reports = Collect(sources, nullptr);
+absl::Status List(const TxnInputs& inputs, bool json, std::ostream& out,
+                  std::ostream& err) {
+  const auto reports = Collect(inputs.sources, nullptr);
   if (!reports.ok()) return reports.status();
+  std::vector<std::string> unread = inputs.unread;
+  for (const auto& source : inputs.sources) {
+    if (!source->unread().empty()) unread.push_back(source->unread());
+  }
   if (json) {
     out << TxnJson(*reports);
   } else {
     for (const auto& [id, report] : *reports)
       out << TxnText(id, report, /*with_work=*/false);
+  }
+  for (const std::string& text : unread)
+    (json ? err : out) << "not read: " << text << "\n";
+  if (json) return absl::OkStatus();
+  if (reports->empty() && !unread.empty()) {
+    out << "none unfinished in what was read\n";
+  } else {
     out << reports->size() << " unfinished\n";
   }
   return absl::OkStatus();
@@ -145,22 +180,23 @@ absl::Status List(const TxnSources& sources, bool json, std::ostream& out) {
 
 absl::Status RunTxn(const TxnCommand& command, std::istream& in,
                     std::ostream& out, std::ostream& err) {
-  TxnSources sources;
-  for (const std::string& text :
-       std::set(command.sources.begin(), command.sources.end())) {
-    auto source = OpenTxnSource(text);
-    if (!source.ok()) return source.status();
-    sources.push_back(*std::move(source));
-  }
-  if (!command.id.has_value()) return List(sources, command.json, out);
+  const absl::StatusOr<TxnInputs> inputs = OpenTxnSources(command.sources);
+  if (!inputs.ok()) return inputs.status();
+  const TxnSources& sources = inputs->sources;
+  if (!command.id.has_value()) return List(*inputs, command.json, out, err);
   const absl::StatusOr<TxnId> id = TxnId::Parse(*command.id);
   if (!id.ok()) return id.status();
   if (command.decision.has_value()) {
     absl::Status status =
-        Resolve(sources, *id, *command.decision, [&](const TxnReport& report) {
-          err << TxnText(*id, report, /*with_work=*/true);
-          return Confirm(command, in, err);
-        });
+        Resolve(sources, *id, *command.decision,
+                [&](const TxnReport& report, const char* warning) {
+                  err << TxnText(*id, report, /*with_work=*/true) << warning;
+                  return Confirm(command, in, err)
+                             ? absl::OkStatus()
+                             : absl::CancelledError(
+                                   "not confirmed, so nothing was changed; "
+                                   "scripts can pass --yes");
+                });
     if (status.ok()) out << "resolved: " << NameOf(command.decision) << "\n";
     return status;
   }

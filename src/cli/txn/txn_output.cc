@@ -2,9 +2,12 @@
 
 #include "src/cli/txn/txn_output.h"
 
+#include <algorithm>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/time/time.h"
 #include "src/cli/json_text.h"
 #include "src/cli/text.h"
@@ -17,12 +20,23 @@ inline namespace v0_1 {
 namespace cli {
 namespace {
 
+// A display name has spaces, which need no quotes.
+std::string NameShown(std::string_view name, const std::string& display_name) {
+  if (display_name.empty()) return Shown(name);
+  return std::all_of(display_name.begin(), display_name.end(),
+                     absl::ascii_isprint)
+             ? display_name
+             : Shown(display_name);
+}
+
 Json JsonOf(const TxnId& id, const TxnReport& report, bool with_work) {
   Json branches = Json::array();
   for (const auto& [name, branch] : report.branches) {
     Json& item = branches.emplace_back(Json{{"name", JsonText(name)},
                                             {"state", branch.state},
                                             {"age_seconds", nullptr}});
+    if (!branch.display_name.empty())
+      item["database"] = JsonText(branch.display_name);
     if (branch.age.has_value())
       item["age_seconds"] = absl::ToDoubleSeconds(*branch.age);
     if (with_work && branch.work.has_value())
@@ -38,10 +52,12 @@ Json JsonOf(const TxnId& id, const TxnReport& report, bool with_work) {
 
 std::string TxnText(const TxnId& id, const TxnReport& report, bool with_work) {
   std::vector<std::vector<std::string>> rows = {
-      {"  coordinator", Shown(internal::AddressOf(id.coordinator))},
+      {"  coordinator",
+       NameShown(internal::AddressOf(id.coordinator), report.commit_point)},
       {"  decision", NameOf(report.decision)}};
   for (const auto& [name, branch] : report.branches) {
-    rows.push_back({"  branch", Shown(name), branch.state});
+    rows.push_back(
+        {"  branch", NameShown(name, branch.display_name), branch.state});
     if (branch.age.has_value())
       rows.back().push_back("for " + absl::FormatDuration(absl::Trunc(
                                          *branch.age, absl::Seconds(1))));

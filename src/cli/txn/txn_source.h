@@ -30,12 +30,14 @@ struct BranchReport {
   std::optional<Decision> decision;
   std::optional<absl::Duration> age;
   std::optional<std::string> work;
+  std::string display_name = {};  // Of a database that was read.
 };
 
 // What the sources together record about one transaction.
 struct TxnReport {
   std::optional<Decision> decision;  // The coordinator's or the commit point's.
   bool is_unfinished = false;
+  std::string commit_point;  // Its display name, if it was read.
   std::map<std::string, BranchReport> branches;  // By participant or database.
 };
 
@@ -50,13 +52,17 @@ class TxnSource {
 
   // The remaining methods need Read first.
 
-  // Adds a decision that Read leaves out because it is marked as finished.
+  // What Read had to leave out, and why. Empty: nothing.
+  virtual std::string unread() const { return ""; }
+
+  // Adds what Read leaves out, such as a decision that is marked as finished.
   virtual absl::Status ReadDecision(const TxnId&, TxnReport*) {
     return absl::OkStatus();
   }
 
   // Its key in TxnReport::branches.
   virtual std::string name() const = 0;
+  virtual std::string display_name() const { return ""; }  // If it differs.
 
   // Whether a commit of `id` would be recorded here.
   virtual bool Decides(const TxnId& id) const = 0;
@@ -64,24 +70,45 @@ class TxnSource {
   // Fails unless Resolve is possible, and keeps a participant from starting.
   virtual absl::Status Lock() { return absl::OkStatus(); }
 
-  // Keeps `id` from committing later, where the source can. REQUIRES: Decides.
-  virtual absl::Status ForbidCommit(const TxnId&) { return absl::OkStatus(); }
+  // Fails if the coordinator may still be at work on `report`, and keeps it
+  // from starting. REQUIRES: Decides.
+  virtual absl::Status LockCoordinator(const TxnReport&) {
+    return absl::OkStatus();
+  }
+
+  // Makes `decision` final and durable, where the source can. REQUIRES:
+  // Decides.
+  virtual absl::Status Settle(const TxnId&, Decision) {
+    return absl::OkStatus();
+  }
 
   // Ends the prepared branch. REQUIRES: Lock succeeded.
   virtual absl::Status Resolve(const TxnId& id, Decision decision) = 0;
+
+  // Whether it has an unfinished commit of `id`, and how to stop waiting for
+  // the remaining branches of that.
+  virtual bool CanGiveUp(const TxnId&) const { return false; }
+  virtual absl::Status GiveUp(const TxnId&) { return absl::OkStatus(); }
 };
 
 using TxnSources = std::vector<std::unique_ptr<TxnSource>>;
 using LogReader = std::function<absl::Status(LogStore::Visitor)>;
 
-// `text` is the directory of a file log, or a URL.
-absl::StatusOr<std::unique_ptr<TxnSource>> OpenTxnSource(
-    const std::string& text);
+struct TxnInputs {
+  TxnSources sources;
+  // The logs and databases that lie next to the sources, but were not named.
+  std::vector<std::string> unread;
+};
+
+// Each text is the directory of a file log, or a URL.
+absl::StatusOr<TxnInputs> OpenTxnSources(const std::vector<std::string>& texts);
 
 std::unique_ptr<TxnSource> NewFileLogSource(const std::string& directory);
 std::unique_ptr<TxnSource> NewLogSource(LogReader reader);
-std::unique_ptr<TxnSource> NewDatabaseSource(
-    std::unique_ptr<Database> database);
+
+// Unless it `is_named` by the user, missing rights only leave its table unread.
+std::unique_ptr<TxnSource> NewDatabaseSource(std::unique_ptr<Database> database,
+                                             bool is_named);
 
 inline const char* NameOf(std::optional<Decision> decision) {
   if (!decision.has_value()) return "unknown";

@@ -190,6 +190,42 @@ TEST_F(SqliteDatabaseTest, RecoversTheGoldenFile) {
   EXPECT_THAT(both.Recover().ToString(), HasSubstr("pg.7301234567890123456.5"));
 }
 
+TEST_F(SqliteDatabaseTest, OpenRefusesAnUnfitTable) {
+  for (const char* const change :
+       {"DROP TABLE trivet_decision",
+        "CREATE TABLE trivet_decision (txn, parts, finished)"}) {
+    ASSERT_EQ(db.Run(change), "");
+    EXPECT_TRUE(absl::IsFailedPrecondition(
+        SqliteDatabase::Open(folder.Sub("db")).status()));
+  }
+}
+
+TEST_F(SqliteDatabaseTest, StatusListsUnappliedAndMixedBranches) {
+  using Unfinished = DatabasesStatus::UnfinishedBranch;
+  absl::Status error = absl::UnavailableError("disk");
+  resource.on_apply = [&](const std::string&) { return error; };
+  const Outcome outcome = Commit("w");
+  EXPECT_EQ(outcome.retry_cause, RetryCause::kNone);
+  EXPECT_EQ(all.Recover(), error);
+  const Unfinished first = all.Status().unfinished.at(0);
+  EXPECT_EQ(first.id, outcome.id);
+  EXPECT_EQ(first.state, Unfinished::kUnapplied);
+  EXPECT_EQ(first.database, "resource.files");
+  EXPECT_EQ(first.last_error, error);
+
+  error = absl::DataLossError("gone");
+  EXPECT_EQ(all.Recover(), error);
+  EXPECT_EQ(all.Status().health, error);
+  EXPECT_EQ(all.Status().unfinished.at(0).state, Unfinished::kMixed);
+  EXPECT_GE(all.Status().unfinished.at(0).age, first.age);
+
+  error = absl::OkStatus();
+  EXPECT_EQ(sqlite->KeepDecision(outcome.id), absl::OkStatus());
+  EXPECT_EQ(all.Recover(), absl::OkStatus());
+  EXPECT_THAT(all.Status().unfinished, IsEmpty());
+  EXPECT_THAT(resource.committed(), ElementsAre(outcome.id));
+}
+
 TEST_F(SqliteDatabaseTest, RefusesUnfitConnections) {
   EXPECT_TRUE(
       absl::IsNotFound(SqliteDatabase::Open(folder.Sub("none")).status()));

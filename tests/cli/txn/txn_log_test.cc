@@ -122,6 +122,18 @@ TEST_F(TxnLogTest, ResolvesOnlyWhenStoppedConfirmedAndNotContradicted) {
   EXPECT_EQ(a->Verdicts().at(0).id.ToString(), id);
 }
 
+TEST_F(TxnLogTest, ResolveRefusesWhileTheCoordinatorsLogIsInUse) {
+  const cli::TxnCommand abort = {
+      {a_path, bank_path}, LeaveInDoubt(), Decision::kAbort};
+  Stop();
+  EXPECT_THAT(TxnTool(abort, "abort"), HasSubstr("coordinator is running"));
+  EXPECT_THAT(TxnTool({{a_path}}), HasSubstr("prepared"));
+  net.Unregister("bank");
+  bank = nullptr;
+  bank_log = nullptr;
+  EXPECT_THAT(TxnTool(abort, "abort"), HasSubstr("resolved: abort"));
+}
+
 TEST_F(TxnLogTest, NamesBadInput) {
   EXPECT_THAT(TxnTool({{folder.path()}}), HasSubstr("holds no log"));
   EXPECT_THAT(TxnTool({{"ftp://x"}}), HasSubstr("this build reads"));

@@ -61,8 +61,13 @@ class TRIVET_EXPORT Database {
 
   virtual ~Database() = default;
 
-  // The same in every process. At most 100 bytes.
+  // The same in every process. At most 100 bytes. It may be empty until
+  // EnsureId has succeeded, and so may can_prepare be false.
   virtual const std::string& id() const = 0;
+  virtual absl::Status EnsureId() { return absl::OkStatus(); }
+
+  // For people, such as "shop (PostgreSQL at east.internal)".
+  virtual std::string display_name() const { return id(); }
 
   // --- As a prepared branch --------------------------------------------------
   virtual bool can_prepare() const { return false; }
@@ -76,7 +81,12 @@ class TRIVET_EXPORT Database {
   // --- As the commit point ---------------------------------------------------
   virtual bool can_decide() const { return false; }
 
-  // kFailedPrecondition: the table of decisions is missing.
+  // Starts the ids of the transactions that this decides. If several tables of
+  // decisions can share id(), it is id(), '-' and a word that tells them apart.
+  virtual std::string decision_table_id() const { return id(); }
+
+  // kFailedPrecondition: the table of decisions is missing, or recovery could
+  // not use it.
   virtual absl::Status CheckDecisionTable();
 
   // Returns the row of `txn`, after inserting an abort if there was none. The
@@ -93,6 +103,10 @@ class TRIVET_EXPORT Database {
   virtual absl::Status MarkFinished(const TxnId& txn);
   virtual absl::Status Forget(const std::vector<TxnId>& txns);
   virtual absl::Status Expire();
+
+  // Like MarkFinished, but the row never expires, so a branch that was given up
+  // still commits if its database returns.
+  virtual absl::Status KeepDecision(const TxnId& txn);
 };
 
 }  // namespace v0_1

@@ -51,6 +51,28 @@ struct LostBranch {
   std::string reason;
 };
 
+// What the latest recovery could not finish.
+struct DatabasesStatus {
+  struct UnfinishedBranch {
+    enum State {
+      kInDoubt,    // It is prepared, and its decision cannot be read.
+      kUnapplied,  // The decision is known, but applying it fails.
+      kMixed,      // It should have committed, but was rolled back or lost.
+    };
+
+    TxnId id;
+    State state = kInDoubt;
+    // Its display_name, or its id if this process has not reached it.
+    std::string database;
+    // Since it was prepared, or else since this process first saw it.
+    absl::Duration age;
+    absl::Status last_error;
+  };
+
+  absl::Status health;
+  std::vector<UnfinishedBranch> unfinished;
+};
+
 struct DatabaseCounters {
   uint64_t commits = 0;
   uint64_t aborts = 0;
@@ -79,6 +101,8 @@ class TRIVET_EXPORT Databases {
   // transactions: a commit whose row is gone reads as an abort.
   //   kInvalidArgument  The commit point is not one of these databases.
   //   kNotFound         Commit has already reported its decision.
+  //   kFailedPrecondition  Another schema, or another copy of the file,
+  //   decides.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id);
 
   // Runs recovery once, on this thread. Returns the first error.
@@ -90,6 +114,9 @@ class TRIVET_EXPORT Databases {
   absl::Status Health() const;
   std::vector<LostBranch> Lost() const;
   std::vector<std::string> Stuck() const;
+
+  // The same findings in one snapshot, with a cause for each branch.
+  DatabasesStatus Status() const;
 
   DatabaseCounters Counters() const;
 
@@ -114,11 +141,12 @@ class TRIVET_EXPORT DatabaseTransaction {
   // Commits all branches or none, and blocks until that is done. After kCommit
   // the changes are visible in every database, unless `reason` names one that
   // recovery must finish. An Outcome without a decision means that the commit
-  // point became unreachable; see Databases::OutcomeOf.
+  // point became unreachable; see Databases::OutcomeOf. After kAbort,
+  // `retry_cause` tells whether to run the transaction again.
   //
   // An error means that everything was rolled back. It is the error of a failed
   // Begin, or kFailedPrecondition: no branch can store the decision, its table
-  // is missing, or Commit was called before.
+  // is missing or unfit, or Commit was called before.
   absl::StatusOr<Outcome> Commit();
 
   // For implementations of Database. Calls `begin` and keeps its branch.

@@ -12,7 +12,8 @@
 //
 // If the server does not answer one of trivet's statements within
 // answer_timeout, trivet shuts that connection down. Check PQstatus before you
-// reuse it.
+// reuse it. Deferred checks count against that time; if they are slow, run SET
+// CONSTRAINTS ALL IMMEDIATE before Commit.
 //
 // Thread safety: thread-safe.
 
@@ -36,8 +37,14 @@ inline namespace v0_1 {
 class TRIVET_EXPORT PostgresDatabase : public Database {
  public:
   // Connects, and keeps that connection for recovery. Fails like the first
-  // request of a PostgresLockBackend.
+  // request of a PostgresLockBackend. Connect directly, or through a pool that
+  // has no other clients: those could all be waiting for recovery.
   static absl::StatusOr<std::unique_ptr<PostgresDatabase>> Open(
+      const PostgresOptions& options);
+
+  // Like Open, but connects at the first use, so that a service can start while
+  // this database is down. Begin and Databases::Health report the errors.
+  static absl::StatusOr<std::unique_ptr<PostgresDatabase>> OpenLazily(
       const PostgresOptions& options);
 
   // Begins a transaction on your `connection` and adds it to `txn`. It has a
@@ -46,11 +53,13 @@ class TRIVET_EXPORT PostgresDatabase : public Database {
   // commit it yourself. Fails like DatabaseTransaction::Join, and with:
   //   kFailedPrecondition  A transaction is open, or the connection has another
   //                        database or user than Open's.
-  //   kUnavailable         The connection is broken.
+  //   kUnavailable         The connection is broken, or commits are waiting for
+  //                        a synchronous standby.
   virtual absl::Status Begin(pg_conn* connection, DatabaseTransaction* txn) = 0;
 
   // Like Begin, but takes over the open transaction and sets no time-outs.
-  // After an error, that transaction is still yours to roll back.
+  // After an error, that transaction is still yours to roll back. It may run a
+  // query, so set the isolation level before you call it.
   virtual absl::Status Adopt(pg_conn* connection, DatabaseTransaction* txn) = 0;
 };
 

@@ -29,7 +29,9 @@ inline namespace v0_1 {
 class TRIVET_EXPORT SqliteDatabase : public Database {
  public:
   // Opens a connection for recovery, and adds the tables trivet_decision and
-  // trivet_identity if they are missing. kNotFound: there is no such file.
+  // trivet_identity if they are missing.
+  //   kNotFound            There is no such file.
+  //   kFailedPrecondition  One of those tables was changed or dropped.
   static absl::StatusOr<std::unique_ptr<SqliteDatabase>> Open(
       const std::string& path);
 
@@ -38,7 +40,8 @@ class TRIVET_EXPORT SqliteDatabase : public Database {
       const std::string& path);
 
   // Runs BEGIN IMMEDIATE on your `connection` and adds it to `txn`. Leaves the
-  // connection at PRAGMA synchronous = EXTRA. Do not commit it yourself. Fails
+  // connection at PRAGMA synchronous = EXTRA. Do not commit it yourself. While
+  // recovery needs the write lock, it first waits for that, up to 12 s. Fails
   // like DatabaseTransaction::Join, and with:
   //   kFailedPrecondition  A transaction is open, the connection has another
   //                        file, or its journal_mode is OFF or MEMORY.

@@ -216,8 +216,8 @@ TEST_F(DatabaseCrashTest, RecoverySurvivesBeingKilledAtEveryStep) {
     for (int step = 0; was_killed && !HasFailure(); ++step) {
       InChild([&] {
         SetStatementHook([&](PGconn*, const std::string& sql, int) {
-          if (absl::StrContains(sql, outcome == kAborted ? "(txn, parts)"
-                                                         : "COMMIT PREPARED"))
+          if (absl::StrContains(
+                  sql, outcome == kAborted ? kDecision : "COMMIT PREPARED"))
             raise(SIGKILL);
         });
         return Service(east.port(), west.port()).Move().ok();

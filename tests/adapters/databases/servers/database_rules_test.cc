@@ -4,17 +4,13 @@
 
 #include <libpq-fe.h>
 #include <signal.h>
-#include <sys/socket.h>
 
 #include <array>
-#include <functional>
 #include <optional>
 #include <string>
 #include <thread>
-#include <utility>
 
 #include "absl/status/status.h"
-#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -34,38 +30,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-constexpr char kDecision[] = "(txn, parts)";
-constexpr int kBefore = 0;
-constexpr int kAnswered = 2;
-
 struct DatabaseRulesTest : TwoServers {
-  // Calls `act` at the next statement that contains `words`.
-  static void Once(const char* words, int when,
-                   std::function<void(PGconn*)> act) {
-    SetStatementHook([words, when, act = std::move(act)](PGconn* connection,
-                                                         const std::string& sql,
-                                                         int phase) mutable {
-      if (act && phase == when && absl::StrContains(sql, words))
-        std::exchange(act, nullptr)(connection);
-    });
-  }
-  static void LoseReply(PGconn* connection) {
-    char discarded[4096];
-    recv(PQsocket(connection), discarded, sizeof discarded, MSG_DONTWAIT);
-    shutdown(PQsocket(connection), SHUT_RDWR);
-  }
-  static void RequireStandby(const PostgresServer& server) {
-    Session(server).Run("ALTER SYSTEM SET synchronous_standby_names = '*'");
-  }
-  Service New(absl::Duration timeout = kPatience) const {
-    return {east.port(), west.port(), timeout};
-  }
-  void ExpectMoved(int amount) const {
-    EXPECT_EQ(MoneyIn(east), -amount);
-    EXPECT_EQ(MoneyIn(west), amount);
-    EXPECT_EQ(PreparedIn(west), 0);
-  }
-
   Service service = New();
 };
 
@@ -237,7 +202,8 @@ TEST_F(DatabaseRulesTest, ForeignBranchesStayAndCanUseUpTheSlots) {
   Session(west).Run(prepare + ours + "1'");
   Session(UrlOf(west.port()) + " dbname=other").Run(prepare + ours + "2'");
   EXPECT_THAT(service.all.Recover().ToString(), HasSubstr("pg.1.2"));
-  EXPECT_THAT(service.all.Stuck(), ElementsAre("pg.1.2#x/0.1"));
+  EXPECT_THAT(service.all.Stuck(),
+              ElementsAre("pg.1.2#x/0.1", service.east_db->id() + "#x/0.1"));
   EXPECT_EQ(PreparedIn(west), 4);
   EXPECT_THAT(service.Move()->reason, HasSubstr("53200"));
   EXPECT_EQ(MoneyIn(east), 0);
@@ -252,7 +218,7 @@ TEST_F(DatabaseRulesTest, OnlyTheCommitPointMayUseSessionState) {
   }
   Session(west).Run("GRANT postgres TO app");
   EXPECT_THAT(service.Move("", "SET ROLE postgres")->reason,
-              HasSubstr("role is \"postgres\""));
+              HasSubstr("role is not \"app\""));
   ExpectMoved(4);
 }
 

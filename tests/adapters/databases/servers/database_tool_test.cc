@@ -10,23 +10,36 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/cli/txn/txn_command.h"
 #include "tests/adapters/databases/servers/two_servers.h"
+#include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/cli/txn/txn_tool.h"
 #include "tests/servers/postgres_server.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/postgres/postgres_log_store.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace database_tool_test {
 namespace {
 
+using ::testing::AllOf;
 using ::testing::HasSubstr;
+using ::testing::Not;
 
 struct DatabaseToolTest : TwoServers {
-  static std::string Source(const PostgresServer& server) {
-    return absl::StrCat("postgres://app@127.0.0.1:", server.port(),
+  static std::string Source(const PostgresServer& server,
+                            const char* user = "app") {
+    return absl::StrCat("postgres://", user, "@127.0.0.1:", server.port(),
                         "/postgres?sslmode=disable");
+  }
+
+  std::string FirstId() const {
+    const std::string list = TxnTool({both});
+    return list.substr(0, list.find('\n'));
   }
 
   // Runs `act` with the transaction's id before the statement `step`.
@@ -53,7 +66,7 @@ struct DatabaseToolTest : TwoServers {
 };
 
 TEST_F(DatabaseToolTest, AnAbortAlsoStopsTheCommitPoint) {
-  const Outcome outcome = MoveWith("INSERT INTO", [&](const std::string& id) {
+  const Outcome outcome = MoveWith(kDecision, [&](const std::string& id) {
     EXPECT_THAT(TxnTool({both, id, Decision::kCommit}, "commit"),
                 HasSubstr("recorded no commit"));
     EXPECT_THAT(TxnTool({both, id, Decision::kAbort}, "abort"),
@@ -72,6 +85,57 @@ TEST_F(DatabaseToolTest, ACommitCannotBeAborted) {
                     HasSubstr("resolved: commit"));
       });
   EXPECT_EQ(outcome.decision, Decision::kCommit);
+}
+
+TEST_F(DatabaseToolTest, ListsAndResolvesTheBranchesOfOtherRoles) {
+  CrashBefore(kDecision, [&] { New().Move().IgnoreError(); });
+  const std::vector<std::string> as_superuser = {Source(east, "postgres"),
+                                                 Source(west, "postgres")};
+  const std::string list = TxnTool({as_superuser});
+  EXPECT_THAT(list, HasSubstr(absl::StrCat("postgres (PostgreSQL at 127.0.0.1:",
+                                           west.port(), ")  prepared")));
+  EXPECT_THAT(TxnTool({as_superuser, FirstId(), Decision::kAbort}, "abort"),
+              HasSubstr("resolved: abort"));
+  ExpectMoved(0);
+}
+
+TEST_F(DatabaseToolTest, GivesUpALostBranchButCommitsItIfItReturns) {
+  CrashBefore("COMMIT PREPARED", [&] { New().Move().IgnoreError(); });
+  Service service = New();
+  west.Kill();
+  Databases survivor({service.east_db.get()}, {absl::InfiniteDuration()});
+  survivor.Recover().IgnoreError();
+  EXPECT_THAT(survivor.Recover().ToString(), HasSubstr("trivet txn resolve"));
+  const cli::TxnCommand give_up = {
+      {Source(east)}, survivor.Stuck().at(0), Decision::kCommit};
+  EXPECT_THAT(TxnTool(give_up, "no"), HasSubstr("not confirmed"));
+  EXPECT_THAT(TxnTool(give_up, "commit"), HasSubstr("gives up"));
+  EXPECT_TRUE(survivor.Recover().ok());
+  EXPECT_EQ(Session(east).Run("SELECT finished FROM trivet_decision"),
+            "infinity");
+  west.Start();
+  EXPECT_TRUE(service.all.Recover().ok());
+  ExpectMoved(1);
+}
+
+TEST_F(DatabaseToolTest, NamesWhatItDidNotRead) {
+  EXPECT_EQ(TxnTool({both}), "0 unfinished\n");
+  ASSERT_TRUE(CreatePostgresLog(At(east), "bank").ok());
+  const std::string url = Source(east, "postgres");
+  EXPECT_THAT(TxnTool({{url}}), HasSubstr("add its URL with ?log=bank\nnone "));
+  EXPECT_EQ(TxnTool({{url, url + "&log=bank"}}), "0 unfinished\n");
+
+  Session(east).Run(
+      "CREATE SCHEMA shop; CREATE TABLE shop.trivet_decision (LIKE "
+      "trivet_decision)");
+  Session(east).Run("CREATE DATABASE other");
+  Session(UrlOf(east.port()) + " dbname=other")
+      .Run("BEGIN; PREPARE TRANSACTION 'trivet:1:x#y/0.1'");
+  EXPECT_THAT(
+      TxnTool({both}),
+      AllOf(HasSubstr("may not read trivet_log"),
+            HasSubstr("permission denied for schema shop"),
+            HasSubstr("the database other"), Not(HasSubstr("0 unfinished"))));
 }
 
 }  // namespace

@@ -5,17 +5,25 @@
 #include <dlfcn.h>
 #include <libpq-fe.h>
 #include <postgres_ext.h>
+#include <signal.h>
 #include <sys/poll.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
+#include <functional>
 #include <string>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/postgres_server.h"
+#include "tests/support/fork.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/postgres/postgres_database.h"
 #include "trivet/txn/transaction.h"
@@ -60,15 +68,59 @@ TwoServers::TwoServers() {
       "");
 }
 
+void TwoServers::Once(const char* words, int when,
+                      std::function<void(PGconn*)> act) {
+  SetStatementHook([words, when, act = std::move(act)](PGconn* connection,
+                                                       const std::string& sql,
+                                                       int phase) mutable {
+    if (act && phase == when && absl::StrContains(sql, words))
+      std::exchange(act, nullptr)(connection);
+  });
+}
+
+void TwoServers::LoseReply(PGconn* connection) {
+  char discarded[4096];
+  recv(PQsocket(connection), discarded, sizeof discarded, MSG_DONTWAIT);
+  shutdown(PQsocket(connection), SHUT_RDWR);
+}
+
+void TwoServers::RequireStandby(const PostgresServer& server) {
+  Session(server).Run("ALTER SYSTEM SET synchronous_standby_names = '*'");
+}
+
+Service TwoServers::New(absl::Duration timeout) const {
+  return {east.port(), west.port(), timeout};
+}
+
+void TwoServers::ExpectMoved(int amount) const {
+  EXPECT_EQ(MoneyIn(east), -amount);
+  EXPECT_EQ(MoneyIn(west), amount);
+  EXPECT_EQ(PreparedIn(west), 0);
+}
+
+void TwoServers::CrashBefore(const char* words,
+                             absl::FunctionRef<void()> program) {
+  const pid_t child = fork();
+  if (child == 0) {
+    Once(words, kBefore, [](PGconn*) { raise(SIGKILL); });
+    program();
+    ExitChild(0);
+  }
+  int status = 0;
+  waitpid(child, &status, 0);
+  EXPECT_TRUE(WIFSIGNALED(status)) << "it did not reach " << words;
+}
+
 Service::Service(int east_port, int west_port, absl::Duration timeout,
-                 DatabasesOptions options)
-    : east(TwoServers::UrlOf(east_port)),
-      west(TwoServers::UrlOf(west_port)),
+                 DatabasesOptions options, const std::string& schema,
+                 const std::string& user)
+    : east(ConnectionTo(east_port) + " user=" + user),
+      west(ConnectionTo(west_port) + " user=" + user),
       east_db(PostgresDatabase::Open(
-                  {TwoServers::UrlOf(east_port), "public", timeout})
+                  {ConnectionTo(east_port) + " user=" + user, schema, timeout})
                   .value()),
       west_db(PostgresDatabase::Open(
-                  {TwoServers::UrlOf(west_port), "public", timeout})
+                  {ConnectionTo(west_port) + " user=" + user, schema, timeout})
                   .value()),
       all({east_db.get(), west_db.get()}, options) {}
 

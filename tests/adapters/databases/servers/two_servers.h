@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
@@ -29,6 +30,13 @@ using StatementHook =
     std::function<void(PGconn*, const std::string& sql, int phase)>;
 void SetStatementHook(StatementHook hook);
 
+inline constexpr char kDecision[] =
+    "(txn, parts) VALUES (CASE";  // In the commit point's SQL.
+inline constexpr int kBefore = 0;
+inline constexpr int kAnswered = 2;
+
+struct Service;
+
 struct TwoServers : ::testing::Test {
   TwoServers();
   ~TwoServers() override { SetStatementHook(nullptr); }
@@ -46,6 +54,19 @@ struct TwoServers : ::testing::Test {
         Session(server).Run("SELECT count(*) FROM pg_prepared_xacts"));
   }
 
+  // Calls `act` at the next statement that contains `words`.
+  static void Once(const char* words, int when,
+                   std::function<void(PGconn*)> act);
+  static void LoseReply(PGconn* connection);
+  static void RequireStandby(const PostgresServer& server);
+
+  Service New(absl::Duration timeout = kPatience) const;
+  void ExpectMoved(int amount) const;
+
+  // Runs `program` in a process that is killed before the statement with
+  // `words`: kDecision or "COMMIT PREPARED".
+  static void CrashBefore(const char* words, absl::FunctionRef<void()> program);
+
   PostgresServer east{{"max_prepared_transactions=4"}};  // The commit point.
   PostgresServer west{{"max_prepared_transactions=4"}};
 };
@@ -54,7 +75,9 @@ struct TwoServers : ::testing::Test {
 // once.
 struct Service {
   Service(int east_port, int west_port, absl::Duration timeout = kPatience,
-          DatabasesOptions options = {absl::InfiniteDuration(), {}});
+          DatabasesOptions options = {absl::InfiniteDuration(), {}},
+          const std::string& schema = "public",
+          const std::string& user = "app");
 
   // Moves 1 from east to west, after the extra statements.
   absl::StatusOr<Outcome> Move(const std::string& in_east = "",

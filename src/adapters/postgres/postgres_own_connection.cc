@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/postgres/postgres_own_connection.h"
+
+#include <libpq-fe.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "absl/strings/substitute.h"
+#include "absl/time/time.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/postgres_waits.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/quoted.h"
+#include "src/lock/backend_checks.h"
+
+namespace trivet {
+inline namespace v0_1 {
+namespace internal {
+namespace {
+
+// Copies of one cluster share the system identifier. trivet.name tells them
+// apart, as a setting or in the comment, which the database's owner may change.
+constexpr char kIdentify[] = R"sql(
+SELECT concat_ws('.', 'pg', system_identifier, d.oid,
+         left(encode(sha256(convert_to(nullif(concat_ws(' ',
+           nullif(current_setting('trivet.name', true), ''),
+           substring(shobj_description(d.oid, 'pg_database')
+                     FROM 'trivet[.]name *= *([^[:space:]]+)')), ''),
+           'UTF8')), 'hex'), 16)),
+       current_user, d.oid, datname,
+       current_setting('max_prepared_transactions') <> '0', pg_backend_pid()
+FROM pg_control_system(), pg_database d WHERE datname = current_database())sql";
+
+// A commit waits for the synchronous standbys only if it has written to the
+// WAL.
+constexpr char kAwaitStandbys[] = R"sql(
+SELECT pg_logical_emit_message(true, 'trivet', '')
+WHERE current_setting('synchronous_standby_names') <> '')sql";
+
+constexpr char kSchemasWith[] = R"sql(
+SELECT nspname FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
+WHERE relname = '$0' AND relkind IN ('r', 'p') AND relpersistence <> 't'
+  AND nspname ~ '^[a-z_][a-z0-9_]*$$' ORDER BY nspname)sql";
+
+std::string ServerOf(const PGconn* connection) {
+  return absl::StrCat("PostgreSQL at ", PQhost(connection), ":",
+                      PQport(connection));
+}
+
+PostgresIdentity IdentityIn(const QueryReply& reply, const PGconn* connection,
+                            const std::string& server) {
+  return {reply.Value(0),
+          reply.Value(1),
+          reply.Value(2),
+          absl::StrCat(reply.Value(3), " (", server, ")"),
+          reply.Value(4) == "t",
+          reply.Value(5) != absl::StrCat(PQbackendPID(connection))};
+}
+
+}  // namespace
+
+PostgresOwnConnection::~PostgresOwnConnection() {
+  if (IsForked()) LeaveToParent<PGconn>(std::move(connection_));
+}
+
+absl::Status PostgresOwnConnection::Identify() {
+  return is_identified_ ? absl::OkStatus() : Run("SELECT", false).status;
+}
+
+absl::Status PostgresOwnConnection::CheckPeer(PGconn* other) const {
+  const QueryReply reply =
+      PostgresQuery(other, target_.answer_timeout)
+          .Run(CheckStandbysSql(target_.answer_timeout) + ";" + kIdentify);
+  return reply.status.ok()
+             ? CheckSame(IdentityIn(reply, other, ServerOf(other)))
+             : WithContext(identity().name, reply.status);
+}
+
+absl::Status PostgresOwnConnection::CheckSame(
+    const PostgresIdentity& other) const {
+  const PostgresIdentity& own = identity();
+  if (other.id == own.id && other.user == own.user) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the connection leads to ", other.name, ", id ", other.id, ", as ",
+      Quoted(other.user), ", but this PostgresDatabase is ", own.name, ", id ",
+      own.id, ", as ", Quoted(own.user)));
+}
+
+QueryReply PostgresOwnConnection::Read(const std::string& sql) {
+  return Run(LimitLockWaitsSql(target_.answer_timeout) + sql, false);
+}
+
+// One locked row must not delay the recovery of other transactions for long.
+std::string PostgresOwnConnection::Begin() const {
+  return BeginDurableSql(std::min(target_.answer_timeout, absl::Seconds(1.25)));
+}
+
+QueryReply PostgresOwnConnection::WriteDurably(const std::string& sql) {
+  return RunDurably(Begin() + sql + "; COMMIT");
+}
+
+QueryReply PostgresOwnConnection::WriteLazily(const std::string& sql) {
+  return Run(
+      Begin() + "SET LOCAL synchronous_commit = off; " + sql + "; COMMIT",
+      false);
+}
+
+QueryReply PostgresOwnConnection::WriteAndRollBack(const std::string& sql) {
+  return Run(Begin() + sql + "; ROLLBACK", false);
+}
+
+absl::Status PostgresOwnConnection::AwaitStandbys() {
+  return WriteDurably(kAwaitStandbys).status;
+}
+
+QueryReply PostgresOwnConnection::RunDurably(const std::string& sql) {
+  return Run(sql, true);
+}
+
+QueryReply PostgresOwnConnection::RunDurablyAs(const std::string& role,
+                                               const std::string& sql) {
+  PostgresOwnConnection other(target_);
+  QueryReply reply = other.Run(
+      "SELECT set_config('role', " + SqlLiteral(role) + ", false)", false);
+  if (reply.status.ok()) reply.status = CheckSame(other.identity());
+  return reply.status.ok() ? other.RunDurably(sql) : reply;
+}
+
+absl::StatusOr<std::vector<std::string>> PostgresOwnConnection::SchemasWith(
+    const char* table) {
+  const QueryReply reply = Read(absl::Substitute(kSchemasWith, table));
+  if (!reply.status.ok()) return reply.status;
+  return reply.Column();
+}
+
+QueryReply PostgresOwnConnection::Run(const std::string& sql, bool is_durable) {
+  QueryReply reply;
+  reply.status = CheckNotForked();
+  if (!reply.status.ok()) return reply;
+  const MutexLock lock(&mu_);
+  for (bool is_new = false; !is_new;) {
+    reply = {};
+    is_new = connection_ == nullptr;
+    if (is_new) reply.status = Reconnect();
+    if (connection_ == nullptr) return reply;
+    PostgresQuery query(connection_.get(), target_.answer_timeout);
+    if (is_durable && !has_replicated_)
+      reply = query.Run(CheckStandbysSql(target_.answer_timeout));
+    if (reply.status.ok()) reply = query.Run(sql);
+    has_replicated_ = has_replicated_ || (is_durable && reply.status.ok());
+    query.Rollback();
+    if (!reply.lost && reply.sqlstate != "25006") break;  // 25006: a standby.
+    connection_ = nullptr;
+  }
+  reply.status = Named(reply.status);
+  return reply;
+}
+
+absl::Status PostgresOwnConnection::Reconnect() {
+  has_replicated_ = false;
+  auto connection = target_.ConnectAndWait();
+  if (!connection.ok()) return Named(connection.status());
+  PQsetnonblocking(connection->get(), 1);  // So that sending can time out.
+  const QueryReply reply =
+      PostgresQuery(connection->get(), target_.answer_timeout).Run(kIdentify);
+  if (!reply.status.ok()) return Named(reply.status);
+  // A list of hosts names the database also after a fail-over.
+  const bool has_list = absl::StrContains(target_.name, ',');
+  const PostgresIdentity found =
+      IdentityIn(reply, connection->get(),
+                 has_list ? target_.name : ServerOf(connection->get()));
+  if (!is_identified_) identity_ = found;
+  is_identified_ = true;
+  // Another database at this address has none of the decisions.
+  absl::Status same = CheckSame(found);
+  if (same.ok()) connection_ = *std::move(connection);
+  return same;
+}
+
+absl::Status PostgresOwnConnection::Named(const absl::Status& status) const {
+  if (status.ok()) return status;
+  std::string message(absl::StripPrefix(status.message(), target_.name + ": "));
+  if (identity().is_pooled && absl::StrContains(message, "no answer")) {
+    message +=
+        "; its pooler may be full of clients that wait for a prepared row; "
+        "give PostgresDatabase::Open a direct connection or a pool of its own";
+  }
+  absl::Status named(status.code(), identity().name + ": " + message);
+  status.ForEachPayload(
+      [&](auto url, const auto& payload) { named.SetPayload(url, payload); });
+  return named;
+}
+
+}  // namespace internal
+}  // namespace v0_1
+}  // namespace trivet
