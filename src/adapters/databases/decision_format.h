@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The stored forms of a DatabaseTransaction, version 1.
+// The stored forms of a DatabaseTransaction.
 //
-//   id     COMMIT-POINT#PROCESS/0.SEQUENCE
+//   id     TABLE#PROCESS/0.SEQUENCE
 //   parts  1 DATABASE=RECEIPT DATABASE=RECEIPT ...
+//
+// TABLE is the commit point's Database::decision_table_id. In ids of version 1
+// it is its Database::id, and they are still recovered. Programs that write
+// version 1 take a TABLE of version 2 for an unknown database, and leave it be.
 //
 // Epoch 0 tells these ids from those of a Coordinator.
 
@@ -27,7 +31,7 @@ using Receipts = std::map<std::string, std::string>;  // By database id.
 // Whether `text` is a valid id or receipt: not empty, and only [A-Za-z0-9._-].
 bool IsDatabaseWord(std::string_view text);
 
-// Returns the id of the database that decides `id`, or "" for a foreign id.
+// Returns the TABLE of `id`, or "" for a foreign id.
 TRIVET_EXPORT std::string CommitPointOf(const TxnId& id);
 
 TRIVET_EXPORT std::string EncodeParts(const Receipts& receipts);

@@ -17,6 +17,7 @@
 #include "src/adapters/databases/retry_cause.h"
 #include "src/adapters/postgres/postgres_own_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/postgres_receipt.h"
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
@@ -88,7 +89,7 @@ class PostgresBranch final : public DatabaseBranch {
         ", current_setting('trivet.mark', true), "
         "current_setting('synchronous_commit'), ",
         kMakeDurable, ", 1 / (current_user = ", SqlLiteral(database_.user),
-        ")::int, pg_current_xact_id(); PREPARE TRANSACTION ",
+        ")::int, ", ReceiptColumns(database_), "; PREPARE TRANSACTION ",
         SqlLiteral(GidPrefix(database_) + id.ToString())));
   }
 
@@ -114,7 +115,7 @@ class PostgresBranch final : public DatabaseBranch {
     const bool is_asynchronous = reply.Value(3) != reply.Value(4);
     ignores_standbys_ =
         MayMissCancel(reply) || (is_asynchronous && !reply.Value(0).empty());
-    return reply.Value(6);
+    return ReceiptIn(reply, 6);
   }
 
   void StartFinish(Decision decision) override {

@@ -95,6 +95,7 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
     return own_->AwaitStandbys();
   }
 
+  std::string decision_table_id() const override { return table_.id(); }
   absl::Status CheckDecisionTable() override { return table_.Check(); }
   absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
     if (absl::Status known = EnsureId(); !known.ok()) return known;

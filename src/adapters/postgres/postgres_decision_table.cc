@@ -71,8 +71,7 @@ absl::Status PostgresDecisionTable::Check() {
     if (reply.rows.empty()) return Unfit("it does not exist");
     if (!reply.Value(0).empty()) return Unfit(reply.Value(0));
     // As long as real ids, for a column that limits the length.
-    const std::string stem =
-        absl::StrCat(own_.identity().id, "-", schema_, "#", UniqueId(), "/0.");
+    const std::string stem = absl::StrCat(id(), "#", UniqueId(), "/0.");
     const std::string abort = SqlLiteral(stem + "1000000000");
     const std::string commit = SqlLiteral(stem + "2000000000");
     reply = own_.WriteAndRollBack(

@@ -33,6 +33,7 @@ class PostgresDecisionTable {
         schema_(schema),
         name_('"' + schema + "\".trivet_decision") {}
 
+  std::string id() const { return own_.identity().id + "-" + schema_; }
   const std::string& name() const { return name_; }  // Qualified and quoted.
 
   absl::Status Check();

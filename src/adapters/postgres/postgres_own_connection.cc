@@ -17,6 +17,7 @@
 #include "absl/strings/substitute.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/postgres_receipt.h"
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
@@ -179,8 +180,15 @@ absl::Status PostgresOwnConnection::Reconnect() {
   const PostgresIdentity found =
       IdentityIn(reply, connection->get(),
                  has_list ? target_.name : ServerOf(connection->get()));
-  if (!is_identified_) identity_ = found;
-  is_identified_ = true;
+  if (!is_identified_) {
+    const QueryReply probe =
+        PostgresQuery(connection->get(), target_.answer_timeout)
+            .Run(ProbeHistorySql());
+    if (probe.lost) return Named(probe.status);
+    identity_ = found;
+    identity_.shows_history = probe.status.ok();
+    is_identified_ = true;
+  }
   // Another database at this address has none of the decisions.
   absl::Status same = CheckSame(found);
   if (same.ok()) connection_ = *std::move(connection);

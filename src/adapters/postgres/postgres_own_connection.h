@@ -39,6 +39,7 @@ struct PostgresIdentity {
   std::string name;  // For people.
   bool can_prepare = false;
   bool is_pooled = false;
+  bool shows_history = false;  // See postgres_receipt.h.
 };
 
 class PostgresOwnConnection : ForkGuard {

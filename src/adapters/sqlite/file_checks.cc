@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/quoted.h"
 
@@ -89,6 +90,17 @@ absl::Status CheckDatabaseAccess(const std::string& database) {
     if (error != 0) return FileError(missing ? folder : path, error);
   }
   return absl::OkStatus();
+}
+
+// The device number is left out, because it can change at a reboot.
+absl::StatusOr<std::string> FileIdentity(const std::string& path) {
+  struct statx info {};
+  if (statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &info) != 0)
+    return FileError(path, errno);
+  if ((info.stx_mask & STATX_BTIME) == 0) info.stx_btime = {};
+  return absl::StrCat(absl::Hex(info.stx_ino), ".",
+                      absl::Hex(info.stx_btime.tv_sec), ".",
+                      absl::Hex(info.stx_btime.tv_nsec));
 }
 
 std::optional<std::string> NetworkFileSystemWarning(

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -22,6 +23,10 @@ absl::Status FileError(const std::string& path, int error);
 // Returns the error for the first of the database, its side files and its
 // folder that this user cannot write, or OK.
 absl::Status CheckDatabaseAccess(const std::string& database);
+
+// Returns a word that stays the same while `path` is renamed or written, and
+// differs for a copy: its inode and, where the file system has it, birth time.
+absl::StatusOr<std::string> FileIdentity(const std::string& path);
 
 // Returns a warning if `database` is on a network file system.
 std::optional<std::string> NetworkFileSystemWarning(

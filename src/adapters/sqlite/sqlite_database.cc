@@ -196,6 +196,9 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
       return absl::DataLossError(path + ": trivet_identity must have one row");
     }
     id_ = "sqlite." + identity->front().first;
+    const absl::StatusOr<std::string> file = FileIdentity(file_);
+    if (!file.ok()) return file.status();
+    table_id_ = id_ + "-" + *file;
     const absl::Status fit = Query(kCheckTables).status();
     if (fit.ok() || absl::IsUnavailable(fit)) return fit;
     return absl::FailedPreconditionError(absl::StrCat(
@@ -211,6 +214,7 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
   const std::string& id() const override { return id_; }
   std::string display_name() const override { return file_; }
   bool can_decide() const override { return true; }
+  std::string decision_table_id() const override { return table_id_; }
 
   absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
     const auto rows = Write(
@@ -334,6 +338,7 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
   ConnectionCount count_;
   std::string file_;
   std::string id_;
+  std::string table_id_;  // A copy of the file has another.
   DeferredSql deferred_;
   WritePriority priority_;
   absl::Mutex own_mu_;

@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cerrno>
+#include <cstdint>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -188,6 +189,56 @@ TEST_F(SqliteDatabaseTest, RecoversTheGoldenFile) {
   EXPECT_EQ(old.Run("SELECT count(*) FROM trivet_decision"),
             "2");  // One expired.
   EXPECT_THAT(both.Recover().ToString(), HasSubstr("pg.7301234567890123456.5"));
+}
+
+// The file is new, so it is a copy of the one that the ids name.
+TEST_F(SqliteDatabaseTest, RecoversTheGoldenFileOfVersion2) {
+  const SqliteFile old(folder.Sub("old"));
+  std::ostringstream sql;
+  sql << std::ifstream("tests/golden/database_decision_v2.sql").rdbuf();
+  ASSERT_EQ(old.Run(sql.str()), "");
+  const auto id = [](uint64_t sequence) {
+    return TxnId{"sqlite.00ff-4d2.6553f100.1f4#0a1b", {0, sequence}};
+  };
+  for (uint64_t i = 1; i <= 3; ++i)
+    resource.Prepare(id(i), "w", [](const Vote&) {});
+  const auto database = SqliteDatabase::Open(folder.Sub("old")).value();
+  Databases both({database.get(), &files}, {absl::InfiniteDuration()});
+  EXPECT_FALSE(both.Recover().ok());
+  EXPECT_THAT(resource.committed(), ElementsAre(id(1), id(2)));
+  EXPECT_THAT(both.Stuck(), ElementsAre(id(3).ToString()));
+}
+
+TEST_F(SqliteDatabaseTest, ACopyDoesNotAbortTheOriginalsCommit) {
+  db.Run("PRAGMA wal_checkpoint");
+  std::filesystem::copy(folder.Sub("db"), folder.Sub("copy"));
+  resource.on_apply = [](const std::string&) {
+    return absl::UnavailableError("");
+  };
+  const Outcome outcome = Commit("w");
+  resource.on_apply = [](const std::string&) { return absl::OkStatus(); };
+  const auto copy = SqliteDatabase::Open(folder.Sub("copy")).value();
+  Databases other({copy.get(), &files}, {absl::InfiniteDuration()});
+  EXPECT_THAT(other.Recover().ToString(), HasSubstr("copied or moved file"));
+  EXPECT_TRUE(absl::IsFailedPrecondition(other.OutcomeOf(outcome.id).status()));
+  EXPECT_EQ(all.Recover(), absl::OkStatus());
+  EXPECT_THAT(resource.committed(), ElementsAre(outcome.id));
+
+  const std::string error(
+      Databases({sqlite.get(), copy.get()}).Health().message());
+  SqliteFile(folder.Sub("copy")).Run(error.substr(error.find("UPDATE")));
+  EXPECT_NE(SqliteDatabase::Open(folder.Sub("copy")).value()->id(),
+            sqlite->id());
+}
+
+TEST_F(SqliteDatabaseTest, ARenamedFileStillDecides) {
+  const std::string table = sqlite->decision_table_id();
+  Commit("w");
+  db.Run("VACUUM; PRAGMA wal_checkpoint");
+  std::filesystem::rename(folder.Sub("db"), folder.Sub("new"));
+  EXPECT_EQ(
+      SqliteDatabase::Open(folder.Sub("new")).value()->decision_table_id(),
+      table);
 }
 
 TEST_F(SqliteDatabaseTest, OpenRefusesAnUnfitTable) {

@@ -4,8 +4,9 @@ set(deps trivet::postgres trivet::sqlite PostgreSQL::PostgreSQL SQLite3::SQLite3
 trivet_test_objects(two_databases_main SOURCES ${example}/main.cc DEPS ${deps})
 target_compile_definitions(two_databases_main PRIVATE main=ExampleMain)
 trivet_test(NAME database_servers_test
-            SOURCES database_crash_test.cc database_operations_test.cc
-                    database_rules_test.cc database_tool_test.cc two_servers.cc
+            SOURCES database_crash_test.cc database_evidence_test.cc
+                    database_operations_test.cc database_rules_test.cc
+                    database_tool_test.cc two_servers.cc
             DEPS two_databases_main trivet_cli_txn
                  trivet_test_servers ${CMAKE_DL_LIBS}
             LABELS servers TIMEOUT 300)
@@ -24,8 +25,8 @@ add_dependencies(servers database_servers_test two_databases)
 if(NOT TARGET trivet_database_mutants)
   return()
 endif()
-add_executable(database_mutants database_operations_test.cc database_rules_test.cc
-                                planted_main.cc two_servers.cc)
+add_executable(database_mutants database_evidence_test.cc database_operations_test.cc
+                                database_rules_test.cc planted_main.cc two_servers.cc)
 target_include_directories(database_mutants PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(database_mutants PRIVATE trivet_database_mutants GTest::gmock
                                                trivet_test_servers ${CMAKE_DL_LIBS})
@@ -47,3 +48,6 @@ trivet_database_bug(db_socket_left_open AMissingStandbyDoesNotBlockForEver)
 trivet_database_bug(db_cancel_ignored ACancelledWaitForTheDecisionIsUnknown)
 trivet_database_bug(db_standbys_not_checked RetriesWithoutAStandbyDoNotUseUpTheConnections)
 trivet_database_bug(db_recovery_starves RetriesDoNotStarveRecoveryOfSqlitesLock)
+trivet_database_bug(db_any_table_decides AnotherSchemasServiceLeavesTheCommitAlone)
+trivet_database_bug(db_old_id_in_own_table BranchesOfVersion1AreFinishedWhateverTheSchema)
+trivet_database_bug(db_history_not_checked FindsABranchThatARestoredCopyLacks)

@@ -252,7 +252,7 @@ TEST_F(DatabaseRulesTest, AServerThatCannotPrepareDecidesAndNeedsTheTable) {
   const std::string message(error.message());
   EXPECT_EQ(mixed.west.Run(message.substr(message.find("CREATE TABLE"))), "");
   EXPECT_THAT(mixed.Move()->id.coordinator,
-              HasSubstr(mixed.west_db->id() + "#"));
+              HasSubstr(mixed.west_db->id() + "-public#"));
   EXPECT_EQ(MoneyIn(east), -1);
 }
 

@@ -18,6 +18,7 @@
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/cli/txn/txn_tool.h"
 #include "tests/servers/postgres_server.h"
+#include "tests/support/real_time.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/postgres/postgres_log_store.h"
 #include "trivet/txn/transaction.h"
@@ -115,6 +116,29 @@ TEST_F(DatabaseToolTest, GivesUpALostBranchButCommitsItIfItReturns) {
             "infinity");
   west.Start();
   EXPECT_TRUE(service.all.Recover().ok());
+  ExpectMoved(1);
+}
+
+TEST_F(DatabaseToolTest, FindsTheDecisionInAnotherSchema) {
+  Session(east).Run(
+      "CREATE SCHEMA shop AUTHORIZATION app; SET ROLE app; CREATE "
+      "TABLE shop.trivet_decision (LIKE trivet_decision INCLUDING ALL)");
+  CrashBefore("COMMIT PREPARED", [&] {
+    Service(east.port(), west.port(), kPatience, {absl::InfiniteDuration()},
+            "shop")
+        .Move()
+        .IgnoreError();
+  });
+  const std::string id = FirstId();
+  EXPECT_THAT(TxnTool({both, id, Decision::kAbort}, "abort"),
+              HasSubstr("the recorded decision is commit"));
+  Session(east).Run("ALTER SCHEMA shop OWNER TO postgres");
+  EXPECT_THAT(TxnTool({both, id, Decision::kAbort}, "abort"),
+              HasSubstr("PERMISSION_DENIED"));
+  EXPECT_THAT(
+      TxnTool({{Source(east, "postgres"), Source(west)}, id, Decision::kCommit},
+              "commit"),
+      HasSubstr("resolved: commit"));
   ExpectMoved(1);
 }
 

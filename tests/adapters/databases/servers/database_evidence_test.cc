@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Recovery reads the right decision table, and notices a branch that a server
+// has lost.
+
+#include <filesystem>
+#include <fstream>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/databases/servers/two_servers.h"
+#include "tests/adapters/postgres/servers/postgres_test_support.h"
+#include "tests/servers/postgres_server.h"
+#include "tests/support/real_time.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace database_evidence_test {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+struct DatabaseEvidenceTest : TwoServers {
+  DatabaseEvidenceTest() {
+    EXPECT_EQ(
+        Session(east).Run(
+            "CREATE SCHEMA shop AUTHORIZATION app; SET ROLE app; CREATE "
+            "TABLE shop.trivet_decision (LIKE trivet_decision INCLUDING ALL)"),
+        "");
+  }
+
+  Service Shop() const {
+    return {east.port(),
+            west.port(),
+            kPatience,
+            {absl::InfiniteDuration(), {}},
+            "shop"};
+  }
+
+  // Leaves a move as a crashed program with ids of version 1 does. It has
+  // committed in `schema`, unless that is empty.
+  void LeaveVersion1(const std::string& schema) {
+    const Service ids = New();
+    const std::string id =
+        absl::StrCat(ids.east_db->id(), "#0a1b/0.", ++sequence);
+    Session to(UrlOf(west.port()));
+    const std::string xid = to.Run(
+        "BEGIN; UPDATE account SET money = money + 1; SELECT "
+        "pg_current_xact_id()");
+    EXPECT_EQ(to.Run("PREPARE TRANSACTION 'trivet:5:" + id + "'"), "");
+    if (schema.empty()) return;
+    EXPECT_EQ(Session(east).Run(absl::StrCat(
+                  "UPDATE account SET money = money - 1; INSERT INTO ", schema,
+                  ".trivet_decision VALUES ('", id, "', '1 ", ids.west_db->id(),
+                  "=", xid, "')")),
+              "");
+  }
+
+  void Promote() {
+    west.Kill();
+    EXPECT_EQ(Session(standby).Run("SELECT pg_promote()"), "t");
+  }
+  static void UseXids(const PostgresServer& server) {
+    for (int i = 0; i < 5; ++i)
+      Session(server).Run("UPDATE account SET money = money");
+  }
+
+  // What a new process finds lost.
+  std::vector<LostBranch> LostIn(const PostgresServer& server) const {
+    Service service(east.port(), server.port());
+    service.all.Recover().IgnoreError();
+    service.all.Recover().IgnoreError();
+    EXPECT_THAT(service.all.Stuck(), IsEmpty()) << service.all.Health();
+    return service.all.Lost();
+  }
+
+  // West commits its branch, and the service dies before it deletes the row.
+  void CommitAndCrash() const {
+    CrashBefore("DELETE FROM \"public\".trivet_decision WHERE txn IN",
+                [&] { New().Move().IgnoreError(); });
+  }
+
+  PostgresServer standby{{"max_prepared_transactions=4"}};
+  int sequence = 0;
+};
+
+TEST_F(DatabaseEvidenceTest, AnotherSchemasServiceLeavesTheCommitAlone) {
+  CrashBefore("COMMIT PREPARED", [&] { Shop().Move().IgnoreError(); });
+  Service other = New();
+  EXPECT_THAT(other.all.Recover().ToString(),
+              HasSubstr("-shop: in another schema"));
+  EXPECT_THAT(other.all.Stuck(), SizeIs(1));
+  EXPECT_EQ(Session(east).Run("SELECT count(*) FROM trivet_decision"), "0");
+  EXPECT_EQ(Shop().all.Recover(), absl::OkStatus());
+  ExpectMoved(1);
+}
+
+TEST_F(DatabaseEvidenceTest, BranchesOfVersion1AreFinishedWhateverTheSchema) {
+  LeaveVersion1("public");
+  EXPECT_EQ(New().all.Recover(), absl::OkStatus());
+  ExpectMoved(1);
+
+  LeaveVersion1("shop");
+  EXPECT_THAT(New().all.Recover().ToString(),
+              HasSubstr("committed in the schema shop"));
+  EXPECT_EQ(Shop().all.Recover(), absl::OkStatus());
+  ExpectMoved(2);
+
+  LeaveVersion1("");
+  EXPECT_EQ(New().all.Recover(), absl::OkStatus());
+  ExpectMoved(2);
+  // Its program can no longer commit in either table.
+  EXPECT_EQ(
+      Session(east).Run(
+          "SELECT count(*) FROM trivet_decision a JOIN shop.trivet_decision "
+          "b USING (txn) WHERE a.parts IS NULL AND b.parts IS NULL"),
+      "1");
+}
+
+TEST_F(DatabaseEvidenceTest, AnUnreadableTableKeepsABranchOfVersion1InDoubt) {
+  LeaveVersion1("shop");
+  Session(east).Run("ALTER SCHEMA shop OWNER TO postgres");
+  EXPECT_THAT(New().all.Recover().ToString(), HasSubstr("may have committed"));
+  EXPECT_EQ(PreparedIn(west), 1);
+}
+
+TEST_F(DatabaseEvidenceTest, FindsABranchLostInAFailOverThoughItsXidCommits) {
+  standby.Follow(&west);
+  Session(standby).Run("ALTER SYSTEM SET primary_conninfo = ''");
+  standby.Kill();
+  standby.Start();
+  CommitAndCrash();
+  Promote();
+  UseXids(standby);
+  Session(standby).Run("CHECKPOINT");
+  EXPECT_THAT(LostIn(standby).at(0).reason,
+              HasSubstr("was lost in a fail-over"));
+  standby.Kill();
+  standby.Start();
+  EXPECT_THAT(LostIn(standby).at(0).reason, HasSubstr("lost in a fail-over"));
+}
+
+TEST_F(DatabaseEvidenceTest, FindsABranchThatARestoredCopyLacks) {
+  standby.Follow(&west);
+  standby.Kill();
+  std::filesystem::remove(standby.folder() + "/data/standby.signal");
+  CommitAndCrash();
+  standby.Start();
+  UseXids(standby);
+  EXPECT_THAT(LostIn(standby), SizeIs(1));
+}
+
+TEST_F(DatabaseEvidenceTest, ACommittedBranchIsNotLostByARestartOrFailOver) {
+  CommitAndCrash();
+  RequireStandby(west);
+  standby.Follow(&west);  // Restarts west.
+  EXPECT_THAT(LostIn(west), IsEmpty());
+  CommitAndCrash();
+  Promote();
+  EXPECT_THAT(LostIn(standby), IsEmpty());
+  EXPECT_EQ(MoneyIn(standby), 2);
+}
+
+TEST_F(DatabaseEvidenceTest, WorksWhereWalPositionsAreHidden) {
+  Session(west).Run("REVOKE EXECUTE ON FUNCTION pg_walfile_name FROM PUBLIC");
+  CommitAndCrash();
+  EXPECT_THAT(LostIn(west), IsEmpty());
+  ExpectMoved(1);
+}
+
+TEST_F(DatabaseEvidenceTest, WritesAndReadsTheGoldenReceipts) {
+  CommitAndCrash();
+  EXPECT_THAT(
+      Session(east).Run("SELECT txn || ' ' || parts FROM trivet_decision"),
+      ::testing::MatchesRegex(
+          "pg[.0-9a-f]+-public#[^ ]+ 1 pg[.0-9a-f]+=[0-9]+\\.0-[0-9A-F]+"
+          "\\.00000001\\.[0-9a-f]{16}\\.[0-9a-f]{16}"));
+  const Service service = New();
+  std::ifstream golden("tests/golden/postgres_receipt_v2.txt");
+  int count = 0;
+  for (std::string receipt, fate; golden >> receipt && getline(golden, fate);
+       ++count) {
+    const absl::Status status =
+        service.west_db->Finish({"x#y", {0, 1}}, Decision::kCommit, receipt);
+    EXPECT_THAT(status.ok() ? " committed" : status.ToString(),
+                HasSubstr(fate));
+  }
+  EXPECT_EQ(count, 4);
+}
+
+}  // namespace
+}  // namespace database_evidence_test
+}  // namespace trivet
