@@ -208,6 +208,7 @@ class RemoteLog final : public LogStore, ForkGuard {
   }
 
   size_t RecordSizeMax() const override { return kLogBatchSizeMax; }
+  bool IsShared() const override { return true; }
 
  private:
   struct State {

@@ -64,16 +64,13 @@ class TxnScrape : public internal::Scrape {
     const RoleStatus status = participant.Status();
     BeginRole("participant", name, status);
     AddTraffic(participant.Counters());
-    AddBranches("in_doubt", "Branches that await their decision.", status,
-                UnfinishedBranch::kInDoubt);
-    AddBranches("unapplied", "Decided branches that are not applied.", status,
-                UnfinishedBranch::kUnapplied);
-    AddBranches("mixed", "Branches resolved against their coordinator.", status,
-                UnfinishedBranch::kMixed);
+    AddUnfinished(status);
   }
 
   void Add(const std::string& name, const Databases& databases) {
-    Begin("databases", name, databases.Health());
+    const DatabasesStatus status = databases.Status();
+    Begin("databases", name, status.health);
+    AddUnfinished(status);
     const DatabaseCounters counters = databases.Counters();
     AddOutcomes(counters);
     Sample("recovered_total", "Transactions finished by recovery.",
@@ -101,11 +98,24 @@ class TxnScrape : public internal::Scrape {
     AddExpiry(status.certificate_expiry);
   }
 
+  // For a RoleStatus or a DatabasesStatus.
+  template <typename Status>
+  void AddUnfinished(const Status& status) {
+    using Branch = typename decltype(status.unfinished)::value_type;
+    AddBranches("in_doubt", "Branches that await their decision.", status,
+                Branch::kInDoubt);
+    AddBranches("unapplied", "Decided branches that are not applied.", status,
+                Branch::kUnapplied);
+    AddBranches("mixed", "Branches that contradict their decision.", status,
+                Branch::kMixed);
+  }
+
+  template <typename Status, typename State>
   void AddBranches(const std::string& name, const char* help,
-                   const RoleStatus& status, UnfinishedBranch::State state) {
+                   const Status& status, State state) {
     size_t count = 0;
     absl::Duration oldest;
-    for (const UnfinishedBranch& branch : status.unfinished) {
+    for (const auto& branch : status.unfinished) {
       if (branch.state != state) continue;
       ++count;
       oldest = std::max(oldest, branch.age);
