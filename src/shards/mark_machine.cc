@@ -120,7 +120,11 @@ absl::Status MarkMachine::Judge(const StepContext& context) {
   }
   if (is_behind_) shared_error_ = absl::OkStatus();  // It writes nothing.
   must_yield_ = local_.must_yield && !is_behind_ && !has_entered_;
-  if (is_behind_ && (shared_.is_accepted || context.options.begin_anew)) {
+  // An acceptance from before this process may have meant another disk.
+  if (!first_version_.has_value()) first_version_ = shared_version_;
+  const bool is_accepted =
+      shared_.is_accepted && shared_version_ != first_version_;
+  if (is_behind_ && (is_accepted || context.options.begin_anew)) {
     is_behind_ = false;
     must_yield_ = true;
   }
@@ -151,18 +155,27 @@ absl::Status MarkMachine::ForeignDiskError() const {
       (local_.table != next_.table || local_.id != next_.id)) {
     return absl::FailedPreconditionError(absl::StrCat(
         "the disk belongs to node ", Quoted(local_.id), " of table ",
-        Quoted(local_.table), ", not to ", Quoted(next_.id),
-        "; check the id, the table and the volume"));
+        Quoted(local_.table), ", not to ", Quoted(next_.id), " of ",
+        Quoted(next_.table), "; check the id, the table and the volume"));
   }
   if (local_.series != shared_.series) {
     return absl::FailedPreconditionError(absl::StrCat(
         "the disk of ", Quoted(next_.id),
-        " belongs to a cluster in another store; check the store's URL"));
+        " belongs to a cluster in another store; check the store's URL, and "
+        "whether the store was restored from a backup"));
   }
   return absl::DataLossError(
       absl::StrCat("the store went back: the mark of ", Quoted(next_.id),
                    " is ", local_.count, " on its disk, but ", shared_.count,
-                   " in the store; restore the store's latest state"));
+                   " in the store; restore the store's latest state, and start "
+                   "the node again"));
+}
+
+std::string MarkMachine::DescribeDisk() const {
+  if (local_.count == 0) return "it has no mark";
+  if (!kept_data_) return "kept_data is cleared";
+  return absl::StrCat("a backup with mark ", local_.count, " of ",
+                      shared_.count);
 }
 
 absl::Status MarkMachine::Health(const ShardOptions& options,

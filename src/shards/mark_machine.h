@@ -50,6 +50,9 @@ class TRIVET_EXPORT MarkMachine {
   // The disk was accepted, so any other live copy is better than its own.
   bool must_yield() const { return must_yield_; }
 
+  // Tells an empty disk from a backup.
+  std::string DescribeDisk() const;
+
   // Why the mark does not rise.
   absl::Status Health(const ShardOptions& options, MonotonicTime now) const;
 
@@ -74,6 +77,7 @@ class TRIVET_EXPORT MarkMachine {
   DiskMark shared_;
   uint64_t local_version_ = 0;
   uint64_t shared_version_ = 0;
+  std::optional<uint64_t> first_version_;  // Of the register, in this process.
   const uint64_t new_series_;
   bool kept_data_;
 

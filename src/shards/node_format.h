@@ -36,7 +36,7 @@ struct DiskMark {
   uint64_t series = 0;  // Random, so it differs between clusters.
   uint64_t count = 0;
   uint64_t table_version = 0;  // The latest that the node had seen.
-  bool is_accepted = false;    // An operator admits the next disk.
+  bool is_accepted = false;    // An operator admits the waiting disk.
   bool must_yield = false;     // This disk was admitted, and has not entered.
 };
 

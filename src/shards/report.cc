@@ -54,7 +54,7 @@ class Diagnosis {
       if (is_live && status->twin_beats > 0) {
         add("duplicate_id",
             "two processes have this id, and the second waits to take over; "
-            "stop it, or give it its own id");
+            "stop the one without the latest disk, or give it its own id");
       }
     }
     const bool is_ordered =
@@ -63,6 +63,11 @@ class Diagnosis {
       add("drain", DrainText(node, is_ordered));
     } else if (is_ordered) {
       add("drain", "is to be drained, and has not read that order yet");
+    } else if (is_live && table_.Listings(table_.members[node].id) == 0) {
+      add("no_shards",
+          "has no shards yet; a node gets some once it has been up for "
+          "`steady`, which each restart or lost lease doubles, up to 16 times "
+          "as long");
     }
   }
 
@@ -92,7 +97,7 @@ class Diagnosis {
       return absl::StrCat("the drain is stuck, because it needs ",
                           CountText(table_.replicas, "live node"),
                           " with a weight above 0, and the cluster has ",
-                          takers, "; add a node");
+                          takers, "; add or undrain a node");
     }
     for (size_t i = 0; i < statuses_.size(); ++i) {
       if (!IsCurrent(static_cast<MemberIndex>(i))) continue;

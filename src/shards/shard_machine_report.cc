@@ -74,7 +74,8 @@ std::string ShardMachine::WhatTheDiskWaitsFor() const {
       if (copy != me_) others.insert(table_.members[copy].id);
     }
   }
-  std::string text = "has an empty or outdated disk";
+  std::string text =
+      "has an empty or outdated disk (" + mark_.DescribeDisk() + ")";
   if (!others.empty()) {
     absl::StrAppend(&text, ", and waits for the copies on ",
                     NodesText({others.begin(), others.end()}));

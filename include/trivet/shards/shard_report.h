@@ -40,6 +40,7 @@ struct ShardReport {
   //   not_joined    It waits or has stopped. The process may be gone by now.
   //   duplicate_id  A second process has its id.
   //   host_error    A call of its host fails or hangs.
+  //   no_shards     It is a member, and waits for its first shards.
   //   drain         Its weight is 0. Says what the remaining copies wait for.
   struct Note {
     std::string node;

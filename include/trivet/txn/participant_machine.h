@@ -28,8 +28,7 @@
 //   P5  A horizon is durable before any Resolved below it is trimmed.
 //   P6  A branch is not forgotten before Apply has returned OK.
 //   P7  No call of an older epoch changes a fenced resource. The host keeps
-//   this
-//       one: it calls Resource::Fence before the first Step.
+//       this one: it calls Resource::Fence before the first Step.
 //
 // src/txn/DESIGN.md has the full state table, and tests/txn/scripts has an
 // example of each row.

@@ -87,9 +87,11 @@ absl::Status RunShards(ShardsVerb verb, const ShardsCommand& command,
   if (!status.ok()) return status;
   if (command.wait) return AwaitDrain(router, id, out);
   out << Shown(id)
-      << (verb == ShardsVerb::kAccept  ? " will join once with the disk it has"
-          : verb == ShardsVerb::kDrain ? " will hand over its shards"
-                                       : " will take its own weight again")
+      << (verb == ShardsVerb::kAccept ? " will join once with the disk it has, "
+                                        "if it is running and waiting now"
+          : verb == ShardsVerb::kDrain
+              ? " will hand over its shards"
+              : " is not drained, and will have its own weight")
       << "; `trivet shards status` shows the progress.\n";
   return absl::OkStatus();
 }

@@ -27,7 +27,7 @@ TEST_F(ShardOperationsTest, AnEmptyDiskThatReturnsFirstErasesNothing) {
   volume('a') = {};
   Start("a");
   Wait(absl::Minutes(1));
-  ExpectHealth('a', R"(outdated disk, and waits for the copies on "b", "c")");
+  ExpectHealth('a', R"(no mark), and waits for the copies on "b", "c")");
   ExpectNote("a not_joined: has an empty or outdated disk");
   EXPECT_EQ((Report().waiting_for[{"a", "b", "c"}]), 24U);
   Start("bc");
@@ -271,15 +271,33 @@ TEST_F(ShardLastCopyTest, ANeedlessAcceptanceIsRefused) {
   ExpectAllCopies("abc", 1);
 }
 
+TEST_F(ShardLastCopyTest, AnAcceptanceIsNotForALaterStart) {
+  Begin("ab", 1);
+  const Volume backup = volume('a');
+  Wait(options.poll * 1.1);
+  Kill("a");
+  Await([&] { return !Report().waiting_for.empty(); });
+  EXPECT_TRUE(Accept("a").ok());
+  volume('a') = {};  // The restore has not begun.
+  Start("a");
+  Wait(absl::Minutes(1));
+  ExpectNote("outdated disk (it has no mark)");
+  Kill("a");
+  volume('a') = backup;
+  Start("a");
+  ExpectNote("outdated disk (a backup with mark");
+  EXPECT_TRUE(Accept("a").ok());
+  ExpectAllCopies("ab", 1);
+}
+
 TEST_F(ShardLastCopyTest, AGoodCopyThatReturnsBeatsAnAcceptedDisk) {
   Begin("abc", 3);
   Kill("abc");
   volume('a') = {};
   Start("a");
   Await([&] { return !Report().waiting_for.empty(); });
-  Kill("a");
   EXPECT_TRUE(Accept("a").ok());
-  Start("ba");
+  Start("b");
   Wait(absl::Minutes(1));
   Start("c");
   ExpectAllCopies("abc", 1);

@@ -42,6 +42,7 @@ TEST_F(ShardStallTest, OneShardThatCannotBeSentBlocksNoOther) {
   Start("a");
   Await([&] { return Member('a').copies == 24; });
   Start("b");
+  ExpectNote("b no_shards: ");
   Wait(absl::Seconds(30));
   EXPECT_EQ(Report().short_of_copies.size(), 1U);
   EXPECT_THAT(Notes(), ::testing::HasSubstr(

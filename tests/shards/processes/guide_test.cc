@@ -91,7 +91,7 @@ TEST_F(ShardGuideTest, RestoresTheLastCopy) {
   CopyDisk("backup", "a");
   EXPECT_THAT(steps[3], HasSubstr("Start that node"));
   Start("a");
-  AwaitOutput(steps[0], "has an empty or outdated disk");
+  AwaitOutput(steps[3], "a: has an empty or outdated disk (a backup");
   Tool(steps[4], "a");
   Eventually([&] { return !absl::StrContains(Tool(steps[5]), "wait for"); });
   Audit();

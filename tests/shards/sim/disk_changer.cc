@@ -31,6 +31,7 @@ void DiskChanger::Run() {
     } else if (action == 9 && ids_[pick % ids_.size()] != id) {
       Image clone = Current(ids_[pick % ids_.size()]);
       clone.serial = ++serials_;
+      clone.is_backup = true;  // It is one if it came from this node.
       Mount(id, clone);
     } else if (action < 17) {
       Mount(id, pick % 3 < shelf.size() ? shelf[shelf.size() - 1 - pick % 3]
@@ -57,8 +58,9 @@ DiskChanger::Image DiskChanger::Current(const std::string& id) {
 
 void DiskChanger::Mount(const std::string& id, Image next) {
   // The documented limit: a backup from the latest round cannot be noticed.
-  if (next.is_backup && internal::DecodeMark(next.mark)->count >=
-                            internal::DecodeMark(audit_.MarkOf(id))->count)
+  const internal::DiskMark mark = *internal::DecodeMark(next.mark);
+  if (next.is_backup && mark.id == id &&
+      mark.count >= internal::DecodeMark(audit_.MarkOf(id))->count)
     return;
   sim_.FindHost(id)->Crash();
   std::vector<Image>& shelf = shelves_[id];

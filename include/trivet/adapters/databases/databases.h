@@ -101,8 +101,7 @@ class TRIVET_EXPORT Databases {
   // transactions: a commit whose row is gone reads as an abort.
   //   kInvalidArgument  The commit point is not one of these databases.
   //   kNotFound         Commit has already reported its decision.
-  //   kFailedPrecondition  Another schema, or another copy of the file,
-  //   decides.
+  //   kFailedPrecondition  Another schema or copy of the file decides.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id);
 
   // Runs recovery once, on this thread. Returns the first error.
