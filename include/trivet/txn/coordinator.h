@@ -99,8 +99,7 @@ class TRIVET_EXPORT Coordinator {
   //   kResourceExhausted   max_in_flight transactions are in flight.
   //   kFailedPrecondition  The coordinator has stopped or is draining.
   //   kCancelled           The coordinator was destroyed; see Destruction.
-  //   Any error of Transport::CheckRoute, for a branch that cannot be
-  //   delivered.
+  //   Any error of Transport::CheckRoute, for an undeliverable branch.
   void RunAsync(std::vector<Branch> branches, RunDone done);
   void RunAsync(std::vector<Branch> branches, RunOptions options, RunDone done);
 

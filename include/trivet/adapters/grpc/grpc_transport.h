@@ -136,10 +136,8 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
   void Send(Envelope envelope) override;
 
   //   kNotFound            `to` has no address and was never registered here.
-  //   kInvalidArgument     The envelope exceeds envelope_size_max, all
-  //   addresses
-  //                        of `to` are invalid, or CheckCertificate(from)
-  //                        fails.
+  //   kInvalidArgument     The envelope exceeds envelope_size_max, `to` has no
+  //                        valid address, or CheckCertificate(from) fails.
   //   kFailedPrecondition  The transport has stopped.
   absl::Status CheckRoute(const std::string& from, const std::string& to,
                           size_t payload_size) const override;
