@@ -36,6 +36,8 @@ void DiskChanger::Run() {
     } else if (action < 17) {
       Mount(id, pick % 3 < shelf.size() ? shelf[shelf.size() - 1 - pick % 3]
                                         : Image{{}, {}, ++serials_});
+    } else if (action == 17 && pick % 2 == 0) {
+      AcceptInHaste(id);
     }
   }
 }
@@ -80,6 +82,21 @@ void DiskChanger::Accept(const std::string& id) {
   stored = {internal::EncodeMark(mark), stored.version + 1};
   audit_.accepted.insert(id);
   ++audit_.counters["disks accepted"];
+}
+
+// Accepts an empty disk while the good copies are alive, but too slow to strike
+// its node.
+void DiskChanger::AcceptInHaste(const std::string& id) {
+  const absl::Duration ttl = cluster_.options.ttl;
+  Mount(id, {{}, {}, ++serials_});
+  RestartAll();
+  sim_.RunFor(ttl * 0.9);
+  for (const std::string& other : ids_) {
+    if (other != id) sim_.FindHost(other)->Pause(ttl);
+  }
+  sim_.RunFor(ttl * 0.4);
+  Accept(id);
+  sim_.RunFor(ttl * 0.6);
 }
 
 void DiskChanger::RestartAll() {

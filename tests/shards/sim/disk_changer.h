@@ -42,6 +42,7 @@ class DiskChanger {
   Image Current(const std::string& id);
   void Mount(const std::string& id, Image next);
   void Accept(const std::string& id);
+  void AcceptInHaste(const std::string& id);
   void RestartAll();
 
   SimCluster& cluster_;
