@@ -13,7 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "trivet/config.h"
+#include "trivet/config.h"  // IWYU pragma: keep
 #include "trivet/shards/shard_host.h"
 
 namespace trivet {

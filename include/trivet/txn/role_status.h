@@ -14,7 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "trivet/config.h"
+#include "trivet/config.h"  // IWYU pragma: keep
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

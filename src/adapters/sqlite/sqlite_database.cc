@@ -199,7 +199,7 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
     const absl::StatusOr<std::string> file = FileIdentity(file_);
     if (!file.ok()) return file.status();
     table_id_ = id_ + "-" + *file;
-    const absl::Status fit = Query(kCheckTables).status();
+    absl::Status fit = Query(kCheckTables).status();
     if (fit.ok() || absl::IsUnavailable(fit)) return fit;
     return absl::FailedPreconditionError(absl::StrCat(
         fit.message(),
