@@ -1,6 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.22)
-project(trivet VERSION 0.1.0 LANGUAGES CXX
+
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
+                                       include/trivet/config.h)
+file(STRINGS include/trivet/config.h version
+     REGEX "^#define TRIVET_VERSION_(MAJOR|MINOR|PATCH) ")
+string(REGEX MATCHALL "[0-9]+" version "${version}")
+list(JOIN version . version)
+project(trivet VERSION ${version} LANGUAGES CXX
         DESCRIPTION "Consistent-hash ring, leases with fencing, two-phase commit")
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)

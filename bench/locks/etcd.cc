@@ -31,14 +31,14 @@ namespace bench {
 namespace {
 
 using internal::EtcdQueue;
-using trivet_v0_1_etcd::Compare;
-using trivet_v0_1_etcd::DeleteRangeRequest;
-using trivet_v0_1_etcd::LeaseGrantRequest;
-using trivet_v0_1_etcd::LeaseGrantResponse;
-using trivet_v0_1_etcd::TxnRequest;
-using trivet_v0_1_etcd::TxnResponse;
-using trivet_v0_1_etcd::WatchRequest;
-using trivet_v0_1_etcd::WatchResponse;
+using trivet_etcd::Compare;
+using trivet_etcd::DeleteRangeRequest;
+using trivet_etcd::LeaseGrantRequest;
+using trivet_etcd::LeaseGrantResponse;
+using trivet_etcd::TxnRequest;
+using trivet_etcd::TxnResponse;
+using trivet_etcd::WatchRequest;
+using trivet_etcd::WatchResponse;
 
 void Must(bool sound, const std::string& why) {
   if (sound) return;

@@ -1,21 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// trivet's version and export macro.
+// trivet's version, and the macros that all of its headers use.
 //
 // A program that builds with one release builds with every later one. The
-// binary interface may change with the minor version, and the inline namespace
-// changes with it.
-//
-// The version appears here, in CMakeLists.txt and in the name of the inline
-// namespace. tests/tidy checks that the three agree.
+// binary interface may change with the minor version. The inline namespace and
+// the soname change with it, so a built program keeps the libraries it knows.
 
 #ifndef TRIVET_CONFIG_H_
 #define TRIVET_CONFIG_H_
 
+// The only place that states the version. CMakeLists.txt reads these lines.
 #define TRIVET_VERSION_MAJOR 0
-#define TRIVET_VERSION_MINOR 1
+#define TRIVET_VERSION_MINOR 2
 #define TRIVET_VERSION_PATCH 0
-#define TRIVET_VERSION_STRING "0.1.0"
+
+// A string literal: "MAJOR.MINOR.PATCH".
+#define TRIVET_VERSION_STRING TRIVET_INTERNAL_VERSION(TRIVET_INTERNAL_DOTTED)
+
+// Open and close the inline namespace vMAJOR_MINOR, inside `namespace trivet`.
+#define TRIVET_NAMESPACE_BEGIN \
+  inline namespace TRIVET_INTERNAL_VERSION(TRIVET_INTERNAL_NAME) {
+#define TRIVET_NAMESPACE_END }
 
 // Exports a symbol from a shared library. All other symbols are hidden.
 #if defined(__GNUC__)
@@ -23,5 +28,14 @@
 #else
 #define TRIVET_EXPORT
 #endif
+
+// The step through TRIVET_INTERNAL_APPLY replaces the three names by numbers
+// before they are quoted or joined.
+#define TRIVET_INTERNAL_VERSION(format)                                     \
+  TRIVET_INTERNAL_APPLY(format, TRIVET_VERSION_MAJOR, TRIVET_VERSION_MINOR, \
+                        TRIVET_VERSION_PATCH)
+#define TRIVET_INTERNAL_APPLY(format, x, y, z) format(x, y, z)
+#define TRIVET_INTERNAL_DOTTED(x, y, z) #x "." #y "." #z
+#define TRIVET_INTERNAL_NAME(x, y, z) v##x##_##y
 
 #endif  // TRIVET_CONFIG_H_

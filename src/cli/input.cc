@@ -20,7 +20,7 @@
 #include "src/cli/text_decoder.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -114,5 +114,5 @@ absl::Status PrefixError(const std::string& name, const absl::Status& error) {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

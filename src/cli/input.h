@@ -13,9 +13,10 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 // Reads a whole file. The limit keeps an endless device from exhausting memory.
@@ -33,7 +34,7 @@ absl::Status ReadLines(const std::string& name,
 absl::Status PrefixError(const std::string& name, const absl::Status& error);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_INPUT_H_

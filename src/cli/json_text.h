@@ -16,9 +16,10 @@
 #include "nlohmann/json.hpp"
 #include "src/cli/text.h"
 #include "src/internal/strings.h"
+#include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 using Json = nlohmann::ordered_json;
@@ -33,7 +34,7 @@ inline Json JsonHex(uint64_t number) {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_JSON_TEXT_H_

@@ -18,7 +18,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -91,7 +91,7 @@ int Run(int argc, char** argv) {
 
 }  // namespace
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 // NOLINTNEXTLINE(bugprone-exception-escape): bad_alloc may end the process.

@@ -13,9 +13,10 @@
 
 #include "CLI/CLI.hpp"
 #include "absl/status/status.h"
+#include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 struct Subcommand {
@@ -55,7 +56,7 @@ void AddRing(CLI::App* app, std::vector<Subcommand>* commands);
 void AddLock(CLI::App* app, std::vector<Subcommand>* commands);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_SUBCOMMAND_H_

@@ -15,8 +15,10 @@
 #include <string_view>
 #include <vector>
 
+#include "trivet/config.h"
+
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 // Returns a plain word unchanged, and anything else quoted and escaped.
@@ -48,7 +50,7 @@ bool HasInvisibleCharacter(std::string_view bytes);
 bool IsUtf8(std::string_view bytes);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_TEXT_H_

@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -100,5 +100,5 @@ bool LooksLikeUtf16(std::string_view text) {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

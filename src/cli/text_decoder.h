@@ -13,7 +13,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 class TextDecoder {
@@ -39,7 +39,7 @@ class TextDecoder {
 bool LooksLikeUtf16(std::string_view text);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_TEXT_DECODER_H_

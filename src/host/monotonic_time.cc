@@ -7,7 +7,7 @@
 #include "absl/time/time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 // INT64_MIN and INT64_MAX mean infinity, so finite sums saturate before them.
@@ -50,5 +50,5 @@ absl::Duration operator-(MonotonicTime a, MonotonicTime b) {
   return absl::Nanoseconds(a.nanos_) - absl::Nanoseconds(b.nanos_);
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -15,7 +15,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 inline absl::Status CheckSize(const char* name, std::string_view bytes,
@@ -59,7 +59,7 @@ absl::Status CheckRegister(std::string_view key, std::string_view value = {}) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_INTERNAL_ARGUMENT_CHECKS_H_

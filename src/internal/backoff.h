@@ -12,7 +12,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // SplitMix64 (Steele, Lea, Flood, 2014): a stream of well mixed numbers from
@@ -52,7 +52,7 @@ inline absl::Duration BackoffDelay(absl::Duration delay_min,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_INTERNAL_BACKOFF_H_

@@ -12,7 +12,7 @@
 #include "src/internal/plain_mutex.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 bool CallGate::Enter() {
@@ -46,5 +46,5 @@ size_t CallGate::CallsOnOtherThreads() const {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

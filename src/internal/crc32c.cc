@@ -13,7 +13,7 @@
 #endif
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -98,5 +98,5 @@ uint32_t ExtendCrc32c(uint32_t crc, std::string_view bytes) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -12,7 +12,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Given `crc`, the checksum of a prefix, returns the checksum of that prefix
@@ -28,7 +28,7 @@ TRIVET_EXPORT uint32_t ExtendCrc32cPortable(uint32_t crc,
                                             std::string_view bytes);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_INTERNAL_CRC32C_H_

@@ -11,7 +11,7 @@
 #include "src/internal/invariant.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -40,5 +40,5 @@ absl::Status CheckGrpcNotForked() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

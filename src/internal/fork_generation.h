@@ -16,7 +16,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Returns a counter that is incremented in every child of fork(). Costs one
@@ -53,7 +53,7 @@ void LeaveToParent(std::shared_ptr<Impl> impl) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_INTERNAL_FORK_GENERATION_H_

@@ -11,8 +11,10 @@
 #include <cstddef>
 #include <memory>
 
+#include "trivet/config.h"
+
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Advises only the huge pages that lie wholly inside a block, so it takes no
@@ -47,7 +49,7 @@ struct HugePageAllocator {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_INTERNAL_HUGE_PAGES_H_

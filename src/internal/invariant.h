@@ -18,7 +18,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 [[noreturn]] inline void DieOfInvariant(const char* condition,
@@ -31,7 +31,7 @@ namespace internal {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #define TRIVET_INVARIANT(condition, context)                               \

@@ -15,7 +15,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class ABSL_LOCKABLE PlainMutex {
@@ -40,7 +40,7 @@ class ABSL_SCOPED_LOCKABLE PlainLock {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_INTERNAL_PLAIN_MUTEX_H_

@@ -48,7 +48,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 template <typename Machine>
@@ -323,7 +323,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_INTERNAL_PUMP_H_

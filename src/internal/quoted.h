@@ -15,7 +15,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Truncates `name` to `size_max` bytes, escapes it and adds quotes.
@@ -25,7 +25,7 @@ inline std::string Quoted(std::string_view name, size_t size_max = 64) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_INTERNAL_QUOTED_H_

@@ -16,7 +16,7 @@
 #include "src/internal/invariant.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -67,5 +67,5 @@ RandomSource::~RandomSource() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

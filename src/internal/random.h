@@ -12,7 +12,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Returns 128 bits from getrandom(2) as 32 lower-case hexadecimal digits.
@@ -36,7 +36,7 @@ class TRIVET_EXPORT RandomSource {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_INTERNAL_RANDOM_H_

@@ -9,9 +9,10 @@
 #include <string_view>
 
 #include "absl/strings/string_view.h"
+#include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 inline absl::string_view Sv(std::string_view text) {
@@ -19,7 +20,7 @@ inline absl::string_view Sv(std::string_view text) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_INTERNAL_STRINGS_H_

@@ -17,7 +17,7 @@
 #include "trivet/host/executor.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // The argument of a callback that may run on another thread, or never.
@@ -76,7 +76,7 @@ T BlockOn(const Executor* executor, Start start) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_INTERNAL_WAIT_H_

@@ -18,7 +18,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // The size limit of a lease id, and in most stores of an owner.
@@ -80,7 +80,7 @@ inline absl::Status WithContext(const std::string& context,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_LOCK_BACKEND_CHECKS_H_

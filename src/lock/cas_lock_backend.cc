@@ -31,7 +31,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::CasRegister;
@@ -363,5 +363,5 @@ void CasLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
   impl_->Inspect(key, std::move(done));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -22,7 +22,7 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 inline constexpr size_t kLockNameMax = 512;
@@ -52,7 +52,7 @@ TRIVET_EXPORT absl::StatusOr<CasRegister> DecodeCasRegister(
 TRIVET_EXPORT std::string CasRegisterKey(std::string_view lock);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_LOCK_CAS_REGISTER_H_

@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 // Limits how much of an invalid token an error message quotes.
@@ -94,5 +94,5 @@ absl::Status FencingGate::Admit(FencingToken token) {
 
 void FencingGate::Adopt(FencingToken token) { highest_ = token; }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

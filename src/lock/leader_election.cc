@@ -24,7 +24,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // --- LeaderElection ----------------------------------------------------------
 
@@ -304,5 +304,5 @@ LeaderObserver::~LeaderObserver() {
   }
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

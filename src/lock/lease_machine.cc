@@ -23,7 +23,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 // The number of unanswered requests that keep their send time. A reply to an
@@ -395,5 +395,5 @@ void LeaseMachine::Enter(LeaseState state, absl::Status why, Effects* effects) {
   effects->why = std::move(why);
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -9,7 +9,7 @@
 #include "absl/time/time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 constexpr double kClockRateBoundMax = 2;
@@ -67,5 +67,5 @@ absl::Status LeaseOptions::Validate() const {
   return absl::OkStatus();
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

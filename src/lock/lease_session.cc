@@ -24,7 +24,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 using internal::LeaseTable;
 
@@ -293,5 +293,5 @@ absl::Status Lease::Release() {
   return session_ == nullptr ? absl::OkStatus() : session_->BlockingRelease();
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

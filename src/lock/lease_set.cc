@@ -24,7 +24,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Acquires the locks one at a time. Destroying it releases those acquired.
 class LockAllCall : public std::enable_shared_from_this<LockAllCall> {
@@ -296,5 +296,5 @@ absl::Status LeaseSet::Release() {
   return *first_error;
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

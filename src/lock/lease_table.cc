@@ -16,7 +16,7 @@
 #include "trivet/lock/lease_machine.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -192,5 +192,5 @@ void LeaseTable::Remove(Entry* entry) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

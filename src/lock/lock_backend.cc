@@ -10,7 +10,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 void LockBackend::AwaitRelease(const LeaseKey&, absl::AnyInvocable<void() &&>) {
 }
@@ -21,5 +21,5 @@ void LockBackend::Inspect(const LeaseKey&, MonotonicTime,
       "this lock backend cannot report a lock's holder"));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -34,7 +34,7 @@
 #include "trivet/lock/lock_observer.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 constexpr size_t kOwnerMax = 512;
@@ -336,5 +336,5 @@ absl::StatusOr<std::optional<Lease>> LockClient::TryLock(
       [&](TryLockDone done) { TryLockAsync(lock, std::move(done)); });
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -28,6 +28,7 @@
 #include "absl/time/time.h"
 #include "src/internal/pump.h"
 #include "src/lock/lease_table.h"
+#include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
@@ -35,7 +36,7 @@
 #include "trivet/lock/lock_observer.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Thread safety: thread-safe.
 class Lease::Session : public std::enable_shared_from_this<Lease::Session> {
@@ -139,7 +140,7 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
       ABSL_GUARDED_BY(sessions_mu_);
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_LOCK_LOCK_CLIENT_IMPL_H_

@@ -7,7 +7,7 @@
 #include "trivet/lock/lock_observer.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 void Observation::AddTo(LockCounters* counters) const {
@@ -53,5 +53,5 @@ void Observation::ReportTo(LockObserver* observer,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -15,7 +15,7 @@
 #include "trivet/lock/lock_observer.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct Observation {
@@ -32,7 +32,7 @@ struct Observation {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_LOCK_OBSERVATION_H_

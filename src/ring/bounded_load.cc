@@ -23,7 +23,7 @@
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 constexpr double kEpsilonMin = 0x1p-20;
@@ -135,5 +135,5 @@ void BoundedLoad::SetRing(const HashRing& ring) {
   }
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -23,7 +23,7 @@
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::Members;
@@ -153,5 +153,5 @@ absl::StatusOr<HashRing> HashRing::Builder::Build() const {
   return HashRing(std::move(rep));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

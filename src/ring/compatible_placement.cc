@@ -39,7 +39,7 @@
 #include <xxhash.h>
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -324,5 +324,5 @@ absl::StatusOr<std::vector<Point>> CompatiblePoints(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

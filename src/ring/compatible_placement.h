@@ -22,7 +22,7 @@
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // REQUIRES: `placement` is not kTrivet.
@@ -39,7 +39,7 @@ TRIVET_EXPORT absl::StatusOr<std::vector<Point>> CompatiblePoints(
     const HashRingOptions& options, absl::Span<const RingNode> nodes);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_RING_COMPATIBLE_PLACEMENT_H_

@@ -7,7 +7,7 @@
 #include <string_view>
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -36,5 +36,5 @@ uint32_t ExtendCrc32(uint32_t crc, std::string_view bytes) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

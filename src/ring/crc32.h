@@ -12,7 +12,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Given the checksum `crc` of a string, returns the checksum of that string
@@ -22,7 +22,7 @@ TRIVET_EXPORT uint32_t ExtendCrc32(uint32_t crc, std::string_view bytes);
 inline uint32_t Crc32(std::string_view bytes) { return ExtendCrc32(0, bytes); }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_RING_CRC32_H_

@@ -22,7 +22,7 @@
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using RingRep = internal::RingAccess::Rep;
@@ -246,5 +246,5 @@ HashRing::NodeWalk::iterator& HashRing::NodeWalk::iterator::operator++() {
   return *this;
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

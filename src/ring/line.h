@@ -33,7 +33,7 @@
 #endif
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 inline constexpr size_t kLineSize = 64;
@@ -110,7 +110,7 @@ size_t SlotOf(const Line<Owner>& line, uint16_t suffix) {
 #endif
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_RING_LINE_H_

@@ -9,7 +9,7 @@
 #include <string_view>
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -108,5 +108,5 @@ std::array<uint32_t, 4> Md5(std::string_view bytes) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

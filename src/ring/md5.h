@@ -12,14 +12,14 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Returns the digest as four little-endian words.
 TRIVET_EXPORT std::array<uint32_t, 4> Md5(std::string_view bytes);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_RING_MD5_H_

@@ -17,7 +17,7 @@
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -127,5 +127,5 @@ void Members::FinishById() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -21,11 +21,12 @@
 
 #include "absl/status/status.h"
 #include "absl/types/span.h"
+#include "trivet/config.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Returns a kInvalidArgument error that names `node`.
@@ -86,7 +87,7 @@ class Members {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_RING_MEMBERS_H_

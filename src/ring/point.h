@@ -7,11 +7,12 @@
 
 #include <cstdint>
 
+#include "trivet/config.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Bounds the memory that an untrusted member list can make a ring allocate.
@@ -28,7 +29,7 @@ struct Point {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_RING_POINT_H_

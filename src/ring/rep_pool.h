@@ -17,10 +17,11 @@
 #include <atomic>
 #include <memory>
 
+#include "trivet/config.h"
 #include "trivet/ring/hash_ring.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 template <typename Rep>
@@ -54,7 +55,7 @@ class RepPool {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_RING_REP_POOL_H_

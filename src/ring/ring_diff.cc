@@ -28,7 +28,7 @@
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using Rep = internal::RingAccess::Rep;
@@ -276,5 +276,5 @@ std::vector<RangeTransfer> Diff(const HashRing& before, const HashRing& after,
   return std::move(log).Finish(members.ids);
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -30,7 +30,7 @@
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 using internal::Members;
 using internal::NodePoints;
@@ -220,5 +220,5 @@ void HashRing::Rep::ComputeFingerprint() {
                               vnodes_per_weight, nodes.size(), node_digests});
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -23,11 +23,12 @@
 #include "src/ring/rep_pool.h"
 #include "src/ring/token.h"
 #include "src/ring/vnodes.h"
+#include "trivet/config.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct HashRing::Rep {
   // Return an unfilled Rep. NewFrom takes the options of `base` and may reuse
@@ -102,7 +103,7 @@ struct RingAccess {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_RING_RING_REP_H_

@@ -38,7 +38,7 @@
 #include "trivet/ring/hash_ring.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class SharedRing::Impl {
  public:
@@ -149,5 +149,5 @@ absl::Status SharedRing::Update(
   return impl_->Update(change);
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -8,7 +8,7 @@
 #include <string_view>
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -46,5 +46,5 @@ uint64_t TokenHash::OfWords(const std::array<uint64_t, 5>& words) const {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

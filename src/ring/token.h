@@ -24,8 +24,10 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "trivet/config.h"
+
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // A bijection that maps sequential inputs to random-looking outputs: the
@@ -71,7 +73,7 @@ class TokenHash {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_RING_TOKEN_H_

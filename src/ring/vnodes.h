@@ -32,10 +32,11 @@
 #include "src/internal/huge_pages.h"
 #include "src/ring/line.h"
 #include "src/ring/point.h"
+#include "trivet/config.h"
 #include "trivet/ring/hash_ring.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // The position of a walk. A slot >= Line::kSlots refers to a point that did not
@@ -251,7 +252,7 @@ ABSL_ATTRIBUTE_NOINLINE size_t VnodeTable<Owner>::Search(size_t line,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_RING_VNODES_H_

@@ -29,10 +29,11 @@
 #include "src/ring/line.h"
 #include "src/ring/point.h"
 #include "src/ring/vnodes.h"
+#include "trivet/config.h"
 #include "trivet/ring/hash_ring.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Applies a shift to an owner. Branch-free, so that compilers vectorize it.
@@ -342,7 +343,7 @@ inline void Vnodes::Patch(const Vnodes& base, const VnodeChange& change) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_RING_VNODES_BUILD_H_

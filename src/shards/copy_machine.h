@@ -23,7 +23,7 @@
 #include "trivet/shards/shard_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class TRIVET_EXPORT CopyMachine {
@@ -88,7 +88,7 @@ class TRIVET_EXPORT CopyMachine {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_SHARDS_COPY_MACHINE_H_

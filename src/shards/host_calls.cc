@@ -22,7 +22,7 @@
 #include "trivet/shards/shard_report.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 HostCalls::HostCalls(const ShardOptions& options, std::string self)
@@ -136,5 +136,5 @@ std::vector<ShardHostError> HostCalls::Errors(MonotonicTime now) const {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

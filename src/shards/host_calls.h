@@ -22,7 +22,7 @@
 #include "trivet/shards/shard_report.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class TRIVET_EXPORT HostCalls {
@@ -63,7 +63,7 @@ class TRIVET_EXPORT HostCalls {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_SHARDS_HOST_CALLS_H_

@@ -14,7 +14,7 @@
 #include "trivet/shards/shard_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 inline ShardId ShardOfKey(std::string_view key, size_t shards) {
@@ -25,7 +25,7 @@ inline ShardId ShardOfKey(std::string_view key, size_t shards) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_SHARDS_KEY_HASH_H_

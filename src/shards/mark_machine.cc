@@ -22,7 +22,7 @@
 #include "trivet/shards/shard_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 MarkMachine::MarkMachine(const ShardOptions& options, const std::string& id,
@@ -189,5 +189,5 @@ absl::Status MarkMachine::Health(const ShardOptions& options,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

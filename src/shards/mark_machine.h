@@ -25,7 +25,7 @@
 #include "trivet/shards/shard_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class TRIVET_EXPORT MarkMachine {
@@ -93,7 +93,7 @@ class TRIVET_EXPORT MarkMachine {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_SHARDS_MARK_MACHINE_H_

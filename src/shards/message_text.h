@@ -15,7 +15,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 inline std::string AgeText(absl::Duration age) {
@@ -41,7 +41,7 @@ inline std::string NodesText(const std::vector<std::string>& ids) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_SHARDS_MESSAGE_TEXT_H_

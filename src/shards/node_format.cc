@@ -19,7 +19,7 @@
 #include "trivet/shards/shard_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -116,5 +116,5 @@ absl::Status OfRegister(const std::string& key, const absl::Status& status) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

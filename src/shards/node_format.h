@@ -26,7 +26,7 @@
 #include "trivet/shards/shard_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Stored in TABLE/disk/ID, and on the node's disk. See mark_machine.h.
@@ -80,7 +80,7 @@ TRIVET_EXPORT absl::StatusOr<NodeStatus> DecodeStatus(
 absl::Status OfRegister(const std::string& key, const absl::Status& status);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_SHARDS_NODE_FORMAT_H_

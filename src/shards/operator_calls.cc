@@ -24,7 +24,7 @@
 #include "trivet/shards/shard_report.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -178,5 +178,5 @@ void OperatorCalls::Modify(const std::string& key, int attempts, Change change,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -18,7 +18,7 @@
 #include "trivet/shards/shard_report.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct OperatorCalls {
@@ -41,7 +41,7 @@ struct OperatorCalls {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_SHARDS_OPERATOR_CALLS_H_

@@ -18,7 +18,7 @@
 #include "trivet/shards/shard_report.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -160,5 +160,5 @@ std::vector<ShardReport::Note> NotesOf(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -14,7 +14,7 @@
 #include "trivet/shards/shard_report.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // The kinds of ShardReport::Note that a node writes into its status.
@@ -31,7 +31,7 @@ std::vector<ShardReport::Note> NotesOf(
     const std::vector<absl::StatusOr<NodeStatus>>& statuses);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_SHARDS_REPORT_H_

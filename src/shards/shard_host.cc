@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // NOLINTBEGIN(performance-unnecessary-value-param): overrides keep the name.
 void ShardHost::Send(const ShardStamp&, std::string, Done done) {
@@ -19,5 +19,5 @@ void ShardHost::Send(const ShardStamp&, std::string, Done done) {
 void ShardHost::Tell(std::string, uint64_t) {}
 // NOLINTEND(performance-unnecessary-value-param)
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

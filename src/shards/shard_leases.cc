@@ -18,7 +18,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 absl::Status ShardLeases::Start(LockBackend* backend, Report report) {
@@ -125,5 +125,5 @@ void ShardLeases::StartWatches() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -32,7 +32,7 @@
 #include "trivet/shards/shard_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
@@ -79,7 +79,7 @@ class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_SHARDS_SHARD_LEASES_H_

@@ -12,7 +12,7 @@
 #include "src/shards/table_format.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 absl::Status ShardOptions::Validate() const {
   using internal::CheckDuration;
@@ -37,5 +37,5 @@ absl::Status ShardOptions::Validate() const {
       " bytes, and table_size_max is ", table_size_max, "; use fewer shards"));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

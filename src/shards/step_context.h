@@ -16,7 +16,7 @@
 #include "trivet/shards/shard_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 inline constexpr absl::Duration kStoreRetry = absl::Milliseconds(200);
@@ -38,7 +38,7 @@ struct StepContext {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_SHARDS_STEP_CONTEXT_H_

@@ -21,7 +21,7 @@
 #include "trivet/shards/shard_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -130,5 +130,5 @@ absl::Status OfTable(const std::string& name, const absl::Status& status) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -25,7 +25,7 @@
 #include "trivet/shards/shard_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 TRIVET_EXPORT std::string EncodeShardTable(const ShardTable& table);
@@ -45,7 +45,7 @@ absl::Status TableWentBackError(uint64_t from, uint64_t to);
 absl::Status OfTable(const std::string& name, const absl::Status& status);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_SHARDS_TABLE_FORMAT_H_

@@ -11,7 +11,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // The reason of the no vote for a request below the horizon (PA-18). It is part
@@ -29,7 +29,7 @@ inline absl::Status OutdatedLogError(TxnNumber refused) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_BELOW_HORIZON_H_

@@ -46,7 +46,7 @@
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using ::trivet::internal::PeerTable;
@@ -522,5 +522,5 @@ RoleStatus Coordinator::Status() const { return impl_->Status(); }
 
 TxnCounters Coordinator::Counters() const { return impl_->Counters(); }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

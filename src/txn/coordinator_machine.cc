@@ -33,7 +33,7 @@
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 using internal::BackoffDelay;
 using internal::CoordinatorTxn;
@@ -616,5 +616,5 @@ std::vector<PendingBranch> CoordinatorMachine::Unfinished() const {
   return impl_->Unfinished();
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

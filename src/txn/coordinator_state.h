@@ -32,7 +32,7 @@
 #include "trivet/txn/txn_message.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // A participant's part in one transaction.
@@ -129,7 +129,7 @@ class CoordinatorState {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_COORDINATOR_STATE_H_

@@ -22,7 +22,7 @@
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 TRIVET_EXPORT std::string Describe(Decision decision);
@@ -38,7 +38,7 @@ TRIVET_EXPORT std::string Describe(const TxnRecord& record,
 TRIVET_EXPORT std::string Literal(const std::string& text);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_DESCRIBE_H_

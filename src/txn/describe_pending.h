@@ -16,7 +16,7 @@
 #include "trivet/txn/txn_effects.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Sets `unfinished` and `certificate_expiry` for the role at address `self`.
@@ -26,7 +26,7 @@ void DescribePending(const std::vector<PendingBranch>& pending,
                      RoleStatus* status);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_DESCRIBE_PENDING_H_

@@ -17,7 +17,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Returns a new id for a log of the coordinator `owner`.
@@ -27,7 +27,7 @@ std::string NewLogId(std::string_view owner);
 bool NamesAnotherOwner(std::string_view id, std::string_view owner);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_LOG_ID_H_

@@ -3,7 +3,7 @@
 #include "src/txn/log_lag.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -18,5 +18,5 @@ ShortLogLag::ShortLogLag(LogLag lag) : before_(current) { current = lag; }
 ShortLogLag::~ShortLogLag() { current = before_; }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -21,7 +21,7 @@
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 absl::Status CheckRecordSize(const LogStore& log, std::string_view field,
@@ -104,5 +104,5 @@ void LogWriter::Write(const std::vector<LogWrite>& writes,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -28,7 +28,7 @@
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Returns kInvalidArgument if `log` cannot hold a record of `record_size`
@@ -73,7 +73,7 @@ class TRIVET_EXPORT LogWriter {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_LOG_WRITER_H_

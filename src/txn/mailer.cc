@@ -18,7 +18,7 @@
 #include "trivet/txn/txn_message.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 size_t Mailer::Send(const std::vector<Outgoing>& messages,
@@ -66,5 +66,5 @@ std::vector<Envelope> Mailer::Pack(const std::vector<Outgoing>& messages,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -20,7 +20,7 @@
 #include "trivet/txn/txn_effects.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class TRIVET_EXPORT Mailer {
@@ -51,7 +51,7 @@ class TRIVET_EXPORT Mailer {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_MAILER_H_

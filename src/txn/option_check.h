@@ -18,7 +18,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class OptionCheck {
@@ -63,7 +63,7 @@ class OptionCheck {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_OPTION_CHECK_H_

@@ -40,7 +40,7 @@
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using ::trivet::internal::PeerTable;
@@ -411,5 +411,5 @@ RoleStatus Participant::Status() const { return impl_->StatusWithWarnings(); }
 
 TxnCounters Participant::Counters() const { return impl_->Counters(); }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

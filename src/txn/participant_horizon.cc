@@ -19,7 +19,7 @@
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 void ParticipantState::BeginStep(MonotonicTime now, TxnEffects* effects) {
@@ -200,5 +200,5 @@ void ParticipantState::Compact() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -30,7 +30,7 @@
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 using internal::LocalBranch;
 using internal::ParticipantWriteTag;
@@ -564,5 +564,5 @@ bool ParticipantMachine::awaits_host() const { return impl_->awaits_host(); }
 size_t ParticipantMachine::in_flight() const { return impl_->in_flight(); }
 size_t ParticipantMachine::remembered() const { return impl_->remembered(); }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -27,7 +27,7 @@
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -169,5 +169,5 @@ absl::Status ParticipantOptions::Validate() const {
   return check.status();
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -41,7 +41,7 @@
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // This participant's part in one transaction.
@@ -229,7 +229,7 @@ class ParticipantState {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_PARTICIPANT_STATE_H_

@@ -20,7 +20,7 @@
 #include "trivet/txn/txn_message.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Returns the transport address in `full_name`: the part before the last '#',
@@ -78,7 +78,7 @@ class PeerTable {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_PEER_TABLE_H_

@@ -21,7 +21,7 @@
 #include "trivet/txn/txn_message.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class SharedPeers {
@@ -58,7 +58,7 @@ class SharedPeers {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_SHARED_PEERS_H_

@@ -3,7 +3,7 @@
 #include "src/txn/step_hook.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 StepHookFactories& StepHooksOfThisThread() {
@@ -12,5 +12,5 @@ StepHookFactories& StepHooksOfThisThread() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -19,7 +19,7 @@
 #include "trivet/txn/txn_effects.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Called instead of Machine::Step, which it must call once.
@@ -43,7 +43,7 @@ struct StepHookFactories {
 TRIVET_EXPORT StepHookFactories& StepHooksOfThisThread();
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_STEP_HOOK_H_

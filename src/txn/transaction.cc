@@ -16,7 +16,7 @@
 #include "src/internal/strings.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 bool ParseNumber(std::string_view text, uint64_t* number) {
@@ -51,5 +51,5 @@ absl::StatusOr<TxnId> TxnId::Parse(std::string_view text) {
       "\" is not of the form coordinator/epoch.sequence"));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

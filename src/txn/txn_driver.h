@@ -42,7 +42,7 @@
 #include "trivet/txn/txn_message.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // A role's host interfaces and its address.
@@ -236,7 +236,7 @@ class TxnDriver : public Pump<Machine> {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_TXN_DRIVER_H_

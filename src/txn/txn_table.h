@@ -24,7 +24,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 template <typename Txn>
@@ -103,7 +103,7 @@ class TxnTable {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TXN_TXN_TABLE_H_

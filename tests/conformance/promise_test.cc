@@ -20,7 +20,7 @@
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 // A suite of a user's own: about numbers.
@@ -49,7 +49,7 @@ TRIVET_TEST_CONFORMANCE(Three, NumberSuite,
                         {{"IsEven", "three is a prime"}});
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 
 namespace promise_test {
 namespace {

@@ -17,8 +17,10 @@
 
 #include <string_view>
 
+#include "trivet/config.h"
+
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // The bug that is switched on; empty: none. Set by the test program.
@@ -29,7 +31,7 @@ inline bool MutantIsActive(std::string_view name) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #define TRIVET_MUTANT(name) (::trivet::internal::MutantIsActive(#name))

@@ -204,44 +204,22 @@ Violations CheckInvariants(const Tree& tree, std::string_view) {
   return violations;
 }
 
-// The version stands in CMakeLists.txt, config.h and the inline namespace.
+// A symbol outside the inline namespace would keep its name in a new version.
 Violations CheckVersions(const Tree& tree, std::string_view) {
-  const Source* cmake = Find(tree, "CMakeLists.txt");
-  const Source* config = Find(tree, "include/trivet/config.h");
-  std::smatch version;
-  if (cmake == nullptr || config == nullptr ||
-      !std::regex_search(
-          cmake->text, version,
-          std::regex(R"(project\(trivet VERSION (\d+)\.(\d+)\.(\d+))"))) {
-    return {{"CMakeLists.txt", 1, "states no version"}};
-  }
+  const std::string opening = "namespace trivet {\nTRIVET_NAMESPACE_BEGIN";
   Violations violations;
-  const std::string dotted =
-      version[1].str() + "." + version[2].str() + "." + version[3].str();
-  for (const std::string& line :
-       {"TRIVET_VERSION_MAJOR " + version[1].str() + "\n",
-        "TRIVET_VERSION_MINOR " + version[2].str() + "\n",
-        "TRIVET_VERSION_PATCH " + version[3].str() + "\n",
-        "TRIVET_VERSION_STRING \"" + dotted + "\"\n"}) {
-    if (!Contains(config->text, "#define " + line)) {
-      violations.push_back({config->path, 1, "lacks #define " + line});
-    }
-  }
-  const std::string name = "v" + version[1].str() + "_" + version[2].str();
-  const std::string opening = "namespace trivet {\ninline namespace " + name;
   for (const auto& file : tree) {
     const std::string& path = file.first;
     const auto& source = file.second;
     if (!source.IsCpp()) continue;
     if (!source.IsBelow("include") && !source.IsBelow("src")) continue;
-    ForEachMatch(
-        source.code, R"(\bnamespace trivet\b)",
-        [&](size_t offset, const std::string&) {
-          if (source.code.compare(offset, opening.size(), opening)) {
-            violations.push_back({path, LineOf(source.code, offset),
-                                  "opens no inline namespace " + name});
-          }
-        });
+    ForEachMatch(source.code, R"(\bnamespace trivet\b)",
+                 [&](size_t offset, const std::string&) {
+                   if (source.code.compare(offset, opening.size(), opening)) {
+                     violations.push_back({path, LineOf(source.code, offset),
+                                           "lacks TRIVET_NAMESPACE_BEGIN"});
+                   }
+                 });
   }
   return violations;
 }

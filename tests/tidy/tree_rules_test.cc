@@ -86,23 +86,12 @@ TEST(TreeRulesTest, InvariantsStandInHeaderDesignAndTestName) {
 }
 
 TEST(TreeRulesTest, VersionsAgree) {
-  const std::string config =
-      "#define TRIVET_VERSION_MAJOR 0\n#define TRIVET_VERSION_MINOR 1\n"
-      "#define TRIVET_VERSION_PATCH 2\n#define TRIVET_VERSION_STRING "
-      "\"0.1.2\"\n";
-  const std::string code = "namespace trivet {\ninline namespace v0_1 {\n";
-  const auto check = [&](const std::string& version, const std::string& text) {
-    return Check(CheckVersions,
-                 {{"CMakeLists.txt", "project(trivet VERSION " + version + ")"},
-                  {"include/trivet/config.h", config},
-                  {"src/lock/a.cc", text}});
+  const auto check = [](const std::string& text) {
+    return Check(CheckVersions, {{"src/lock/a.cc", text}});
   };
-  EXPECT_EQ(check("0.1.2", code), "");
-  EXPECT_TRUE(Says(check("0.1.3", code), "lacks #define TRIVET_VERSION_PATCH"));
-  EXPECT_TRUE(Says(check("0.2.2", code), "opens no inline namespace v0_2"));
-  EXPECT_TRUE(Says(check("0.1.2", "namespace trivet {\nint a;\n"),
-                   "src/lock/a.cc:1: opens no inline namespace v0_1"));
-  EXPECT_TRUE(Says(check("", code), "states no version"));
+  EXPECT_EQ(check("namespace trivet {\nTRIVET_NAMESPACE_BEGIN\n"), "");
+  EXPECT_TRUE(Says(check("namespace trivet {\nint a;\n"),
+                   "src/lock/a.cc:1: lacks TRIVET_NAMESPACE_BEGIN"));
 }
 
 TEST(TreeRulesTest, SnippetsEqualTheExamples) {

@@ -19,7 +19,7 @@
 #include <optional>  // IWYU pragma: keep
 #include <utility>
 
-#include "trivet/config.h"         // IWYU pragma: keep
+#include "trivet/config.h"
 #include "trivet/host/executor.h"  // IWYU pragma: keep
 
 #ifdef __cpp_impl_coroutine
@@ -30,7 +30,7 @@
 #endif
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct FutureToken {
   using IsCompletionToken = void;
@@ -120,7 +120,7 @@ class Cancellable {
 };
 #endif
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_HOST_COMPLETION_H_

@@ -17,7 +17,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT Executor {
  public:
@@ -46,7 +46,7 @@ class TRIVET_EXPORT Executor {
   virtual bool MayBlock() const = 0;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_HOST_EXECUTOR_H_

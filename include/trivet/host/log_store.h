@@ -45,7 +45,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // The position of a record in a log. The first record ever appended is 1.
 using LogIndex = uint64_t;
@@ -104,7 +104,7 @@ class TRIVET_EXPORT LogStore {
   virtual bool IsShared() const { return false; }
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_HOST_LOG_STORE_H_

@@ -17,7 +17,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT MonotonicTime {
  public:
@@ -65,7 +65,7 @@ class TRIVET_EXPORT MonotonicTime {
   int64_t nanos_ = 0;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_HOST_MONOTONIC_TIME_H_

@@ -19,7 +19,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // A message between two roles (coordinators or participants). `from` and `to`
 // are role names, chosen by the host and opaque to trivet. Route the envelope
@@ -82,7 +82,7 @@ class TRIVET_EXPORT Transport {
   virtual TransportStatus Diagnose() const { return {}; }
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_HOST_TRANSPORT_H_

@@ -14,7 +14,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // A register's content. Version 0 means "never written", with an empty value.
 struct VersionedValue {
@@ -41,7 +41,7 @@ class TRIVET_EXPORT VersionedStore {
                              std::string value, Done<uint64_t> done) = 0;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_HOST_VERSIONED_STORE_H_

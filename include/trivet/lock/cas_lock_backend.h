@@ -40,7 +40,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT CasLockBackend : public LockBackend {
  public:
@@ -63,7 +63,7 @@ class TRIVET_EXPORT CasLockBackend : public LockBackend {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_LOCK_CAS_LOCK_BACKEND_H_

@@ -32,7 +32,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // How reliably a backend's tokens increase, from weakest to strongest.
 enum class FenceStrength {
@@ -101,7 +101,7 @@ class TRIVET_EXPORT FencingGate {
   std::optional<FencingToken> highest_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 template <>

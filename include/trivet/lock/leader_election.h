@@ -39,7 +39,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // A candidate's callbacks. They run on the executor, one at a time, with no
 // mutex held. Each OnElected is followed by OnDeposed, unless the leader
@@ -128,7 +128,7 @@ class TRIVET_EXPORT LeaderObserver {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_LOCK_LEADER_ELECTION_H_

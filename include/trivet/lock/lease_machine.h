@@ -54,7 +54,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 enum class LeaseState {
   kAcquiring,
@@ -193,7 +193,7 @@ class TRIVET_EXPORT LeaseMachine {
   std::vector<Sent> sent_;     // The newest unanswered requests.
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_LOCK_LEASE_MACHINE_H_

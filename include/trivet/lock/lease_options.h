@@ -16,7 +16,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct TRIVET_EXPORT LeaseOptions {
   // The lease duration to request from the backend. If this process dies, other
@@ -50,7 +50,7 @@ struct TRIVET_EXPORT LeaseOptions {
   absl::Status Validate() const;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_LOCK_LEASE_OPTIONS_H_

@@ -33,7 +33,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class LockAllCall;  // Implements LockAllAsync.
 
@@ -119,7 +119,7 @@ auto LockAllAsync(LockClient* client, std::vector<std::string> locks,
       });
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_LOCK_LEASE_SET_H_

@@ -47,7 +47,7 @@
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Identifies one acquisition. `lease_id` is globally unique and unguessable:
 // trivet draws a random one from the kernel for each acquisition and repeats it
@@ -134,7 +134,7 @@ class TRIVET_EXPORT LockBackend {
   virtual std::vector<std::string> SafetyWarnings() const { return {}; }
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_LOCK_LOCK_BACKEND_H_

@@ -54,7 +54,7 @@
 #include "trivet/lock/lock_observer.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Holds a lock until released, lost or destroyed. Move-only; a moved-from Lease
 // holds nothing. Renews itself. Must not outlive its LockClient.
@@ -188,7 +188,7 @@ class TRIVET_EXPORT LockClient {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_LOCK_LOCK_CLIENT_H_

@@ -30,7 +30,7 @@
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Totals since the client was created. See LockClient::Counters.
 struct LockCounters {
@@ -72,7 +72,7 @@ class TRIVET_EXPORT LockObserver {
                       absl::Duration /*held*/) {}
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_LOCK_LOCK_OBSERVER_H_

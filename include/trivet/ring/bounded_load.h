@@ -37,7 +37,7 @@
 #include "trivet/ring/hash_ring.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT BoundedLoad {
  public:
@@ -132,7 +132,7 @@ class TRIVET_EXPORT BoundedLoad::Unit {
   const std::string* id_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_RING_BOUNDED_LOAD_H_

@@ -46,7 +46,7 @@
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 struct RingAccess;
 }  // namespace internal
@@ -217,7 +217,7 @@ const RingNode* HashRing::FirstWhere(std::string_view key, Keep keep) const& {
   return nullptr;
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_RING_HASH_RING_H_

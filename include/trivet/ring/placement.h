@@ -25,7 +25,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // A position on the circle. Arithmetic wraps.
 using Token = uint64_t;
@@ -133,7 +133,7 @@ struct HashRingOptions {
   std::string secret;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_RING_PLACEMENT_H_

@@ -37,7 +37,7 @@
 #include "trivet/ring/hash_ring.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // The tokens in (after, through]. The range wraps past zero if after > through,
 // and is the whole circle if they are equal. To test a key, pass
@@ -104,7 +104,7 @@ TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
                                               size_t replicas,
                                               ReplicaPolicy policy);
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_RING_RING_DIFF_H_

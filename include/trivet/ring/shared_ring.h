@@ -34,7 +34,7 @@
 #include "trivet/ring/hash_ring.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT SharedRing {
  public:
@@ -95,7 +95,7 @@ class SharedRing::Reader {
   HashRing ring_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_RING_SHARED_RING_H_

@@ -15,7 +15,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // One of the equal parts of the ring's token circle, counted from 0.
 using ShardId = uint32_t;
@@ -58,7 +58,7 @@ class TRIVET_EXPORT ShardHost {
   virtual void Tell(std::string to, uint64_t version);
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SHARDS_SHARD_HOST_H_

@@ -13,11 +13,11 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "trivet/config.h"  // IWYU pragma: keep
+#include "trivet/config.h"
 #include "trivet/shards/shard_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // A summary of the table.
 struct ShardReport {
@@ -84,7 +84,7 @@ struct ShardCounters {
   uint64_t failed_drops = 0;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SHARDS_SHARD_REPORT_H_

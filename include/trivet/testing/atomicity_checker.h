@@ -30,7 +30,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 class TRIVET_EXPORT AtomicityChecker {
@@ -81,7 +81,7 @@ class TRIVET_EXPORT AtomicityChecker {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_ATOMICITY_CHECKER_H_

@@ -24,7 +24,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 class TRIVET_EXPORT ExclusionChecker {
@@ -52,7 +52,7 @@ class TRIVET_EXPORT ExclusionChecker {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_EXCLUSION_CHECKER_H_

@@ -33,7 +33,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 struct TRIVET_EXPORT FaultOptions {
@@ -155,7 +155,7 @@ struct TRIVET_EXPORT FaultOptions {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_FAULT_OPTIONS_H_

@@ -33,7 +33,7 @@
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 class PendingCalls;
 }  // namespace internal
@@ -75,7 +75,7 @@ class TRIVET_EXPORT FaultyLockBackend : public LockBackend {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_FAULTY_LOCK_BACKEND_H_

@@ -33,7 +33,7 @@
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 class TRIVET_EXPORT FaultyLogStore : public LogStore {
@@ -63,7 +63,7 @@ class TRIVET_EXPORT FaultyLogStore : public LogStore {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_FAULTY_LOG_STORE_H_

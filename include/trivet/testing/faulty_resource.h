@@ -35,7 +35,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 class TRIVET_EXPORT FaultyResource : public Resource {
@@ -70,7 +70,7 @@ class TRIVET_EXPORT FaultyResource : public Resource {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_FAULTY_RESOURCE_H_

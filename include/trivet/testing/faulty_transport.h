@@ -29,7 +29,7 @@
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 class TRIVET_EXPORT FaultyTransport : public Transport {
@@ -54,7 +54,7 @@ class TRIVET_EXPORT FaultyTransport : public Transport {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_FAULTY_TRANSPORT_H_

@@ -42,7 +42,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 class TRIVET_EXPORT GrantChecker : public LockBackend {
@@ -114,7 +114,7 @@ class TRIVET_EXPORT GrantChecker : public LockBackend {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_GRANT_CHECKER_H_

@@ -40,7 +40,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 class TRIVET_EXPORT LogChecker {
@@ -114,7 +114,7 @@ class TRIVET_EXPORT CheckedLog : public LogStore {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_LOG_CHECKER_H_

@@ -22,7 +22,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 class TRIVET_EXPORT ProgressChecker {
@@ -43,7 +43,7 @@ class TRIVET_EXPORT ProgressChecker {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_PROGRESS_CHECKER_H_

@@ -36,7 +36,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 class TRIVET_EXPORT RingAgreementChecker {
@@ -72,7 +72,7 @@ class TRIVET_EXPORT RingAgreementChecker {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_RING_AGREEMENT_CHECKER_H_

@@ -41,7 +41,7 @@
 #include "trivet/testing/fault_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 class Node;
 class World;
@@ -159,7 +159,7 @@ class TRIVET_EXPORT SimHost {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_SIM_HOST_H_

@@ -31,7 +31,7 @@
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 class PendingCalls;
 }  // namespace internal
@@ -72,7 +72,7 @@ class TRIVET_EXPORT SimLockBackend : public LockBackend {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_SIM_LOCK_BACKEND_H_

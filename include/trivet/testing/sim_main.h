@@ -49,7 +49,7 @@
 #include "trivet/testing/history.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 // A named simulation test. Child processes call `run` for one history after
@@ -91,7 +91,7 @@ TRIVET_EXPORT int SimMain(int argc, char** argv,
                           const PlantedBugs& bugs = {});
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_SIM_MAIN_H_

@@ -48,7 +48,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 class World;
 }  // namespace internal
@@ -144,7 +144,7 @@ class TRIVET_EXPORT Simulation {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_SIMULATION_H_

@@ -48,7 +48,7 @@
 #include "trivet/txn/txn_counters.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct RunOptions {
   // Overrides CoordinatorOptions::prepare_timeout for this transaction.
@@ -167,7 +167,7 @@ class TRIVET_EXPORT Coordinator {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TXN_COORDINATOR_H_

@@ -58,7 +58,7 @@
 #include "trivet/txn/txn_message.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct TRIVET_EXPORT CoordinatorOptions {
   // The epoch at which to claim the log. nullopt means the last epoch plus one.
@@ -164,7 +164,7 @@ class TRIVET_EXPORT CoordinatorMachine {
   std::unique_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TXN_COORDINATOR_MACHINE_H_

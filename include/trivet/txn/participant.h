@@ -43,7 +43,7 @@
 #include "trivet/txn/txn_counters.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT Participant {
  public:
@@ -137,7 +137,7 @@ class TRIVET_EXPORT Participant {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TXN_PARTICIPANT_H_

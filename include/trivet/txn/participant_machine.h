@@ -57,7 +57,7 @@
 #include "trivet/txn/txn_message.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct TRIVET_EXPORT ParticipantOptions {
   // Bounds of the backoff for asking a coordinator for a decision or a horizon.
@@ -177,7 +177,7 @@ class TRIVET_EXPORT ParticipantMachine {
   std::unique_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TXN_PARTICIPANT_MACHINE_H_

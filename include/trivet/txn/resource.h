@@ -25,7 +25,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // The Participant calls these methods from any thread, with none of its mutexes
 // held. Calls for one transaction never overlap; calls for different ones may.
@@ -85,7 +85,7 @@ class TRIVET_EXPORT Resource {
   }
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TXN_RESOURCE_H_

@@ -14,11 +14,11 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "trivet/config.h"  // IWYU pragma: keep
+#include "trivet/config.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct UnfinishedBranch {
   enum State {
@@ -52,7 +52,7 @@ struct RoleStatus {
   absl::Time certificate_expiry = absl::InfiniteFuture();
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TXN_ROLE_STATUS_H_

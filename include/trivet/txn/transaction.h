@@ -22,7 +22,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Numbers the transactions of one coordinator. `epoch` comes from
 // LogStore::Claim, and `sequence` counts from 1 within it. A number is never
@@ -117,7 +117,7 @@ struct Outcome {
   RetryCause retry_cause = RetryCause::kNone;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 template <>

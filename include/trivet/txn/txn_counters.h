@@ -13,7 +13,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct TxnCounters {
   // Several messages for one peer share an envelope.
@@ -46,7 +46,7 @@ struct TxnCounters {
   uint64_t unknown_outcomes = 0;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TXN_TXN_COUNTERS_H_

@@ -34,7 +34,7 @@
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Identifies the coordinator or participant that a machine runs.
 struct RoleIdentity {
@@ -113,7 +113,7 @@ struct TRIVET_EXPORT TxnEffects {
   void Clear();  // Keeps the vectors' capacity.
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TXN_TXN_EFFECTS_H_

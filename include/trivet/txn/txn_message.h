@@ -32,7 +32,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // A role's name, interned by the machine's driver. A PeerId is valid only
 // within the process; messages and records are encoded with names. A
@@ -106,7 +106,7 @@ using TxnMessage =
     std::variant<PrepareRequest, VoteReply, DecisionNotice, DecisionAck,
                  DecisionInquiry, HorizonRequest, HorizonNotice>;
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TXN_TXN_MESSAGE_H_

@@ -44,7 +44,7 @@
 #include "trivet/txn/txn_message.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // The id of a coordinator's log: 32 hexadecimal digits, chosen when the log is
 // new, so that a recreated log cannot reuse transaction ids. Coordinator builds
@@ -92,7 +92,7 @@ using TxnRecord =
     std::variant<LogIdentity, CommitDecided, Ended, Forgotten, Prepared,
                  Resolved, Applied, HorizonPassed, Heuristic, LogOwner>;
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TXN_TXN_RECORD_H_

@@ -21,7 +21,7 @@
 #include "src/internal/strings.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -197,5 +197,5 @@ absl::StatusOr<BackendUrl> ParseBackendUrl(std::string_view text) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

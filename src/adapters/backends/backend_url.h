@@ -14,7 +14,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // The percent-decoded parts of a URL (RFC 3986). A missing part is empty.
@@ -51,7 +51,7 @@ TRIVET_EXPORT std::string BackendUrlHelp();
 absl::Status UrlError(std::string_view what);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_BACKENDS_BACKEND_URL_H_

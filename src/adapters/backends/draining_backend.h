@@ -25,7 +25,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class DrainingBackend final : public LockBackend {
@@ -79,7 +79,7 @@ class DrainingBackend final : public LockBackend {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_BACKENDS_DRAINING_BACKEND_H_

@@ -22,7 +22,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 std::string DefaultOwner() {
@@ -55,5 +55,5 @@ absl::Status WithHolder(const absl::Status& error, std::string_view lock,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -14,7 +14,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Returns "HOST:PID".
@@ -28,7 +28,7 @@ TRIVET_EXPORT absl::Status WithHolder(const absl::Status& error,
                                       const Executor& executor);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_BACKENDS_HOLDER_H_

@@ -22,7 +22,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class LockedWorker::Impl : public internal::ForkGuard {
  public:
@@ -118,5 +118,5 @@ LockedWorker::~LockedWorker() {
 
 absl::Status LockedWorker::status() const { return impl_->status(); }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

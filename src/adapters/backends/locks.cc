@@ -28,7 +28,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 bool HeldLock::StopRequested() const { return stop_.Poll(); }
 
@@ -144,5 +144,5 @@ absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
                    "renewed in time"));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -36,7 +36,7 @@
 #endif
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::BackendUrl;
@@ -167,5 +167,5 @@ Backend OpenLockBackend(std::string_view text, Executor* executor) {
                                "; use one of ", absl::StrJoin(names, ", ")));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -17,7 +17,7 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 absl::StatusOr<std::unique_ptr<VersionedStore>> OpenVersionedStore(
     std::string_view text) {
@@ -50,5 +50,5 @@ absl::StatusOr<std::unique_ptr<VersionedStore>> OpenVersionedStore(
       "; use sqlite, postgres or etcd, in a build with that adapter");
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -14,7 +14,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 void StopState::Attach(Lease* lease, absl::Duration margin) {
@@ -95,5 +95,5 @@ void StopState::OnStop(Callback callback) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

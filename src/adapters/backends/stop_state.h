@@ -24,7 +24,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
@@ -66,7 +66,7 @@ class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_BACKENDS_STOP_STATE_H_

@@ -26,7 +26,7 @@
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -242,5 +242,5 @@ absl::StatusOr<PostgresOptions> PostgresOptionsOf(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -19,7 +19,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // For "memory:".
@@ -40,7 +40,7 @@ TRIVET_EXPORT absl::StatusOr<PostgresOptions> PostgresOptionsOf(
     const BackendUrl& url, bool (*is_keyword)(const std::string&));
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_BACKENDS_URL_OPTIONS_H_

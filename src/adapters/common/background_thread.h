@@ -21,7 +21,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Blocks all signals in the calling thread while it exists. Threads started
@@ -92,7 +92,7 @@ class BackgroundThread {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_COMMON_BACKGROUND_THREAD_H_

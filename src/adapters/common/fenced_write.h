@@ -20,7 +20,7 @@
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 using FencedChanges = std::map<std::string, std::optional<std::string>>;
@@ -77,7 +77,7 @@ inline absl::Status RetryOnConflict(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_COMMON_FENCED_WRITE_H_

@@ -20,7 +20,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 using ReleaseHint = absl::AnyInvocable<void() &&>;
@@ -87,7 +87,7 @@ class WaiterQueue {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_COMMON_WAITER_QUEUE_H_

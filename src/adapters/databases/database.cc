@@ -10,7 +10,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 absl::Status CannotPrepare() {
@@ -55,5 +55,5 @@ absl::Status Database::Forget(const std::vector<TxnId>&) {
 absl::Status Database::Expire() { return absl::OkStatus(); }
 absl::Status Database::KeepDecision(const TxnId&) { return CannotDecide(); }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

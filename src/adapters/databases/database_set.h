@@ -21,7 +21,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Whether `id` names the table of `database`, so that a missing row is an
@@ -59,7 +59,7 @@ class DatabaseSet {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_DATABASES_DATABASE_SET_H_

@@ -22,7 +22,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class DatabaseTransaction::Impl : public internal::ForkGuard {
  public:
@@ -209,5 +209,5 @@ absl::Status DatabaseTransaction::Join(
   return impl_->Join(database, begin);
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -29,7 +29,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 Databases::Impl::Impl(const std::vector<Database*>& databases,
                       DatabasesOptions options)
@@ -214,5 +214,5 @@ DatabasesStatus Databases::Status() const {
 }
 DatabaseCounters Databases::Counters() const { return impl_->counters(); }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

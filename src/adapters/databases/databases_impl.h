@@ -27,7 +27,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class Databases::Impl : public internal::ForkGuard {
  public:
@@ -79,7 +79,7 @@ class Databases::Impl : public internal::ForkGuard {
   internal::BackgroundThread thread_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_DATABASES_DATABASES_IMPL_H_

@@ -17,7 +17,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 bool IsDatabaseWord(std::string_view text) {
@@ -59,5 +59,5 @@ absl::StatusOr<Receipts> DecodeParts(const std::string& parts) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -23,7 +23,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 using Receipts = std::map<std::string, std::string>;  // By database id.
@@ -40,7 +40,7 @@ TRIVET_EXPORT std::string EncodeParts(const Receipts& receipts);
 TRIVET_EXPORT absl::StatusOr<Receipts> DecodeParts(const std::string& parts);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_DATABASES_DECISION_FORMAT_H_

@@ -21,7 +21,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 DatabaseRecovery::Findings DatabaseRecovery::Run(
@@ -175,5 +175,5 @@ void DatabaseRecovery::Report(const TxnId& id, Unfinished::State state,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -25,7 +25,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Calls the resource. A call that has timed out may still be running, and calls
 // for one transaction must not overlap.
@@ -154,5 +154,5 @@ absl::Status ResourceDatabase::Finish(const TxnId& txn, Decision decision,
   return calls_->Wait(calls_->Apply(txn, decision, work)).status();
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -13,7 +13,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 inline constexpr char kRetryCausePayload[] = "trivet/retry-cause";
@@ -32,7 +32,7 @@ inline RetryCause RetryCauseOf(const absl::Status& error) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_DATABASES_RETRY_CAUSE_H_

@@ -32,7 +32,7 @@
 #include "src/internal/mutex_lock.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -319,5 +319,5 @@ void EtcdCalls::Remove(uint64_t call) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -31,7 +31,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // A connection to one endpoint, made when it is first used.
@@ -113,7 +113,7 @@ class EtcdCalls {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_ETCD_ETCD_CALLS_H_

@@ -32,7 +32,7 @@
 #include "trivet/adapters/etcd/etcd_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -66,7 +66,7 @@ bool IsLoginRejected(const grpc::Status& status) {
 
 // Rejects unprintable tokens, because gRPC aborts on an invalid header value.
 bool ParseToken(const std::string& bytes,
-                trivet_v0_1_etcd::AuthenticateResponse* response) {
+                trivet_etcd::AuthenticateResponse* response) {
   return response->ParseFromString(bytes) && !response->token().empty() &&
          std::all_of(response->token().begin(), response->token().end(),
                      absl::ascii_isprint);
@@ -201,7 +201,7 @@ void EtcdClient::HandleResponse(PendingRequest pending,
 
 void EtcdClient::Authenticate(
     const std::shared_ptr<EtcdConnection>& connection) {
-  trivet_v0_1_etcd::AuthenticateRequest login;
+  trivet_etcd::AuthenticateRequest login;
   login.set_name(options_.username);
   login.set_password(connection->password());
   const EtcdCalls::Request request{connection, kAuthenticate,
@@ -216,7 +216,7 @@ void EtcdClient::Authenticate(
 void EtcdClient::HandleLogin(const std::shared_ptr<EtcdConnection>& connection,
                              const grpc::Status& status,
                              const std::string& bytes) {
-  trivet_v0_1_etcd::AuthenticateResponse response;
+  trivet_etcd::AuthenticateResponse response;
   absl::Status refused;
   const bool is_off = absl::StrContains(status.error_message(),
                                         "authentication is not enabled");
@@ -283,5 +283,5 @@ uint64_t EtcdClient::Watch(const std::string& key, int64_t revision,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

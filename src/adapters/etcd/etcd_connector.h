@@ -29,7 +29,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class EtcdConnector final : public PollLoop::Client {
@@ -78,7 +78,7 @@ class EtcdConnector final : public PollLoop::Client {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_ETCD_ETCD_CONNECTOR_H_

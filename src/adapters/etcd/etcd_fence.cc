@@ -17,7 +17,7 @@
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 using internal::EtcdClient;
 
@@ -27,13 +27,13 @@ class EtcdFence::Impl : public internal::ForkGuard {
       : client_(std::move(client)) {}
 
   // A missing key has mod_revision 0.
-  absl::StatusOr<trivet_v0_1_etcd::KeyValue> Get(const std::string& key) {
-    trivet_v0_1_etcd::RangeRequest request;
+  absl::StatusOr<trivet_etcd::KeyValue> Get(const std::string& key) {
+    trivet_etcd::RangeRequest request;
     request.set_key(key);
-    const auto range = Call<trivet_v0_1_etcd::RangeResponse>(
+    const auto range = Call<trivet_etcd::RangeResponse>(
         EtcdClient::kRange, request, EtcdClient::Retry::kAllowed);
     if (!range.ok()) return range.status();
-    return range->kvs().empty() ? trivet_v0_1_etcd::KeyValue() : range->kvs(0);
+    return range->kvs().empty() ? trivet_etcd::KeyValue() : range->kvs(0);
   }
 
   absl::StatusOr<bool> TryWrite(const std::string& fence, FencingToken token,
@@ -48,9 +48,9 @@ class EtcdFence::Impl : public internal::ForkGuard {
     // An unchanged fence lets one holder's threads write without conflicts.
     if (stored->value() != ToString(token)) changes[fence] = ToString(token);
 
-    trivet_v0_1_etcd::TxnRequest txn;
+    trivet_etcd::TxnRequest txn;
     auto& unchanged = *txn.add_compare();
-    unchanged.set_target(trivet_v0_1_etcd::Compare::MOD);
+    unchanged.set_target(trivet_etcd::Compare::MOD);
     unchanged.set_key(fence);
     unchanged.set_mod_revision(stored->mod_revision());
     for (const auto& [key, value] : changes) {
@@ -63,7 +63,7 @@ class EtcdFence::Impl : public internal::ForkGuard {
       }
     }
     // A retry could report a write that succeeded as stale.
-    const auto response = Call<trivet_v0_1_etcd::TxnResponse>(
+    const auto response = Call<trivet_etcd::TxnResponse>(
         EtcdClient::kTxn, txn, EtcdClient::Retry::kForbidden);
     if (!response.ok()) return response.status();
     return response->succeeded();
@@ -110,5 +110,5 @@ absl::StatusOr<std::optional<std::string>> EtcdFence::Read(
   return stored->value();
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -18,7 +18,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -71,13 +71,13 @@ void EtcdLeasePool::Grant(absl::Duration length) {
   lease.ttl = length;
   lease.ends_at = PollLoop::Now() + length / kClockRate;
   lease.id = LeaseIdFor(lease.ends_at);
-  trivet_v0_1_etcd::LeaseGrantRequest request;
+  trivet_etcd::LeaseGrantRequest request;
   request.set_ttl(absl::ToInt64Seconds(length));
   request.set_id(lease.id);
-  client_->Send<trivet_v0_1_etcd::LeaseGrantResponse>(
+  client_->Send<trivet_etcd::LeaseGrantResponse>(
       EtcdClient::kLeaseGrant, request,
-      [this, lease](
-          const absl::StatusOr<trivet_v0_1_etcd::LeaseGrantResponse>& grant) {
+      [this,
+       lease](const absl::StatusOr<trivet_etcd::LeaseGrantResponse>& grant) {
         if (!grant.ok()) return HandleGrant(grant.status(), lease.ttl);
         // etcd may grant a longer ttl.
         const bool valid =
@@ -120,5 +120,5 @@ void EtcdLeasePool::Forget(int64_t id) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

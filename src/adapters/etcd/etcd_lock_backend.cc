@@ -26,7 +26,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::EtcdClient;
@@ -35,11 +35,11 @@ using internal::EtcdQueue;
 using internal::EtcdQueueEntry;
 using internal::EtcdTurn;
 using internal::PollLoop;
-using trivet_v0_1_etcd::Header;
-using trivet_v0_1_etcd::KeyValue;
-using trivet_v0_1_etcd::RangeResponse;
-using trivet_v0_1_etcd::TxnRequest;
-using trivet_v0_1_etcd::TxnResponse;
+using trivet_etcd::Header;
+using trivet_etcd::KeyValue;
+using trivet_etcd::RangeResponse;
+using trivet_etcd::TxnRequest;
+using trivet_etcd::TxnResponse;
 using Grant = std::optional<LeaseGrant>;
 
 // The generation is the low 63 bits of the cluster id, so that it fits a signed
@@ -330,5 +330,5 @@ void EtcdLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
   impl_->Inspect(key, std::move(done));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -22,7 +22,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
 namespace {
@@ -53,7 +53,7 @@ class EtcdLogTable final : public LogTable {
   absl::StatusOr<bool> Create() override {
     Txn txn;
     auto& absent = *txn.add_compare();
-    absent.set_target(trivet_v0_1_etcd::Compare::CREATE);
+    absent.set_target(trivet_etcd::Compare::CREATE);
     absent.set_key(base_);
     absent.set_range_end(base_ + "~");
     absent.set_create_revision(0);
@@ -106,7 +106,7 @@ class EtcdLogTable final : public LogTable {
   }
 
  private:
-  using Txn = trivet_v0_1_etcd::TxnRequest;
+  using Txn = trivet_etcd::TxnRequest;
 
   static std::string BatchKey(LogIndex first) {
     return absl::StrCat("batch/", absl::Dec(first, absl::kZeroPad20));
@@ -114,7 +114,7 @@ class EtcdLogTable final : public LogTable {
 
   void Require(const char* key, uint64_t value, Txn* txn) const {
     auto& equal = *txn->add_compare();
-    equal.set_target(trivet_v0_1_etcd::Compare::VALUE);
+    equal.set_target(trivet_etcd::Compare::VALUE);
     equal.set_key(base_ + key);
     equal.set_value(absl::StrCat(value));
   }
@@ -126,7 +126,7 @@ class EtcdLogTable final : public LogTable {
   }
 
   absl::StatusOr<bool> Commit(const Txn& txn) {
-    const auto response = client_->Call<trivet_v0_1_etcd::TxnResponse>(
+    const auto response = client_->Call<trivet_etcd::TxnResponse>(
         EtcdClient::kTxn, txn, EtcdClient::Retry::kForbidden);
     if (!response.ok()) return response.status();
     return response->succeeded();
@@ -135,11 +135,11 @@ class EtcdLogTable final : public LogTable {
   // Returns values in the order of their keys.
   absl::StatusOr<std::vector<std::string>> Read(const std::string& from,
                                                 const char* end, int limit) {
-    trivet_v0_1_etcd::RangeRequest request;
+    trivet_etcd::RangeRequest request;
     request.set_key(base_ + from);
     request.set_range_end(base_ + end);
     request.set_limit(limit);
-    const auto range = client_->Call<trivet_v0_1_etcd::RangeResponse>(
+    const auto range = client_->Call<trivet_etcd::RangeResponse>(
         EtcdClient::kRange, request, EtcdClient::Retry::kAllowed);
     if (!range.ok()) return range.status();
     std::vector<std::string> values;
@@ -172,5 +172,5 @@ absl::Status ReadEtcdLog(const EtcdOptions& options, const std::string& name,
                                  visit);
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

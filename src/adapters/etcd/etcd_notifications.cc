@@ -16,14 +16,14 @@
 #include "src/internal/mutex_lock.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-using trivet_v0_1_etcd::KeyValue;
-using trivet_v0_1_etcd::RangeRequest;
-using trivet_v0_1_etcd::RangeResponse;
-using trivet_v0_1_etcd::WatchEvent;
+using trivet_etcd::KeyValue;
+using trivet_etcd::RangeRequest;
+using trivet_etcd::RangeResponse;
+using trivet_etcd::WatchEvent;
 
 // An earlier failure does not wake the waiter, which would retry in a busy
 // loop.
@@ -151,5 +151,5 @@ EtcdNotifications::Waiter* EtcdNotifications::Find(const Wait& wait) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -31,7 +31,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class EtcdNotifications {
@@ -65,8 +65,8 @@ class EtcdNotifications {
   };
 
   void ReadEntry(const Wait& wait);
-  void FindPredecessor(const Wait& wait, const trivet_v0_1_etcd::KeyValue& own);
-  void Watch(const Wait& wait, const trivet_v0_1_etcd::KeyValue& own,
+  void FindPredecessor(const Wait& wait, const trivet_etcd::KeyValue& own);
+  void Watch(const Wait& wait, const trivet_etcd::KeyValue& own,
              const std::string& predecessor, int64_t revision);
   void Notify(const Wait& wait, std::optional<EtcdTurn> turn);
   void Fail(const Wait& wait);
@@ -81,7 +81,7 @@ class EtcdNotifications {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_ETCD_ETCD_NOTIFICATIONS_H_

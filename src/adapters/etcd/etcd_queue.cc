@@ -14,14 +14,14 @@
 #include "src/internal/strings.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-using trivet_v0_1_etcd::Compare;
-using trivet_v0_1_etcd::KeyValue;
-using trivet_v0_1_etcd::RangeRequest;
-using trivet_v0_1_etcd::TxnRequest;
+using trivet_etcd::Compare;
+using trivet_etcd::KeyValue;
+using trivet_etcd::RangeRequest;
+using trivet_etcd::TxnRequest;
 
 constexpr std::string_view kTrivetText = "trivet ";
 constexpr std::string_view kWaitingText = "trivet waiting ";
@@ -166,5 +166,5 @@ TxnRequest LeaveEtcdQueue(const std::string& entry) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -32,7 +32,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // The key range [begin, end) of a lock's queue. The ranges of different locks
@@ -42,8 +42,8 @@ struct EtcdQueue {
 
   // Requests for the oldest entry, and for the newest one created before
   // `revision`.
-  trivet_v0_1_etcd::RangeRequest First() const;
-  trivet_v0_1_etcd::RangeRequest LastBefore(int64_t revision) const;
+  trivet_etcd::RangeRequest First() const;
+  trivet_etcd::RangeRequest LastBefore(int64_t revision) const;
 
   std::string begin;
   std::string end;
@@ -53,7 +53,7 @@ struct EtcdQueueEntry {
   enum State { kForeign, kWaiting, kHeld };
 
   // Parses `key_value`, which must outlive this object.
-  explicit EtcdQueueEntry(const trivet_v0_1_etcd::KeyValue& key_value);
+  explicit EtcdQueueEntry(const trivet_etcd::KeyValue& key_value);
 
   State state = kForeign;
   int64_t since = 0;  // The token, if it is held.
@@ -63,33 +63,31 @@ struct EtcdQueueEntry {
 // Acquires the lock if the queue is empty. Otherwise adds a waiting entry or
 // extends the existing one. In that case the second response is the entry and
 // the third is the head of the queue.
-trivet_v0_1_etcd::TxnRequest JoinEtcdQueue(const EtcdQueue& queue,
-                                           const std::string& entry,
-                                           std::string_view owner,
-                                           int64_t lease);
+trivet_etcd::TxnRequest JoinEtcdQueue(const EtcdQueue& queue,
+                                      const std::string& entry,
+                                      std::string_view owner, int64_t lease);
 
 // A waiting entry and a revision at which it was the head of the queue.
 struct EtcdTurn {
-  trivet_v0_1_etcd::KeyValue waiting;
+  trivet_etcd::KeyValue waiting;
   int64_t revision = 0;
 };
 
 // Makes the entry the holder and attaches it to `lease`. If the entry is no
 // longer waiting, the response is the key's current state.
-trivet_v0_1_etcd::TxnRequest PromoteEtcdEntry(const EtcdTurn& turn,
-                                              int64_t lease);
+trivet_etcd::TxnRequest PromoteEtcdEntry(const EtcdTurn& turn, int64_t lease);
 
 // Attaches the entry to `lease`, unless its current lease ends later. The last
 // response is the entry, if it exists.
-trivet_v0_1_etcd::TxnRequest ExtendEtcdEntry(const std::string& entry,
-                                             int64_t lease);
+trivet_etcd::TxnRequest ExtendEtcdEntry(const std::string& entry,
+                                        int64_t lease);
 
 // Deletes the entry. A value that trivet did not write is kept and returned in
 // the response.
-trivet_v0_1_etcd::TxnRequest LeaveEtcdQueue(const std::string& entry);
+trivet_etcd::TxnRequest LeaveEtcdQueue(const std::string& entry);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_ETCD_ETCD_QUEUE_H_

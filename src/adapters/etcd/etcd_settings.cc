@@ -22,7 +22,7 @@
 #include "trivet/adapters/etcd/etcd_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -91,5 +91,5 @@ LoadChannelCredentials(const EtcdOptions& options) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

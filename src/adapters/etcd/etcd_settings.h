@@ -14,7 +14,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Returns `options` with endpoints of the form HOST:PORT, or kInvalidArgument.
@@ -25,7 +25,7 @@ absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>>
 LoadChannelCredentials(const EtcdOptions& options);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_ETCD_ETCD_SETTINGS_H_

@@ -17,15 +17,15 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::EtcdClient;
-using trivet_v0_1_etcd::Compare;
-using trivet_v0_1_etcd::RangeRequest;
-using trivet_v0_1_etcd::RangeResponse;
-using trivet_v0_1_etcd::TxnRequest;
-using trivet_v0_1_etcd::TxnResponse;
+using trivet_etcd::Compare;
+using trivet_etcd::RangeRequest;
+using trivet_etcd::RangeResponse;
+using trivet_etcd::TxnRequest;
+using trivet_etcd::TxnResponse;
 
 // Lock names are never empty, so the leading '/' keeps registers out of every
 // lock's key range.
@@ -123,5 +123,5 @@ void EtcdVersionedStore::CompareAndSet(std::string key,
              std::move(done));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -14,17 +14,17 @@
 #include "src/internal/mutex_lock.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 uint64_t EtcdWatches::Watch(const std::shared_ptr<EtcdConnection>& connection,
                             const std::string& token, const std::string& key,
                             int64_t revision, Deleted done) {
-  trivet_v0_1_etcd::WatchRequest request;
+  trivet_etcd::WatchRequest request;
   auto& create = *request.mutable_create_request();
   create.set_key(key);
   create.set_start_revision(revision);
-  create.add_filters(trivet_v0_1_etcd::WatchCreateRequest::NO_PUT);
+  create.add_filters(trivet_etcd::WatchCreateRequest::NO_PUT);
   create.set_prev_kv(true);
 
   const MutexLock lock(&mu_);
@@ -60,7 +60,7 @@ void EtcdWatches::Cancel(uint64_t handle) {
 
 // Returns whether the stream stays open.
 bool EtcdWatches::Receive(Stream* stream, const std::string* message) {
-  trivet_v0_1_etcd::WatchResponse response;
+  trivet_etcd::WatchResponse response;
   if (message == nullptr || !response.ParseFromString(*message)) {
     FailAll(stream);
     return false;
@@ -119,11 +119,11 @@ EtcdWatches::Deleted EtcdWatches::Remove(uint64_t handle) {
 }
 
 void EtcdWatches::CancelAtServer(const Stream& stream, int64_t id) {
-  trivet_v0_1_etcd::WatchRequest request;
+  trivet_etcd::WatchRequest request;
   request.mutable_cancel_request()->set_watch_id(id);
   calls_->Send(stream.call, request.SerializeAsString());
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

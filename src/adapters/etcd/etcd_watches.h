@@ -28,15 +28,14 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class EtcdWatches {
  public:
   // Gets the deletion; an empty event if etcd has compacted the start revision;
   // or null if the watch failed.
-  using Deleted =
-      absl::AnyInvocable<void(const trivet_v0_1_etcd::WatchEvent*) &&>;
+  using Deleted = absl::AnyInvocable<void(const trivet_etcd::WatchEvent*) &&>;
 
   // `calls` must be stopped before this is destroyed.
   explicit EtcdWatches(EtcdCalls* calls) : calls_(calls) {}
@@ -76,7 +75,7 @@ class EtcdWatches {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_ETCD_ETCD_WATCHES_H_

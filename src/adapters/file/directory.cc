@@ -18,7 +18,7 @@
 #include "src/adapters/file/file_ops.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -217,5 +217,5 @@ absl::Status Directory::Sync() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -26,7 +26,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::FileLogWriter;
@@ -323,5 +323,5 @@ void FileLogStore::Trim(Epoch epoch, LogIndex first_needed) {
 
 size_t FileLogStore::RecordSizeMax() const { return impl_->record_size_max(); }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -19,7 +19,7 @@
 #include <vector>
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -176,5 +176,5 @@ FileOps* FileOps::Posix() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

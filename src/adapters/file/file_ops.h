@@ -18,7 +18,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Every method returns what its system call does, or -errno. Directories and
@@ -57,7 +57,7 @@ class TRIVET_EXPORT FileOps {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_FILE_FILE_OPS_H_

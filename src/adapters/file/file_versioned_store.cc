@@ -27,7 +27,7 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::EncodeRegister;
@@ -260,5 +260,5 @@ void FileVersionedStore::CompareAndSet(std::string key,
                        std::move(done));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -26,7 +26,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -537,5 +537,5 @@ absl::Status LogFiles::Retained::Visit(LogStore::Visitor visit) const {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -28,7 +28,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class TRIVET_EXPORT FileLogWriter {
@@ -72,7 +72,7 @@ class TRIVET_EXPORT FileLogWriter {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_FILE_LOG_WRITER_H_

@@ -11,7 +11,7 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -42,5 +42,5 @@ std::optional<RegisterRecord> DecodeRegister(std::string_view record) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -17,7 +17,7 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct RegisterRecord {
@@ -34,7 +34,7 @@ TRIVET_EXPORT std::optional<RegisterRecord> DecodeRegister(
     std::string_view record);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_FILE_REGISTER_RECORD_H_

@@ -28,7 +28,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 inline constexpr size_t kSegmentHeaderSize = 96;
@@ -112,7 +112,7 @@ class SegmentReader {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_FILE_SEGMENT_H_

@@ -25,7 +25,7 @@
 #include "trivet/host/transport.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 namespace wire = trivet_transport::v1;
@@ -243,5 +243,5 @@ void GrpcPeer::WriteBatch() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

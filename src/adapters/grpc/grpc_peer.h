@@ -32,7 +32,7 @@
 #include "trivet/host/transport.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class GrpcPeer : public std::enable_shared_from_this<GrpcPeer> {
@@ -86,7 +86,7 @@ class GrpcPeer : public std::enable_shared_from_this<GrpcPeer> {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_GRPC_GRPC_PEER_H_

@@ -24,7 +24,7 @@
 #include "trivet/host/transport.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // gRPC frees the call at any time after Finish, and servers have no holds. So
@@ -200,5 +200,5 @@ void GrpcService::Reopen() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

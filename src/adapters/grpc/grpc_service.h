@@ -27,7 +27,7 @@
 #include "trivet/host/transport.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // The method is raw so that a malformed batch does not end the stream.
@@ -75,7 +75,7 @@ class GrpcService final
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_GRPC_GRPC_SERVICE_H_

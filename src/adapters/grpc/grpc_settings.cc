@@ -31,7 +31,7 @@
 #include "trivet/adapters/grpc/grpc_transport.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -274,5 +274,5 @@ absl::StatusOr<std::unique_ptr<grpc::Server>> GrpcSettings::Listen(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -27,7 +27,7 @@
 #include "trivet/host/transport.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // The size that the limits apply to.
@@ -85,7 +85,7 @@ class GrpcSettings {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_GRPC_GRPC_SETTINGS_H_

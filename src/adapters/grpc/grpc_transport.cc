@@ -35,7 +35,7 @@
 #include "trivet/host/transport.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 using internal::GrpcPeer;
 using internal::MutexLock;
@@ -366,5 +366,5 @@ GrpcTransportCounters GrpcTransport::Counters() const {
   return impl_->IsForked() ? GrpcTransportCounters() : impl_->Counters();
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -16,7 +16,7 @@
 #include "src/internal/quoted.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -78,5 +78,5 @@ absl::Status CheckEveryAddressIsFree(const std::string& listen) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

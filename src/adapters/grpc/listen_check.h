@@ -11,7 +11,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // gRPC would unlink a socket that another process listens on.
@@ -24,7 +24,7 @@ bool IsUnixSocketInUse(const std::string& path);
 absl::Status CheckEveryAddressIsFree(const std::string& listen);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_GRPC_LISTEN_CHECK_H_

@@ -5,7 +5,7 @@
 #include "src/adapters/net/credentials.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 absl::StatusOr<OwnCertificate> OwnCertificate::Inspect(
@@ -14,5 +14,5 @@ absl::StatusOr<OwnCertificate> OwnCertificate::Inspect(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -28,7 +28,7 @@
 #include "src/adapters/net/credentials.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -165,5 +165,5 @@ absl::StatusOr<OwnCertificate> OwnCertificate::Inspect(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -16,7 +16,7 @@
 #include "trivet/host/transport.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Delivery tasks hold weak pointers, so they do nothing after the transport is
 // destroyed.
@@ -108,5 +108,5 @@ void InProcessTransport::Send(Envelope envelope) {
   });
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -30,7 +30,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 constexpr size_t kBytesMax = 512;
@@ -341,5 +341,5 @@ void MemoryLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
   std::move(done)(impl_->Inspect(key));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -21,7 +21,7 @@
 #include "src/lock/backend_checks.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -147,5 +147,5 @@ absl::StatusOr<PemFiles> PemFiles::Read() const {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -20,7 +20,7 @@
 #include "src/internal/random.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 Endpoint Endpoint::Parse(const std::string& text) {
@@ -90,5 +90,5 @@ std::optional<SocketAddress> SocketAddress::OfLiteral(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -18,7 +18,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -122,5 +122,5 @@ absl::Status LogSnapshot::Visit(LogStore::Visitor visit) const {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

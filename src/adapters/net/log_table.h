@@ -22,7 +22,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // For one record, and for the records of a batch. etcd accepts requests of up
@@ -99,7 +99,7 @@ struct LogSnapshot {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_NET_LOG_TABLE_H_

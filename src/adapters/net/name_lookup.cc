@@ -16,7 +16,7 @@
 #include "src/adapters/net/endpoint.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -57,5 +57,5 @@ NameLookup::NameLookup(const Endpoint& endpoint)
                      [endpoint] { return Resolve(endpoint); }) {}
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -15,7 +15,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // The result has at least one address. kNotFound: the name does not exist.
@@ -26,7 +26,7 @@ class NameLookup : public BackgroundCall<std::vector<SocketAddress>> {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_NET_NAME_LOOKUP_H_

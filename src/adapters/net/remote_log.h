@@ -19,7 +19,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Each function passes on the error of opening the table.
@@ -31,7 +31,7 @@ absl::Status ReadRemoteLog(const OpenedLogTable& table,
                            LogStore::Visitor visit);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_NET_REMOTE_LOG_H_

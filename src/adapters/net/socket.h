@@ -17,7 +17,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class TRIVET_EXPORT Socket {
@@ -53,7 +53,7 @@ class TRIVET_EXPORT Socket {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_NET_SOCKET_H_

@@ -15,7 +15,7 @@
 #include "src/lock/backend_checks.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 absl::Status Stream::Open(Dialer::Winner* winner) {
@@ -84,5 +84,5 @@ absl::Status Stream::Explain(const absl::Status& error) const {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -16,7 +16,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // One connection. Certificate errors are kUnavailable and permanent.
@@ -77,7 +77,7 @@ absl::Status CheckCredentialsWithTls(const std::string& name,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_NET_TLS_H_

@@ -9,7 +9,7 @@
 #include "src/adapters/net/tls.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Load(
@@ -20,5 +20,5 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Load(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

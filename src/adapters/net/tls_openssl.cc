@@ -21,7 +21,7 @@
 #include "src/lock/backend_checks.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -227,5 +227,5 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Load(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -37,7 +37,7 @@
 #include "trivet/txn/resource.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::MutexLock;
@@ -306,5 +306,5 @@ absl::Status Node::Health() const {
 Executor* Node::executor() const { return impl_->executor(); }
 GrpcTransport* Node::transport() const { return impl_->transport(); }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

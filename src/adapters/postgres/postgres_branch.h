@@ -17,7 +17,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // "trivet:OID:". A gid is unique in its cluster.
@@ -39,7 +39,7 @@ absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginPostgresBranch(
     PGconn* connection, const PostgresBranchSettings& settings, bool adopt);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_BRANCH_H_

@@ -34,7 +34,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
 namespace {
@@ -208,5 +208,5 @@ absl::StatusOr<std::unique_ptr<PostgresDatabase>> PostgresDatabase::OpenLazily(
       options.schema);
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -20,7 +20,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class PostgresDecisionTable {
@@ -59,7 +59,7 @@ class PostgresDecisionTable {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_DECISION_TABLE_H_

@@ -18,7 +18,7 @@
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::PostgresArguments;
@@ -98,5 +98,5 @@ absl::Status AdmitInPostgres(pg_conn* connection, std::string_view resource,
   return status;
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -15,7 +15,7 @@
 #include "trivet/adapters/postgres/postgres_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -65,5 +65,5 @@ absl::StatusOr<PostgresInventory> TakePostgresInventory(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

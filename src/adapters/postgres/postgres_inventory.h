@@ -16,7 +16,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct PostgresInventory {
@@ -44,7 +44,7 @@ std::unique_ptr<Database> NewPostgresDatabase(
     std::shared_ptr<PostgresOwnConnection> own, const std::string& schema);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_INVENTORY_H_

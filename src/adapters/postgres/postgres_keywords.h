@@ -10,14 +10,14 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Whether the installed libpq has the connection parameter `word`.
 TRIVET_EXPORT bool IsPostgresKeyword(const std::string& word);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_KEYWORDS_H_

@@ -28,7 +28,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::PostgresClient;
@@ -202,5 +202,5 @@ void PostgresLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
       std::move(done));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -30,7 +30,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
 namespace {
@@ -217,5 +217,5 @@ absl::Status ReadPostgresLog(const PostgresOptions& options,
       internal::PostgresLogTable::Open(options, name), visit);
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -37,7 +37,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Returns N for the channel trivet_N, which announces the lock's releases. Two
@@ -95,7 +95,7 @@ class PostgresNotifications final : public PollLoop::Client {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_NOTIFICATIONS_H_

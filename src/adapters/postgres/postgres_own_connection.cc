@@ -25,7 +25,7 @@
 #include "src/lock/backend_checks.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -210,5 +210,5 @@ absl::Status PostgresOwnConnection::Named(const absl::Status& status) const {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -20,7 +20,7 @@
 #include "src/adapters/postgres/postgres_waits.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -150,5 +150,5 @@ std::string SqlLiteral(std::string_view text) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -19,7 +19,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Raises synchronous_commit for this transaction. Stronger settings stay.
@@ -95,7 +95,7 @@ class PostgresQuery {
 std::string SqlLiteral(std::string_view text);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_QUERY_H_

@@ -23,7 +23,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // The columns that a branch selects for its receipt, just before PREPARE.
@@ -38,7 +38,7 @@ absl::Status CheckCommitted(PostgresOwnConnection* own,
                             const std::string& receipt);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_RECEIPT_H_

@@ -21,7 +21,7 @@
 #include "src/lock/backend_checks.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -169,5 +169,5 @@ absl::Status ConnectError(const PGconn* connection) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -21,7 +21,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // A parameter in PostgreSQL's binary format.
@@ -85,7 +85,7 @@ absl::Status StatusOf(const PGresult* error);
 absl::Status ConnectError(const PGconn* connection);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_RESULT_H_

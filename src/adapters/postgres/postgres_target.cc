@@ -31,7 +31,7 @@
 #include "trivet/adapters/postgres/postgres_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -270,5 +270,5 @@ absl::StatusOr<PostgresTarget> PostgresTargetOf(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

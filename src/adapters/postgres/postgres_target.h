@@ -22,7 +22,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct PostgresTarget {
@@ -56,7 +56,7 @@ TRIVET_EXPORT absl::StatusOr<PostgresTarget> PostgresTargetOf(
     const PostgresOptions& options);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_TARGET_H_

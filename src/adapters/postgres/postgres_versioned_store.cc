@@ -22,7 +22,7 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::PostgresClient;
@@ -135,5 +135,5 @@ void PostgresVersionedStore::CompareAndSet(std::string key,
       std::move(done));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -14,7 +14,7 @@
 #include "src/adapters/postgres/postgres_result.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -60,5 +60,5 @@ bool IsCancelledStandbyWait(const PGresult* notice) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -18,7 +18,7 @@
 #include "trivet/lock/lock_observer.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 class LockMetrics final : public LockObserver {
@@ -116,5 +116,5 @@ std::unique_ptr<LockObserver> NewLockMetrics(prometheus::Registry* registry,
   return std::make_unique<LockMetrics>(registry, client);
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -18,7 +18,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class Scrape {
@@ -60,7 +60,7 @@ class Scrape {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_PROMETHEUS_SCRAPE_H_

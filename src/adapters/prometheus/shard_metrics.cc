@@ -20,7 +20,7 @@
 #include "trivet/shards/shard_report.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 class ShardScrape : public internal::Scrape {
@@ -95,5 +95,5 @@ std::shared_ptr<prometheus::Collectable> NewShardMetrics(
   return std::make_shared<ShardMetrics>(std::move(nodes));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -23,7 +23,7 @@
 #include "trivet/txn/txn_counters.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 class TxnScrape : public internal::Scrape {
@@ -184,5 +184,5 @@ std::shared_ptr<prometheus::Collectable> NewTxnMetrics(
   return std::make_shared<TxnMetrics>(std::move(sources));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -29,7 +29,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 constexpr size_t kMembersMin = 3;
@@ -553,5 +553,5 @@ void QuorumLockBackend::Release(const LeaseKey& key, MonotonicTime deadline,
                });
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -37,7 +37,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class RedisConnection {
@@ -120,7 +120,7 @@ class RedisConnection {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_REDIS_REDIS_CONNECTION_H_

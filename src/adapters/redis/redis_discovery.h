@@ -29,7 +29,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class RedisDiscovery final : public PollLoop::Client {
@@ -67,7 +67,7 @@ class RedisDiscovery final : public PollLoop::Client {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_REDIS_REDIS_DISCOVERY_H_

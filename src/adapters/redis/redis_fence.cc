@@ -5,7 +5,7 @@
 #include <string_view>
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 // Numbers are compared in two halves, because Lua's numbers are exact only up
@@ -56,5 +56,5 @@ end
 
 std::string_view RedisFenceLua() { return kFence; }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

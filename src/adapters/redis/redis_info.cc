@@ -14,7 +14,7 @@
 #include "src/internal/quoted.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -85,5 +85,5 @@ absl::StatusOr<RedisInfo> RedisInfo::Parse(std::string_view text,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -66,5 +66,5 @@ std::string RedisKeys::ChannelPrefix() const {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

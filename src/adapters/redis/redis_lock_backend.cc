@@ -37,7 +37,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::kRedisPrefix;
@@ -252,5 +252,5 @@ void RedisLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
       internal::kStoreTtlMax, {}, ParseHolder, std::move(done));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

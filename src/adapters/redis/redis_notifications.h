@@ -38,7 +38,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class RedisNotifications final : public PollLoop::Client {
@@ -100,7 +100,7 @@ class RedisNotifications final : public PollLoop::Client {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_REDIS_REDIS_NOTIFICATIONS_H_

@@ -24,7 +24,7 @@
 #include "src/internal/strings.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -201,5 +201,5 @@ absl::StatusOr<std::string> RedisCommand(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

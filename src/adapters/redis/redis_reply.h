@@ -21,7 +21,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct FreeRedisReply {
@@ -70,7 +70,7 @@ absl::StatusOr<std::string> RedisCommand(
     absl::Span<const std::string_view> arguments);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_REDIS_REDIS_REPLY_H_

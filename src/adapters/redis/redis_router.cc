@@ -29,7 +29,7 @@
 #include "trivet/adapters/redis/redis_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 RedisRouter::RedisRouter(const RedisOptions* options, PollLoop* loop,
@@ -208,5 +208,5 @@ std::vector<std::string> RedisRouter::warnings() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

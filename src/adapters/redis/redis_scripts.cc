@@ -3,7 +3,7 @@
 #include "src/adapters/redis/redis_scripts.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -128,5 +128,5 @@ const RedisScript& ReleaseScript() { return kReleaseScript; }
 const RedisScript& InspectScript() { return kInspectScript; }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -19,7 +19,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Redis caches a script under its SHA-1, so `sha1` must match `text`.
@@ -46,7 +46,7 @@ TRIVET_EXPORT const RedisScript& ReleaseScript();
 TRIVET_EXPORT const RedisScript& InspectScript();
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_REDIS_REDIS_SCRIPTS_H_

@@ -19,7 +19,7 @@
 #include "trivet/adapters/redis/redis_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -137,5 +137,5 @@ CredentialSource RedisTarget::Login(const RedisOptions& options) const {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

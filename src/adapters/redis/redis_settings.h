@@ -15,7 +15,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // kInvalidArgument names the option. kUnimplemented: TLS without OpenSSL.
@@ -40,7 +40,7 @@ struct RedisTarget {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_REDIS_REDIS_SETTINGS_H_

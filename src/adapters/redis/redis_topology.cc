@@ -23,7 +23,7 @@
 #include "src/internal/strings.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -118,5 +118,5 @@ absl::StatusOr<Endpoint> RedisAddressReader::FromRedirection(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

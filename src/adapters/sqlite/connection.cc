@@ -23,7 +23,7 @@
 #include "src/internal/strings.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -317,5 +317,5 @@ absl::Status SqliteConnection::CheckNotMoved() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -33,7 +33,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Converts a SQLite result code to a Status with the message "what:
@@ -133,7 +133,7 @@ class TRIVET_EXPORT SqliteConnection {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_SQLITE_CONNECTION_H_

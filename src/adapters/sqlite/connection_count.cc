@@ -9,7 +9,7 @@
 #include "src/internal/fork_generation.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -39,5 +39,5 @@ ConnectionCount::~ConnectionCount() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

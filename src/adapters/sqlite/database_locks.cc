@@ -16,7 +16,7 @@
 #include "src/adapters/sqlite/lock_descriptor.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -156,5 +156,5 @@ int DatabaseLocks::ShmUnmap(int /*remove*/) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -22,7 +22,7 @@
 #include "src/internal/quoted.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -121,5 +121,5 @@ std::optional<std::string> NetworkFileSystemWarning(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

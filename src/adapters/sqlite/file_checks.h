@@ -14,7 +14,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Returns "cannot use PATH: CAUSE", with the status code for the errno `error`.
@@ -33,7 +33,7 @@ std::optional<std::string> NetworkFileSystemWarning(
     const std::string& database);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_SQLITE_FILE_CHECKS_H_

@@ -21,7 +21,7 @@
 #include "src/internal/invariant.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -186,5 +186,5 @@ char* LockDescriptor::Map(off_t offset, size_t size) const {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -20,7 +20,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class LockDescriptor {
@@ -64,7 +64,7 @@ class LockDescriptor {
 void CopyPermissions(const std::string& database, int fd);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_SQLITE_LOCK_DESCRIPTOR_H_

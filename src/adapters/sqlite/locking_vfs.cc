@@ -16,7 +16,7 @@
 #include "src/adapters/sqlite/lock_descriptor.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -142,5 +142,5 @@ LockingVfs::LockingVfs()
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

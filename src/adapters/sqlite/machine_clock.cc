@@ -14,7 +14,7 @@
 #include "src/internal/random.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -72,5 +72,5 @@ std::unique_ptr<MachineClock> MachineClock::New() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -33,7 +33,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
 namespace {
@@ -366,5 +366,5 @@ absl::StatusOr<std::unique_ptr<SqliteDatabase>> SqliteDatabase::OpenUnchanged(
   return internal::OpenSqliteDatabase(path, /*add_tables=*/false);
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

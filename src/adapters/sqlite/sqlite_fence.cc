@@ -16,7 +16,7 @@
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::SqlRow;
@@ -72,5 +72,5 @@ absl::Status AdmitInSqlite(sqlite3* db, std::string_view resource,
       .status();
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -29,7 +29,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 using internal::MachineClock;
 using internal::SqliteConnection;
@@ -220,5 +220,5 @@ void SqliteLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
       std::move(done));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

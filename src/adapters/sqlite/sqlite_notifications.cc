@@ -15,7 +15,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 void SqliteNotifications::Await(const LeaseKey& key, ReleaseHint hint) {
@@ -89,5 +89,5 @@ bool SqliteNotifications::CheckLocks() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -19,7 +19,7 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::MakeTable;
@@ -128,5 +128,5 @@ void SqliteVersionedStore::CompareAndSet(std::string key,
       std::move(done));
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

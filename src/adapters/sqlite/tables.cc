@@ -11,7 +11,7 @@
 #include "src/internal/strings.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 absl::Status MakeTable(SqliteConnection* database, std::string_view name,
@@ -44,5 +44,5 @@ absl::Status MakeTable(SqliteConnection* database, std::string_view name,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -13,7 +13,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Creates the table `name` with `columns`, unless it exists in this `format`.
@@ -22,7 +22,7 @@ absl::Status MakeTable(SqliteConnection* database, std::string_view name,
                        std::string_view columns, int64_t format);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_SQLITE_TABLES_H_

@@ -22,7 +22,7 @@
 #include "src/internal/random.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -87,5 +87,5 @@ void WaitFile::Wait(absl::Duration timeout) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -17,7 +17,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -102,5 +102,5 @@ void WaiterTable::WakeProcesses() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

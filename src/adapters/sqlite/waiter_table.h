@@ -27,7 +27,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class WaiterTable {
@@ -62,7 +62,7 @@ class WaiterTable {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_SQLITE_WAITER_TABLE_H_

@@ -24,7 +24,7 @@
 #include "trivet/adapters/sqlite/sqlite_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -167,5 +167,5 @@ absl::Status SqliteWorker::Transact(
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -28,7 +28,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 constexpr int kThreadsMax = 1024;
@@ -227,5 +227,5 @@ void ThreadExecutor::PostAt(MonotonicTime when, Task task) {
 
 bool ThreadExecutor::MayBlock() const { return !impl_->OnOwnThread(); }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -23,7 +23,7 @@
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -101,5 +101,5 @@ absl::Status CheckZooKeeperOptions(const ZooKeeperOptions& options) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

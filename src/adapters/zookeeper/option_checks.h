@@ -12,7 +12,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // kInvalidArgument names the option. kUnimplemented: SASL, or TLS in a build
@@ -23,7 +23,7 @@ absl::Status CheckZooKeeperOptions(const ZooKeeperOptions& options);
 bool IsZooKeeperPath(const std::string& path);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_ZOOKEEPER_OPTION_CHECKS_H_

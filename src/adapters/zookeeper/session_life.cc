@@ -6,7 +6,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 void SessionLife::Begin(MonotonicTime now, absl::Duration timeout) {
@@ -34,5 +34,5 @@ void SessionLife::AckedByQuorum(MonotonicTime sent_at) {
 MonotonicTime SessionLife::Until() const { return known_ + 0.99 * timeout_; }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -38,7 +38,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class ZooKeeperClient final : public PollLoop::Client {
@@ -100,7 +100,7 @@ class ZooKeeperClient final : public PollLoop::Client {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_CLIENT_H_

@@ -22,7 +22,7 @@
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 using internal::ZooKeeperOperation;
 using internal::ZooKeeperRequest;
@@ -163,5 +163,5 @@ absl::StatusOr<std::optional<std::string>> ZooKeeperFence::Read(
   return nodes->front().text;
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -22,7 +22,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -500,5 +500,5 @@ void ZooKeeperLeases::OnQueueInspected(const std::string& queue, int tries,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -45,7 +45,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class TRIVET_EXPORT ZooKeeperLeases {
@@ -168,7 +168,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_LEASES_H_

@@ -23,7 +23,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::PollLoop;
@@ -143,5 +143,5 @@ void ZooKeeperLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
       });
 }
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

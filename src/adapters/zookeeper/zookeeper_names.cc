@@ -17,7 +17,7 @@
 #include "src/internal/strings.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -78,5 +78,5 @@ std::optional<uint32_t> SequenceNumberOf(std::string_view entry) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

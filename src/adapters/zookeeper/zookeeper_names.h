@@ -21,7 +21,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Returns the node name of a lock. Escapes '/', '%', bytes outside printable
@@ -37,7 +37,7 @@ TRIVET_EXPORT std::string NewEntryName();
 TRIVET_EXPORT std::optional<uint32_t> SequenceNumberOf(std::string_view entry);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_NAMES_H_

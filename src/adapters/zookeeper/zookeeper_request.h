@@ -17,7 +17,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct ZooKeeperResponse {
@@ -75,7 +75,7 @@ struct ZooKeeperRequest {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_REQUEST_H_

@@ -16,7 +16,7 @@
 #include "src/adapters/zookeeper/zookeeper_request.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -384,5 +384,5 @@ absl::Status ZooKeeperError(int code) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

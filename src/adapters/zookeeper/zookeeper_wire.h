@@ -28,7 +28,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // --- Encoding. Each result includes its length prefix. -----------------------
@@ -98,7 +98,7 @@ TRIVET_EXPORT absl::StatusOr<std::string> DecodeZooKeeperEvent(
 TRIVET_EXPORT absl::Status ZooKeeperError(int code);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_WIRE_H_

@@ -36,7 +36,7 @@
 #include "absl/time/time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -267,5 +267,5 @@ std::vector<pid_t> Child::Running() const {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

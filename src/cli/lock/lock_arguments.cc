@@ -21,7 +21,7 @@
 #include "src/cli/text.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -198,5 +198,5 @@ void AddLock(CLI::App* app, std::vector<Subcommand>* commands) {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

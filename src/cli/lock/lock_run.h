@@ -17,9 +17,10 @@
 #include "absl/time/time.h"
 #include "src/cli/lock/reporter.h"
 #include "src/cli/lock/store.h"
+#include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 struct LockRun {
@@ -48,7 +49,7 @@ int RunUnderLock(const LockRun& run);
 int ReportError(Reporter& reporter, const absl::Status& error);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_LOCK_LOCK_RUN_H_

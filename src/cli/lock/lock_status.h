@@ -10,9 +10,10 @@
 #include <vector>
 
 #include "src/cli/lock/store.h"
+#include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 struct LockStatus {
@@ -25,7 +26,7 @@ struct LockStatus {
 int ShowLocks(const LockStatus& status, std::ostream& out);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_LOCK_LOCK_STATUS_H_

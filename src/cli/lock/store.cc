@@ -22,7 +22,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -97,5 +97,5 @@ absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

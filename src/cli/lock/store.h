@@ -14,7 +14,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 struct StoreChoice {
@@ -30,7 +30,7 @@ absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
     const StoreChoice& choice, Executor* executor);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_LOCK_STORE_H_

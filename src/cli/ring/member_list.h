@@ -14,10 +14,11 @@
 
 #include "absl/status/status.h"
 #include "src/cli/ring/members_file.h"
+#include "trivet/config.h"
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 class MemberList {
@@ -55,7 +56,7 @@ absl::Status ParseMemberLines(std::string_view text, MemberList* members);
 absl::Status ParseJsonMembers(std::string_view text, MemberList* members);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_RING_MEMBER_LIST_H_

@@ -17,7 +17,7 @@
 #include "src/cli/ring/ring_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -156,5 +156,5 @@ std::optional<uint32_t> WeightOf(std::string_view text) {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

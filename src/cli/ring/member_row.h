@@ -15,7 +15,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 struct MemberRow {
@@ -34,7 +34,7 @@ absl::StatusOr<MemberRow> SplitRow(std::string_view line, bool tabs_separate);
 std::optional<uint32_t> WeightOf(std::string_view text);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_RING_MEMBER_ROW_H_

@@ -24,10 +24,11 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "trivet/config.h"
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 struct MembersFile {
@@ -50,7 +51,7 @@ absl::StatusOr<RingNode> ParseWeight(std::string_view text);
 absl::StatusOr<MembersFile> ParseMembers(std::string_view bytes);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_RING_MEMBERS_FILE_H_

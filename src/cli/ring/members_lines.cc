@@ -26,7 +26,7 @@
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -291,5 +291,5 @@ absl::Status ParseMemberLines(std::string_view text, MemberList* members) {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

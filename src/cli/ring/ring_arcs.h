@@ -14,10 +14,11 @@
 #include <string>
 #include <vector>
 
+#include "trivet/config.h"
 #include "trivet/ring/hash_ring.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 // The ids of both rings together, in ascending order.
@@ -39,7 +40,7 @@ struct Circle {
 Circle CircleOf(const HashRing& before, const HashRing& after);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_RING_RING_ARCS_H_

@@ -28,7 +28,7 @@
 #include "trivet/ring/ring_diff.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -187,5 +187,5 @@ absl::Status RunRingCommand(const RingCommand& command, std::ostream& out,
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -14,10 +14,11 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "trivet/config.h"
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 // The command line. A file that is named "-" is standard input.
@@ -52,7 +53,7 @@ absl::Status RunRingCommand(const RingCommand& command, std::ostream& out,
                             std::ostream& notes = std::cerr);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_RING_RING_COMMAND_H_

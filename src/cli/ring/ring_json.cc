@@ -15,7 +15,7 @@
 #include "trivet/ring/ring_diff.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -103,5 +103,5 @@ void PrintJson(const RingReport& report, std::ostream& out) {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -16,7 +16,7 @@
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -80,5 +80,5 @@ Nodes KeyPrinter::NodesOf(const HashRing& ring, std::string_view key) {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

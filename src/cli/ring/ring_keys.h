@@ -18,11 +18,12 @@
 #include <string_view>
 #include <vector>
 
+#include "trivet/config.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 struct KeyFormat {
@@ -52,7 +53,7 @@ class KeyPrinter {
 };
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_RING_RING_KEYS_H_

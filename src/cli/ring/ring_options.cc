@@ -13,7 +13,7 @@
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 std::optional<Placement> PlacementOf(std::string_view name) {
@@ -44,5 +44,5 @@ std::optional<uint32_t> NumberOf(std::string_view text) {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

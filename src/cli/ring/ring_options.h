@@ -12,10 +12,11 @@
 #include <string_view>
 #include <vector>
 
+#include "trivet/config.h"
 #include "trivet/ring/placement.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 struct PlacementName {
@@ -53,7 +54,7 @@ std::vector<std::string> PlacementNames();
 std::optional<uint32_t> NumberOf(std::string_view text);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_RING_RING_OPTIONS_H_

@@ -16,7 +16,7 @@
 #include "trivet/ring/ring_diff.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -66,5 +66,5 @@ Moves::Moves(const HashRing& before, const HashRing& after, size_t on_nodes,
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -12,12 +12,13 @@
 #include <string>
 #include <vector>
 
+#include "trivet/config.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 #include "trivet/ring/ring_diff.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 // A ring and its balance. A node's fair share is proportional to its weight.
@@ -71,7 +72,7 @@ void PrintJson(const RingReport& report, std::ostream& out);
 void PrintSvg(const RingReport& report, std::ostream& out);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_RING_RING_REPORT_H_

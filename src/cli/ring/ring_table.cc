@@ -17,7 +17,7 @@
 #include "trivet/ring/ring_diff.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -97,5 +97,5 @@ void PrintTable(const RingReport& report, std::ostream& out) {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -13,7 +13,7 @@
 #include "trivet/shards/shard_report.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 void PrintShardsJson(const ShardReport& report, std::ostream& out);
@@ -23,7 +23,7 @@ void PrintShardsText(const ShardReport& report, std::ostream& out);
 std::string NoteText(std::string_view text);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_SHARDS_REPORT_TEXT_H_

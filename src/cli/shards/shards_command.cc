@@ -20,7 +20,7 @@
 #include "trivet/shards/shard_router.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -97,5 +97,5 @@ absl::Status RunShards(ShardsVerb verb, const ShardsCommand& command,
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

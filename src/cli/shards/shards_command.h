@@ -12,7 +12,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 enum class ShardsVerb { kStatus, kAccept, kDrain, kUndrain };
@@ -29,7 +29,7 @@ absl::Status RunShards(ShardsVerb verb, const ShardsCommand& command,
                        std::ostream& out);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_SHARDS_SHARDS_COMMAND_H_

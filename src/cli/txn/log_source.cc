@@ -33,7 +33,7 @@
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
@@ -221,5 +221,5 @@ std::unique_ptr<TxnSource> NewLogSource(LogReader reader) {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -13,7 +13,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 void AddTxn(CLI::App* app, std::vector<Subcommand>* commands) {
@@ -69,5 +69,5 @@ void AddTxn(CLI::App* app, std::vector<Subcommand>* commands) {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

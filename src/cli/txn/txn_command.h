@@ -15,7 +15,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 struct TxnCommand {
@@ -31,7 +31,7 @@ absl::Status RunTxn(const TxnCommand& command, std::istream& in,
                     std::ostream& out, std::ostream& err);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_TXN_TXN_COMMAND_H_

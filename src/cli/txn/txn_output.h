@@ -12,7 +12,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 std::string TxnText(const TxnId& id, const TxnReport& report, bool with_work);
@@ -22,7 +22,7 @@ std::string TxnJson(const TxnId& id, const TxnReport& report);
 std::string TxnJson(const TxnReports& reports);
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_TXN_TXN_OUTPUT_H_

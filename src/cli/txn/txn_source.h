@@ -21,7 +21,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 struct BranchReport {
@@ -116,7 +116,7 @@ inline const char* NameOf(std::optional<Decision> decision) {
 }
 
 }  // namespace cli
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_CLI_TXN_TXN_SOURCE_H_

@@ -12,7 +12,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 AtomicityChecker::AtomicityChecker(Violations* violations)
@@ -110,5 +110,5 @@ AtomicityChecker::Branch& AtomicityChecker::Find(const TxnId& id,
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -13,7 +13,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 void ExclusionChecker::Believes(std::string_view lock, std::string_view holder,
@@ -47,5 +47,5 @@ void ExclusionChecker::Check() {
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -12,7 +12,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 std::optional<FencingToken> FencingChecker::Latest(
@@ -79,5 +79,5 @@ void FencingChecker::Refused(std::string_view lock, FencingToken token) {
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -22,7 +22,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 GrantChecker::GrantChecker(Executor* executor, LockBackend* backend,
@@ -221,5 +221,5 @@ void GrantChecker::Report(std::string_view property, const LeaseKey& key,
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

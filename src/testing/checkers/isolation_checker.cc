@@ -12,7 +12,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 IsolationChecker::IsolationChecker(Violations* violations)
@@ -56,5 +56,5 @@ void IsolationChecker::Read(const TxnId& id,
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -21,7 +21,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 LogChecker::LogChecker(std::string name, Violations* violations)
@@ -185,5 +185,5 @@ void CheckedLog::Trim(Epoch epoch, LogIndex first_needed) {
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

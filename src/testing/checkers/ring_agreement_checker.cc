@@ -19,7 +19,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 namespace {
 
@@ -124,5 +124,5 @@ void RingAgreementChecker::Compare(const Reference& reference,
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

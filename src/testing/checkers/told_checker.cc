@@ -12,7 +12,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 ToldChecker::ToldChecker(Violations* violations) : violations_(violations) {}
@@ -104,5 +104,5 @@ void ToldChecker::Report(const TxnId& id, std::string_view what) {
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

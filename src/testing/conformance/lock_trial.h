@@ -21,7 +21,7 @@
 #include "trivet/testing/conformance/lock_backend_suite.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Offers blocking versions of a backend's calls. The Trial fails if a call
@@ -224,7 +224,7 @@ class LockTrial : public Trial {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_CONFORMANCE_LOCK_TRIAL_H_

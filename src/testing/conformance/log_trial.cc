@@ -16,7 +16,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 absl::StatusOr<Epoch> LogTrial::TryClaim(Epoch wanted) {
@@ -142,5 +142,5 @@ void LogTrial::Reopen() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -31,7 +31,7 @@
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class LogTrial : public Trial {
@@ -106,7 +106,7 @@ const std::vector<testing::Promise<testing::LogStoreSubject>>&
 LogSurvivalPromises();
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_CONFORMANCE_LOG_TRIAL_H_

@@ -18,7 +18,7 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class MemoryRegisters : public VersionedStore {
@@ -51,7 +51,7 @@ class MemoryRegisters : public VersionedStore {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_CONFORMANCE_MEMORY_REGISTERS_H_

@@ -13,7 +13,7 @@
 #include "src/internal/mutex_lock.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 struct Pace::State {
@@ -73,5 +73,5 @@ void Pace::Pass(absl::Duration span) const {
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -7,7 +7,7 @@
 #include <vector>
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 Finding JudgeFinding(std::string_view promise, Finding finding,
@@ -44,5 +44,5 @@ Finding JudgeExpectations(const std::vector<std::string_view>& promises,
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

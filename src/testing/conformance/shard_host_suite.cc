@@ -22,7 +22,7 @@
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 namespace {
 
@@ -193,5 +193,5 @@ const std::vector<Promise<ShardHostSubject>>& ShardHostSuite::Promises() {
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

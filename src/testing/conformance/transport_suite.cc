@@ -19,7 +19,7 @@
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 namespace {
 
@@ -317,5 +317,5 @@ const std::vector<Promise<TransportSubject>>& TransportSuite::Promises() {
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

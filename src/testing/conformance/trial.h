@@ -21,7 +21,7 @@
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class Trial {
@@ -52,7 +52,7 @@ class Trial {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_CONFORMANCE_TRIAL_H_

@@ -20,7 +20,7 @@
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 namespace {
 
@@ -355,5 +355,5 @@ VersionedStoreSuite::Promises() {
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

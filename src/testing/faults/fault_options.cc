@@ -15,7 +15,7 @@
 #include "src/testing/simulator/dice.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 namespace {
 
@@ -201,5 +201,5 @@ std::string FaultOptions::ToString() const {
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

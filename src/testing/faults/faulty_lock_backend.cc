@@ -22,7 +22,7 @@
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 FaultyLockBackend::FaultyLockBackend(SimHost* host, std::string name,
@@ -154,5 +154,5 @@ void FaultyLockBackend::AwaitRelease(const LeaseKey& key,
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

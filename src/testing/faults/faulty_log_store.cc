@@ -21,7 +21,7 @@
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 // Completes appends in the order they were issued, regardless of their delays.
@@ -162,5 +162,5 @@ void FaultyLogStore::Trim(Epoch epoch, LogIndex first_needed) {
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -19,7 +19,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 namespace {
 
@@ -115,5 +115,5 @@ void FaultyResource::Apply(const TxnId& id, Decision decision, std::string work,
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -13,7 +13,7 @@
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 FaultyTransport::FaultyTransport(SimHost* host, Transport* transport)
@@ -63,5 +63,5 @@ void FaultyTransport::SendAfter(absl::Duration delay, Envelope envelope) {
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -17,7 +17,7 @@
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Returns a uniformly distributed duration in 0..most.
@@ -49,7 +49,7 @@ inline absl::Status Crashed() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_FAULTS_OWN_FAULTS_H_

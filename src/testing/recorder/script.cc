@@ -27,7 +27,7 @@
 #include "trivet/txn/txn_message.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -277,5 +277,5 @@ void ScriptWriter::AddEffects(const std::string& effects,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

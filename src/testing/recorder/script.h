@@ -36,7 +36,7 @@
 #include "trivet/txn/txn_effects.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Formats effects, one per line.
@@ -125,7 +125,7 @@ class TRIVET_EXPORT ScriptWriter {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_RECORDER_SCRIPT_H_

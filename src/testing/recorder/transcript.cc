@@ -10,7 +10,7 @@
 #include "src/testing/recorder/txn_recorder.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -36,5 +36,5 @@ TranscriptSource::~TranscriptSource() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

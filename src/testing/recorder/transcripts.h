@@ -17,7 +17,7 @@
 #include "trivet/testing/history.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class World;
@@ -40,7 +40,7 @@ class Transcripts final : public TranscriptSource {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_RECORDER_TRANSCRIPTS_H_

@@ -17,7 +17,7 @@
 #include "trivet/txn/txn_effects.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -82,5 +82,5 @@ void InstallTxnRecorder() {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -8,7 +8,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Sets this thread's StepHookFactories. A driver that the thread opens from now
@@ -16,7 +16,7 @@ namespace internal {
 TRIVET_EXPORT void InstallTxnRecorder();
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_RECORDER_TXN_RECORDER_H_

@@ -34,7 +34,7 @@
 #include "src/internal/bytes.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -342,5 +342,5 @@ int ChildProcesses::Kill(Child* child) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -17,7 +17,7 @@
 #include "trivet/testing/history.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 std::string BegunMessage(uint64_t seed);
@@ -36,7 +36,7 @@ struct ReceivedHistory {
 bool ApplyHistoryMessage(std::string_view message, ReceivedHistory* latest);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_RUNNER_HISTORY_WIRE_H_

@@ -30,7 +30,7 @@
 #include "trivet/testing/history.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -257,5 +257,5 @@ std::string StaleFaults(const Replay& replay, const History& history) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

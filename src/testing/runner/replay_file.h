@@ -29,7 +29,7 @@
 #include "trivet/testing/history.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct Replay {
@@ -56,7 +56,7 @@ absl::Status CheckWritable(const std::string& path);
 std::string StaleFaults(const Replay& replay, const testing::History& history);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_RUNNER_REPLAY_FILE_H_

@@ -18,7 +18,7 @@
 #include "trivet/testing/sim_main.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -91,5 +91,5 @@ Scenario WritingScripts(const Scenario& scenario, const std::string& folder) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

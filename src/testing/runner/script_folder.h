@@ -13,7 +13,7 @@
 #include "trivet/testing/sim_main.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Creates `folder` and its parents. Fails with kUnavailable.
@@ -32,7 +32,7 @@ testing::Scenario WritingScripts(const testing::Scenario& scenario,
                                  const std::string& folder);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_RUNNER_SCRIPT_FOLDER_H_

@@ -13,7 +13,7 @@
 #include "trivet/testing/history.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -158,5 +158,5 @@ ShrinkResult Shrink(const Sweep& sweep, SweepResult result) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -22,7 +22,7 @@
 #include "trivet/testing/sim_main.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -283,5 +283,5 @@ std::string SimHelp(std::string_view program, bool with_bugs) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -17,7 +17,7 @@
 #include "trivet/testing/sim_main.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct SeedRange {
@@ -59,7 +59,7 @@ std::string SimHelp(std::string_view program, bool with_bugs);
 std::string NamesOf(const std::vector<testing::Scenario>& scenarios);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_RUNNER_SIM_FLAGS_H_

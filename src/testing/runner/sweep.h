@@ -22,7 +22,7 @@
 #include "trivet/testing/sim_main.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct Sweep {
@@ -83,7 +83,7 @@ inline constexpr uint64_t kShrinkRunsMax = 2000;
 ShrinkResult Shrink(const Sweep& sweep, SweepResult result);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_RUNNER_SWEEP_H_

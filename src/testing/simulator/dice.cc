@@ -5,7 +5,7 @@
 #include <string_view>
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 std::string_view ToString(Chance chance) {
@@ -80,5 +80,5 @@ std::string_view ToString(Chance chance) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

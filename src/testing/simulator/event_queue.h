@@ -15,7 +15,7 @@
 #include "trivet/host/executor.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class Node;
@@ -89,7 +89,7 @@ class EventQueue {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_SIMULATOR_EVENT_QUEUE_H_

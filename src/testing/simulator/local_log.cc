@@ -24,7 +24,7 @@
 #include "trivet/testing/fault_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
@@ -202,5 +202,5 @@ void LocalLog::Trim(Epoch epoch, LogIndex first_needed) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

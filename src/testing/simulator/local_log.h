@@ -19,7 +19,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class LocalLog : public LogStore {
@@ -61,7 +61,7 @@ class LocalLog : public LogStore {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_SIMULATOR_LOCAL_LOG_H_

@@ -13,7 +13,7 @@
 #include "trivet/testing/fault_options.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 bool AcceptTrim(Process* process, std::string_view log, uint64_t hash,
@@ -31,5 +31,5 @@ bool AcceptTrim(Process* process, std::string_view log, uint64_t hash,
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -18,7 +18,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class Process;
@@ -75,7 +75,7 @@ bool AcceptTrim(Process* process, std::string_view log, uint64_t hash,
                 Epoch epoch, LogIndex first_needed, SharedFile* file);
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_SIMULATOR_LOG_FILE_H_

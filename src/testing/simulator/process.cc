@@ -29,7 +29,7 @@
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class Process::ExecutorPort : public Executor {
@@ -282,5 +282,5 @@ void Process::FinishCall(uint64_t call, absl::Status status) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

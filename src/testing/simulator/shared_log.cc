@@ -25,7 +25,7 @@
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 SharedLog::SharedLog(Process* process, std::string_view name, SharedFile* file)
@@ -182,5 +182,5 @@ void SharedLog::Trim(Epoch epoch, LogIndex first_needed) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -21,7 +21,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 class SharedLog : public LogStore {
@@ -61,7 +61,7 @@ class SharedLog : public LogStore {
 };
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_SRC_TESTING_SIMULATOR_SHARED_LOG_H_

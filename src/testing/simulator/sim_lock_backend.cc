@@ -18,7 +18,7 @@
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 SimLockBackend::SimLockBackend(SimHost* host, std::string service,
@@ -127,5 +127,5 @@ void SimLockBackend::AwaitRelease(const LeaseKey& key,
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

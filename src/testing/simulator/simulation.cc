@@ -32,7 +32,7 @@
 #include "trivet/testing/violations.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 namespace {
 
@@ -250,5 +250,5 @@ bool SimHost::IsUp() const { return node_->process()->alive(); }
 uint64_t SimHost::starts() const { return node_->starts(); }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -16,7 +16,7 @@
 #include "src/testing/simulator/dice.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 std::string SimTimeText(int64_t now) {
@@ -114,5 +114,5 @@ std::string Trace::Render(const Line& line) {
 }
 
 }  // namespace internal
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -35,12 +35,12 @@ namespace {
 
 using ::testing::HasSubstr;
 using ::testing::Not;
-using trivet_v0_1_etcd::AuthenticateResponse;
-using trivet_v0_1_etcd::LeaseGrantRequest;
-using trivet_v0_1_etcd::LeaseGrantResponse;
-using trivet_v0_1_etcd::RangeResponse;
-using trivet_v0_1_etcd::TxnResponse;
-using trivet_v0_1_etcd::WatchResponse;
+using trivet_etcd::AuthenticateResponse;
+using trivet_etcd::LeaseGrantRequest;
+using trivet_etcd::LeaseGrantResponse;
+using trivet_etcd::RangeResponse;
+using trivet_etcd::TxnResponse;
+using trivet_etcd::WatchResponse;
 
 constexpr absl::Duration kTtl = absl::Seconds(30);
 const LeaseKey kJob = {"job", "lease", "host"};
@@ -253,7 +253,7 @@ TEST(EtcdHostileTest, ALogIsReadInSmallerPiecesAfterATimeOut) {
   writer.Bytes("record");
   writer.U32(internal::Crc32c(batch));
   const FakeEtcd slow([&](const std::string&, const std::string& said) {
-    trivet_v0_1_etcd::RangeRequest request;
+    trivet_etcd::RangeRequest request;
     EXPECT_TRUE(request.ParseFromString(said));
     RangeResponse range;
     if (absl::StrContains(request.key(), "/head/")) {

@@ -36,7 +36,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
 class StopState;
@@ -158,7 +158,7 @@ class TRIVET_EXPORT LockedWorker {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_BACKENDS_LOCKS_H_

@@ -48,7 +48,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Opens the backend that `url` names. Does not own `executor`, which must
 // outlive the backend; only "memory:" uses it. Errors:
@@ -62,7 +62,7 @@ inline namespace v0_1 {
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackend(
     std::string_view url, Executor* executor);
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_BACKENDS_OPEN_LOCK_BACKEND_H_

@@ -13,14 +13,14 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Takes the SQLite, PostgreSQL and etcd URLs of OpenLockBackend, and fails like
 // it. Other stores have no registers, which is kUnimplemented.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<VersionedStore>>
 OpenVersionedStore(std::string_view url);
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_BACKENDS_OPEN_VERSIONED_STORE_H_

@@ -7,14 +7,14 @@
 #define TRIVET_ADAPTERS_BACKENDS_STOP_TOKEN_H_
 
 #include "trivet/adapters/backends/locks.h"  // IWYU pragma: keep
-#include "trivet/config.h"                   // IWYU pragma: keep
+#include "trivet/config.h"
 
 #if __cplusplus >= 202002L && __has_include(<stop_token>)
 #include <stop_token>
 #endif
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 #ifdef __cpp_lib_jthread
 // Returns a token that is stopped when the work is asked to stop.
@@ -26,7 +26,7 @@ inline std::stop_token StopTokenOf(const HeldLock& held) {
 }
 #endif
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_BACKENDS_STOP_TOKEN_H_

@@ -21,7 +21,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // One database's part of one transaction, on the caller's own connection. The
 // destructor rolls it back unless it was prepared or committed.
@@ -109,7 +109,7 @@ class TRIVET_EXPORT Database {
   virtual absl::Status KeepDecision(const TxnId& txn);
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_DATABASES_DATABASE_H_

@@ -32,7 +32,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct DatabasesOptions {
   // Recovery runs at the start and then this often, at least 1 ms apart. If
@@ -161,7 +161,7 @@ class TRIVET_EXPORT DatabaseTransaction {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_DATABASES_DATABASES_H_

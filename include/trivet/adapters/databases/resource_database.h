@@ -24,7 +24,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT ResourceDatabase : public Database {
  public:
@@ -54,7 +54,7 @@ class TRIVET_EXPORT ResourceDatabase : public Database {
   const std::shared_ptr<Calls> calls_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_DATABASES_RESOURCE_DATABASE_H_

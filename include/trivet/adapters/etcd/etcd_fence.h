@@ -31,7 +31,7 @@
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT EtcdFence {
  public:
@@ -64,7 +64,7 @@ class TRIVET_EXPORT EtcdFence {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_ETCD_ETCD_FENCE_H_

@@ -24,7 +24,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Creates an empty log. `name` has 1 to 512 bytes. Blocks. kAlreadyExists:
 // there is a log of that name.
@@ -41,7 +41,7 @@ TRIVET_EXPORT absl::Status ReadEtcdLog(const EtcdOptions& options,
                                        const std::string& name,
                                        LogStore::Visitor visit);
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_ETCD_ETCD_LOG_STORE_H_

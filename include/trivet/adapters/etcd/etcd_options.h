@@ -11,9 +11,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct EtcdOptions {
   // Members of one cluster, as "HOST:PORT" or "[ADDRESS]:PORT". The client uses
@@ -54,7 +55,7 @@ struct EtcdOptions {
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_ETCD_ETCD_OPTIONS_H_

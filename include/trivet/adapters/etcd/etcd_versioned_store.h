@@ -31,7 +31,7 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT EtcdVersionedStore : public VersionedStore {
  public:
@@ -59,7 +59,7 @@ class TRIVET_EXPORT EtcdVersionedStore : public VersionedStore {
   Impl* const impl_;  // Owned. A forked child does not destroy it.
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_ETCD_ETCD_VERSIONED_STORE_H_

@@ -46,7 +46,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
 class FileLogFactory;
@@ -116,7 +116,7 @@ class TRIVET_EXPORT FileLogStore : public LogStore {
   std::unique_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_FILE_FILE_LOG_STORE_H_

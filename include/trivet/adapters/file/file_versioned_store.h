@@ -36,7 +36,7 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
 class FileVersionedFactory;
@@ -79,7 +79,7 @@ class TRIVET_EXPORT FileVersionedStore : public VersionedStore {
   std::unique_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_FILE_FILE_VERSIONED_STORE_H_

@@ -41,7 +41,7 @@ class ServerBuilder;
 }  // namespace grpc
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Paths of PEM files. The certificate lists the roles of its process as DNS
 // names.
@@ -179,7 +179,7 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_GRPC_GRPC_TRANSPORT_H_

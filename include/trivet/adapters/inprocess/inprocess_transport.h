@@ -26,7 +26,7 @@
 #include "trivet/host/transport.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT InProcessTransport : public Transport {
  public:
@@ -58,7 +58,7 @@ class TRIVET_EXPORT InProcessTransport : public Transport {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_INPROCESS_INPROCESS_TRANSPORT_H_

@@ -36,7 +36,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT MemoryLockBackend : public LockBackend {
  public:
@@ -64,7 +64,7 @@ class TRIVET_EXPORT MemoryLockBackend : public LockBackend {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_MEMORY_MEMORY_LOCK_BACKEND_H_

@@ -40,7 +40,7 @@
 #include "trivet/txn/resource.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct NodeOptions {
   // Each role's log is in DIRECTORY/ROLE. Not needed if you supply all logs.
@@ -114,7 +114,7 @@ class TRIVET_EXPORT Node {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_NODE_NODE_H_

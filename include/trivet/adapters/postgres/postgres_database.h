@@ -32,7 +32,7 @@
 struct pg_conn;  // libpq's own name for a PGconn.
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT PostgresDatabase : public Database {
  public:
@@ -63,7 +63,7 @@ class TRIVET_EXPORT PostgresDatabase : public Database {
   virtual absl::Status Adopt(pg_conn* connection, DatabaseTransaction* txn) = 0;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_POSTGRES_POSTGRES_DATABASE_H_

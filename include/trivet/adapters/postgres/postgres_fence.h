@@ -44,7 +44,7 @@
 struct pg_conn;  // libpq's own name for a PGconn.
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Admits `token` to `resource`, which is any name of at most 2,048 bytes. Takes
 // effect when the open transaction on `connection` commits. Blocks for one
@@ -58,7 +58,7 @@ TRIVET_EXPORT absl::Status AdmitInPostgres(pg_conn* connection,
                                            std::string_view resource,
                                            FencingToken token);
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_POSTGRES_POSTGRES_FENCE_H_

@@ -61,7 +61,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT PostgresLockBackend : public LockBackend {
  public:
@@ -94,7 +94,7 @@ class TRIVET_EXPORT PostgresLockBackend : public LockBackend {
   Impl* const impl_;  // Owned. A forked child does not destroy it.
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_POSTGRES_POSTGRES_LOCK_BACKEND_H_

@@ -25,7 +25,7 @@
 #include "trivet/host/log_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Creates an empty log, and the tables if they are missing. `name` has 1 to 512
 // bytes. Blocks. kAlreadyExists: there is a log of that name.
@@ -42,7 +42,7 @@ TRIVET_EXPORT absl::Status ReadPostgresLog(const PostgresOptions& options,
                                            const std::string& name,
                                            LogStore::Visitor visit);
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_POSTGRES_POSTGRES_LOG_STORE_H_

@@ -10,9 +10,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct PostgresOptions {
   // A libpq connection string, "host=db.internal dbname=shop user=locks", or a
@@ -44,7 +45,7 @@ struct PostgresOptions {
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_POSTGRES_POSTGRES_OPTIONS_H_

@@ -29,7 +29,7 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT PostgresVersionedStore : public VersionedStore {
  public:
@@ -55,7 +55,7 @@ class TRIVET_EXPORT PostgresVersionedStore : public VersionedStore {
   Impl* const impl_;  // Owned. A forked child does not destroy it.
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_POSTGRES_POSTGRES_VERSIONED_STORE_H_

@@ -23,7 +23,7 @@ class Registry;
 }  // namespace prometheus
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Adds the metrics trivet_lock_* to `registry`, with `client` as the value of
 // their label "client". Returns a thread-safe observer that updates them.
@@ -32,7 +32,7 @@ inline namespace v0_1 {
 TRIVET_EXPORT std::unique_ptr<LockObserver> NewLockMetrics(
     prometheus::Registry* registry, const std::string& client);
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_PROMETHEUS_LOCK_METRICS_H_

@@ -22,7 +22,7 @@ class Collectable;
 }  // namespace prometheus
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Returns a thread-safe collectable that reads the nodes at each scrape. The
 // keys become the values of the label "name". Remove it from the exposer before
@@ -30,7 +30,7 @@ inline namespace v0_1 {
 TRIVET_EXPORT std::shared_ptr<prometheus::Collectable> NewShardMetrics(
     std::map<std::string, const ShardNode*> nodes);
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_PROMETHEUS_SHARD_METRICS_H_

@@ -28,7 +28,7 @@ class Collectable;
 }  // namespace prometheus
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // The keys become the values of the label "name".
 struct TxnMetricSources {
@@ -43,7 +43,7 @@ struct TxnMetricSources {
 TRIVET_EXPORT std::shared_ptr<prometheus::Collectable> NewTxnMetrics(
     TxnMetricSources sources);
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_PROMETHEUS_TXN_METRICS_H_

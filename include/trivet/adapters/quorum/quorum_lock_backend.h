@@ -63,7 +63,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT QuorumLockBackend : public LockBackend {
  public:
@@ -94,7 +94,7 @@ class TRIVET_EXPORT QuorumLockBackend : public LockBackend {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_QUORUM_QUORUM_LOCK_BACKEND_H_

@@ -28,7 +28,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Returns Lua code to prepend to your script. The text is valid for the life of
 // the program. It defines trivet_admit(key, generation, token), which either
@@ -41,7 +41,7 @@ inline namespace v0_1 {
 // It raises a Lua error if `key` holds a type other than a hash.
 TRIVET_EXPORT std::string_view RedisFenceLua();
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_REDIS_REDIS_FENCE_H_

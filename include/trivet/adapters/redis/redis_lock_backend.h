@@ -63,7 +63,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT RedisLockBackend : public LockBackend {
  public:
@@ -98,7 +98,7 @@ class TRIVET_EXPORT RedisLockBackend : public LockBackend {
   Impl* const impl_;  // Owned. A forked child does not destroy it.
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_REDIS_REDIS_LOCK_BACKEND_H_

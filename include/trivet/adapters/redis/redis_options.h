@@ -12,9 +12,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // The key under which a lease is stored. Clients exclude each other only if
 // they use the same layout.
@@ -92,7 +93,7 @@ struct RedisOptions {
   std::map<std::string, std::string> address_map = {};
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_REDIS_REDIS_OPTIONS_H_

@@ -24,7 +24,7 @@
 struct sqlite3;
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT SqliteDatabase : public Database {
  public:
@@ -49,7 +49,7 @@ class TRIVET_EXPORT SqliteDatabase : public Database {
   virtual absl::Status Begin(sqlite3* connection, DatabaseTransaction* txn) = 0;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_SQLITE_SQLITE_DATABASE_H_

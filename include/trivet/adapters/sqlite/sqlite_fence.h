@@ -35,7 +35,7 @@
 struct sqlite3;  // SQLite's own name for a connection.
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 // Admits `token` to `resource`, which may be any name. Takes effect when the
 // open transaction on `db` commits. Creates the table if it is missing.
@@ -47,7 +47,7 @@ inline namespace v0_1 {
 TRIVET_EXPORT absl::Status AdmitInSqlite(sqlite3* db, std::string_view resource,
                                          FencingToken token);
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_SQLITE_SQLITE_FENCE_H_

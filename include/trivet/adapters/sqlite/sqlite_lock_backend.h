@@ -70,7 +70,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
 class SqliteFactory;
@@ -113,7 +113,7 @@ class TRIVET_EXPORT SqliteLockBackend : public LockBackend {
   std::unique_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_SQLITE_SQLITE_LOCK_BACKEND_H_

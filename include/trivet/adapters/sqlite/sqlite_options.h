@@ -6,9 +6,10 @@
 #define TRIVET_ADAPTERS_SQLITE_SQLITE_OPTIONS_H_
 
 #include "absl/time/time.h"
+#include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct SqliteOptions {
   // How long an operation waits for another process's write lock before it
@@ -21,7 +22,7 @@ struct SqliteOptions {
   bool strict = false;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_SQLITE_SQLITE_OPTIONS_H_

@@ -28,7 +28,7 @@
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT SqliteVersionedStore : public VersionedStore {
  public:
@@ -57,7 +57,7 @@ class TRIVET_EXPORT SqliteVersionedStore : public VersionedStore {
   std::unique_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_SQLITE_SQLITE_VERSIONED_STORE_H_

@@ -29,7 +29,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct ThreadExecutorOptions {
   int threads = 2;  // Workers, 1 to 1024. Timers use one more thread.
@@ -59,7 +59,7 @@ class TRIVET_EXPORT ThreadExecutor : public Executor {
   std::unique_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_THREAD_THREAD_EXECUTOR_H_

@@ -32,7 +32,7 @@
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT ZooKeeperFence {
  public:
@@ -68,7 +68,7 @@ class TRIVET_EXPORT ZooKeeperFence {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_ZOOKEEPER_ZOOKEEPER_FENCE_H_

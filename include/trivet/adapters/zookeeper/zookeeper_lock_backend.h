@@ -54,7 +54,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
  public:
@@ -89,7 +89,7 @@ class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
   Impl* const impl_;  // Owned. A forked child does not destroy it.
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_ZOOKEEPER_ZOOKEEPER_LOCK_BACKEND_H_

@@ -11,9 +11,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 
 struct ZooKeeperOptions {
   // Servers as "host:port", where host is a name or an address, as in
@@ -57,7 +58,7 @@ struct ZooKeeperOptions {
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 };
 
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_ADAPTERS_ZOOKEEPER_ZOOKEEPER_OPTIONS_H_

@@ -25,7 +25,7 @@
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 // The executor under test and its test hooks.
@@ -50,7 +50,7 @@ struct TRIVET_EXPORT ExecutorSuite {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_CONFORMANCE_EXECUTOR_SUITE_H_

@@ -34,7 +34,7 @@
           #name "_" #suite, __FILE__, __LINE__, __VA_ARGS__)
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 class ConformanceTest : public ::testing::Test {
@@ -79,7 +79,7 @@ bool RegisterConformance(const char* name, const char* file, int line,
 }
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_CONFORMANCE_GTEST_H_

@@ -34,7 +34,7 @@
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 // The backend under test and its test hooks. The backend must be fresh: no lock
@@ -70,7 +70,7 @@ struct TRIVET_EXPORT LockBackendSuite {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_CONFORMANCE_LOCK_BACKEND_SUITE_H_

@@ -38,7 +38,7 @@
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 // The log under test, and hooks that stop and restart its writer.
@@ -82,7 +82,7 @@ struct TRIVET_EXPORT LogStoreSuite {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_CONFORMANCE_LOG_STORE_SUITE_H_

@@ -34,7 +34,7 @@
 #include "trivet/config.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 // The result of testing one promise.
@@ -107,7 +107,7 @@ JudgeExpectations(const std::vector<std::string_view>& promises,
                   const std::vector<ExpectedFailure>& expected);
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_CONFORMANCE_PROMISE_H_

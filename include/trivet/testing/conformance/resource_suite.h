@@ -35,7 +35,7 @@
 #include "trivet/txn/resource.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 // The resource under test and its test hooks. The resource must be fresh: no
@@ -81,7 +81,7 @@ struct TRIVET_EXPORT ResourceSuite {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_CONFORMANCE_RESOURCE_SUITE_H_

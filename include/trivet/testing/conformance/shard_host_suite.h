@@ -25,7 +25,7 @@
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 // Two hosts that can reach each other as "a" and "b".
@@ -53,7 +53,7 @@ struct TRIVET_EXPORT ShardHostSuite {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_CONFORMANCE_SHARD_HOST_SUITE_H_

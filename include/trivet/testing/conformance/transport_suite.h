@@ -33,7 +33,7 @@
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 // The network under test: one node that sends and one that serves roles. They
@@ -69,7 +69,7 @@ struct TRIVET_EXPORT TransportSuite {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_CONFORMANCE_TRANSPORT_SUITE_H_

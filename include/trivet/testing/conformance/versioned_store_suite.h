@@ -27,7 +27,7 @@
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
-inline namespace v0_1 {
+TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 // The store under test and its test hooks. The store must be new and empty.
@@ -53,7 +53,7 @@ struct TRIVET_EXPORT VersionedStoreSuite {
 };
 
 }  // namespace testing
-}  // namespace v0_1
+TRIVET_NAMESPACE_END
 }  // namespace trivet
 
 #endif  // TRIVET_TESTING_CONFORMANCE_VERSIONED_STORE_SUITE_H_
