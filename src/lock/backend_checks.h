@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The checks and error conventions that all of trivet's lock backends share.
+// The checks that all of trivet's lock backends share.
 
 #ifndef TRIVET_SRC_LOCK_BACKEND_CHECKS_H_
 #define TRIVET_SRC_LOCK_BACKEND_CHECKS_H_
 
 #include <cstddef>
-#include <string>
-#include <utility>
 
 #include "absl/status/status.h"
-#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
@@ -46,37 +43,6 @@ inline absl::Status CheckLease(const LockBackendTraits& traits,
         absl::FormatDuration(traits.ttl_max)));
   }
   return status;
-}
-
-inline constexpr char kPermanentPayload[] = "trivet/permanent";
-
-// Makes `error` end a wait although its code is one that is normally retried.
-inline absl::Status Permanent(absl::Status error) {
-  error.SetPayload(kPermanentPayload, absl::Cord());
-  return error;
-}
-
-// Returns whether repeating the request cannot cure `error`.
-inline bool IsPermanent(const absl::Status& error) {
-  switch (error.code()) {
-    case absl::StatusCode::kInvalidArgument:
-    case absl::StatusCode::kPermissionDenied:
-    case absl::StatusCode::kUnauthenticated:
-    case absl::StatusCode::kUnimplemented:
-    case absl::StatusCode::kDataLoss:
-      return true;
-    default:
-      return error.GetPayload(kPermanentPayload).has_value();
-  }
-}
-
-// Returns `error` with `context` and a colon before its message.
-inline absl::Status WithContext(const std::string& context,
-                                const absl::Status& error) {
-  absl::Status named(error.code(),
-                     absl::StrCat(context, ": ", error.message()));
-  if (!error.GetPayload(kPermanentPayload).has_value()) return named;
-  return Permanent(std::move(named));
 }
 
 }  // namespace internal

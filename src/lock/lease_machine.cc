@@ -16,7 +16,7 @@
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
-#include "src/lock/backend_checks.h"
+#include "src/internal/status.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lease_options.h"

@@ -28,7 +28,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
-#include "src/lock/backend_checks.h"
+#include "src/internal/status.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 
 namespace trivet {

@@ -18,7 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "src/internal/quoted.h"
-#include "src/lock/backend_checks.h"
+#include "src/internal/status.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -30,7 +30,7 @@
 #include "src/adapters/net/socket.h"
 #include "src/internal/backoff.h"
 #include "src/internal/random.h"
-#include "src/lock/backend_checks.h"
+#include "src/internal/status.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {

@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "src/adapters/net/dialer.h"
 #include "src/adapters/net/poll_loop.h"
-#include "src/lock/backend_checks.h"
+#include "src/internal/status.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -18,7 +18,7 @@
 #include "src/adapters/net/credentials.h"
 #include "src/adapters/net/tls.h"
 #include "src/internal/quoted.h"
-#include "src/lock/backend_checks.h"
+#include "src/internal/status.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

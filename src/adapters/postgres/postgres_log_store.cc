@@ -24,7 +24,7 @@
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/internal/argument_checks.h"
-#include "src/lock/backend_checks.h"
+#include "src/internal/status.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"

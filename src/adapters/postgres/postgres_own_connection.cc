@@ -22,7 +22,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
-#include "src/lock/backend_checks.h"
+#include "src/internal/status.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -18,7 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "src/lock/backend_checks.h"
+#include "src/internal/status.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

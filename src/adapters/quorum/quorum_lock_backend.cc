@@ -22,6 +22,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/random.h"
+#include "src/internal/status.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"

@@ -18,7 +18,7 @@
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/adapters/redis/redis_topology.h"
-#include "src/lock/backend_checks.h"
+#include "src/internal/status.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/monotonic_time.h"
 

@@ -23,7 +23,7 @@
 #include "src/adapters/net/tls.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/adapters/zookeeper/zookeeper_wire.h"
-#include "src/lock/backend_checks.h"
+#include "src/internal/status.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
 

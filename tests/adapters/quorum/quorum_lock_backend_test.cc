@@ -13,7 +13,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/lock/backend_checks.h"
+#include "src/internal/status.h"
 #include "tests/adapters/quorum/quorum_fixture.h"
 #include "tests/adapters/quorum/scripted_member.h"
 #include "trivet/host/executor.h"
