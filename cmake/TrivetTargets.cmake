@@ -93,6 +93,37 @@ function(trivet_not_built name folder reason)
   set_property(GLOBAL PROPERTY TRIVET_${name}_REASON "${reason}")
 endfunction()
 
+# trivet_add_component(NAME NEEDS MODULE...)
+# add_subdirectory(NAME), if all of these modules are built.
+function(trivet_add_component name)
+  cmake_parse_arguments(arg "" "" "NEEDS" ${ARGN})
+  foreach(module IN LISTS arg_NEEDS)
+    if(NOT TARGET trivet_${module})
+      file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR}/src
+           ${CMAKE_CURRENT_SOURCE_DIR}/${name})
+      list(JOIN arg_NEEDS " and " modules)
+      trivet_not_built(${name} ${folder}
+                       "configure trivet with ${modules} in -DTRIVET_MODULES")
+      return()
+    endif()
+  endforeach()
+  add_subdirectory(${name})
+endfunction()
+
+# trivet_objects(NAME SOURCE...)
+# Defines the object library trivet_NAME. It is no component: each library that
+# needs it lists $<TARGET_OBJECTS:trivet_NAME> among its sources.
+function(trivet_objects name)
+  set(target trivet_${name})
+  add_library(${target} OBJECT EXCLUDE_FROM_ALL ${ARGN})
+  trivet_compile_options(${target})
+  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
+  target_link_libraries(${target} PRIVATE trivet::host)
+  set_target_properties(${target} PROPERTIES CXX_VISIBILITY_PRESET hidden
+                                             VISIBILITY_INLINES_HIDDEN ON
+                                             POSITION_INDEPENDENT_CODE ON)
+endfunction()
+
 # trivet_add_room(FOLDER [TARGETS ...])
 # add_subdirectory(FOLDER), if all of these targets are built.
 function(trivet_add_room folder)

@@ -3,20 +3,8 @@ foreach(adapter thread inprocess file)
   add_subdirectory(${adapter})
 endforeach()
 
-# trivet_module_adapter(NAME MODULE): adds an adapter that needs only a module.
-function(trivet_module_adapter name module)
-  if(TARGET trivet_${module})
-    add_subdirectory(${name})
-  else()
-    trivet_not_built(${name} adapters/${name}
-                     "configure trivet with ${module} in -DTRIVET_MODULES")
-  endif()
-endfunction()
-
-trivet_module_adapter(memory lock)
-trivet_module_adapter(quorum lock)
-trivet_module_adapter(databases txn)
-add_subdirectory(net)
+trivet_add_component(memory NEEDS lock)
+trivet_add_component(quorum NEEDS lock)
 
 # trivet_protoc(SOURCES NAME [GRPC]): generates C++ for NAME.proto and sets
 # SOURCES. It runs at configure time, for clang-tidy and editors.
@@ -88,10 +76,3 @@ trivet_client_adapter(
   grpc host "gRPC::grpc++;gRPC::grpc_cpp_plugin;protobuf::protoc" ${grpc_debian})
 trivet_client_adapter(postgres lock PostgreSQL::PostgreSQL libpq-dev)
 trivet_client_adapter(prometheus lock prometheus-cpp::core prometheus-cpp-dev)
-trivet_module_adapter(backends lock)
-if(TARGET trivet_grpc)
-  trivet_module_adapter(node txn)
-else()
-  get_property(reason GLOBAL PROPERTY TRIVET_grpc_REASON)
-  trivet_not_built(node adapters/node "${reason}")
-endif()

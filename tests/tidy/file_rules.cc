@@ -28,7 +28,13 @@ std::string RoomOf(std::string path) {
   static const std::regex in_room(
       R"((include/)?(trivet|src)/((adapters/)?\w+)[/.].*)");
   std::smatch match;
-  return std::regex_match(path, match, in_room) ? match[3].str() : "";
+  if (!std::regex_match(path, match, in_room)) return "";
+  // These layers have their public headers below trivet/adapters.
+  if (match[3] == "adapters/databases") return "databases";
+  if (match[3] == "adapters/backends" || match[3] == "adapters/node") {
+    return "facades";
+  }
+  return match[3];
 }
 
 // Finds any of `words`, which are regular expressions, in the code.
@@ -47,53 +53,57 @@ Violations FindWords(const Source& source, const std::string& text,
 
 // --- Includes ----------------------------------------------------------------
 
-// Who may enter whom. "internal" and the own room are open to every room.
+// The table of folders in src/README.md. "interfaces" are those headers of the
+// modules that a host implements: never a driver or a machine.
 bool RoomMayInclude(const std::string& room, const std::string& header) {
   static const std::map<std::string, std::set<std::string>> open = {
-      {"host", {}},
       {"internal", {"host"}},
-      {"ring", {}},
-      {"lock", {"host"}},
-      {"txn", {"host"}},
-      {"testing", {"host", "ring", "lock", "txn", "shards"}},
-      {"shards", {"host", "ring", "lock"}},
+      {"ring", {"internal"}},
+      {"lock", {"host", "internal"}},
+      {"txn", {"host", "internal"}},
+      {"shards", {"host", "internal", "ring", "lock"}},
+      {"io", {"host", "internal"}},
+      {"store", {"host", "internal", "interfaces", "io"}},
+      {"databases", {"host", "internal", "interfaces", "io"}},
+      {"adapters",
+       {"host", "internal", "interfaces", "io", "store", "databases"}},
+      {"adapters/grpc", {"adapters/inprocess"}},
+      {"adapters/prometheus", {"txn", "shards"}},
+      {"facades",
+       {"host", "internal", "lock", "txn", "io", "store", "databases",
+        "adapters"}},
+      {"testing", {"host", "internal", "ring", "lock", "txn", "shards"}},
   };
+  static const std::set<std::string> interfaces = {
+      "src/lock/backend_checks.h",  "trivet/lock/fencing_token.h",
+      "trivet/lock/lock_backend.h", "trivet/lock/lock_observer.h",
+      "trivet/txn/resource.h",      "trivet/txn/transaction.h",
+      "trivet/txn/txn_observer.h"};
   const std::string target = RoomOf(header);
-  if (target == room || target == "internal" || target == "config") return true;
-  if (room == "cli") return true;
-  if (StartsWith(room, "adapters/")) {
-    // Of the modules, what a host implements: never a driver or a machine.
-    static const std::set<std::string> interfaces = {
-        "trivet/lock/fencing_token.h", "trivet/lock/lock_backend.h",
-        "trivet/lock/lock_observer.h", "trivet/txn/resource.h",
-        "trivet/txn/transaction.h",    "trivet/txn/txn_observer.h"};
-    if (room == "adapters/backends" &&
-        (StartsWith(target, "adapters/") || target == "lock")) {
-      return true;  // It opens them all, and a client over them.
-    }
-    if (room == "adapters/node" &&
-        (StartsWith(target, "adapters/") || target == "txn")) {
-      return true;  // It assembles a process from them.
-    }
-    if (room == "adapters/grpc" && target == "adapters/inprocess") return true;
-    if (room == "adapters/prometheus" &&
-        (target == "txn" || target == "shards"))
+  if (target == room || target == "config" || room == "cli") return true;
+  const auto layer = [](const std::string& name) {
+    return name.substr(0, name.find('/'));
+  };
+  for (const std::string& row : {room, layer(room)}) {
+    const auto found = open.find(row);
+    if (found == open.end()) continue;
+    const std::set<std::string>& allowed = found->second;
+    if (allowed.count(target) > 0 || allowed.count(layer(target)) > 0 ||
+        (allowed.count("interfaces") > 0 && interfaces.count(header) > 0)) {
       return true;
-    // What the stores share.
-    return target == "host" || target == "adapters/net" ||
-           target == "adapters/common" || target == "adapters/databases" ||
-           header == "src/lock/backend_checks.h" ||
-           interfaces.count(header) > 0;
+    }
   }
-  const auto found = open.find(room);
-  return found != open.end() && found->second.count(target) > 0;
+  return false;
 }
 
 // Which foreign headers a room may include, besides abseil's and the C++
 // standard library's.
 bool RoomMayIncludeForeign(const Source& source, const std::string& room,
                            const Include& include) {
-  if (room == "cli" || StartsWith(room, "adapters/")) return true;
+  if (room == "cli" || room == "facades" || room == "io" ||
+      StartsWith(room, "adapters/")) {
+    return true;
+  }
   if (room == "ring") {  // And what a compiler brings for its processor.
     return include.name == "xxhash.h" || include.name == "emmintrin.h" ||
            include.name == "arm_neon.h";

@@ -75,8 +75,10 @@ bool IsLeftOut(const Tree& tree, std::string_view inventory,
     for (const std::string& name : reached) {
       const Source header(PathOfInclude(name), "");
       if (header.IsBelow(folder)) return true;
+      const std::string last = folder.substr(folder.rfind('/') + 1);
       if (StartsWith(folder, "src/") &&
-          header.IsBelow("include/trivet/" + folder.substr(4))) {
+          (header.IsBelow("include/trivet/" + last) ||
+           header.IsBelow("include/trivet/adapters/" + last))) {
         return true;
       }
     }

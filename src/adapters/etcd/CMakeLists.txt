@@ -2,7 +2,7 @@
 trivet_protoc(generated etcd_messages)
 trivet_library(
   NAME etcd
-  SOURCES $<TARGET_OBJECTS:trivet_net>
+  SOURCES $<TARGET_OBJECTS:trivet_io>
           $<TARGET_OBJECTS:trivet_remote_log>
           etcd_calls.cc
           etcd_client.cc

@@ -27,9 +27,9 @@
 #include "absl/strings/str_replace.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/adapters/net/dialer.h"
-#include "src/adapters/net/endpoint.h"
 #include "src/internal/mutex_lock.h"
+#include "src/io/dialer.h"
+#include "src/io/endpoint.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -25,9 +25,9 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/adapters/common/background_thread.h"
-#include "src/adapters/net/dialer.h"
-#include "src/adapters/net/endpoint.h"
+#include "src/io/background_thread.h"
+#include "src/io/dialer.h"
+#include "src/io/endpoint.h"
 #include "trivet/config.h"
 
 namespace trivet {

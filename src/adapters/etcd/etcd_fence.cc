@@ -10,9 +10,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "etcd_messages.pb.h"
-#include "src/adapters/common/fenced_write.h"
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/internal/fork_generation.h"
+#include "src/store/fenced_write.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/lock/fencing_token.h"
 

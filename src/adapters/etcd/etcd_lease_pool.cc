@@ -12,9 +12,9 @@
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
-#include "src/adapters/net/poll_loop.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/random.h"
+#include "src/io/poll_loop.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {

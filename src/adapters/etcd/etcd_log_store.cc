@@ -15,9 +15,9 @@
 #include "absl/strings/str_replace.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
-#include "src/adapters/net/log_table.h"
-#include "src/adapters/net/remote_log.h"
 #include "src/internal/argument_checks.h"
+#include "src/store/log_table.h"
+#include "src/store/remote_log.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/host/log_store.h"
 

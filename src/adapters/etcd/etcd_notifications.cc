@@ -12,8 +12,8 @@
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/adapters/etcd/etcd_queue.h"
-#include "src/adapters/net/poll_loop.h"
 #include "src/internal/mutex_lock.h"
+#include "src/io/poll_loop.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -15,10 +15,10 @@
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
-#include "src/adapters/net/credentials.h"
-#include "src/adapters/net/endpoint.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/quoted.h"
+#include "src/io/credentials.h"
+#include "src/io/endpoint.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 
 namespace trivet {

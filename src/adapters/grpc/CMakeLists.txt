@@ -11,7 +11,7 @@ set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT
                                     ${CMAKE_CURRENT_SOURCE_DIR}/${left_out})
 trivet_library(
   NAME grpc
-  SOURCES $<TARGET_OBJECTS:trivet_net> grpc_peer.cc grpc_service.cc
+  SOURCES $<TARGET_OBJECTS:trivet_io> grpc_peer.cc grpc_service.cc
           grpc_settings.cc grpc_transport.cc listen_check.cc ${own_certificate}
           ${generated}
   HEADERS adapters/grpc

@@ -23,11 +23,11 @@
 #include "absl/time/time.h"
 #include "src/adapters/grpc/listen_check.h"
 #include "src/adapters/grpc/own_certificate.h"
-#include "src/adapters/net/credentials.h"
-#include "src/adapters/net/endpoint.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
+#include "src/io/credentials.h"
+#include "src/io/endpoint.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 
 namespace trivet {

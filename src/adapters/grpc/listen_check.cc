@@ -12,8 +12,8 @@
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "src/adapters/net/endpoint.h"
 #include "src/internal/quoted.h"
+#include "src/io/endpoint.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

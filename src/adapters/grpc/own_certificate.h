@@ -16,7 +16,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/adapters/net/credentials.h"
+#include "src/io/credentials.h"
 #include "trivet/config.h"
 
 namespace trivet {

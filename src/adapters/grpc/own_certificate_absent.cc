@@ -2,7 +2,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/adapters/grpc/own_certificate.h"
-#include "src/adapters/net/credentials.h"
+#include "src/io/credentials.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

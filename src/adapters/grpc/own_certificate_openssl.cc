@@ -25,7 +25,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/grpc/own_certificate.h"
-#include "src/adapters/net/credentials.h"
+#include "src/io/credentials.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

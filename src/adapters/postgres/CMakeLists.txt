@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME postgres
-  SOURCES $<TARGET_OBJECTS:trivet_net>
+  SOURCES $<TARGET_OBJECTS:trivet_io>
           $<TARGET_OBJECTS:trivet_remote_log>
           postgres_client.cc
           postgres_connection.cc

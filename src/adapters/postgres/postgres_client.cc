@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_connection.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/mutex_lock.h"
+#include "src/io/poll_loop.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {

@@ -17,12 +17,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
-#include "src/adapters/net/dialer.h"
-#include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/internal/random.h"
+#include "src/io/dialer.h"
+#include "src/io/poll_loop.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {

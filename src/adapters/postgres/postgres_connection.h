@@ -36,10 +36,10 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/adapters/net/dialer.h"
-#include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/io/dialer.h"
+#include "src/io/poll_loop.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 

@@ -14,13 +14,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/adapters/common/waiter_queue.h"
-#include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_connection.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/crc32c.h"
 #include "src/internal/mutex_lock.h"
+#include "src/io/poll_loop.h"
+#include "src/store/waiter_queue.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {

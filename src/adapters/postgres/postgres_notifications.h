@@ -28,11 +28,11 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/adapters/common/waiter_queue.h"
-#include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_connection.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/io/poll_loop.h"
+#include "src/store/waiter_queue.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 

@@ -15,9 +15,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_waits.h"
+#include "src/io/poll_loop.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

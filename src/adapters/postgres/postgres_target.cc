@@ -23,11 +23,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
-#include "src/adapters/net/dialer.h"
-#include "src/adapters/net/poll_loop.h"
 #include "src/adapters/postgres/postgres_keywords.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/internal/argument_checks.h"
+#include "src/io/dialer.h"
+#include "src/io/poll_loop.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 
 namespace trivet {

@@ -15,9 +15,9 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/adapters/net/credentials.h"
-#include "src/adapters/net/dialer.h"
-#include "src/adapters/net/endpoint.h"
+#include "src/io/credentials.h"
+#include "src/io/dialer.h"
+#include "src/io/endpoint.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
 

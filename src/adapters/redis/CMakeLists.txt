@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME redis
-  SOURCES $<TARGET_OBJECTS:trivet_net>
+  SOURCES $<TARGET_OBJECTS:trivet_io>
           $<TARGET_OBJECTS:trivet_stream>
           redis_client.cc
           redis_connection.cc

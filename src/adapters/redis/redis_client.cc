@@ -13,13 +13,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/adapters/net/endpoint.h"
-#include "src/adapters/net/poll_loop.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/internal/mutex_lock.h"
+#include "src/io/endpoint.h"
+#include "src/io/poll_loop.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/monotonic_time.h"
 

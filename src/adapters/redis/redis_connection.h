@@ -25,13 +25,13 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "src/adapters/net/dialer.h"
-#include "src/adapters/net/endpoint.h"
-#include "src/adapters/net/poll_loop.h"
-#include "src/adapters/net/stream.h"
 #include "src/adapters/redis/redis_info.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_settings.h"
+#include "src/io/dialer.h"
+#include "src/io/endpoint.h"
+#include "src/io/poll_loop.h"
+#include "src/io/stream.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"

@@ -19,11 +19,11 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
-#include "src/adapters/net/poll_loop.h"
 #include "src/adapters/redis/redis_client.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/adapters/redis/redis_topology.h"
+#include "src/io/poll_loop.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"

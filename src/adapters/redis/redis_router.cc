@@ -16,8 +16,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "src/adapters/net/endpoint.h"
-#include "src/adapters/net/poll_loop.h"
 #include "src/adapters/redis/redis_client.h"
 #include "src/adapters/redis/redis_discovery.h"
 #include "src/adapters/redis/redis_keys.h"
@@ -26,6 +24,8 @@
 #include "src/adapters/redis/redis_settings.h"
 #include "src/adapters/redis/redis_topology.h"
 #include "src/internal/mutex_lock.h"
+#include "src/io/endpoint.h"
+#include "src/io/poll_loop.h"
 #include "trivet/adapters/redis/redis_options.h"
 
 namespace trivet {

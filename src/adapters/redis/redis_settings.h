@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "src/adapters/net/credentials.h"
-#include "src/adapters/net/endpoint.h"
+#include "src/io/credentials.h"
+#include "src/io/endpoint.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
 

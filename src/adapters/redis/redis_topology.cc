@@ -16,11 +16,11 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "src/adapters/net/endpoint.h"
 #include "src/adapters/redis/redis_keys.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
+#include "src/io/endpoint.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -12,7 +12,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/adapters/net/endpoint.h"
+#include "src/io/endpoint.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
 

@@ -9,9 +9,9 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/adapters/common/waiter_queue.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/internal/mutex_lock.h"
+#include "src/store/waiter_queue.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {

@@ -14,11 +14,11 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "src/adapters/common/background_thread.h"
-#include "src/adapters/common/waiter_queue.h"
 #include "src/adapters/sqlite/sqlite_leases.h"
 #include "src/adapters/sqlite/waiter_table.h"
 #include "src/adapters/sqlite/worker.h"
+#include "src/io/background_thread.h"
+#include "src/store/waiter_queue.h"
 #include "trivet/config.h"
 #include "trivet/lock/lock_backend.h"
 

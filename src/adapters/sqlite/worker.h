@@ -22,9 +22,9 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/adapters/common/background_thread.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/internal/fork_generation.h"
+#include "src/io/background_thread.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 #include "trivet/config.h"
 

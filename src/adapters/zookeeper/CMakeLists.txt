@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME zookeeper
-  SOURCES $<TARGET_OBJECTS:trivet_net>
+  SOURCES $<TARGET_OBJECTS:trivet_io>
           $<TARGET_OBJECTS:trivet_stream>
           option_checks.cc
           session_life.cc

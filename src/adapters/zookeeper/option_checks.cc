@@ -14,12 +14,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
-#include "src/adapters/net/credentials.h"
-#include "src/adapters/net/endpoint.h"
-#include "src/adapters/net/tls.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
+#include "src/io/credentials.h"
+#include "src/io/endpoint.h"
+#include "src/io/tls.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 
 namespace trivet {

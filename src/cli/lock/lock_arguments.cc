@@ -13,12 +13,12 @@
 #include "CLI/CLI.hpp"
 #include "absl/strings/ascii.h"
 #include "absl/time/time.h"
-#include "src/adapters/backends/backend_url.h"
 #include "src/cli/lock/lock_run.h"
 #include "src/cli/lock/lock_status.h"
 #include "src/cli/lock/store.h"
 #include "src/cli/subcommand.h"
 #include "src/cli/text.h"
+#include "src/facades/backends/backend_url.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

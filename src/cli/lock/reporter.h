@@ -12,7 +12,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "src/adapters/common/background_thread.h"
+#include "src/io/background_thread.h"
 #include "trivet/config.h"
 #include "trivet/lock/lock_backend.h"
 

@@ -11,9 +11,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/adapters/backends/backend_url.h"
 #include "src/cli/shards/report_text.h"
 #include "src/cli/text.h"
+#include "src/facades/backends/backend_url.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
 #include "trivet/host/completion.h"
 #include "trivet/shards/shard_report.h"

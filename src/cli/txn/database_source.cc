@@ -9,9 +9,9 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "src/adapters/databases/database_set.h"
-#include "src/adapters/databases/decision_format.h"
 #include "src/cli/txn/txn_source.h"
+#include "src/databases/database_set.h"
+#include "src/databases/decision_format.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # With the adapter's own objects: --wrap does not reach into a shared library.
 trivet_test(NAME net_fault_test SOURCES net_fault_test.cc
-            DEPS trivet_net trivet_stream trivet::lock absl::strings absl::span
+            DEPS trivet_io trivet_stream trivet::lock absl::strings absl::span
                  hiredis::hiredis)
 target_sources(net_fault_test PRIVATE $<TARGET_OBJECTS:trivet_redis>)
 foreach(call connect epoll_create1 eventfd getaddrinfo getsockopt ppoll

@@ -2,7 +2,7 @@
 //
 // Dialer, on real sockets and a clock that the test advances.
 
-#include "src/adapters/net/dialer.h"
+#include "src/io/dialer.h"
 
 #include <sys/poll.h>
 
@@ -16,7 +16,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/adapters/net/endpoint.h"
+#include "src/io/endpoint.h"
 #include "tests/servers/fake_dns.h"
 #include "tests/support/nonsense_server.h"
 #include "trivet/host/monotonic_time.h"

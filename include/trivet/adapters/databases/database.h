@@ -2,7 +2,7 @@
 //
 // Database and DatabaseBranch: what a DatabaseTransaction needs from a store.
 // Use PostgresDatabase, SqliteDatabase or ResourceDatabase, or implement these
-// for another. src/adapters/databases/DESIGN.md explains the protocol.
+// for another. src/databases/DESIGN.md explains the protocol.
 //
 // Ids and receipts are stored, and consist of letters, digits, '.', '_' and
 // '-'. Every method may block, for a bounded time.

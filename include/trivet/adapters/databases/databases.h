@@ -12,7 +12,7 @@
 //   // Run any statements. An early return rolls back both.
 //   const absl::StatusOr<Outcome> result = txn.Commit();
 //
-// See src/adapters/databases/README.md for the set-up and the limits.
+// See src/databases/README.md for the set-up and the limits.
 
 #ifndef TRIVET_ADAPTERS_DATABASES_DATABASES_H_
 #define TRIVET_ADAPTERS_DATABASES_DATABASES_H_

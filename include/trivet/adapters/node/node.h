@@ -13,7 +13,7 @@
 //   auto result = (*coordinator)->Run({{"shard-a", debit}, {"shard-b",
 //   credit}});
 //
-// See src/adapters/node/README.md and examples/10_three_processes.
+// See src/facades/node/README.md and examples/10_three_processes.
 //
 // Thread safety: thread-safe. Its methods block, so do not call them from its
 // executor. A forked child may only destroy its copy.

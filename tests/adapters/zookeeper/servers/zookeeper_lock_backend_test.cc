@@ -18,7 +18,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/adapters/net/poll_loop.h"
+#include "src/io/poll_loop.h"
 #include "tests/adapters/zookeeper/servers/zookeeper_test_support.h"
 #include "tests/servers/tcp_proxy.h"
 #include "tests/servers/zookeeper_servers.h"

@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "src/adapters/net/poll_loop.h"
+#include "src/io/poll_loop.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/zookeeper/zookeeper_lock_backend.h"

@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "src/databases/databases_impl.h"
+#include "src/databases/decision_format.h"
+#include "src/databases/retry_cause.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/invariant.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+class DatabaseTransaction::Impl : public internal::ForkGuard {
+ public:
+  explicit Impl(Databases::Impl* all) : all_(*all) {}
+
+  absl::Status Join(
+      Database* database,
+      absl::FunctionRef<absl::StatusOr<std::unique_ptr<DatabaseBranch>>()>
+          begin) {
+    // The error sticks, so that an ignored Begin cannot cause a partial commit.
+    error_.Update(CheckNewMember(database));
+    if (!error_.ok()) return error_;
+    auto branch = begin();
+    error_ = branch.status();
+    if (branch.ok()) members_.push_back({database, *std::move(branch)});
+    return error_;
+  }
+
+  absl::StatusOr<Outcome> Commit() {
+    if (IsForked()) return CheckNotForked();
+    const absl::Cleanup end = [this] {
+      members_.clear();
+      error_ = absl::FailedPreconditionError(
+          "Commit was already called; start a new DatabaseTransaction");
+    };
+    if (!error_.ok()) return error_;
+    absl::StatusOr<Member> commit_point = TakeCommitPoint();
+    if (!commit_point.ok()) return commit_point.status();
+
+    outcome_ = {all_.StartCommit(*commit_point->database), Decision::kAbort,
+                ""};
+    if (Prepare()) Decide(*commit_point);
+    commit_point->branch = nullptr;
+    const bool finished =
+        outcome_.decision.has_value() && Finish(*outcome_.decision);
+    // While any branch is prepared, a missing row would abort it.
+    const bool forget = finished && outcome_.decision == Decision::kCommit;
+    all_.EndCommit(outcome_, forget);
+    return outcome_;
+  }
+
+ private:
+  struct Member {
+    Database* database;
+    std::unique_ptr<DatabaseBranch> branch;
+  };
+
+  absl::Status CheckNewMember(Database* database) const {
+    absl::Status status = all_.CheckUsable();
+    if (status.ok()) status = all_.databases().Admit(database);
+    if (!status.ok()) return status;
+    for (const Member& member : members_) {
+      if (member.database == database) {
+        return absl::InvalidArgumentError(
+            database->display_name() +
+            " is already part of this transaction; use its first connection");
+      }
+      if (!member.database->can_prepare() && !database->can_prepare()) {
+        return absl::FailedPreconditionError(absl::StrCat(
+            "neither ", member.database->display_name(), " nor ",
+            database->display_name(),
+            " can prepare, and a transaction may have one such database; in "
+            "PostgreSQL, raise max_prepared_transactions"));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // The databases that may become the commit point, best first.
+  std::vector<Database*> Candidates() const {
+    std::vector<Database*> candidates;
+    std::vector<Database*> unfit;
+    for (const Member& member : members_) {
+      if (!member.database->can_prepare()) return {member.database};
+      if (!member.database->can_decide()) continue;
+      (all_.HasUnfitTable(member.database) ? unfit : candidates)
+          .push_back(member.database);
+    }
+    candidates.insert(candidates.end(), unfit.begin(), unfit.end());
+    return candidates;
+  }
+
+  absl::StatusOr<Member> TakeCommitPoint() {
+    absl::Status error;
+    for (Database* const candidate : Candidates()) {
+      const absl::Status fit = all_.CheckDecisionTable(candidate);
+      error.Update(fit);
+      if (!fit.ok()) continue;
+      const auto chosen = std::find_if(
+          members_.begin(), members_.end(),
+          [&](const Member& m) { return m.database == candidate; });
+      Member member = std::move(*chosen);
+      members_.erase(chosen);
+      return member;
+    }
+    if (!error.ok()) return error;
+    return absl::FailedPreconditionError(
+        "the transaction needs a PostgreSQL or SQLite branch to store its "
+        "decision");
+  }
+
+  // Returns whether all members agreed. Recovery aborts a branch whose reply
+  // was lost.
+  bool Prepare() {
+    for (const Member& member : members_)
+      member.branch->StartPrepare(outcome_.id);
+    for (const Member& member : members_) {
+      const absl::StatusOr<std::string> receipt = member.branch->AwaitPrepare();
+      if (!receipt.ok()) {
+        Blame(member, receipt.status());
+      } else if (!receipt->empty()) {
+        TRIVET_INVARIANT(internal::IsDatabaseWord(*receipt),
+                         "REQUIRES: a valid receipt");
+        receipts_[member.database->id()] = *receipt;
+      }
+    }
+    return outcome_.reason.empty();
+  }
+
+  void Decide(const Member& commit_point) {
+    absl::Status status = commit_point.branch->CommitWithDecision(
+        outcome_.id, internal::EncodeParts(receipts_));
+    if (absl::IsUnavailable(status)) {
+      const auto row = commit_point.database->Settle(outcome_.id);
+      if (!row.ok()) outcome_.decision.reset();
+      if (row.ok() && row->parts.has_value()) status = absl::OkStatus();
+    }
+    if (status.ok()) outcome_.decision = Decision::kCommit;
+    Blame(commit_point, status);
+  }
+
+  // Returns whether every prepared branch has the decision.
+  bool Finish(Decision decision) {
+    const auto is_not_prepared = [this](const Member& member) {
+      return receipts_.count(member.database->id()) == 0;
+    };
+    members_.erase(
+        std::remove_if(members_.begin(), members_.end(), is_not_prepared),
+        members_.end());
+    for (const Member& member : members_) member.branch->StartFinish(decision);
+    bool finished = true;
+    for (const Member& member : members_) {
+      if (member.branch->AwaitFinish().ok()) continue;
+      const absl::Status status = member.database->Finish(
+          outcome_.id, decision, receipts_[member.database->id()]);
+      Blame(member, status);
+      finished = finished && status.ok();
+    }
+    return finished;
+  }
+
+  // Keeps the first error as the outcome's reason.
+  void Blame(const Member& member, const absl::Status& status) {
+    if (status.ok() || !outcome_.reason.empty()) return;
+    const std::string name = member.database->display_name() + ": ";
+    outcome_.reason =
+        absl::StrCat(name, absl::StripPrefix(status.message(), name));
+    if (outcome_.decision == Decision::kAbort)
+      outcome_.retry_cause = internal::RetryCauseOf(status);
+  }
+
+  Databases::Impl& all_;
+  std::vector<Member> members_;
+  absl::Status error_;
+  Outcome outcome_;
+  internal::Receipts receipts_;  // Of the prepared members.
+};
+
+DatabaseTransaction::DatabaseTransaction(Databases* databases)
+    : impl_(std::make_shared<Impl>(databases->impl_.get())) {}
+
+DatabaseTransaction::~DatabaseTransaction() {
+  if (impl_->IsForked()) internal::LeaveToParent(std::move(impl_));
+}
+
+absl::StatusOr<Outcome> DatabaseTransaction::Commit() {
+  return impl_->Commit();
+}
+
+absl::Status DatabaseTransaction::Join(
+    Database* database,
+    absl::FunctionRef<absl::StatusOr<std::unique_ptr<DatabaseBranch>>()>
+        begin) {
+  return impl_->Join(database, begin);
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The state that a process's transactions share, and its recovery thread.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_DATABASES_DATABASES_IMPL_H_
+#define TRIVET_SRC_DATABASES_DATABASES_IMPL_H_
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/databases/database_set.h"
+#include "src/databases/recovery.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/random.h"
+#include "src/io/background_thread.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+class Databases::Impl : public internal::ForkGuard {
+ public:
+  Impl(const std::vector<Database*>& databases, DatabasesOptions options);
+  ~Impl();
+
+  // OK unless the arguments were invalid or this is a forked child.
+  absl::Status CheckUsable() const {
+    return IsForked() ? CheckNotForked() : invalid_;
+  }
+  internal::DatabaseSet& databases() { return databases_; }
+
+  // Database::CheckDecisionTable. A failure is remembered until the next
+  // recovery, so that commits can try other databases first.
+  absl::Status CheckDecisionTable(Database* database);
+  bool HasUnfitTable(const Database* database);
+
+  // Recovery skips a transaction between these calls. `forget` has its row
+  // deleted in the background.
+  TxnId StartCommit(const Database& commit_point);
+  void EndCommit(const Outcome& outcome, bool forget);
+
+  bool HasReported(const TxnId& id);
+  absl::Status Recover();
+  internal::DatabaseRecovery::Findings findings();
+  DatabaseCounters counters();
+
+ private:
+  void Run(absl::Duration interval);
+  void DeleteRows() ABSL_EXCLUSIVE_LOCKS_REQUIRED(recovery_mu_);
+
+  const std::string process_ = "#" + internal::UniqueId();
+  internal::DatabaseSet databases_;
+  absl::Status invalid_;
+
+  // Also held while rows are deleted, so that a scan's rows outlast its run.
+  absl::Mutex recovery_mu_;
+  internal::DatabaseRecovery recovery_ ABSL_GUARDED_BY(recovery_mu_);
+
+  absl::Mutex mu_;
+  uint64_t sequence_ ABSL_GUARDED_BY(mu_) = 0;
+  std::set<TxnId> committing_ ABSL_GUARDED_BY(mu_);
+  std::set<const Database*> unfit_ ABSL_GUARDED_BY(mu_);
+  std::set<TxnId> unknown_ ABSL_GUARDED_BY(mu_);
+  std::set<TxnId> to_forget_ ABSL_GUARDED_BY(mu_);
+  internal::DatabaseRecovery::Findings findings_ ABSL_GUARDED_BY(mu_);
+  DatabaseCounters counters_ ABSL_GUARDED_BY(mu_);
+  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  internal::BackgroundThread thread_;
+};
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_DATABASES_DATABASES_IMPL_H_

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/databases/decision_format.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "src/internal/quoted.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+bool IsDatabaseWord(std::string_view text) {
+  return !text.empty() &&
+         std::all_of(text.begin(), text.end(), [](unsigned char c) {
+           return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-';
+         });
+}
+
+std::string CommitPointOf(const TxnId& id) {
+  const std::vector<std::string> words = absl::StrSplit(id.coordinator, '#');
+  const bool is_ours = id.number.epoch == 0 && words.size() == 2 &&
+                       IsDatabaseWord(words[0]) && IsDatabaseWord(words[1]);
+  return is_ours ? words[0] : "";
+}
+
+std::string EncodeParts(const Receipts& receipts) {
+  std::string parts = "1";
+  for (const auto& [database, receipt] : receipts) {
+    absl::StrAppend(&parts, " ", database, "=", receipt);
+  }
+  return parts;
+}
+
+absl::StatusOr<Receipts> DecodeParts(const std::string& parts) {
+  const std::vector<std::string> words = absl::StrSplit(parts, ' ');
+  bool valid = words[0] == "1";
+  Receipts receipts;
+  for (size_t i = 1; valid && i < words.size(); ++i) {
+    const std::vector<std::string> pair = absl::StrSplit(words[i], '=');
+    valid = pair.size() == 2 && IsDatabaseWord(pair[0]) &&
+            IsDatabaseWord(pair[1]) &&
+            receipts.emplace(pair[0], pair[1]).second;
+  }
+  if (valid) return receipts;
+  return absl::DataLossError(
+      absl::StrCat("trivet_decision has the parts ", Quoted(parts),
+                   ", which are damaged or from a newer trivet"));
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The stored forms of a DatabaseTransaction.
+//
+//   id     TABLE#PROCESS/0.SEQUENCE
+//   parts  1 DATABASE=RECEIPT DATABASE=RECEIPT ...
+//
+// TABLE is the commit point's Database::decision_table_id. In ids of version 1
+// it is its Database::id, and they are still recovered. Programs that write
+// version 1 take a TABLE of version 2 for an unknown database, and leave it be.
+//
+// Epoch 0 tells these ids from those of a Coordinator.
+
+#ifndef TRIVET_SRC_DATABASES_DECISION_FORMAT_H_
+#define TRIVET_SRC_DATABASES_DECISION_FORMAT_H_
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+using Receipts = std::map<std::string, std::string>;  // By database id.
+
+// Whether `text` is a valid id or receipt: not empty, and only [A-Za-z0-9._-].
+bool IsDatabaseWord(std::string_view text);
+
+// Returns the TABLE of `id`, or "" for a foreign id.
+TRIVET_EXPORT std::string CommitPointOf(const TxnId& id);
+
+TRIVET_EXPORT std::string EncodeParts(const Receipts& receipts);
+
+// kDataLoss: `parts` is malformed or has a later version.
+TRIVET_EXPORT absl::StatusOr<Receipts> DecodeParts(const std::string& parts);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_DATABASES_DECISION_FORMAT_H_

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/databases/recovery.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/databases/database_set.h"
+#include "src/databases/decision_format.h"
+#include "src/internal/quoted.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+DatabaseRecovery::Findings DatabaseRecovery::Run(
+    absl::FunctionRef<bool(const TxnId&)> skip) {
+  Scan();
+  absl::Status& health = findings_.status.health;
+  for (auto& [id, sighting] : sightings_) {
+    if (!sighting.is_due || skip(id)) continue;
+    const size_t lost_before = findings_.lost.size();
+    const absl::Status status = Recover(id, &sighting);
+    health.Update(status);
+    if (status.ok()) {
+      ++findings_.recovered;
+    } else if (findings_.lost.size() == lost_before) {
+      findings_.stuck.push_back(id.ToString());
+    }
+  }
+  for (Database* const database : databases_.all()) {
+    if (unreachable_.count(database) == 0) health.Update(database->Expire());
+  }
+  return findings_;
+}
+
+void DatabaseRecovery::Scan() {
+  const Clock::time_point now = Clock::now();
+  previous_.merge(std::exchange(sightings_, {}));
+  for (auto& [id, sighting] : previous_)
+    sighting.age += absl::FromChrono(now - findings_.time);
+  findings_ = {};
+  findings_.time = now;
+  unreachable_.clear();
+  for (Database* const database : databases_.all())
+    findings_.status.health.Update(ScanOne(database));
+  // After an error, a transaction that was not seen may still be unfinished.
+  for (auto at = previous_.begin(); at != previous_.end();) {
+    const bool is_hidden =
+        !findings_.status.health.ok() && sightings_.count(at->first) == 0;
+    at = is_hidden && at->second.is_due ? std::next(at) : previous_.erase(at);
+  }
+}
+
+absl::Status DatabaseRecovery::ScanOne(Database* database) {
+  const absl::Status admitted = databases_.Admit(database);
+  const auto prepared = admitted.ok() ? database->ListPrepared() : admitted;
+  if (!prepared.ok()) return unreachable_[database] = prepared.status();
+  for (const Database::PreparedBranch& branch : *prepared) {
+    if (CommitPointOf(branch.id).empty()) continue;  // Not of this protocol.
+    // A negative age means that the server's clock was set back.
+    if (absl::AbsDuration(branch.age.value_or(patience_)) < patience_) continue;
+    Sighting& sighting = See(branch.id);
+    sighting.age = std::max(sighting.age, branch.age.value_or(sighting.age));
+    sighting.prepared[database->id()] = "";
+    sighting.is_due = true;
+  }
+  const auto rows = database->ReadDecisions(nullptr);
+  if (!rows.ok()) return rows.status();
+  for (const Database::DecisionRow& row : *rows) {
+    Sighting& sighting = See(row.id);
+    sighting.row_in = database->id();
+    // A live process deletes its rows soon, so a new one gets one more round.
+    const auto before = previous_.find(row.id);
+    if (before != previous_.end() && !before->second.row_in.empty())
+      sighting.is_due = true;
+  }
+  return absl::OkStatus();
+}
+
+DatabaseRecovery::Sighting& DatabaseRecovery::See(const TxnId& id) {
+  const auto [at, is_new] = sightings_.try_emplace(id);
+  if (const auto before = previous_.find(id);
+      is_new && before != previous_.end()) {
+    at->second.age = before->second.age;
+    at->second.lost = before->second.lost;
+  }
+  return at->second;
+}
+
+absl::Status DatabaseRecovery::Recover(const TxnId& id, Sighting* sighting) {
+  // For an error that concerns the decision and not one branch.
+  const auto fail = [&](const absl::Status& error) {
+    for (const auto& [name, receipt] : sighting->prepared)
+      Report(id, Unfinished::kInDoubt, name, error);
+    if (sighting->prepared.empty())
+      Report(id, Unfinished::kUnapplied, sighting->row_in, error);
+    return error;
+  };
+  Database* const commit_point = databases_.FindCommitPoint(id);
+  absl::Status status = CheckReachable(commit_point, CommitPointOf(id));
+  if (!status.ok()) return fail(status);
+  const absl::StatusOr<Database::DecisionRow> row = SettleIn(commit_point, id);
+  if (!row.ok()) return fail(row.status());
+  const std::optional<std::string>& parts = row->parts;
+  if (!parts.has_value())
+    return Finish(id, Decision::kAbort, sighting->prepared, sighting);
+  absl::StatusOr<Receipts> branches = DecodeParts(*parts);
+  if (!branches.ok()) return fail(branches.status());
+  branches->insert(sighting->prepared.begin(), sighting->prepared.end());
+  status = Finish(id, Decision::kCommit, *branches, sighting);
+  if (!status.ok()) return status;
+  // The row stays, because a caller that lost its reply may still ask for it.
+  status = commit_point->MarkFinished(id);
+  if (!status.ok())
+    Report(id, Unfinished::kUnapplied, commit_point->id(), status);
+  return status;
+}
+
+absl::Status DatabaseRecovery::Finish(const TxnId& id, Decision decision,
+                                      const Receipts& branches,
+                                      Sighting* sighting) {
+  absl::Status result;
+  for (const auto& [name, receipt] : branches) {
+    if (sighting->prepared.count(name) > 0) sighting->lost.erase(name);
+    Database* const database = databases_.Find(name);
+    const auto known = sighting->lost.find(name);
+    absl::Status status = known != sighting->lost.end()
+                              ? known->second
+                              : CheckReachable(database, name);
+    if (status.ok()) {
+      status = database->Finish(id, decision, receipt);
+      if (absl::IsDataLoss(status)) sighting->lost[name] = status;
+    }
+    if (sighting->lost.count(name) > 0) {
+      findings_.lost.push_back({id, name, std::string(status.message())});
+      Report(id, Unfinished::kMixed, name, status);
+    } else if (!status.ok()) {
+      Report(id, Unfinished::kUnapplied, name, status);
+    }
+    result.Update(status);
+  }
+  return result;
+}
+
+absl::Status DatabaseRecovery::CheckReachable(Database* database,
+                                              const std::string& id) const {
+  if (const auto down = unreachable_.find(database); down != unreachable_.end())
+    return down->second;
+  if (database != nullptr) return absl::OkStatus();
+  return absl::NotFoundError(absl::StrCat(
+      "an unfinished transaction involves the database ", Quoted(id, 200),
+      ", which this process has not reached; start it or add it to Databases, "
+      "or, if it is lost, use trivet txn resolve"));
+}
+
+void DatabaseRecovery::Report(const TxnId& id, Unfinished::State state,
+                              const std::string& database,
+                              const absl::Status& error) {
+  const Database* const known = databases_.Find(database);
+  findings_.status.unfinished.push_back(
+      {id, state, known == nullptr ? database : known->display_name(),
+       sightings_.at(id).age, error});
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Carries a RetryCause in the error of a branch.
+
+#ifndef TRIVET_SRC_DATABASES_RETRY_CAUSE_H_
+#define TRIVET_SRC_DATABASES_RETRY_CAUSE_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/cord.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+inline constexpr char kRetryCausePayload[] = "trivet/retry-cause";
+
+inline absl::Status WithRetryCause(absl::Status error, RetryCause cause) {
+  error.SetPayload(kRetryCausePayload,
+                   absl::Cord(std::string(1, static_cast<char>(cause))));
+  return error;
+}
+
+inline RetryCause RetryCauseOf(const absl::Status& error) {
+  const auto cause = error.GetPayload(kRetryCausePayload);
+  if (cause.has_value()) return static_cast<RetryCause>((*cause)[0]);
+  return absl::IsUnavailable(error) ? RetryCause::kUnavailable
+                                    : RetryCause::kNone;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_DATABASES_RETRY_CAUSE_H_

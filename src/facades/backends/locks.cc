@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/backends/locks.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/facades/backends/draining_backend.h"
+#include "src/facades/backends/holder.h"
+#include "src/facades/backends/stop_state.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/quoted.h"
+#include "src/internal/wait.h"
+#include "trivet/adapters/backends/open_lock_backend.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lease_options.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+bool HeldLock::StopRequested() const { return stop_.Poll(); }
+
+bool HeldLock::SleepFor(absl::Duration duration) const {
+  return !stop_.WaitFor(duration);
+}
+
+void HeldLock::OnStop(absl::AnyInvocable<void() &&> callback) const {
+  stop_.OnStop(std::move(callback));
+}
+
+struct Locks::Impl : internal::ForkGuard {
+  template <typename OpenBackend>
+  static absl::StatusOr<std::unique_ptr<Locks>> Open(LocksOptions options,
+                                                     OpenBackend open_backend) {
+    if (options.stop_before < absl::ZeroDuration()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("LocksOptions.stop_before is ",
+                       absl::FormatDuration(options.stop_before),
+                       "; it must not be negative"));
+    }
+    if (options.owner.empty()) options.owner = internal::DefaultOwner();
+    auto impl = std::make_shared<Impl>();
+    auto executor = ThreadExecutor::Create();
+    if (!executor.ok()) return executor.status();
+    impl->executor = *std::move(executor);
+    absl::StatusOr<std::unique_ptr<LockBackend>> backend =
+        open_backend(impl->executor.get());
+    if (!backend.ok()) return backend.status();
+    impl->backend =
+        std::make_unique<internal::DrainingBackend>(*std::move(backend));
+    auto client = LockClient::Create(impl->executor.get(), impl->backend.get(),
+                                     options.owner, options.client);
+    if (!client.ok()) return client.status();
+    impl->client = *std::move(client);
+    impl->options = std::move(options);
+    return std::unique_ptr<Locks>(new Locks(std::move(impl)));
+  }
+
+  LocksOptions options;
+  std::unique_ptr<ThreadExecutor> executor;
+  std::unique_ptr<internal::DrainingBackend> backend;
+  std::unique_ptr<LockClient> client;
+};
+
+absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(std::string_view url,
+                                                   LocksOptions options) {
+  return Impl::Open(std::move(options), [url](Executor* executor) {
+    return OpenLockBackend(url, executor);
+  });
+}
+
+absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(
+    std::unique_ptr<LockBackend> backend, LocksOptions options) {
+  if (backend == nullptr) return absl::InvalidArgumentError("backend is null");
+  return Impl::Open(std::move(options),
+                    [&](Executor*) { return std::move(backend); });
+}
+
+Locks::Locks(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+Locks::~Locks() {
+  if (impl_->IsForked()) internal::LeaveToParent(std::move(impl_));
+}
+
+LockClient* Locks::client() const { return impl_->client.get(); }
+LockBackend* Locks::backend() const { return impl_->backend->inner(); }
+Executor* Locks::executor() const { return impl_->executor.get(); }
+
+absl::StatusOr<Lease> Locks::Lock(std::string_view lock,
+                                  absl::Duration timeout) {
+  absl::StatusOr<Lease> lease = client()->Lock(lock, timeout);
+  if (lease.ok()) return lease;
+  return internal::WithHolder(lease.status(), lock, backend(), *executor());
+}
+
+absl::StatusOr<std::optional<Lease>> Locks::TryLock(std::string_view lock) {
+  return client()->TryLock(lock);
+}
+
+absl::Status Locks::RunLocked(std::string_view lock, absl::Duration timeout,
+                              Work work) {
+  absl::StatusOr<Lease> lease = Lock(lock, timeout);
+  if (!lease.ok()) return lease.status();
+  const auto stop = std::make_shared<internal::StopState>(executor());
+  return RunWithLease(*std::move(lease), *stop, work);
+}
+
+absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
+                                 Work work) {
+  const LeaseOptions& timing = impl_->options.client.lease;
+  // A larger margin would stop the work between two successful renewals. The
+  // last term covers a store that grants less than the ttl.
+  stop.Attach(&lease, std::min({impl_->options.stop_before, timing.ttl / 3,
+                                lease.ValidFor() / 2}));
+  const absl::Cleanup release = [&] {
+    stop.Detach();
+    // If the release fails, the lease expires. The work's result stands.
+    internal::BlockUpTo<absl::Status>(timing.request_timeout, [&](auto done) {
+      lease.ReleaseAsync(std::move(done));
+    });
+  };
+  absl::Status result = work(HeldLock(lease, stop));
+  if (!result.ok()) return result;
+  if (const absl::Status held = lease.CheckHeld(); !held.ok()) {
+    return absl::AbortedError(
+        absl::StrCat("the work lost its lease: ", held.message()));
+  }
+  if (!stop.requested()) return result;
+  return absl::AbortedError(
+      absl::StrCat("lock ", internal::Quoted(lease.lock_name()),
+                   ": the work was asked to stop, because the lease was not "
+                   "renewed in time"));
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

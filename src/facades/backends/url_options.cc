@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/facades/backends/url_options.h"
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "absl/time/time.h"
+#include "src/facades/backends/backend_url.h"
+#include "src/internal/quoted.h"
+#include "trivet/adapters/etcd/etcd_options.h"
+#include "trivet/adapters/postgres/postgres_options.h"
+#include "trivet/adapters/redis/redis_options.h"
+#include "trivet/adapters/sqlite/sqlite_options.h"
+#include "trivet/adapters/zookeeper/zookeeper_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// Hands out a URL's options and keeps the first error. An option that was never
+// read is an error too.
+class UrlReader {
+ public:
+  explicit UrlReader(const BackendUrl& url) : url_(url), unread_(url.options) {}
+
+  template <typename... Parts>
+  void FailIf(bool wrong, const Parts&... parts) {
+    if (wrong) status_.Update(UrlError(absl::StrCat(parts...)));
+  }
+
+  // Each leaves `value` unchanged if the option is absent.
+  void Read(const std::string& name, std::string* value) {
+    if (unread_.erase(name) > 0) *value = url_.Option(name);
+  }
+  void Read(const std::string& name, bool* value) {
+    const std::string text = Take(name);
+    FailIf(!text.empty() && !absl::SimpleAtob(text, value), "has ", name, "=",
+           Quoted(text), "; use true or false");
+  }
+  void Read(const std::string& name, absl::Duration* value) {
+    const std::string text = Take(name);
+    FailIf(!text.empty() && !absl::ParseDuration(text, value), "has the ", name,
+           " ", Quoted(text),
+           ", which is not a duration; add a unit: ms, s, m or h");
+  }
+  std::string Take(const std::string& name) {
+    unread_.erase(name);
+    return url_.Option(name);
+  }
+
+  void ParseNumber(const char* what, const std::string& text, int* value) {
+    FailIf(!text.empty() && !absl::SimpleAtoi(text, value), "has the ", what,
+           " ", Quoted(text), ", which is not a number");
+  }
+
+  template <typename Options>
+  void ReadCredentials(bool tls, Options* options) {
+    options->username = url_.user;
+    options->password = url_.password;
+    Read("password_file", &options->password_file);
+    options->tls = tls;
+    Read("ca", &options->ca_file);
+    Read("cert", &options->cert_file);
+    Read("key", &options->key_file);
+    FailIf(!tls && !(options->ca_file + options->cert_file).empty(),
+           "has a certificate, but ", url_.scheme,
+           " is plain text; the schemes with TLS are rediss, etcds and zks");
+  }
+
+  void ForbidServer() {
+    FailIf(!(url_.servers + url_.user + url_.password).empty(),
+           "has a server or user, which ", url_.scheme,
+           " does not support; a path needs three '/' after the ':'");
+  }
+
+  // Returns the servers, appending `port` to those that have none.
+  std::vector<std::string> Servers(const char* port) const {
+    std::vector<std::string> servers = absl::StrSplit(url_.servers, ',');
+    for (std::string& server : servers) {
+      const size_t colon = server.find_last_of(":]");
+      if (colon == std::string::npos || server[colon] == ']') server += port;
+    }
+    return servers;
+  }
+
+  template <typename Options>
+  absl::StatusOr<Options> Finish(Options options) {
+    for (const auto& [name, value] : unread_) {
+      FailIf(true, "has the option ", Quoted(name), ", which ", url_.scheme,
+             " does not support");
+    }
+    if (!status_.ok()) return status_;
+    return options;
+  }
+
+ private:
+  const BackendUrl& url_;
+  std::map<std::string, std::string> unread_;
+  absl::Status status_;
+};
+
+void ReadRedisServers(const BackendUrl& url, UrlReader& in,
+                      RedisOptions* options) {
+  std::string database(absl::StripPrefix(url.path, "/"));
+  if (url.scheme == "redis+unix") {
+    in.FailIf(!url.servers.empty(),
+              "has a server; the socket's path needs three '/' after the ':'");
+    in.FailIf(url.path.empty(), "names no socket");
+    options->unix_socket = url.path;
+    database = in.Take("database");
+    if (url.password.empty()) in.Read("password", &options->password);
+  } else if (absl::EndsWith(url.scheme, "+sentinel")) {
+    options->sentinels = in.Servers(":26379");
+    options->master_name = database.substr(0, database.find('/'));
+    database.erase(0, options->master_name.size() + 1);
+    in.FailIf(options->master_name.empty(), "names no master; use ", url.scheme,
+              "://HOST:PORT/MASTER");
+    in.Read("sentinel_username", &options->sentinel_username);
+    in.Read("sentinel_password", &options->sentinel_password);
+    in.Read("sentinel_password_file", &options->sentinel_password_file);
+  } else if (absl::EndsWith(url.scheme, "+cluster")) {
+    options->cluster_nodes = in.Servers(":6379");
+  } else {
+    in.FailIf(absl::StrContains(url.servers, ','), "has several servers; use ",
+              url.scheme, "+sentinel or ", url.scheme, "+cluster");
+    options->host = url.host;
+    in.ParseNumber("port", url.port, &options->port);
+  }
+  in.ParseNumber("database", database, &options->database);
+}
+
+}  // namespace
+
+absl::Status CheckIsBare(const BackendUrl& url) {
+  UrlReader in(url);
+  in.ForbidServer();
+  in.FailIf(!url.path.empty(), "has a path, which ", url.scheme,
+            " does not support");
+  return in.Finish(true).status();
+}
+
+absl::StatusOr<SqliteOptions> SqliteOptionsOf(const BackendUrl& url) {
+  UrlReader in(url);
+  SqliteOptions options;
+  in.ForbidServer();
+  in.FailIf(url.path.empty(), "names no file");
+  in.Read("strict", &options.strict);
+  return in.Finish(options);
+}
+
+absl::StatusOr<RedisOptions> RedisOptionsOf(const BackendUrl& url) {
+  UrlReader in(url);
+  RedisOptions options;
+  in.ReadCredentials(absl::StartsWith(url.scheme, "rediss"), &options);
+  ReadRedisServers(url, in, &options);
+  in.Read("server_name", &options.server_name);
+  in.Read("strict", &options.strict);
+  in.Read("fence_retention", &options.fence_retention);
+  std::string layout = "trivet";
+  in.Read("layout", &layout);
+  in.FailIf(layout != "plain" && layout != "trivet", "has the layout ",
+            Quoted(layout), "; use trivet or plain");
+  if (layout == "plain") options.layout = RedisLayout::kPlain;
+  return in.Finish(options);
+}
+
+absl::StatusOr<EtcdOptions> EtcdOptionsOf(const BackendUrl& url) {
+  UrlReader in(url);
+  EtcdOptions options;
+  in.FailIf(url.path.size() > 1,
+            "has a path, which etcd does not support; use ?prefix=");
+  options.endpoints = in.Servers(":2379");
+  in.ReadCredentials(url.scheme == "etcds" || url.scheme == "https", &options);
+  in.Read("prefix", &options.prefix);
+  return in.Finish(options);
+}
+
+absl::StatusOr<ZooKeeperOptions> ZooKeeperOptionsOf(const BackendUrl& url) {
+  UrlReader in(url);
+  ZooKeeperOptions options;
+  options.servers = in.Servers(":2181");
+  if (url.path.size() > 1) options.base = url.path;
+  in.ReadCredentials(url.scheme == "zks", &options);
+  in.Read("server_name", &options.server_name);
+  in.Read("session_timeout", &options.session_timeout);
+  return in.Finish(options);
+}
+
+// Passes the parts on as keywords. libpq's URI parser would misread URLs that
+// trivet accepts, such as one with a raw '@' in the password.
+absl::StatusOr<PostgresOptions> PostgresOptionsOf(
+    const BackendUrl& url, bool (*is_keyword)(const std::string&)) {
+  UrlReader in(url);
+  PostgresOptions options;
+  const auto add = [&](const std::string& keyword, const std::string& value) {
+    if (value.empty()) return;
+    absl::StrAppend(&options.connection, keyword, "='",
+                    absl::StrReplaceAll(value, {{"\\", "\\\\"}, {"'", "\\'"}}),
+                    "' ");
+  };
+  std::vector<std::string> hosts;
+  std::vector<std::string> ports;
+  for (const std::string& server : in.Servers("")) {
+    const absl::StatusOr<BackendUrl> one =
+        ParseBackendUrl("postgres://" + server);
+    if (!one.ok()) return one.status();
+    hosts.push_back(one->host);
+    ports.push_back(one->port);
+  }
+  add("host", absl::StrJoin(hosts, ","));
+  add("port", absl::StrJoin(ports, ","));
+  add("user", url.user);
+  add("password", url.password);
+  add("dbname", std::string(absl::StripPrefix(url.path, "/")));
+  // JDBC's spelling, with JDBC's meaning. libpq would read it as "require",
+  // which skips the check of the certificate.
+  if (url.Option("ssl") == "true") {
+    in.Take("ssl");
+    add("sslmode", "verify-full");
+  }
+  in.Read("schema", &options.schema);
+  in.Read("password_file", &options.password_file);
+  int seconds = 0;
+  in.ParseNumber("connect_timeout", url.Option("connect_timeout"), &seconds);
+  for (const auto& [name, value] : url.options) {
+    if (is_keyword(name)) add(name, in.Take(name));
+  }
+  return in.Finish(options);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

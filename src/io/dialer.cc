@@ -1,0 +1,333 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/io/dialer.h"
+
+#include <sys/epoll.h>
+#include <sys/poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/backoff.h"
+#include "src/internal/random.h"
+#include "src/internal/status.h"
+#include "src/io/background_call.h"
+#include "src/io/credentials.h"
+#include "src/io/endpoint.h"
+#include "src/io/name_lookup.h"
+#include "src/io/poll_loop.h"
+#include "src/io/socket.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+constexpr absl::Duration kStagger = absl::Milliseconds(250);
+constexpr absl::Duration kLookupWaitMax = absl::Seconds(1);
+constexpr absl::Duration kPauseMin = absl::Milliseconds(10);
+constexpr absl::Duration kPauseMax = absl::Seconds(2);
+
+// One-shot, because a forked child's copy keeps a closed descriptor registered.
+// If this fails, the event is noticed at the next timer.
+void Register(int epoll, int fd, uint32_t events) {
+  epoll_event event{events | EPOLLONESHOT, {}};
+  epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event);
+}
+
+}  // namespace
+
+Dialer::Dialer(std::string name, const std::vector<Endpoint>& endpoints,
+               Goal goal, CredentialSource credentials)
+    : name_(std::move(name)),
+      goal_(goal),
+      jitter_seed_(RandomSeed()),
+      source_(std::move(credentials)),
+      credentials_{source_.password, nullptr},
+      next_endpoints_(endpoints) {
+  AdoptEndpoints();
+}
+
+// An endpoint that stays keeps its addresses and their history.
+void Dialer::AdoptEndpoints() {
+  std::vector<Host> hosts;
+  std::vector<Candidate> candidates;
+  for (const Endpoint& endpoint : std::exchange(next_endpoints_, {})) {
+    const size_t before = candidates.size();
+    for (const Candidate& old : candidates_) {
+      if (hosts_[old.host].endpoint == endpoint) {
+        candidates.push_back({hosts.size(), old.address, old.failed_at});
+      }
+    }
+    const auto literal = SocketAddress::OfLiteral(endpoint);
+    if (literal.has_value() && candidates.size() == before) {
+      candidates.push_back({hosts.size(), *literal});
+    }
+    hosts.push_back({endpoint, !literal.has_value()});
+  }
+  hosts_ = std::move(hosts);
+  candidates_ = std::move(candidates);
+}
+
+Dialer::~Dialer() { EndRace(); }
+
+PollLoop::Wait Dialer::Next() const { return {epoll_, POLLIN, wake_at_}; }
+
+std::optional<Dialer::Winner> Dialer::Advance(MonotonicTime now,
+                                              absl::Duration timeout) {
+  if (!in_round_) {
+    if (now < wake_at_) return std::nullopt;
+    BeginRound(now, timeout);
+  }
+  if (epoll_ < 0 && !BeginRace(now, timeout)) return std::nullopt;
+  epoll_event consumed{};
+  epoll_wait(epoll_, &consumed, 1, 0);
+  CollectLookups();
+  wake_at_ = deadline_;
+  if (!AwaitCredentials(now)) return std::nullopt;
+  Candidate* winner = FindConnected(now);
+  if (winner == nullptr) winner = StartNext(now, timeout);
+  if (winner != nullptr) {
+    Winner result{winner->host, winner->address.text, std::move(winner->socket),
+                  hosts_[winner->host].endpoint.host, credentials_};
+    winner_ = static_cast<size_t>(winner - candidates_.data());
+    won_at_ = now;
+    confirmed_ = false;
+    EndRace();
+    return result;
+  }
+  if (now >= deadline_ || (Untried() == 0 && !AwaitsFirstAddresses())) {
+    error_.Update(absl::UnavailableError(
+        absl::StrCat(Untried() == 0 ? "cannot look up its name: " : "",
+                     "no answer for ", absl::FormatDuration(timeout))));
+    FailRound(error_, now);
+  }
+  return std::nullopt;
+}
+
+// Returns whether the round has its credentials. A load that outlasts its round
+// serves the next one.
+bool Dialer::AwaitCredentials(MonotonicTime now) {
+  if (loading_ == nullptr) return true;
+  const auto loaded = loading_->result();
+  if (!loaded.has_value()) {
+    if (now >= deadline_) {
+      FailRound(absl::UnavailableError(
+                    "loading the password or the certificates takes too long"),
+                now);
+    }
+    return false;
+  }
+  loading_ = nullptr;
+  if (loaded->ok()) {
+    credentials_ = **loaded;
+  } else {
+    FailRound(loaded->status(), now);
+  }
+  return loaded->ok();
+}
+
+void Dialer::BeginRound(MonotonicTime now, absl::Duration timeout) {
+  CollectLookups();  // Those that outlasted the previous round.
+  if (!next_endpoints_.empty()) AdoptEndpoints();
+  if (source_.may_block() && loading_ == nullptr) {
+    // kWait: a password function may use objects that die with the backend.
+    using Call = BackgroundCall<Credentials>;
+    loading_ = std::make_unique<Call>("cannot load the credentials",
+                                      Call::OnDestroy::kWait,
+                                      [this] { return source_.Load(); });
+  }
+  in_round_ = true;
+  failures_before_round_ = failures_;
+  status_ = error_ = absl::OkStatus();
+  for (Host& host : hosts_) {
+    if (!host.is_name || host.lookup != nullptr) continue;
+    host.lookup = std::make_unique<NameLookup>(host.endpoint);
+    host.lookup_due = now + std::min(timeout / 4, kLookupWaitMax);
+  }
+}
+
+bool Dialer::BeginRace(MonotonicTime now, absl::Duration timeout) {
+  epoll_ = epoll_create1(EPOLL_CLOEXEC);
+  if (epoll_ < 0) {
+    FailRound(absl::UnavailableError("cannot connect: " +
+                                     std::generic_category().message(errno)),
+              now);
+    return false;
+  }
+  for (const Host& host : hosts_) {
+    if (host.lookup != nullptr) Register(epoll_, host.lookup->fd(), EPOLLIN);
+  }
+  if (loading_ != nullptr) Register(epoll_, loading_->fd(), EPOLLIN);
+  next_start_ = now;
+  deadline_ = now + timeout;
+  return true;
+}
+
+void Dialer::EndRace() {
+  for (Candidate& candidate : candidates_) candidate.socket.Close();
+  if (epoll_ >= 0) close(std::exchange(epoll_, -1));
+}
+
+void Dialer::CollectLookups() {
+  for (size_t i = 0; i < hosts_.size(); ++i) {
+    if (hosts_[i].lookup == nullptr) continue;
+    const std::optional<NameLookup::Result> result = hosts_[i].lookup->result();
+    if (!result.has_value()) continue;
+    hosts_[i].lookup = nullptr;
+    if (result->ok()) {
+      SetAddresses(i, **result);
+      continue;
+    }
+    // The old addresses of a deleted name may belong to another server by now.
+    if (absl::IsNotFound(result->status())) SetAddresses(i, {});
+    error_.Update(absl::UnavailableError(result->status().message()));
+  }
+}
+
+// An address that stays keeps its history and its socket.
+void Dialer::SetAddresses(size_t host,
+                          const std::vector<SocketAddress>& addresses) {
+  std::set<std::string> fresh;
+  for (const SocketAddress& address : addresses) fresh.insert(address.text);
+  const auto is_gone = [&](const Candidate& old) {
+    return old.host == host && fresh.erase(old.address.text) == 0;
+  };
+  candidates_.erase(
+      std::remove_if(candidates_.begin(), candidates_.end(), is_gone),
+      candidates_.end());
+  for (const SocketAddress& address : addresses) {
+    if (fresh.erase(address.text) > 0) candidates_.push_back({host, address});
+  }
+}
+
+Dialer::Candidate* Dialer::FindConnected(MonotonicTime now) {
+  for (Candidate& candidate : candidates_) {
+    pollfd ready{candidate.socket.fd(), POLLOUT, 0};
+    if (ready.fd < 0 || poll(&ready, 1, 0) <= 0) continue;
+    const absl::Status connected = candidate.socket.Connected();
+    if (connected.ok()) return &candidate;
+    error_.Update(connected);
+    candidate.socket.Close();
+    candidate.failed_at = ++failures_;
+    next_start_ = now;
+  }
+  return nullptr;
+}
+
+// Starts the next connection if it is due. Returns a candidate that wins
+// without connecting, if there is one.
+Dialer::Candidate* Dialer::StartNext(MonotonicTime now,
+                                     absl::Duration timeout) {
+  for (const Host& host : hosts_) {
+    if (host.lookup == nullptr || now >= host.lookup_due) continue;
+    wake_at_ = std::min(wake_at_, host.lookup_due);
+    return nullptr;
+  }
+  while (now >= next_start_) {
+    Candidate* best = nullptr;
+    for (Candidate& one : candidates_) {
+      if (one.failed_at > failures_before_round_ || one.socket.fd() >= 0) {
+        continue;
+      }
+      if (best == nullptr || std::pair(one.failed_at, one.host) <
+                                 std::pair(best->failed_at, best->host)) {
+        best = &one;
+      }
+    }
+    if (best == nullptr) return nullptr;
+    if (goal_ == Goal::kAddress &&
+        (candidates_.size() == 1 || hosts_[best->host].endpoint.is_path)) {
+      return best;
+    }
+    absl::StatusOr<Socket> socket = Socket::Dial(best->address);
+    if (!socket.ok()) {
+      error_.Update(socket.status());
+      best->failed_at = ++failures_;
+      continue;
+    }
+    best->socket = *std::move(socket);
+    Register(epoll_, best->socket.fd(), EPOLLOUT);
+    next_start_ = now + std::min(kStagger, timeout / (2 * candidates_.size()));
+  }
+  wake_at_ = std::min(wake_at_, next_start_);
+  return nullptr;
+}
+
+size_t Dialer::Untried() const {
+  return static_cast<size_t>(std::count_if(
+      candidates_.begin(), candidates_.end(), [this](const Candidate& one) {
+        return one.failed_at <= failures_before_round_;
+      }));
+}
+
+bool Dialer::AwaitsFirstAddresses() const {
+  for (size_t i = 0; i < hosts_.size(); ++i) {
+    const auto is_of_host = [i](const Candidate& one) { return one.host == i; };
+    if (hosts_[i].lookup != nullptr &&
+        std::none_of(candidates_.begin(), candidates_.end(), is_of_host)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+void Dialer::AvoidWinner() { candidates_[winner_].failed_at = ++failures_; }
+
+void Dialer::Rejected(const absl::Status& why, MonotonicTime now) {
+  AvoidWinner();
+  if (!absl::IsUnavailable(why)) return FailRound(why, now);
+  if (!IsPermanent(error_)) error_ = why;
+  if (Untried() == 0 && !AwaitsFirstAddresses()) return FailRound(error_, now);
+  wake_at_ = now;
+}
+
+void Dialer::Lost(const absl::Status& why, MonotonicTime now) {
+  if (!confirmed_ && now - won_at_ < kPauseMax) return FailRound(why, now);
+  // A connection that worked, or was closed for being idle, is simply replaced.
+  failed_rounds_ = 0;
+  Pause(now);
+}
+
+void Dialer::Pause(MonotonicTime now) {
+  EndRace();
+  in_round_ = false;
+  wake_at_ =
+      now + BackoffDelay(kPauseMin, kPauseMax, failed_rounds_,
+                         SplitMix64(jitter_seed_ + failed_rounds_).Next());
+}
+
+void Dialer::FailRound(const absl::Status& why, MonotonicTime now) {
+  status_ = Named(why);
+  Pause(now);
+  ++failed_rounds_;
+}
+
+void Dialer::Restart() {
+  failed_rounds_ = 0;
+  status_ = absl::OkStatus();
+  Pause(MonotonicTime::InfinitePast());
+}
+
+absl::Status Dialer::Named(const absl::Status& error) const {
+  return error.ok() ? error : WithContext(name_, error);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

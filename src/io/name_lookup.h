@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// NameLookup: one getaddrinfo call, on a thread of its own. It can take many
+// seconds, and neither a renewal nor a destructor may wait for it.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_IO_NAME_LOOKUP_H_
+#define TRIVET_SRC_IO_NAME_LOOKUP_H_
+
+#include <vector>
+
+#include "src/io/background_call.h"
+#include "src/io/endpoint.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// The result has at least one address. kNotFound: the name does not exist.
+// kUnavailable: the look-up itself failed.
+class NameLookup : public BackgroundCall<std::vector<SocketAddress>> {
+ public:
+  explicit NameLookup(const Endpoint& endpoint);
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_IO_NAME_LOOKUP_H_

@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/store/remote_log.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/types/span.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/mutex_lock.h"
+#include "src/io/background_thread.h"
+#include "src/store/log_table.h"
+#include "trivet/host/log_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+struct QueuedAppend {
+  Epoch epoch;
+  std::vector<std::string> records;
+  LogStore::AppendDone done;
+  absl::StatusOr<LogIndex> last = 0;
+};
+
+absl::Status Fenced() {
+  return absl::AbortedError("a later epoch has claimed it");
+}
+
+// The blocking operations. Thread-compatible.
+class TableWriter {
+ public:
+  TableWriter(std::unique_ptr<LogTable> table, LogHead head)
+      : table_(std::move(table)), head_(head) {}
+
+  absl::StatusOr<LogSnapshot> Claim(Epoch wanted) {
+    const absl::StatusOr<Epoch> epoch = TakeEpoch(wanted);
+    if (!epoch.ok()) return table_->Named(epoch.status());
+    head_.epoch = *epoch;
+    auto log = LogSnapshot::Read(table_.get());
+    stopped_ = log.ok() && log->head.epoch != *epoch ? Fenced() : log.status();
+    if (!stopped_.ok()) return table_->Named(stopped_);
+    head_ = log->head;
+    batch_starts_ = log->batch_starts;
+    return log;
+  }
+
+  void Trim(Epoch epoch, LogIndex first_needed) {
+    if (epoch != head_.epoch) return;
+    while (batch_starts_.size() > 1 && batch_starts_[1] <= first_needed)
+      batch_starts_.pop_front();
+  }
+
+  // Sets the result of each append.
+  void Write(std::vector<QueuedAppend>* appends) {
+    std::vector<std::string> records;
+    std::vector<QueuedAppend*> admitted;
+    for (QueuedAppend& append : *appends) {
+      if (const absl::Status refused = Admit(append); !refused.ok()) {
+        append.last = table_->Named(refused);
+        continue;
+      }
+      for (std::string& record : append.records)
+        records.push_back(std::move(record));
+      append.last = head_.next + records.size() - 1;
+      admitted.push_back(&append);
+    }
+    if (admitted.empty()) return;
+    const absl::Status status = WriteBatches(records);
+    if (status.ok()) return;
+    stopped_ = status;
+    for (QueuedAppend* const append : admitted) {
+      const LogIndex end = *append->last + 1;
+      if (end <= head_.next && !append->records.empty()) continue;
+      // kAborted would mean that none of its records was written.
+      const bool is_partial = end - append->records.size() < head_.next;
+      append->last = table_->Named(
+          is_partial ? absl::UnavailableError(status.message()) : status);
+    }
+  }
+
+ private:
+  absl::StatusOr<Epoch> TakeEpoch(Epoch wanted) {
+    for (int attempt = 0; attempt < 100; ++attempt) {
+      const absl::StatusOr<LogHead> head = table_->ReadHead();
+      if (!head.ok()) return head.status();
+      const Epoch epoch = wanted == 0 ? head->epoch + 1 : wanted;
+      if (epoch <= head->epoch) {
+        return absl::AbortedError(absl::StrCat("cannot claim epoch ", epoch,
+                                               ", because ", head->epoch,
+                                               " was claimed before"));
+      }
+      const absl::StatusOr<bool> taken = table_->SwapEpoch(head->epoch, epoch);
+      if (!taken.ok()) return taken.status();
+      if (*taken) return epoch;
+    }
+    return Fenced();
+  }
+
+  absl::Status Admit(const QueuedAppend& append) {
+    if (append.epoch < head_.epoch) return Fenced();
+    if (append.epoch > head_.epoch) stopped_.Update(NotClaimed());
+    for (const std::string& record : append.records)
+      stopped_.Update(CheckSize("a record", record, 0, kLogBatchSizeMax));
+    return stopped_;
+  }
+
+  absl::Status WriteBatches(absl::Span<const std::string> records) {
+    do {
+      const size_t count = records.size();
+      const std::string batch = TakeLogBatch(head_.next, &records);
+      LogHead to = head_;
+      to.next += count - records.size();
+      if (!batch_starts_.empty()) to.first = batch_starts_.front();
+      const absl::StatusOr<bool> written = table_->Write(head_, to, batch);
+      if (absl::IsAborted(written.status()))
+        return absl::UnavailableError(written.status().message());
+      if (!written.ok()) return written.status();
+      if (!*written) return WhyRefused();
+      if (!batch.empty()) batch_starts_.push_back(head_.next);
+      head_ = to;
+    } while (!records.empty());
+    return absl::OkStatus();
+  }
+
+  // Nothing was written in any case, so a failed read only costs the detail.
+  absl::Status WhyRefused() {
+    const absl::StatusOr<LogHead> stored = table_->ReadHead();
+    if (absl::IsNotFound(stored.status()))
+      return absl::AbortedError("it is gone: it was deleted while in use");
+    if (!stored.ok() || stored->epoch > head_.epoch) return Fenced();
+    return absl::AbortedError(absl::StrCat(
+        "it is at epoch ", stored->epoch, " and record ", stored->next,
+        " instead of ", head_.epoch, " and ", head_.next,
+        "; it was restored from a backup, or a fail-over lost writes"));
+  }
+
+  static absl::Status NotClaimed() {
+    return absl::FailedPreconditionError("this epoch has not been claimed");
+  }
+
+  const std::unique_ptr<LogTable> table_;
+  LogHead head_;
+  std::deque<LogIndex> batch_starts_;  // Of the batches that are still needed.
+  absl::Status stopped_ = NotClaimed();
+};
+
+class RemoteLog final : public LogStore, ForkGuard {
+ public:
+  explicit RemoteLog(std::unique_ptr<TableWriter> writer) {
+    state_->writer = std::move(writer);
+  }
+
+  ~RemoteLog() override {
+    if (IsForked()) {
+      LeaveToParent(std::move(state_));
+      return;
+    }
+    {
+      const MutexLock lock(&state_->mu);
+      state_->closing = true;
+    }
+    state_->thread.Join();
+  }
+
+  absl::Status Start() {
+    return state_->thread.Start([state = state_.get()] {
+      while (state->WriteQueued()) {
+      }
+    });
+  }
+
+  absl::StatusOr<Epoch> Claim(Epoch wanted, Visitor visit) override {
+    if (IsForked()) return CheckNotForked();
+    absl::StatusOr<LogSnapshot> log;
+    {
+      const MutexLock lock(&state_->writer_mu);
+      log = state_->writer->Claim(wanted);
+    }
+    absl::Status status = log.ok() ? log->Visit(visit) : log.status();
+    if (!status.ok()) return status;
+    return log->head.epoch;
+  }
+
+  void Append(Epoch epoch, std::vector<std::string> records, Durability,
+              AppendDone done) override {
+    if (IsForked()) return std::move(done)(CheckNotForked());
+    const MutexLock lock(&state_->mu);
+    state_->queue.push_back({epoch, std::move(records), std::move(done)});
+  }
+
+  void Trim(Epoch epoch, LogIndex first_needed) override {
+    if (IsForked()) return;
+    const MutexLock lock(&state_->mu);
+    state_->trim = std::max(state_->trim, {epoch, first_needed});
+  }
+
+  size_t RecordSizeMax() const override { return kLogBatchSizeMax; }
+  bool IsShared() const override { return true; }
+
+ private:
+  struct State {
+    bool HasWork() const ABSL_SHARED_LOCKS_REQUIRED(mu) {
+      return closing || !queue.empty();
+    }
+
+    // Returns false after the last appends.
+    bool WriteQueued() {
+      std::vector<QueuedAppend> appends;
+      std::pair<Epoch, LogIndex> needed;
+      bool is_last = false;
+      {
+        const MutexLock lock(&mu);
+        mu.Await(absl::Condition(this, &State::HasWork));
+        appends.swap(queue);
+        needed = std::exchange(trim, {});
+        is_last = closing;
+      }
+      {
+        const MutexLock lock(&writer_mu);
+        writer->Trim(needed.first, needed.second);
+        writer->Write(&appends);
+      }
+      for (QueuedAppend& append : appends) std::move(append.done)(append.last);
+      return !is_last;
+    }
+
+    absl::Mutex writer_mu;
+    std::unique_ptr<TableWriter> writer ABSL_PT_GUARDED_BY(writer_mu);
+    absl::Mutex mu;
+    std::vector<QueuedAppend> queue ABSL_GUARDED_BY(mu);
+    std::pair<Epoch, LogIndex> trim ABSL_GUARDED_BY(mu);
+    bool closing ABSL_GUARDED_BY(mu) = false;
+    BackgroundThread thread;
+  };
+
+  std::shared_ptr<State> state_ = std::make_shared<State>();
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<LogStore>> CreateRemoteLog(
+    OpenedLogTable table) {
+  if (!table.ok()) return table.status();
+  const absl::StatusOr<bool> created = (*table)->Create();
+  if (!created.ok()) return (*table)->Named(created.status());
+  if (!*created)
+    return (*table)->Named(
+        absl::AlreadyExistsError("it exists already; open it instead"));
+  return OpenRemoteLog(std::move(table));
+}
+
+absl::StatusOr<std::unique_ptr<LogStore>> OpenRemoteLog(OpenedLogTable table) {
+  if (!table.ok()) return table.status();
+  const absl::StatusOr<LogHead> head = (*table)->ReadHead();
+  if (!head.ok()) return (*table)->Named(head.status());
+  auto log = std::make_unique<RemoteLog>(
+      std::make_unique<TableWriter>(*std::move(table), *head));
+  absl::Status started = log->Start();
+  if (!started.ok()) return started;
+  return log;
+}
+
+absl::Status ReadRemoteLog(const OpenedLogTable& table,
+                           LogStore::Visitor visit) {
+  if (!table.ok()) return table.status();
+  const auto log = LogSnapshot::Read(table->get());
+  return log.ok() ? log->Visit(visit) : (*table)->Named(log.status());
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

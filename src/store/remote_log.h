@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A LogStore over a LogTable, shared by PostgreSQL and etcd.
+//
+// A claim swaps the epoch and then reads the log. Every write is conditional on
+// the epoch, so the claim sees all that the previous writer will ever write.
+// One thread writes the queued appends together. A trim is part of the next
+// write.
+
+#ifndef TRIVET_SRC_STORE_REMOTE_LOG_H_
+#define TRIVET_SRC_STORE_REMOTE_LOG_H_
+
+#include <memory>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/store/log_table.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// Each function passes on the error of opening the table.
+using OpenedLogTable = absl::StatusOr<std::unique_ptr<LogTable>>;
+
+absl::StatusOr<std::unique_ptr<LogStore>> CreateRemoteLog(OpenedLogTable table);
+absl::StatusOr<std::unique_ptr<LogStore>> OpenRemoteLog(OpenedLogTable table);
+absl::Status ReadRemoteLog(const OpenedLogTable& table,
+                           LogStore::Visitor visit);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_STORE_REMOTE_LOG_H_
