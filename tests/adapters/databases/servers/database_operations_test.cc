@@ -141,8 +141,8 @@ TEST_F(DatabaseOperationsTest, RetriesWithoutAStandbyDoNotUseUpTheConnections) {
     Service service = New(absl::Milliseconds(500));
     service.all.Recover().IgnoreError();
     EXPECT_FALSE(service.all.Recover().ok());
+    // One database, or max_prepared_transactions would limit the waiters.
     DatabaseTransaction txn(&service.all);
-    service.east_db->Begin(service.east.get(), &txn).IgnoreError();
     if (service.west_db->Begin(service.west.get(), &txn).ok())
       service.west.Run("INSERT INTO notes VALUES (1)");
     txn.Commit().IgnoreError();
