@@ -86,10 +86,9 @@ class PostgresBranch final : public DatabaseBranch {
     id_ = id;
     query_.Send(absl::StrCat(
         limit_waits_, "SELECT ", kStandbysAndMessages,
-        ", current_setting('trivet.mark', true), "
-        "current_setting('synchronous_commit'), ",
-        kMakeDurable, ", 1 / (current_user = ", SqlLiteral(database_.user),
-        ")::int, ", ReceiptColumns(database_), "; PREPARE TRANSACTION ",
+        ", current_setting('trivet.mark', true), ", kMakeDurable,
+        ", 1 / (current_user = ", SqlLiteral(database_.user), ")::int, ",
+        ReceiptColumns(database_), "; PREPARE TRANSACTION ",
         SqlLiteral(GidPrefix(database_) + id.ToString())));
   }
 
@@ -112,10 +111,9 @@ class PostgresBranch final : public DatabaseBranch {
       query_.Run(FinishSql(database_, id_, Decision::kAbort));
       return status;
     }
-    const bool is_asynchronous = reply.Value(3) != reply.Value(4);
-    ignores_standbys_ =
-        MayMissCancel(reply) || (is_asynchronous && !reply.Value(0).empty());
-    return ReceiptIn(reply, 6);
+    ignores_standbys_ = MayMissCancel(reply) ||
+                        (!reply.Value(0).empty() && !SessionAwaitsStandbys());
+    return ReceiptIn(reply, 5);
   }
 
   void StartFinish(Decision decision) override {
@@ -191,6 +189,15 @@ class PostgresBranch final : public DatabaseBranch {
     return absl::OkStatus();
   }
 
+  // COMMIT PREPARED runs with the session's settings, which SET LOCAL hides
+  // until the branch is prepared.
+  bool SessionAwaitsStandbys() {
+    const QueryReply reply = query_.Run(
+        "SELECT current_setting('synchronous_commit') NOT IN ('off', 'local') "
+        "AND current_setting('client_min_messages') <> 'error'");
+    return reply.Value(0) == "t";
+  }
+
   // Whether the wait for a standby may have been cancelled without notice.
   // REQUIRES: `reply` starts with kStandbysAndMessages.
   bool MayMissCancel(const QueryReply& reply) const {
@@ -202,8 +209,7 @@ class PostgresBranch final : public DatabaseBranch {
   const PostgresIdentity& database_;
   const absl::Duration timeout_;
   const std::string mark_;
-  const std::string
-      limit_waits_;  // Begin has set a lock_timeout, Adopt has not.
+  const std::string limit_waits_;  // For Adopt; Begin sets a lock_timeout.
   PostgresQuery query_;
   TxnId id_;
   bool ignores_standbys_ = false;

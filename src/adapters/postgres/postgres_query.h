@@ -24,9 +24,8 @@ namespace internal {
 
 // Raises synchronous_commit for this transaction. Stronger settings stay.
 inline constexpr char kMakeDurable[] =
-    "set_config('synchronous_commit', CASE WHEN "
-    "current_setting('synchronous_commit') IN ('off', 'local') THEN 'on' ELSE "
-    "current_setting('synchronous_commit') END, true)";
+    "CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') "
+    "THEN set_config('synchronous_commit', 'on', true) END";
 
 // Begins a transaction on a connection of trivet's. Its commit is durable, and
 // a cancelled wait for a standby is noticed.

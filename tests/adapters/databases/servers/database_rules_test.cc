@@ -184,7 +184,11 @@ TEST_F(DatabaseRulesTest, TheRowStaysUntilTheBranchesStandbyHasTheCommit) {
   RequireStandby(west);
   standby.Follow(&west);
   Once("COMMIT PREPARED", kBefore, [&](PGconn*) { standby.Kill(); });
-  EXPECT_EQ(New(absl::Seconds(3)).Move()->decision, Decision::kCommit);
+  // SET LOCAL does not reach COMMIT PREPARED.
+  EXPECT_EQ(New(absl::Seconds(3))
+                .Move("", "SET LOCAL synchronous_commit = on")
+                ->decision,
+            Decision::kCommit);
   west.Kill();
   standby.Start();
   Session(standby).Run("SELECT pg_promote()");
