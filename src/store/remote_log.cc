@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -19,7 +20,7 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
-#include "src/io/background_thread.h"
+#include "src/io/batch_thread.h"
 #include "src/store/log_table.h"
 #include "trivet/host/log_store.h"
 
@@ -166,20 +167,16 @@ class RemoteLog final : public LogStore, ForkGuard {
   ~RemoteLog() override {
     if (IsForked()) {
       LeaveToParent(std::move(state_));
-      return;
+    } else {
+      state_->thread.Stop();
     }
-    {
-      const MutexLock lock(&state_->mu);
-      state_->closing = true;
-    }
-    state_->thread.Join();
   }
 
   absl::Status Start() {
-    return state_->thread.Start([state = state_.get()] {
-      while (state->WriteQueued()) {
-      }
-    });
+    return state_->thread.Start(
+        [state = state_.get()](std::vector<Operation>* operations) {
+          state->Execute(operations);
+        });
   }
 
   absl::StatusOr<Epoch> Claim(Epoch wanted, Visitor visit) override {
@@ -197,36 +194,31 @@ class RemoteLog final : public LogStore, ForkGuard {
   void Append(Epoch epoch, std::vector<std::string> records, Durability,
               AppendDone done) override {
     if (IsForked()) return std::move(done)(CheckNotForked());
-    const MutexLock lock(&state_->mu);
-    state_->queue.push_back({epoch, std::move(records), std::move(done)});
+    state_->thread.PushUnlessStopping(
+        QueuedAppend{epoch, std::move(records), std::move(done)});
   }
 
   void Trim(Epoch epoch, LogIndex first_needed) override {
-    if (IsForked()) return;
-    const MutexLock lock(&state_->mu);
-    state_->trim = std::max(state_->trim, {epoch, first_needed});
+    if (!IsForked()) state_->thread.Push(TrimHint{epoch, first_needed});
   }
 
   size_t RecordSizeMax() const override { return kLogBatchSizeMax; }
   bool IsShared() const override { return true; }
 
  private:
-  struct State {
-    bool HasWork() const ABSL_SHARED_LOCKS_REQUIRED(mu) {
-      return closing || !queue.empty();
-    }
+  using TrimHint = std::pair<Epoch, LogIndex>;
+  using Operation = std::variant<QueuedAppend, TrimHint>;
 
-    // Returns false after the last appends.
-    bool WriteQueued() {
+  struct State {
+    void Execute(std::vector<Operation>* operations) {
       std::vector<QueuedAppend> appends;
-      std::pair<Epoch, LogIndex> needed;
-      bool is_last = false;
-      {
-        const MutexLock lock(&mu);
-        mu.Await(absl::Condition(this, &State::HasWork));
-        appends.swap(queue);
-        needed = std::exchange(trim, {});
-        is_last = closing;
+      TrimHint needed;
+      for (Operation& operation : *operations) {
+        if (auto* const append = std::get_if<QueuedAppend>(&operation)) {
+          appends.push_back(std::move(*append));
+        } else {
+          needed = std::max(needed, std::get<TrimHint>(operation));
+        }
       }
       {
         const MutexLock lock(&writer_mu);
@@ -234,16 +226,11 @@ class RemoteLog final : public LogStore, ForkGuard {
         writer->Write(&appends);
       }
       for (QueuedAppend& append : appends) std::move(append.done)(append.last);
-      return !is_last;
     }
 
     absl::Mutex writer_mu;
     std::unique_ptr<TableWriter> writer ABSL_PT_GUARDED_BY(writer_mu);
-    absl::Mutex mu;
-    std::vector<QueuedAppend> queue ABSL_GUARDED_BY(mu);
-    std::pair<Epoch, LogIndex> trim ABSL_GUARDED_BY(mu);
-    bool closing ABSL_GUARDED_BY(mu) = false;
-    BackgroundThread thread;
+    BatchThread<Operation> thread;
   };
 
   std::shared_ptr<State> state_ = std::make_shared<State>();

@@ -2,16 +2,15 @@
 
 #include "trivet/adapters/file/file_log_store.h"
 
-#include <pthread.h>
-
+#include <algorithm>
 #include <condition_variable>
 #include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -23,6 +22,7 @@
 #include "src/adapters/file/log_writer.h"
 #include "src/internal/invariant.h"
 #include "src/internal/plain_mutex.h"
+#include "src/io/batch_thread.h"
 #include "trivet/host/log_store.h"
 
 namespace trivet {
@@ -65,7 +65,7 @@ absl::Status Check(const FileLogOptions& options) {
 
 }  // namespace
 
-// Appends and claims share one queue. The writer thread executes them in order
+// All operations share one queue. The writer thread executes them in order
 // and is the only thread that changes the files. A claim therefore sees every
 // earlier append and fences every later one with a smaller epoch, and callbacks
 // run in order.
@@ -74,13 +74,20 @@ class FileLogStore::Impl {
   Impl(std::unique_ptr<LogFiles> files, size_t record_size_max)
       : id_(files->log_id()), log_(std::move(files), record_size_max) {}
 
-  absl::Status StartWriter();
-  void StopWriter();
+  absl::Status StartWriter() {
+    return writer_.Start([this](std::vector<Operation>* all) { Execute(all); });
+  }
+  void StopWriter() { writer_.Stop(); }
 
   absl::StatusOr<Epoch> Claim(Epoch wanted, Visitor visit);
   void Append(Epoch epoch, std::vector<std::string> records,
-              Durability durability, AppendDone done);
-  void Trim(Epoch epoch, LogIndex first_needed);
+              Durability durability, AppendDone done) {
+    writer_.PushUnlessStopping(
+        AppendCall{epoch, std::move(records), durability, std::move(done)});
+  }
+  void Trim(Epoch epoch, LogIndex first_needed) {
+    writer_.Push(TrimHint{epoch, first_needed});
+  }
 
   std::string_view id() const { return id_; }
   size_t record_size_max() const { return log_.record_size_max(); }
@@ -97,76 +104,42 @@ class FileLogStore::Impl {
     std::optional<absl::StatusOr<LogFiles::Retained>> result;
   };
 
-  struct Operation {
+  struct AppendCall {
     Epoch epoch = 0;
     std::vector<std::string> records;
     Durability durability = Durability::kForced;
     AppendDone done;
-    ClaimCall* claim = nullptr;  // If set, this is a claim, not an append.
   };
 
-  struct TrimHint {
-    Epoch epoch = 0;
-    LogIndex first_needed = 0;
-  };
+  using TrimHint = std::pair<Epoch, LogIndex>;
+  using Operation = std::variant<AppendCall, ClaimCall*, TrimHint>;
 
-  void RunWriter();
-  bool TakeAll(std::vector<Operation>* operations, TrimHint* trim);
+  void Execute(std::vector<Operation>* operations);
   void Execute(ClaimCall* claim);
-  void Execute(Operation* begin, Operation* end);
+  void Write(const std::vector<AppendCall*>& appends);
   void PublishStats();
 
   const std::string id_;
-  pthread_t writer_{};
-  bool writer_runs_ = false;
 
   mutable internal::PlainMutex mu_;
-  std::condition_variable wake_writer_;
   std::condition_variable claimed_;
-  std::vector<Operation> queue_ ABSL_GUARDED_BY(mu_);
-  TrimHint trim_ ABSL_GUARDED_BY(mu_);
-  bool closing_ ABSL_GUARDED_BY(mu_) = false;
   FileLogStats stats_ ABSL_GUARDED_BY(mu_);
 
-  FileLogWriter log_;  // Changed only by the writer thread.
+  // Changed only by the writer thread.
+  FileLogWriter log_;
+  TrimHint trim_;
+
+  internal::BatchThread<Operation> writer_;
 };
 
-absl::Status FileLogStore::Impl::StartWriter() {
-  const auto run = [](void* self) -> void* {
-    static_cast<Impl*>(self)->RunWriter();
-    return nullptr;
-  };
-  const int error = pthread_create(&writer_, nullptr, run, this);
-  if (error != 0) {
-    return absl::ResourceExhaustedError(
-        std::string("FileLogStore: cannot start the writer thread: ") +
-        std::generic_category().message(error));
-  }
-  writer_runs_ = true;
-  return absl::OkStatus();
-}
-
-void FileLogStore::Impl::StopWriter() {
-  if (!writer_runs_) return;
-  TRIVET_INVARIANT(!pthread_equal(writer_, pthread_self()),
-                   "REQUIRES: not destroyed by one of its own callbacks");
-  {
-    const internal::PlainLock lock(&mu_);
-    closing_ = true;
-    wake_writer_.notify_one();
-  }
-  pthread_join(writer_, nullptr);
-}
-
 absl::StatusOr<Epoch> FileLogStore::Impl::Claim(Epoch wanted, Visitor visit) {
-  TRIVET_INVARIANT(!pthread_equal(writer_, pthread_self()),
+  TRIVET_INVARIANT(!writer_.IsCurrent(),
                    "REQUIRES: not called by a callback of an append");
   ClaimCall call;
   call.wanted = wanted;
+  writer_.Push(&call);
   {
     const internal::PlainLock lock(&mu_);
-    queue_.emplace_back().claim = &call;
-    wake_writer_.notify_one();
     while (!call.result.has_value()) lock.Wait(&claimed_);
   }
   if (!call.result->ok()) return call.result->status();
@@ -176,59 +149,24 @@ absl::StatusOr<Epoch> FileLogStore::Impl::Claim(Epoch wanted, Visitor visit) {
   return retained.segment.epoch;
 }
 
-void FileLogStore::Impl::Append(Epoch epoch, std::vector<std::string> records,
-                                Durability durability, AppendDone done) {
-  const internal::PlainLock lock(&mu_);
-  if (closing_) return;  // The caller's frame destroys `done`, unlocked.
-  Operation& append = queue_.emplace_back();
-  append.epoch = epoch;
-  append.records = std::move(records);
-  append.durability = durability;
-  append.done = std::move(done);
-  wake_writer_.notify_one();
-}
-
-void FileLogStore::Impl::Trim(Epoch epoch, LogIndex first_needed) {
-  const internal::PlainLock lock(&mu_);
-  const bool advances =
-      epoch > trim_.epoch ||
-      (epoch == trim_.epoch && first_needed > trim_.first_needed);
-  if (!advances) return;
-  trim_ = {epoch, first_needed};
-  wake_writer_.notify_one();
-}
-
-void FileLogStore::Impl::RunWriter() {
-  std::vector<Operation> operations;
-  TrimHint trim;
-  while (TakeAll(&operations, &trim)) {
-    const Operation* const end = operations.data() + operations.size();
-    for (Operation* at = operations.data(); at != end;) {
-      if (at->claim != nullptr) {
-        Execute((at++)->claim);
-        continue;
-      }
-      Operation* const begin = at;
-      while (at != end && at->claim == nullptr) ++at;
-      Execute(begin, at);
+// Appends between two claims share a write. The furthest hint is applied last.
+void FileLogStore::Impl::Execute(std::vector<Operation>* operations) {
+  std::vector<AppendCall*> appends;
+  appends.reserve(operations->size());
+  for (Operation& operation : *operations) {
+    if (auto* const append = std::get_if<AppendCall>(&operation)) {
+      appends.push_back(append);
+    } else if (const auto* const hint = std::get_if<TrimHint>(&operation)) {
+      trim_ = std::max(trim_, *hint);
+    } else {
+      Write(std::exchange(appends, {}));
+      Execute(std::get<ClaimCall*>(operation));
     }
-    operations.clear();
-    log_.Trim(trim.epoch, trim.first_needed);
   }
-}
-
-// Waits for work. Returns false once the log is closing and no work is left.
-bool FileLogStore::Impl::TakeAll(std::vector<Operation>* operations,
-                                 TrimHint* trim) {
-  const internal::PlainLock lock(&mu_);
-  while (queue_.empty() && trim_.first_needed == 0) {
-    if (closing_) return false;
-    lock.Wait(&wake_writer_);
-  }
-  operations->swap(queue_);
-  *trim = trim_;
-  trim_.first_needed = 0;  // The epoch stays, to reject stale hints.
-  return true;
+  Write(appends);
+  operations->clear();
+  // The epoch stays, to reject stale hints.
+  log_.Trim(trim_.first, std::exchange(trim_.second, 0));
 }
 
 void FileLogStore::Impl::Execute(ClaimCall* claim) {
@@ -240,16 +178,17 @@ void FileLogStore::Impl::Execute(ClaimCall* claim) {
 }
 
 // One write, one sync if anything is forced, then the callbacks.
-void FileLogStore::Impl::Execute(Operation* begin, Operation* end) {
+void FileLogStore::Impl::Write(const std::vector<AppendCall*>& appends) {
+  if (appends.empty()) return;
   FileLogWriter::Batch batch;
-  batch.results.reserve(static_cast<size_t>(end - begin));
-  for (const Operation* append = begin; append != end; ++append) {
+  batch.results.reserve(appends.size());
+  for (const AppendCall* append : appends) {
     log_.Take(append->epoch, append->records, append->durability, &batch);
   }
   log_.Finish(&batch);
   PublishStats();
   for (size_t i = 0; i < batch.results.size(); ++i) {
-    std::move(begin[i].done)(std::move(batch.results[i]));
+    std::move(appends[i]->done)(std::move(batch.results[i]));
   }
 }
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <iterator>
 #include <memory>
 #include <string>
 #include <utility>
@@ -19,7 +18,6 @@
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/file_checks.h"
 #include "src/internal/argument_checks.h"
-#include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 
@@ -45,7 +43,7 @@ absl::Status Check(const std::string& path, const SqliteOptions& options) {
 }  // namespace
 
 SqliteWorker::SqliteWorker(absl::Duration busy_timeout)
-    : busy_timeout_(busy_timeout) {}
+    : busy_timeout_(busy_timeout), thread_(kRequestsPerBatchMax) {}
 
 absl::StatusOr<SqliteWorker::Owner> SqliteWorker::Open(
     const std::string& path, const SqliteOptions& options,
@@ -65,7 +63,10 @@ absl::StatusOr<SqliteWorker::Owner> SqliteWorker::Open(
   absl::Status started = worker->Transact(
       /*durable=*/true, [&] { return prepare(worker->database_.get()); });
   if (started.ok()) {
-    started = worker->thread_.Start([self = worker.get()] { self->Work(); });
+    started = worker->thread_.Start(
+        [self = worker.get()](std::vector<Request>* batch) {
+          self->RunBatch(batch);
+        });
   }
   if (!started.ok()) return started;
   return worker;
@@ -76,20 +77,13 @@ void SqliteWorker::Delete::operator()(SqliteWorker* worker) const {
 }
 
 void SqliteWorker::Stop() {
-  {
-    const MutexLock lock(&mu_);
-    closing_ = true;
-    wake_.Signal();
-    closed_.Signal();
-  }
-  thread_.Join();
+  if (!closing_.HasBeenNotified()) closing_.Notify();
+  thread_.Stop();
 }
 
 void SqliteWorker::Push(Request request) {
   if (IsForked()) return std::move(request.done)(CheckNotForked());
-  const MutexLock lock(&mu_);
-  queue_.push_back(std::move(request));
-  wake_.Signal();
+  thread_.Push(std::move(request));
 }
 
 // The busy handler. It polls, because SQLite does not signal when another
@@ -100,29 +94,7 @@ bool SqliteWorker::HandleBusy(int times) {
       absl::Milliseconds(1 << std::min(times, 3)), busy_timeout_ - waited_);
   if (wait <= absl::ZeroDuration()) return false;
   waited_ += wait;
-  const MutexLock lock(&mu_);
-  if (!closing_) closed_.WaitWithTimeout(&mu_, wait);
-  return !closing_;
-}
-
-void SqliteWorker::Work() {
-  while (true) {
-    std::vector<Request> batch;
-    {
-      const MutexLock lock(&mu_);
-      while (queue_.empty() && !closing_) wake_.Wait(&mu_);
-      if (queue_.empty()) return;
-      if (queue_.size() <= kRequestsPerBatchMax) {
-        batch.swap(queue_);
-      } else {
-        const auto end = queue_.begin() + kRequestsPerBatchMax;
-        batch.assign(std::make_move_iterator(queue_.begin()),
-                     std::make_move_iterator(end));
-        queue_.erase(queue_.begin(), end);
-      }
-    }
-    RunBatch(&batch);
-  }
+  return !closing_.WaitForNotificationWithTimeout(wait);
 }
 
 // Runs all requests in one transaction. If a statement fails, the batch is

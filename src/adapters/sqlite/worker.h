@@ -15,16 +15,15 @@
 #include <utility>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
+#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/internal/fork_generation.h"
-#include "src/io/background_thread.h"
+#include "src/io/batch_thread.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 #include "trivet/config.h"
 
@@ -81,7 +80,6 @@ class SqliteWorker : public ForkGuard {
   explicit SqliteWorker(absl::Duration busy_timeout);
   void Push(Request request);
   bool HandleBusy(int times);
-  void Work();
   void RunBatch(std::vector<Request>* batch);
   absl::Status Transact(bool durable,
                         absl::FunctionRef<absl::Status()> operation);
@@ -90,13 +88,8 @@ class SqliteWorker : public ForkGuard {
   absl::Duration waited_;  // In the current busy wait.
   std::unique_ptr<SqliteConnection> database_;
   std::vector<std::string> warnings_;
-  BackgroundThread thread_;
-
-  absl::Mutex mu_;
-  absl::CondVar wake_;    // A request was queued, or closing_ was set.
-  absl::CondVar closed_;  // closing_ was set.
-  std::vector<Request> queue_ ABSL_GUARDED_BY(mu_);
-  bool closing_ ABSL_GUARDED_BY(mu_) = false;
+  absl::Notification closing_;
+  BatchThread<Request> thread_;
 };
 
 }  // namespace internal

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// BatchThread: a queue and the thread that empties it. Items that arrive while
+// one batch runs form the next batch, so that they can share a sync or a round
+// trip. Items keep their order. The thread receives none of the host's signals.
+//
+// Thread safety: Start and Stop are thread-compatible, the rest is thread-safe.
+// A forked child must neither use nor destroy it; see MakeForkSafe.
+
+#ifndef TRIVET_SRC_IO_BATCH_THREAD_H_
+#define TRIVET_SRC_IO_BATCH_THREAD_H_
+
+#include <condition_variable>
+#include <cstddef>
+#include <iterator>
+#include <limits>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "src/internal/plain_mutex.h"
+#include "src/io/background_thread.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+template <typename Item>
+class BatchThread {
+ public:
+  // Gets a batch that is not empty. No mutex is held, so it may call Push.
+  using Handler = absl::AnyInvocable<void(std::vector<Item>* batch)>;
+
+  explicit BatchThread(
+      size_t batch_size_max = std::numeric_limits<size_t>::max())
+      : batch_size_max_(batch_size_max) {}
+  ~BatchThread() { Stop(); }
+
+  // kResourceExhausted: the system has no thread left. REQUIRES: called once.
+  absl::Status Start(Handler handler) {
+    return thread_.Start([this, handler = std::move(handler)]() mutable {
+      for (std::vector<Item> batch; Take(&batch); batch.clear())
+        handler(&batch);
+    });
+  }
+
+  // An item that is pushed after the thread has ended is never handled.
+  void Push(Item item) {
+    const PlainLock lock(&mu_);
+    queue_.push_back(std::move(item));
+    wake_.notify_one();
+  }
+
+  // Drops `item` if Stop was called. Use this where a callback may push the
+  // next item for ever, which would keep Stop from returning.
+  void PushUnlessStopping(Item item) {
+    const PlainLock lock(&mu_);
+    if (stopping_) return;  // The caller's frame destroys `item`, unlocked.
+    queue_.push_back(std::move(item));
+    wake_.notify_one();
+  }
+
+  // Handles items until the queue is empty, then joins the thread. Idempotent.
+  // REQUIRES: !IsCurrent().
+  void Stop() {
+    {
+      const PlainLock lock(&mu_);
+      stopping_ = true;
+      wake_.notify_one();
+    }
+    thread_.Join();
+  }
+
+  // Returns whether the caller runs inside the handler.
+  bool IsCurrent() const { return thread_.IsCurrent(); }
+
+ private:
+  // Waits for items. Returns false once Stop was called and none is left.
+  bool Take(std::vector<Item>* batch) {
+    const PlainLock lock(&mu_);
+    while (queue_.empty() && !stopping_) lock.Wait(&wake_);
+    if (queue_.size() <= batch_size_max_) {
+      batch->swap(queue_);
+    } else {
+      const auto end = queue_.begin() + static_cast<ptrdiff_t>(batch_size_max_);
+      batch->assign(std::make_move_iterator(queue_.begin()),
+                    std::make_move_iterator(end));
+      queue_.erase(queue_.begin(), end);
+    }
+    return !batch->empty();
+  }
+
+  const size_t batch_size_max_;
+  PlainMutex mu_;
+  std::condition_variable wake_;
+  std::vector<Item> queue_ ABSL_GUARDED_BY(mu_);
+  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  BackgroundThread thread_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_IO_BATCH_THREAD_H_
