@@ -192,11 +192,9 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
 };
 
 DatabaseTransaction::DatabaseTransaction(Databases* databases)
-    : impl_(std::make_shared<Impl>(databases->impl_.get())) {}
+    : impl_(internal::MakeForkSafe<Impl>(databases->impl_.get())) {}
 
-DatabaseTransaction::~DatabaseTransaction() {
-  if (impl_->IsForked()) internal::LeaveToParent(std::move(impl_));
-}
+DatabaseTransaction::~DatabaseTransaction() = default;
 
 absl::StatusOr<Outcome> DatabaseTransaction::Commit() {
   return impl_->Commit();

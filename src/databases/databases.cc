@@ -160,11 +160,9 @@ DatabaseCounters Databases::Impl::counters() {
 
 Databases::Databases(const std::vector<Database*>& databases,
                      DatabasesOptions options)
-    : impl_(std::make_shared<Impl>(databases, options)) {}
+    : impl_(internal::MakeForkSafe<Impl>(databases, options)) {}
 
-Databases::~Databases() {
-  if (impl_->IsForked()) internal::LeaveToParent(std::move(impl_));
-}
+Databases::~Databases() = default;
 
 absl::StatusOr<std::optional<Decision>> Databases::OutcomeOf(const TxnId& id) {
   if (absl::Status usable = impl_->CheckUsable(); !usable.ok()) return usable;

@@ -44,6 +44,17 @@ class ForkGuard {
   const uint64_t generation_ = ForkGeneration();
 };
 
+// Like std::make_shared, but a forked child leaks the object: its threads are
+// missing, its connections are the parent's, and another thread may have been
+// modifying it during fork(). Weak pointers do not pin the object's memory.
+template <typename T, typename... Args>
+std::shared_ptr<T> MakeForkSafe(Args&&... args) {
+  return std::shared_ptr<T>(new T(std::forward<Args>(args)...),
+                            [owner = ForkGuard()](T* object) {
+                              if (!owner.IsForked()) delete object;
+                            });
+}
+
 // Leaks `impl`, for destructors in a forked child. Another thread of the parent
 // may have been modifying it during fork(), so destroying it is unsafe.
 template <typename Impl>

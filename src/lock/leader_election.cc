@@ -29,7 +29,8 @@ TRIVET_NAMESPACE_BEGIN
 // --- LeaderElection ----------------------------------------------------------
 
 class LeaderElection::Impl
-    : public std::enable_shared_from_this<LeaderElection::Impl> {
+    : public std::enable_shared_from_this<LeaderElection::Impl>,
+      public internal::ForkGuard {
  public:
   Impl(LockClient* client, std::string election, LeaderEvents* events)
       : client_(*client), election_(std::move(election)), events_(*events) {}
@@ -39,9 +40,6 @@ class LeaderElection::Impl
   void Close();
   absl::Status CheckLeading() const;
   FencingToken term() const;
-  bool IsForked() const {
-    return internal::ForkGeneration() != fork_generation_;
-  }
 
  private:
   void RequestLock(uint64_t attempt);
@@ -55,7 +53,6 @@ class LeaderElection::Impl
   LockClient& client_;
   const std::string election_;
   LeaderEvents& events_;
-  const uint64_t fork_generation_ = internal::ForkGeneration();
   internal::CallGate gate_;
 
   mutable absl::Mutex mu_;
@@ -176,16 +173,11 @@ LeaderElection::LeaderElection(LockClient* client, std::string election,
                                LeaderEvents* events) {
   TRIVET_INVARIANT(client != nullptr && events != nullptr,
                    "REQUIRES: client and events are not null");
-  // Avoids make_shared: weak pointers in callbacks would pin the memory.
-  impl_.reset(new Impl(client, std::move(election), events));
+  impl_ = internal::MakeForkSafe<Impl>(client, std::move(election), events);
 }
 
 LeaderElection::~LeaderElection() {
-  if (impl_->IsForked()) {
-    internal::LeaveToParent(std::move(impl_));
-  } else {
-    impl_->Close();
-  }
+  if (!impl_->IsForked()) impl_->Close();
 }
 
 void LeaderElection::Campaign() {
@@ -216,7 +208,8 @@ FencingToken LeaderElection::term() const { return impl_->term(); }
 
 // At most one Inspect call or timer is outstanding.
 class LeaderObserver::Impl
-    : public std::enable_shared_from_this<LeaderObserver::Impl> {
+    : public std::enable_shared_from_this<LeaderObserver::Impl>,
+      public internal::ForkGuard {
  public:
   Impl(Executor* executor, LockBackend* backend, std::string election,
        absl::Duration interval, OnChange on_change)
@@ -237,9 +230,6 @@ class LeaderObserver::Impl
     gate_.Leave();
   }
   void Close() { gate_.Close(); }
-  bool IsForked() const {
-    return internal::ForkGeneration() != fork_generation_;
-  }
 
  private:
   void PostResult(Leader leader) {
@@ -279,7 +269,6 @@ class LeaderObserver::Impl
   const std::shared_ptr<const LeaseKey> key_;
   const absl::Duration interval_;
   OnChange on_change_;
-  const uint64_t fork_generation_ = internal::ForkGeneration();
   internal::CallGate gate_;
   std::optional<Leader> last_;  // Needs no mutex: polls do not overlap.
 };
@@ -290,18 +279,13 @@ LeaderObserver::LeaderObserver(Executor* executor, LockBackend* backend,
   TRIVET_INVARIANT(executor != nullptr && backend != nullptr,
                    "REQUIRES: an executor and a backend");
   TRIVET_INVARIANT(interval > absl::ZeroDuration(), "REQUIRES: interval > 0");
-  // Avoids make_shared: weak pointers in timers would pin the memory.
-  impl_.reset(new Impl(executor, backend, std::move(election), interval,
-                       std::move(on_change)));
+  impl_ = internal::MakeForkSafe<Impl>(executor, backend, std::move(election),
+                                       interval, std::move(on_change));
   impl_->Poll();
 }
 
 LeaderObserver::~LeaderObserver() {
-  if (impl_->IsForked()) {
-    internal::LeaveToParent(std::move(impl_));
-  } else {
-    impl_->Close();
-  }
+  if (!impl_->IsForked()) impl_->Close();
 }
 
 TRIVET_NAMESPACE_END

@@ -260,19 +260,15 @@ absl::StatusOr<std::unique_ptr<LockClient>> LockClient::Create(
         "\", but the backend's fence is \"" +
         std::string(ToString(traits.fence)) + "\"");
   }
-  // Avoids make_shared: weak pointers in timers would pin the memory.
-  return std::unique_ptr<LockClient>(new LockClient(std::shared_ptr<Impl>(
-      new Impl(executor, backend, std::move(owner), options))));
+  return std::unique_ptr<LockClient>(
+      new LockClient(internal::MakeForkSafe<Impl>(executor, backend,
+                                                  std::move(owner), options)));
 }
 
 LockClient::LockClient(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 LockClient::~LockClient() {
-  if (impl_->IsForked()) {
-    internal::LeaveToParent(std::move(impl_));
-  } else {
-    impl_->Shutdown();
-  }
+  if (!impl_->IsForked()) impl_->Shutdown();
 }
 
 LockCounters LockClient::Counters() const {

@@ -165,11 +165,7 @@ class RemoteLog final : public LogStore, ForkGuard {
   }
 
   ~RemoteLog() override {
-    if (IsForked()) {
-      LeaveToParent(std::move(state_));
-    } else {
-      state_->thread.Stop();
-    }
+    if (!IsForked()) state_->thread.Stop();
   }
 
   absl::Status Start() {
@@ -233,7 +229,7 @@ class RemoteLog final : public LogStore, ForkGuard {
     BatchThread<Operation> thread;
   };
 
-  std::shared_ptr<State> state_ = std::make_shared<State>();
+  const std::shared_ptr<State> state_ = MakeForkSafe<State>();
 };
 
 }  // namespace

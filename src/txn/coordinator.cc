@@ -465,10 +465,10 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
   if (const auto make = internal::StepHooksOfThisThread().coordinator) {
     hook = make(self, options, seed, claimed->records, table);
   }
-  // With make_shared, the timers' weak pointers would pin the memory.
-  std::shared_ptr<Impl> impl(
-      new Impl({executor, transport, log, std::move(name)}, std::move(self),
-               std::move(table), options, std::move(machine), std::move(hook)));
+  auto impl = internal::MakeForkSafe<Impl>(
+      internal::TxnPorts{executor, transport, log, std::move(name)},
+      std::move(self), std::move(table), options, std::move(machine),
+      std::move(hook));
   impl->Enqueue(Ticked{});
   return std::unique_ptr<Coordinator>(new Coordinator(std::move(impl)));
 }
@@ -476,11 +476,7 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
 Coordinator::Coordinator(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 Coordinator::~Coordinator() {
-  if (impl_->IsForked()) {
-    internal::LeaveToParent(std::move(impl_));
-  } else {
-    impl_->Shutdown();
-  }
+  if (!impl_->IsForked()) impl_->Shutdown();
 }
 
 void Coordinator::RunAsync(std::vector<Branch> branches, RunDone done) {

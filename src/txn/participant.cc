@@ -367,10 +367,9 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
   if (const auto make = internal::StepHooksOfThisThread().participant) {
     hook = make(self, options, seed, claimed->records, table);
   }
-  // With make_shared, the timers' weak pointers would pin the memory.
-  std::shared_ptr<Impl> impl(
-      new Impl({executor, transport, log, std::move(name)}, resource, self,
-               std::move(table), std::move(machine), std::move(hook)));
+  auto impl = internal::MakeForkSafe<Impl>(
+      internal::TxnPorts{executor, transport, log, std::move(name)}, resource,
+      self, std::move(table), std::move(machine), std::move(hook));
   impl->Enqueue(Ticked{});
   return std::unique_ptr<Participant>(new Participant(std::move(impl)));
 }
@@ -378,11 +377,7 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
 Participant::Participant(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 Participant::~Participant() {
-  if (impl_->IsForked()) {
-    internal::LeaveToParent(std::move(impl_));
-  } else {
-    impl_->Shutdown();
-  }
+  if (!impl_->IsForked()) impl_->Shutdown();
 }
 
 void Participant::Receive(Envelope envelope) {

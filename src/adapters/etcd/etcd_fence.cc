@@ -85,14 +85,12 @@ absl::StatusOr<std::unique_ptr<EtcdFence>> EtcdFence::Open(
   auto client = EtcdClient::Open(options);
   if (!client.ok()) return client.status();
   return std::unique_ptr<EtcdFence>(
-      new EtcdFence(std::make_shared<Impl>(*std::move(client))));
+      new EtcdFence(internal::MakeForkSafe<Impl>(*std::move(client))));
 }
 
 EtcdFence::EtcdFence(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
-EtcdFence::~EtcdFence() {
-  if (impl_->IsForked()) internal::LeaveToParent(std::move(impl_));
-}
+EtcdFence::~EtcdFence() = default;
 
 absl::Status EtcdFence::Write(const std::string& fence, FencingToken token,
                               const Changes& changes) {

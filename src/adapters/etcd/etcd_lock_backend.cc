@@ -285,15 +285,14 @@ absl::StatusOr<std::unique_ptr<EtcdLockBackend>> EtcdLockBackend::Open(
     const EtcdOptions& options) {
   auto client = EtcdClient::Open(options);
   if (!client.ok()) return client.status();
-  return std::unique_ptr<EtcdLockBackend>(
-      new EtcdLockBackend(new Impl(options, *std::move(client))));
+  return std::unique_ptr<EtcdLockBackend>(new EtcdLockBackend(
+      internal::MakeForkSafe<Impl>(options, *std::move(client))));
 }
 
-EtcdLockBackend::EtcdLockBackend(Impl* impl) : impl_(impl) {}
+EtcdLockBackend::EtcdLockBackend(std::shared_ptr<Impl> impl)
+    : impl_(std::move(impl)) {}
 
-EtcdLockBackend::~EtcdLockBackend() {
-  if (!impl_->IsForked()) delete impl_;
-}
+EtcdLockBackend::~EtcdLockBackend() = default;
 
 LockBackendTraits EtcdLockBackend::Traits() const { return impl_->Traits(); }
 

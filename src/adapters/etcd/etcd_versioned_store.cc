@@ -96,15 +96,14 @@ absl::StatusOr<std::unique_ptr<EtcdVersionedStore>> EtcdVersionedStore::Open(
     const EtcdOptions& options) {
   auto client = EtcdClient::Open(options);
   if (!client.ok()) return client.status();
-  return std::unique_ptr<EtcdVersionedStore>(
-      new EtcdVersionedStore(new Impl(options, *std::move(client))));
+  return std::unique_ptr<EtcdVersionedStore>(new EtcdVersionedStore(
+      internal::MakeForkSafe<Impl>(options, *std::move(client))));
 }
 
-EtcdVersionedStore::EtcdVersionedStore(Impl* impl) : impl_(impl) {}
+EtcdVersionedStore::EtcdVersionedStore(std::shared_ptr<Impl> impl)
+    : impl_(std::move(impl)) {}
 
-EtcdVersionedStore::~EtcdVersionedStore() {
-  if (!impl_->IsForked()) delete impl_;
-}
+EtcdVersionedStore::~EtcdVersionedStore() = default;
 
 void EtcdVersionedStore::Get(std::string key, Done<VersionedValue> done) {
   absl::Status valid = impl_->Check(key, "");

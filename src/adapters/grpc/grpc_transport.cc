@@ -294,7 +294,7 @@ absl::StatusOr<std::unique_ptr<GrpcTransport>> GrpcTransport::Create(
   if (status.ok()) status = internal::CheckGrpcNotForked();
   if (!status.ok()) return status;
   std::unique_ptr<GrpcTransport> transport(
-      new GrpcTransport(std::make_shared<Impl>(executor, settings)));
+      new GrpcTransport(internal::MakeForkSafe<Impl>(executor, settings)));
   status = transport->impl_->LoadAndListen();
   if (!status.ok()) return status;
   for (const auto& [role, address] : settings->options().peers)
@@ -305,10 +305,7 @@ absl::StatusOr<std::unique_ptr<GrpcTransport>> GrpcTransport::Create(
 GrpcTransport::GrpcTransport(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
-GrpcTransport::~GrpcTransport() {
-  Stop();
-  if (impl_->IsForked()) internal::LeaveToParent(std::move(impl_));
-}
+GrpcTransport::~GrpcTransport() { Stop(); }
 
 void GrpcTransport::Register(std::string role, Receiver receiver) {
   if (!impl_->IsForked()) impl_->Register(std::move(role), std::move(receiver));

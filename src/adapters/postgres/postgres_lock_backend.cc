@@ -125,18 +125,17 @@ absl::StatusOr<std::unique_ptr<PostgresLockBackend>> PostgresLockBackend::Open(
     const PostgresOptions& options) {
   absl::StatusOr<PostgresTarget> target = internal::PostgresTargetOf(options);
   if (!target.ok()) return target.status();
-  auto impl = std::make_unique<Impl>(*std::move(target));
+  auto impl = internal::MakeForkSafe<Impl>(*std::move(target));
   absl::Status started = impl->Start();
   if (!started.ok()) return started;
   return std::unique_ptr<PostgresLockBackend>(
-      new PostgresLockBackend(impl.release()));
+      new PostgresLockBackend(std::move(impl)));
 }
 
-PostgresLockBackend::PostgresLockBackend(Impl* impl) : impl_(impl) {}
+PostgresLockBackend::PostgresLockBackend(std::shared_ptr<Impl> impl)
+    : impl_(std::move(impl)) {}
 
-PostgresLockBackend::~PostgresLockBackend() {
-  if (!impl_->IsForked()) delete impl_;
-}
+PostgresLockBackend::~PostgresLockBackend() = default;
 
 LockBackendTraits PostgresLockBackend::Traits() const {
   return impl_->Traits();

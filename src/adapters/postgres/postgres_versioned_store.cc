@@ -86,18 +86,17 @@ absl::StatusOr<std::unique_ptr<PostgresVersionedStore>>
 PostgresVersionedStore::Open(const PostgresOptions& options) {
   absl::StatusOr<PostgresTarget> target = internal::PostgresTargetOf(options);
   if (!target.ok()) return target.status();
-  auto impl = std::make_unique<Impl>(*std::move(target));
+  auto impl = internal::MakeForkSafe<Impl>(*std::move(target));
   absl::Status started = impl->Start();
   if (!started.ok()) return started;
   return std::unique_ptr<PostgresVersionedStore>(
-      new PostgresVersionedStore(impl.release()));
+      new PostgresVersionedStore(std::move(impl)));
 }
 
-PostgresVersionedStore::PostgresVersionedStore(Impl* impl) : impl_(impl) {}
+PostgresVersionedStore::PostgresVersionedStore(std::shared_ptr<Impl> impl)
+    : impl_(std::move(impl)) {}
 
-PostgresVersionedStore::~PostgresVersionedStore() {
-  if (!impl_->IsForked()) delete impl_;
-}
+PostgresVersionedStore::~PostgresVersionedStore() = default;
 
 void PostgresVersionedStore::Get(std::string key, Done<VersionedValue> done) {
   absl::Status checked = internal::CheckRegister<PostgresVersionedStore>(key);

@@ -509,18 +509,14 @@ absl::StatusOr<std::unique_ptr<QuorumLockBackend>> QuorumLockBackend::Create(
   }
   // Avoids make_shared: weak pointers in callbacks would pin the memory.
   return std::unique_ptr<QuorumLockBackend>(new QuorumLockBackend(
-      std::shared_ptr<Impl>(new Impl(executor, std::move(members), traits))));
+      internal::MakeForkSafe<Impl>(executor, std::move(members), traits)));
 }
 
 QuorumLockBackend::QuorumLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
 QuorumLockBackend::~QuorumLockBackend() {
-  if (impl_->IsForked()) {
-    internal::LeaveToParent(std::move(impl_));
-  } else {
-    impl_->Close();
-  }
+  if (!impl_->IsForked()) impl_->Close();
 }
 
 LockBackendTraits QuorumLockBackend::Traits() const { return impl_->traits(); }

@@ -182,18 +182,17 @@ absl::StatusOr<std::unique_ptr<RedisLockBackend>> RedisLockBackend::Open(
     const RedisOptions& options) {
   absl::Status status = internal::CheckRedisOptions(options);
   if (!status.ok()) return status;
-  auto impl = std::make_unique<Impl>(options);
+  auto impl = internal::MakeForkSafe<Impl>(options);
   absl::Status started = impl->Start();
   if (!started.ok()) return started;
   return std::unique_ptr<RedisLockBackend>(
-      new RedisLockBackend(impl.release()));
+      new RedisLockBackend(std::move(impl)));
 }
 
-RedisLockBackend::RedisLockBackend(Impl* impl) : impl_(impl) {}
+RedisLockBackend::RedisLockBackend(std::shared_ptr<Impl> impl)
+    : impl_(std::move(impl)) {}
 
-RedisLockBackend::~RedisLockBackend() {
-  if (!impl_->IsForked()) delete impl_;
-}
+RedisLockBackend::~RedisLockBackend() = default;
 
 LockBackendTraits RedisLockBackend::Traits() const { return impl_->Traits(); }
 

@@ -134,7 +134,7 @@ class SqliteLockBackend::Impl : public internal::ForkGuard {
   }
 
   const std::unique_ptr<MachineClock> clock_;
-  internal::SqliteWorker::Owner worker_;
+  std::shared_ptr<internal::SqliteWorker> worker_;
   std::unique_ptr<internal::SqliteNotifications> notifications_;
 
   // Used only by the worker's thread.
@@ -147,7 +147,7 @@ absl::StatusOr<std::unique_ptr<SqliteLockBackend>>
 internal::SqliteFactory::Open(const std::string& path,
                               const SqliteOptions& options,
                               std::unique_ptr<MachineClock> clock) {
-  auto impl = std::make_unique<SqliteLockBackend::Impl>(std::move(clock));
+  auto impl = internal::MakeForkSafe<SqliteLockBackend::Impl>(std::move(clock));
   absl::Status opened = impl->Open(path, options);
   if (!opened.ok()) return opened;
   return std::unique_ptr<SqliteLockBackend>(
@@ -159,14 +159,11 @@ absl::StatusOr<std::unique_ptr<SqliteLockBackend>> SqliteLockBackend::Open(
   return internal::SqliteFactory::Open(path, options, MachineClock::New());
 }
 
-SqliteLockBackend::SqliteLockBackend(std::unique_ptr<Impl> impl)
+SqliteLockBackend::SqliteLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
 SqliteLockBackend::~SqliteLockBackend() {
-  if (impl_->IsForked()) {
-    internal::LeaveToParent<Impl>(std::move(impl_));
-    return;
-  }
+  if (impl_->IsForked()) return;
   impl_->notifications().Stop();
   impl_->worker().Stop();
 }

@@ -70,12 +70,13 @@ absl::StatusOr<uint64_t> Write(SqliteConnection* database,
 
 class SqliteVersionedStore::Impl {
  public:
-  explicit Impl(SqliteWorker::Owner worker) : worker_(std::move(worker)) {}
+  explicit Impl(std::shared_ptr<SqliteWorker> worker)
+      : worker_(std::move(worker)) {}
 
   SqliteWorker* worker() { return worker_.get(); }
 
  private:
-  const SqliteWorker::Owner worker_;
+  const std::shared_ptr<SqliteWorker> worker_;
 };
 
 absl::StatusOr<std::unique_ptr<SqliteVersionedStore>>

@@ -18,6 +18,7 @@
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/file_checks.h"
 #include "src/internal/argument_checks.h"
+#include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 
@@ -45,12 +46,12 @@ absl::Status Check(const std::string& path, const SqliteOptions& options) {
 SqliteWorker::SqliteWorker(absl::Duration busy_timeout)
     : busy_timeout_(busy_timeout), thread_(kRequestsPerBatchMax) {}
 
-absl::StatusOr<SqliteWorker::Owner> SqliteWorker::Open(
+absl::StatusOr<std::shared_ptr<SqliteWorker>> SqliteWorker::Open(
     const std::string& path, const SqliteOptions& options,
     absl::FunctionRef<absl::Status(SqliteConnection* database)> prepare) {
   absl::Status status = Check(path, options);
   if (!status.ok()) return status;
-  Owner worker(new SqliteWorker(options.busy_timeout));
+  auto worker = MakeForkSafe<SqliteWorker>(options.busy_timeout);
   if (const auto warning = NetworkFileSystemWarning(path)) {
     if (options.strict) return absl::InvalidArgumentError(*warning);
     worker->warnings_.push_back(*warning);
@@ -70,10 +71,6 @@ absl::StatusOr<SqliteWorker::Owner> SqliteWorker::Open(
   }
   if (!started.ok()) return started;
   return worker;
-}
-
-void SqliteWorker::Delete::operator()(SqliteWorker* worker) const {
-  if (!worker->IsForked()) delete worker;
 }
 
 void SqliteWorker::Stop() {

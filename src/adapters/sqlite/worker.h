@@ -33,16 +33,12 @@ namespace internal {
 
 class SqliteWorker : public ForkGuard {
  public:
-  // Leaks the worker in a forked child, where its thread does not exist.
-  struct Delete {
-    void operator()(SqliteWorker* worker) const;
-  };
-  using Owner = std::unique_ptr<SqliteWorker, Delete>;
-
   // `prepare` creates the tables, inside a transaction.
-  static absl::StatusOr<Owner> Open(
+  static absl::StatusOr<std::shared_ptr<SqliteWorker>> Open(
       const std::string& path, const SqliteOptions& options,
       absl::FunctionRef<absl::Status(SqliteConnection* database)> prepare);
+
+  explicit SqliteWorker(absl::Duration busy_timeout);  // For Open.
 
   // Completes the queued requests without waiting for other processes, and
   // joins the thread. REQUIRES: not called from a callback.
@@ -77,7 +73,6 @@ class SqliteWorker : public ForkGuard {
     absl::AnyInvocable<void(absl::Status) &&> done;
   };
 
-  explicit SqliteWorker(absl::Duration busy_timeout);
   void Push(Request request);
   bool HandleBusy(int times);
   void RunBatch(std::vector<Request>* batch);

@@ -134,7 +134,7 @@ absl::StatusOr<std::unique_ptr<ZooKeeperFence>> ZooKeeperFence::Open(
     const ZooKeeperOptions& options) {
   absl::Status status = internal::CheckZooKeeperOptions(options);
   if (!status.ok()) return status;
-  auto impl = std::make_shared<Impl>(options);
+  auto impl = internal::MakeForkSafe<Impl>(options);
   status = impl->Start();
   if (!status.ok()) return status;
   return std::unique_ptr<ZooKeeperFence>(new ZooKeeperFence(std::move(impl)));
@@ -143,9 +143,7 @@ absl::StatusOr<std::unique_ptr<ZooKeeperFence>> ZooKeeperFence::Open(
 ZooKeeperFence::ZooKeeperFence(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
-ZooKeeperFence::~ZooKeeperFence() {
-  if (impl_->IsForked()) internal::LeaveToParent(std::move(impl_));
-}
+ZooKeeperFence::~ZooKeeperFence() = default;
 
 absl::Status ZooKeeperFence::Write(const std::string& fence, FencingToken token,
                                    const Changes& changes) {

@@ -85,18 +85,17 @@ absl::StatusOr<std::unique_ptr<ZooKeeperLockBackend>>
 ZooKeeperLockBackend::Open(const ZooKeeperOptions& options) {
   absl::Status valid = internal::CheckZooKeeperOptions(options);
   if (!valid.ok()) return valid;
-  auto impl = std::make_unique<Impl>(options);
+  auto impl = internal::MakeForkSafe<Impl>(options);
   absl::Status started = impl->Start();
   if (!started.ok()) return started;
   return std::unique_ptr<ZooKeeperLockBackend>(
-      new ZooKeeperLockBackend(impl.release()));
+      new ZooKeeperLockBackend(std::move(impl)));
 }
 
-ZooKeeperLockBackend::ZooKeeperLockBackend(Impl* impl) : impl_(impl) {}
+ZooKeeperLockBackend::ZooKeeperLockBackend(std::shared_ptr<Impl> impl)
+    : impl_(std::move(impl)) {}
 
-ZooKeeperLockBackend::~ZooKeeperLockBackend() {
-  if (!impl_->IsForked()) delete impl_;
-}
+ZooKeeperLockBackend::~ZooKeeperLockBackend() = default;
 
 LockBackendTraits ZooKeeperLockBackend::Traits() const {
   return impl_->Traits();

@@ -233,17 +233,14 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Open(NodeOptions options) {
   if (!threads.ok()) return threads.status();
   auto network = GrpcTransport::Create(threads->get(), options.net);
   if (!network.ok()) return network.status();
-  return std::unique_ptr<Node>(new Node(std::make_shared<Impl>(
+  return std::unique_ptr<Node>(new Node(internal::MakeForkSafe<Impl>(
       std::move(options), *std::move(threads), *std::move(network))));
 }
 
 Node::Node(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 Node::~Node() {
-  if (impl_->IsForked()) {
-    internal::LeaveToParent(std::move(impl_));
-    return;
-  }
+  if (impl_->IsForked()) return;
   for (const auto& [name, role] : impl_->roles()) Remove(name);
 }
 

@@ -90,8 +90,8 @@ class TRIVET_EXPORT EtcdLockBackend : public LockBackend {
 
  private:
   class Impl;
-  explicit EtcdLockBackend(Impl* impl);
-  Impl* const impl_;  // Owned. A forked child does not destroy it.
+  explicit EtcdLockBackend(std::shared_ptr<Impl> impl);
+  const std::shared_ptr<Impl> impl_;
 };
 
 TRIVET_NAMESPACE_END

@@ -55,8 +55,8 @@ class TRIVET_EXPORT EtcdVersionedStore : public VersionedStore {
 
  private:
   class Impl;
-  explicit EtcdVersionedStore(Impl* impl);
-  Impl* const impl_;  // Owned. A forked child does not destroy it.
+  explicit EtcdVersionedStore(std::shared_ptr<Impl> impl);
+  const std::shared_ptr<Impl> impl_;
 };
 
 TRIVET_NAMESPACE_END

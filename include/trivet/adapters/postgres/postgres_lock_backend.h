@@ -90,8 +90,8 @@ class TRIVET_EXPORT PostgresLockBackend : public LockBackend {
 
  private:
   class Impl;
-  explicit PostgresLockBackend(Impl* impl);
-  Impl* const impl_;  // Owned. A forked child does not destroy it.
+  explicit PostgresLockBackend(std::shared_ptr<Impl> impl);
+  const std::shared_ptr<Impl> impl_;
 };
 
 TRIVET_NAMESPACE_END

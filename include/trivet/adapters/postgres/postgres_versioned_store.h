@@ -51,8 +51,8 @@ class TRIVET_EXPORT PostgresVersionedStore : public VersionedStore {
 
  private:
   class Impl;
-  explicit PostgresVersionedStore(Impl* impl);
-  Impl* const impl_;  // Owned. A forked child does not destroy it.
+  explicit PostgresVersionedStore(std::shared_ptr<Impl> impl);
+  const std::shared_ptr<Impl> impl_;
 };
 
 TRIVET_NAMESPACE_END

@@ -94,8 +94,8 @@ class TRIVET_EXPORT RedisLockBackend : public LockBackend {
 
  private:
   class Impl;
-  explicit RedisLockBackend(Impl* impl);
-  Impl* const impl_;  // Owned. A forked child does not destroy it.
+  explicit RedisLockBackend(std::shared_ptr<Impl> impl);
+  const std::shared_ptr<Impl> impl_;
 };
 
 TRIVET_NAMESPACE_END

@@ -109,8 +109,8 @@ class TRIVET_EXPORT SqliteLockBackend : public LockBackend {
  private:
   friend class internal::SqliteFactory;
   class Impl;
-  explicit SqliteLockBackend(std::unique_ptr<Impl> impl);
-  std::unique_ptr<Impl> impl_;
+  explicit SqliteLockBackend(std::shared_ptr<Impl> impl);
+  std::shared_ptr<Impl> impl_;
 };
 
 TRIVET_NAMESPACE_END

@@ -85,8 +85,8 @@ class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
 
  private:
   class Impl;
-  explicit ZooKeeperLockBackend(Impl* impl);
-  Impl* const impl_;  // Owned. A forked child does not destroy it.
+  explicit ZooKeeperLockBackend(std::shared_ptr<Impl> impl);
+  const std::shared_ptr<Impl> impl_;
 };
 
 TRIVET_NAMESPACE_END
