@@ -5,10 +5,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
-#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -25,10 +24,12 @@
 #include "src/cli/txn/txn_source.h"
 #include "src/internal/wait.h"
 #include "src/txn/codec.h"
+#include "src/txn/logged_branches.h"
 #include "src/txn/peer_table.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
 #include "trivet/txn/txn_record.h"
 
@@ -37,56 +38,24 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
-// The records of one transaction. Compaction may have repeated or trimmed some.
-struct LoggedTxn {
-  std::vector<PeerId> voters;
-  bool ended = false;
-  std::optional<std::string> work;
-  std::optional<Decision> resolved;
-  std::optional<Decision> heuristic;
-  bool applied = false;
-  bool forgotten = false;
-};
-
-struct LogContents {
-  void operator()(const LogIdentity& r) { log_id = r.id; }
-  void operator()(const CommitDecided& r) { txns[r.txn].voters = r.yes_voters; }
-  void operator()(const Ended& r) { txns[r.txn].ended = true; }
-  void operator()(const Forgotten& r) { txns[r.txn].forgotten = true; }
-  void operator()(const LogOwner& r) { participant = r.participant; }
-  void operator()(const Prepared& r) { txns[r.txn].work = r.work; }
-  void operator()(const Resolved& r) { txns[r.txn].resolved = r.decision; }
-  void operator()(const Heuristic& r) { txns[r.txn].heuristic = r.decision; }
-  void operator()(const Applied& r) { txns[r.txn].applied = true; }
-  void operator()(const HorizonPassed& r) {
-    horizons[r.coordinator] = std::max(horizons[r.coordinator], r.horizon);
-  }
-
-  internal::PeerTable peers;
-  std::string log_id;  // Only a coordinator's log has one.
-  std::string participant;
-  std::map<TxnKey, LoggedTxn> txns;
-  std::map<PeerId, TxnNumber> horizons;
-};
-
-// Follows src/txn/participant_replay.cc.
-void AddBranch(const std::string& name, const LoggedTxn& txn,
+void AddBranch(const std::string& name, const internal::LoggedBranch& logged,
                TxnReport* report) {
+  const std::optional<Decision> answer = logged.answer();
+  const std::optional<Decision> verdict = logged.verdict();
   BranchReport& branch = report->branches[name];
-  branch.work = txn.work;
-  branch.decision = txn.heuristic.has_value() ? txn.heuristic : txn.resolved;
-  if (txn.resolved.has_value() && report->decision != Decision::kCommit)
-    report->decision = txn.resolved;
-  if (txn.heuristic.has_value()) {
-    branch.state = std::string("heuristic ") + NameOf(txn.heuristic);
-    report->is_unfinished |= !txn.forgotten && txn.resolved != txn.heuristic;
-  } else if (txn.resolved == Decision::kAbort) {
-    branch.state = "aborted";
-  } else if (txn.resolved.has_value() &&
-             (txn.applied || !txn.work.has_value())) {
-    branch.state = "committed";
+  if (logged.prepared.record != nullptr)
+    branch.work = logged.prepared.record->work;
+  branch.decision = verdict.has_value() ? verdict : answer;
+  if (answer.has_value() && report->decision != Decision::kCommit)
+    report->decision = answer;
+  if (verdict.has_value()) {
+    branch.state = std::string("heuristic ") + NameOf(verdict);
+    report->is_unfinished |=
+        logged.forgotten.record == nullptr && answer != verdict;
+  } else if (logged.IsApplied()) {
+    branch.state = answer == Decision::kCommit ? "committed" : "aborted";
   } else {
-    branch.is_prepared = !txn.resolved.has_value();
+    branch.is_prepared = !answer.has_value();
     branch.state = branch.is_prepared ? "prepared" : "committing";
     report->is_unfinished = true;
   }
@@ -97,29 +66,42 @@ class LogSource : public TxnSource {
   explicit LogSource(LogReader reader) : reader_(std::move(reader)) {}
 
   absl::Status Read(TxnReports* reports) override {
-    LogContents log;
-    absl::Status read = reader_([&](LogIndex, std::string_view bytes) {
-      const auto record = internal::DecodeRecord(bytes, &log.peers);
-      if (record.ok()) std::visit(log, *record);
-      return record.status();
+    internal::PeerTable peers;
+    std::vector<LoggedRecord> records;
+    absl::Status read = reader_([&](LogIndex index, std::string_view bytes) {
+      auto record = internal::DecodeRecord(bytes, &peers);
+      if (!record.ok()) return record.status();
+      records.push_back({index, *std::move(record)});
+      return absl::OkStatus();
     });
     if (!read.ok()) return read;
-    log_id_ = log.log_id;
-    participant_ = log.participant;
-    for (const auto& [key, txn] : log.txns) {
-      const TxnId id = {log.peers.Name(key.coordinator), key.number};
-      if (!txn.voters.empty()) {
-        TxnReport& report = (*reports)[id];
-        report.decision = Decision::kCommit;
-        report.is_unfinished |= !txn.ended;
-        for (const PeerId voter : txn.voters)
-          report.branches.try_emplace(log.peers.Name(voter));
-      } else if (txn.resolved.has_value() || txn.heuristic.has_value() ||
-                 (txn.work.has_value() &&
-                  key.number >= log.horizons[key.coordinator])) {
-        AddBranch(participant_, txn, &(*reports)[id]);
-      }
+    const auto report_of = [&](const TxnKey& key) -> TxnReport& {
+      return (*reports)[{peers.Name(key.coordinator), key.number}];
+    };
+
+    // A coordinator's records. Compaction may have repeated or trimmed some.
+    std::set<TxnKey> ended;
+    for (const LoggedRecord& logged : records) {
+      if (const auto* r = std::get_if<LogIdentity>(&logged.record))
+        log_id_ = r->id;
+      if (const auto* r = std::get_if<Ended>(&logged.record))
+        ended.insert(r->txn);
     }
+    for (const LoggedRecord& logged : records) {
+      const auto* const commit = std::get_if<CommitDecided>(&logged.record);
+      if (commit == nullptr) continue;
+      TxnReport& report = report_of(commit->txn);
+      report.decision = Decision::kCommit;
+      report.is_unfinished |= ended.count(commit->txn) == 0;
+      for (const PeerId voter : commit->yes_voters)
+        report.branches.try_emplace(peers.Name(voter));
+    }
+
+    const internal::LoggedBranches log(records);
+    if (log.owner.record != nullptr)
+      participant_ = log.owner.record->participant;
+    for (const auto& [key, branch] : log.branches)
+      AddBranch(participant_, branch, &report_of(key));
     return absl::OkStatus();
   }
 
@@ -146,7 +128,7 @@ class LogSource : public TxnSource {
 
  private:
   const LogReader reader_;
-  std::string log_id_;
+  std::string log_id_;  // Only a coordinator's log has one.
   std::string participant_;
 };
 
