@@ -2,7 +2,6 @@
 
 #include "src/shards/shard_leases.h"
 
-#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -11,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/internal/plain_mutex.h"
+#include "src/lock/lease_timing.h"
 #include "src/shards/shard_effects.h"
 #include "src/shards/shard_machine.h"
 #include "trivet/host/monotonic_time.h"
@@ -23,9 +23,7 @@ namespace internal {
 
 absl::Status ShardLeases::Start(LockBackend* backend, Report report) {
   LockClientOptions options;
-  options.lease.ttl = ttl_;
-  options.lease.retry_max = std::min(options.lease.retry_max, ttl_ / 4);
-  options.lease.retry_min = std::min(options.lease.retry_min, ttl_ / 8);
+  options.lease = LeaseOptionsFor(ttl_, /*polls=*/4);
   auto client = LockClient::Create(executor_, backend, id_, options);
   if (!client.ok()) return client.status();
   {

@@ -22,11 +22,11 @@
 #include "src/cli/text.h"
 #include "src/facades/backends/holder.h"
 #include "src/internal/mutex_lock.h"
+#include "src/lock/lease_timing.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
-#include "trivet/lock/lease_options.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 
@@ -39,12 +39,8 @@ constexpr absl::Duration kBackendTimeoutMax = absl::Seconds(10);
 
 LockClientOptions OptionsOf(const LockRun& run) {
   LockClientOptions options;
-  LeaseOptions& lease = options.lease;
-  lease.ttl = run.ttl;
-  lease.renew_after = run.ttl / 3;
-  lease.request_timeout = std::min(lease.request_timeout, run.ttl / 6);
-  lease.retry_min = std::min(lease.retry_min, run.ttl / 20);
-  lease.retry_max = std::clamp(run.ttl / 10, lease.retry_min, lease.retry_max);
+  options.lease = internal::LeaseOptionsFor(run.ttl, /*polls=*/10);
+  options.lease.renew_after = run.ttl / 3;
   return options;
 }
 
