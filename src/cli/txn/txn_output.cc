@@ -58,9 +58,12 @@ std::string TxnText(const TxnId& id, const TxnReport& report, bool with_work) {
   for (const auto& [name, branch] : report.branches) {
     rows.push_back(
         {"  branch", NameShown(name, branch.display_name), branch.state});
-    if (branch.age.has_value())
-      rows.back().push_back("for " + absl::FormatDuration(absl::Trunc(
-                                         *branch.age, absl::Seconds(1))));
+    if (branch.age.has_value()) {
+      const absl::Duration age = absl::Trunc(*branch.age, absl::Seconds(1));
+      rows.back().push_back(age < absl::Seconds(1)
+                                ? "for 0s"
+                                : "for " + absl::FormatDuration(age));
+    }
     if (with_work && branch.work.has_value())
       rows.back().push_back(Brief(*branch.work));
   }
