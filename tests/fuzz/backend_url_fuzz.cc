@@ -19,8 +19,7 @@ namespace {
 constexpr char kPassword[] = "geheimnis";
 
 void Run(const std::string& text, bool has_password) {
-  const absl::StatusOr<internal::BackendUrl> url =
-      internal::ParseBackendUrl(text);
+  const absl::StatusOr<StoreUrl> url = internal::ParseBackendUrl(text);
   if (url.ok()) {
     FUZZ_CHECK(!url->scheme.empty());
     FUZZ_CHECK(url->port.find_first_not_of("0123456789") == std::string::npos ||

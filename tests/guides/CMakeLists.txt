@@ -12,3 +12,8 @@ if(TARGET trivet_txn)
   trivet_test(NAME txn_guide_test SOURCES txn_guide_test.cc
               DEPS trivet::txn trivet::thread trivet::inprocess trivet::file)
 endif()
+if(TARGET trivet_sqlite AND TARGET trivet_testkit)
+  trivet_test(NAME store_guide_test SOURCES own_store.cc own_store_test.cc
+              DEPS trivet::backends trivet::testkit SQLite3::SQLite3
+              LONG Table_LockBackendSuite.*)
+endif()

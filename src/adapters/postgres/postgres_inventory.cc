@@ -12,6 +12,7 @@
 #include "src/adapters/postgres/postgres_own_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/databases/inventory.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 
 namespace trivet {
@@ -23,7 +24,7 @@ constexpr char kNeighbors[] = R"sql(
 SELECT DISTINCT database FROM pg_prepared_xacts
 WHERE gid LIKE 'trivet:%' AND database <> current_database())sql";
 
-absl::Status AddLogs(PostgresOwnConnection* own, PostgresInventory* inventory) {
+absl::Status AddLogs(PostgresOwnConnection* own, Inventory* inventory) {
   const auto schemas = own->SchemasWith("trivet_log");
   if (!schemas.ok()) return schemas.status();
   for (const std::string& schema : *schemas) {
@@ -44,14 +45,14 @@ absl::Status AddLogs(PostgresOwnConnection* own, PostgresInventory* inventory) {
 
 }  // namespace
 
-absl::StatusOr<PostgresInventory> TakePostgresInventory(
+absl::StatusOr<Inventory> TakePostgresInventory(
     const PostgresOptions& options) {
   auto target = PostgresTargetOf(options);
   if (!target.ok()) return target.status();
   const auto own = std::make_shared<PostgresOwnConnection>(*std::move(target));
   const auto schemas = own->SchemasWith("trivet_decision");
   if (!schemas.ok()) return schemas.status();
-  PostgresInventory inventory;
+  Inventory inventory;
   inventory.databases.push_back(NewPostgresDatabase(own, options.schema));
   for (const std::string& schema : *schemas) {
     if (schema != options.schema)

@@ -8,9 +8,9 @@
 
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "absl/status/statusor.h"
+#include "src/databases/inventory.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
@@ -19,22 +19,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-struct PostgresInventory {
-  struct Log {
-    std::string schema;
-    std::string name;  // Empty: this user may not list the schema's logs.
-  };
-
-  // The first has PostgresOptions.schema. The others have the remaining schemas
-  // with a decision table. All share one connection.
-  std::vector<std::unique_ptr<Database>> databases;
-  std::vector<Log> logs;
-  // The server's other databases in which trivet has prepared branches.
-  std::vector<std::string> neighbors;
-};
-
-// Writes nothing.
-TRIVET_EXPORT absl::StatusOr<PostgresInventory> TakePostgresInventory(
+// Writes nothing. The databases share one connection.
+TRIVET_EXPORT absl::StatusOr<Inventory> TakePostgresInventory(
     const PostgresOptions& options);
 
 class PostgresOwnConnection;

@@ -18,7 +18,7 @@
 #include "src/cli/lock/store.h"
 #include "src/cli/subcommand.h"
 #include "src/cli/text.h"
-#include "src/facades/backends/backend_url.h"
+#include "src/facades/backends/stores.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

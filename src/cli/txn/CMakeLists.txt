@@ -5,12 +5,6 @@ trivet_cli_library(
           txn_source.cc
   DEPS trivet_cli_text trivet::databases
   PRIVATE_DEPS trivet::backends trivet::file nlohmann_json::nlohmann_json)
-get_target_property(stores trivet_backends COMPILE_DEFINITIONS)
-if(stores)
-  # Only this file is compiled again when a store is added.
-  set_source_files_properties(txn_source.cc PROPERTIES COMPILE_DEFINITIONS
-                                                       "${stores}")
-endif()
 target_sources(trivet_cli PRIVATE txn_arguments.cc)
 target_compile_definitions(trivet_cli PRIVATE TRIVET_CLI_TXN)
 target_link_libraries(trivet_cli PRIVATE trivet_cli_txn)

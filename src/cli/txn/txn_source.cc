@@ -13,16 +13,12 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "src/adapters/postgres/postgres_inventory.h"
-#include "src/adapters/postgres/postgres_keywords.h"
 #include "src/cli/text.h"
+#include "src/databases/inventory.h"
 #include "src/facades/backends/backend_url.h"
-#include "src/facades/backends/url_options.h"
+#include "src/facades/backends/stores.h"
+#include "trivet/adapters/backends/register_store.h"
 #include "trivet/adapters/databases/database.h"
-#include "trivet/adapters/etcd/etcd_log_store.h"
-#include "trivet/adapters/postgres/postgres_log_store.h"
-#include "trivet/adapters/postgres/postgres_options.h"
-#include "trivet/adapters/sqlite/sqlite_database.h"
 #include "trivet/host/log_store.h"
 
 namespace trivet {
@@ -40,34 +36,24 @@ class SourceOpener {
     auto url = internal::ParseBackendUrl(text);
     if (!url.ok()) return url.status();
     const std::string log = url->Option("log");
-    [[maybe_unused]] const bool is_log = url->options.erase("log") > 0;
-    const std::string& scheme = url->scheme;
-    std::string forms = "the directory of a file log";
-#ifdef TRIVET_HAS_SQLITE
-    forms += ", sqlite:///FILE";
-    if (scheme == "sqlite" && !is_log) return AddSqlite(*url);
-#endif
-#ifdef TRIVET_HAS_POSTGRES
-    forms += ", postgres://...[?log=NAME]";
-    if (url->is_postgres()) {
-      const auto options =
-          internal::PostgresOptionsOf(*url, internal::IsPostgresKeyword);
-      if (!options.ok()) return options.status();
-      const std::string server = absl::StrCat(url->servers, url->Option("host"),
-                                              ":", url->Option("port"));
-      const std::string place = server + url->path;
-      if (!is_log) return AddPostgres(*options, server, place);
-      named_.insert(LogKey(place, options->schema, log));
-      return AddLog(options, log, ReadPostgresLog);
-    }
-#endif
-#ifdef TRIVET_HAS_ETCD
-    forms += ", etcd://...?log=NAME";
-    if (is_log && url->is_etcd())
-      return AddLog(internal::EtcdOptionsOf(*url), log, ReadEtcdLog);
-#endif
-    return absl::InvalidArgumentError("cannot read this " + Brief(scheme) +
-                                      " URL; this build reads " + forms);
+    const bool is_log = url->options.erase("log") > 0;
+    const internal::Store* const store = internal::FindStore(url->scheme);
+    if (store == nullptr ||
+        (is_log ? !store->read_log : !store->open_databases))
+      return Unreadable(*url);
+    if (absl::Status valid = store->check(*url); !valid.ok()) return valid;
+    const std::string server =
+        absl::StrCat(store->schemes[0].name, url->servers, url->Option("host"),
+                     ":", url->Option("port"));
+    const std::string place = server + url->path;
+    if (!is_log)
+      return AddDatabases(store->open_databases(*url), server, place);
+    const std::string schema = url->Option("schema");
+    named_.insert(LogKey(place, schema.empty() ? kDefaultSchema : schema, log));
+    inputs_.sources.push_back(NewLogSource([=](LogStore::Visitor visit) {
+      return store->read_log(*url, log, visit);
+    }));
+    return absl::OkStatus();
   }
 
   TxnInputs Finish() && {
@@ -78,45 +64,32 @@ class SourceOpener {
   }
 
  private:
-  template <typename Options, typename Read>
-  absl::Status AddLog(const absl::StatusOr<Options>& options,
-                      const std::string& log, Read read) {
-    if (!options.ok()) return options.status();
-    inputs_.sources.push_back(
-        NewLogSource([store = *options, log, read](LogStore::Visitor visit) {
-          return read(store, log, visit);
-        }));
-    return absl::OkStatus();
+  static constexpr char kDefaultSchema[] = "public";
+
+  static absl::Status Unreadable(const StoreUrl& url) {
+    std::string forms = "the directory of a file log";
+    for (const internal::Store& store : internal::BuiltInStores()) {
+      if (store.txn_syntax != nullptr)
+        absl::StrAppend(&forms, ", ", store.txn_syntax);
+    }
+    return absl::InvalidArgumentError("cannot read this " + Brief(url.scheme) +
+                                      " URL; this build reads " + forms);
   }
 
-#ifdef TRIVET_HAS_SQLITE
-  absl::Status AddSqlite(const internal::BackendUrl& url) {
-    const auto options = internal::SqliteOptionsOf(url);
-    if (!options.ok()) return options.status();
-    auto database = SqliteDatabase::OpenUnchanged(url.path);
-    if (!database.ok()) return database.status();
-    inputs_.sources.push_back(
-        NewDatabaseSource(*std::move(database), /*is_named=*/true));
-    return absl::OkStatus();
-  }
-#endif
-
-#ifdef TRIVET_HAS_POSTGRES
   static std::string LogKey(const std::string& place, const std::string& schema,
                             const std::string& log) {
     return absl::StrCat(place, " ", schema, " ", log);
   }
 
-  absl::Status AddPostgres(const PostgresOptions& options,
-                           const std::string& server,
-                           const std::string& place) {
-    auto found = internal::TakePostgresInventory(options);
+  absl::Status AddDatabases(absl::StatusOr<internal::Inventory> found,
+                            const std::string& server,
+                            const std::string& place) {
     if (!found.ok()) return found.status();
     const std::string name = found->databases.front()->display_name();
     named_.insert(place);
     for (const auto& [schema, log] : found->logs) {
       const std::string in_schema =
-          schema == "public" ? "" : "&schema=" + schema;
+          schema == kDefaultSchema ? "" : "&schema=" + schema;
       nearby_[LogKey(place, schema, log)] =
           log.empty()
               ? absl::StrCat("the logs in schema ", schema, " of ", name,
@@ -136,7 +109,6 @@ class SourceOpener {
     }
     return absl::OkStatus();
   }
-#endif
 
   TxnInputs inputs_;
   // Logs and databases, by their place in a URL.

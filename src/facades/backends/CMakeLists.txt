@@ -9,13 +9,15 @@ foreach(store sqlite redis zookeeper etcd postgres)
     list(APPEND definitions ${definition})
   endif()
 endforeach()
+if(TARGET trivet_txn)
+  list(APPEND definitions TRIVET_HAS_TXN)
+endif()
 list(TRANSFORM stores PREPEND trivet::)
 trivet_library(
   NAME backends
-  SOURCES backend_url.cc holder.cc locked_worker.cc locks.cc
-          open_lock_backend.cc open_versioned_store.cc
-          stop_state.cc url_options.cc
+  SOURCES backend_url.cc built_in_stores.cc holder.cc locked_worker.cc locks.cc
+          stop_state.cc stores.cc url_options.cc
   HEADERS adapters/backends
-  PUBLIC_DEPS trivet::lock trivet::thread ${stores}
+  PUBLIC_DEPS trivet::lock trivet::store trivet::thread ${stores}
   PRIVATE_DEPS absl::cleanup absl::strings)
 target_compile_definitions(trivet_backends PRIVATE ${definitions})

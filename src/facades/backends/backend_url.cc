@@ -19,6 +19,7 @@
 #include "absl/strings/str_split.h"
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
+#include "trivet/adapters/backends/register_store.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -62,15 +63,6 @@ absl::Status DecodeInto(std::string_view text, std::string* to) {
   return absl::OkStatus();
 }
 
-// Such as "redis+unix".
-bool IsScheme(std::string_view text) {
-  return !text.empty() &&
-         absl::ascii_isalpha(static_cast<unsigned char>(text[0])) &&
-         std::all_of(text.begin(), text.end(), [](unsigned char c) {
-           return absl::ascii_isalnum(c) || c == '+' || c == '-' || c == '.';
-         });
-}
-
 // The error does not show the port. If the host was left out, it is a password.
 absl::Status CheckPorts(std::string_view servers) {
   const std::vector<std::string> all = absl::StrSplit(Sv(servers), ',');
@@ -91,7 +83,7 @@ absl::Status CheckPorts(std::string_view servers) {
 }
 
 // Parses "USER:PASSWORD@HOST:PORT". HOST may be in brackets, as in "[::1]".
-absl::Status ParseAuthority(std::string_view text, BackendUrl* url) {
+absl::Status ParseAuthority(std::string_view text, StoreUrl* url) {
   absl::Status status;
   const size_t at = text.rfind('@');
   if (at != std::string_view::npos) {
@@ -126,7 +118,7 @@ absl::Status ParseAuthority(std::string_view text, BackendUrl* url) {
   return status;
 }
 
-absl::Status ParseOptions(std::string_view text, BackendUrl* url) {
+absl::Status ParseOptions(std::string_view text, StoreUrl* url) {
   while (!text.empty()) {
     text.remove_prefix(1);  // '?' or '&'.
     std::string_view option = TakeUntil(&text, "&");
@@ -149,13 +141,21 @@ absl::Status ParseOptions(std::string_view text, BackendUrl* url) {
 
 }  // namespace
 
+bool IsScheme(std::string_view text) {
+  return !text.empty() &&
+         absl::ascii_isalpha(static_cast<unsigned char>(text[0])) &&
+         std::all_of(text.begin(), text.end(), [](unsigned char c) {
+           return absl::ascii_isalnum(c) || c == '+' || c == '-' || c == '.';
+         });
+}
+
 absl::Status UrlError(std::string_view what) {
   return absl::InvalidArgumentError(
       absl::StrCat("the backend's URL ", Sv(what)));
 }
 
-absl::StatusOr<BackendUrl> ParseBackendUrl(std::string_view text) {
-  BackendUrl url;
+absl::StatusOr<StoreUrl> ParseBackendUrl(std::string_view text) {
+  StoreUrl url;
   const std::string_view scheme = TakeUntil(&text, ":");
   if (!IsScheme(scheme) || text.empty()) {
     return UrlError("does not begin with the name of a store and ':'");

@@ -109,12 +109,10 @@ class LockedWorker::Impl : public internal::ForkGuard {
 LockedWorker::LockedWorker(Locks* locks, std::string lock,
                            std::function<absl::Status(const HeldLock&)> work,
                            absl::Duration pause)
-    : impl_(std::make_shared<Impl>(locks, std::move(lock), std::move(work),
-                                   pause)) {}
+    : impl_(internal::MakeForkSafe<Impl>(locks, std::move(lock),
+                                         std::move(work), pause)) {}
 
-LockedWorker::~LockedWorker() {
-  if (impl_->IsForked()) internal::LeaveToParent(std::move(impl_));
-}
+LockedWorker::~LockedWorker() = default;
 
 absl::Status LockedWorker::status() const { return impl_->status(); }
 

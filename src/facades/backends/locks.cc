@@ -40,7 +40,7 @@ void HeldLock::OnStop(absl::AnyInvocable<void() &&> callback) const {
   stop_.OnStop(std::move(callback));
 }
 
-struct Locks::Impl : internal::ForkGuard {
+struct Locks::Impl {
   template <typename OpenBackend>
   static absl::StatusOr<std::unique_ptr<Locks>> Open(LocksOptions options,
                                                      OpenBackend open_backend) {
@@ -51,7 +51,7 @@ struct Locks::Impl : internal::ForkGuard {
                        "; it must not be negative"));
     }
     if (options.owner.empty()) options.owner = internal::DefaultOwner();
-    auto impl = std::make_shared<Impl>();
+    auto impl = internal::MakeForkSafe<Impl>();
     auto executor = ThreadExecutor::Create();
     if (!executor.ok()) return executor.status();
     impl->executor = *std::move(executor);
@@ -90,9 +90,7 @@ absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(
 
 Locks::Locks(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
-Locks::~Locks() {
-  if (impl_->IsForked()) internal::LeaveToParent(std::move(impl_));
-}
+Locks::~Locks() = default;
 
 LockClient* Locks::client() const { return impl_->client.get(); }
 LockBackend* Locks::backend() const { return impl_->backend->inner(); }

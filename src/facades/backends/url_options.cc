@@ -19,6 +19,7 @@
 #include "absl/time/time.h"
 #include "src/facades/backends/backend_url.h"
 #include "src/internal/quoted.h"
+#include "trivet/adapters/backends/register_store.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/adapters/redis/redis_options.h"
@@ -34,7 +35,7 @@ namespace {
 // read is an error too.
 class UrlReader {
  public:
-  explicit UrlReader(const BackendUrl& url) : url_(url), unread_(url.options) {}
+  explicit UrlReader(const StoreUrl& url) : url_(url), unread_(url.options) {}
 
   template <typename... Parts>
   void FailIf(bool wrong, const Parts&... parts) {
@@ -107,12 +108,12 @@ class UrlReader {
   }
 
  private:
-  const BackendUrl& url_;
+  const StoreUrl& url_;
   std::map<std::string, std::string> unread_;
   absl::Status status_;
 };
 
-void ReadRedisServers(const BackendUrl& url, UrlReader& in,
+void ReadRedisServers(const StoreUrl& url, UrlReader& in,
                       RedisOptions* options) {
   std::string database(absl::StripPrefix(url.path, "/"));
   if (url.scheme == "redis+unix") {
@@ -144,7 +145,14 @@ void ReadRedisServers(const BackendUrl& url, UrlReader& in,
 
 }  // namespace
 
-absl::Status CheckIsBare(const BackendUrl& url) {
+absl::Status CheckOptionNames(const StoreUrl& url,
+                              const std::vector<std::string>& names) {
+  UrlReader in(url);
+  for (const std::string& name : names) in.Take(name);
+  return in.Finish(true).status();
+}
+
+absl::Status CheckIsBare(const StoreUrl& url) {
   UrlReader in(url);
   in.ForbidServer();
   in.FailIf(!url.path.empty(), "has a path, which ", url.scheme,
@@ -152,7 +160,7 @@ absl::Status CheckIsBare(const BackendUrl& url) {
   return in.Finish(true).status();
 }
 
-absl::StatusOr<SqliteOptions> SqliteOptionsOf(const BackendUrl& url) {
+absl::StatusOr<SqliteOptions> SqliteOptionsOf(const StoreUrl& url) {
   UrlReader in(url);
   SqliteOptions options;
   in.ForbidServer();
@@ -161,13 +169,14 @@ absl::StatusOr<SqliteOptions> SqliteOptionsOf(const BackendUrl& url) {
   return in.Finish(options);
 }
 
-absl::StatusOr<RedisOptions> RedisOptionsOf(const BackendUrl& url) {
+absl::StatusOr<RedisOptions> RedisOptionsOf(const StoreUrl& url) {
   UrlReader in(url);
   RedisOptions options;
   in.ReadCredentials(absl::StartsWith(url.scheme, "rediss"), &options);
   ReadRedisServers(url, in, &options);
   in.Read("server_name", &options.server_name);
   in.Read("strict", &options.strict);
+  in.Read("answer_timeout", &options.answer_timeout);
   in.Read("fence_retention", &options.fence_retention);
   std::string layout = "trivet";
   in.Read("layout", &layout);
@@ -177,18 +186,19 @@ absl::StatusOr<RedisOptions> RedisOptionsOf(const BackendUrl& url) {
   return in.Finish(options);
 }
 
-absl::StatusOr<EtcdOptions> EtcdOptionsOf(const BackendUrl& url) {
+absl::StatusOr<EtcdOptions> EtcdOptionsOf(const StoreUrl& url) {
   UrlReader in(url);
   EtcdOptions options;
   in.FailIf(url.path.size() > 1,
             "has a path, which etcd does not support; use ?prefix=");
   options.endpoints = in.Servers(":2379");
   in.ReadCredentials(url.scheme == "etcds" || url.scheme == "https", &options);
+  in.Read("answer_timeout", &options.answer_timeout);
   in.Read("prefix", &options.prefix);
   return in.Finish(options);
 }
 
-absl::StatusOr<ZooKeeperOptions> ZooKeeperOptionsOf(const BackendUrl& url) {
+absl::StatusOr<ZooKeeperOptions> ZooKeeperOptionsOf(const StoreUrl& url) {
   UrlReader in(url);
   ZooKeeperOptions options;
   options.servers = in.Servers(":2181");
@@ -202,7 +212,7 @@ absl::StatusOr<ZooKeeperOptions> ZooKeeperOptionsOf(const BackendUrl& url) {
 // Passes the parts on as keywords. libpq's URI parser would misread URLs that
 // trivet accepts, such as one with a raw '@' in the password.
 absl::StatusOr<PostgresOptions> PostgresOptionsOf(
-    const BackendUrl& url, bool (*is_keyword)(const std::string&)) {
+    const StoreUrl& url, bool (*is_keyword)(const std::string&)) {
   UrlReader in(url);
   PostgresOptions options;
   const auto add = [&](const std::string& keyword, const std::string& value) {
@@ -214,7 +224,7 @@ absl::StatusOr<PostgresOptions> PostgresOptionsOf(
   std::vector<std::string> hosts;
   std::vector<std::string> ports;
   for (const std::string& server : in.Servers("")) {
-    const absl::StatusOr<BackendUrl> one =
+    const absl::StatusOr<StoreUrl> one =
         ParseBackendUrl("postgres://" + server);
     if (!one.ok()) return one.status();
     hosts.push_back(one->host);
@@ -231,6 +241,7 @@ absl::StatusOr<PostgresOptions> PostgresOptionsOf(
     in.Take("ssl");
     add("sslmode", "verify-full");
   }
+  in.Read("answer_timeout", &options.answer_timeout);
   in.Read("schema", &options.schema);
   in.Read("password_file", &options.password_file);
   int seconds = 0;

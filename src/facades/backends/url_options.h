@@ -7,10 +7,11 @@
 #define TRIVET_SRC_FACADES_BACKENDS_URL_OPTIONS_H_
 
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/facades/backends/backend_url.h"
+#include "trivet/adapters/backends/register_store.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/adapters/redis/redis_options.h"
@@ -22,22 +23,25 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// For a user's store, which supports the options `names`.
+absl::Status CheckOptionNames(const StoreUrl& url,
+                              const std::vector<std::string>& names);
+
 // For "memory:".
-absl::Status CheckIsBare(const BackendUrl& url);
+absl::Status CheckIsBare(const StoreUrl& url);
 
 // The file is `url.path`.
 TRIVET_EXPORT absl::StatusOr<SqliteOptions> SqliteOptionsOf(
-    const BackendUrl& url);
+    const StoreUrl& url);
 
-TRIVET_EXPORT absl::StatusOr<RedisOptions> RedisOptionsOf(
-    const BackendUrl& url);
-TRIVET_EXPORT absl::StatusOr<EtcdOptions> EtcdOptionsOf(const BackendUrl& url);
+TRIVET_EXPORT absl::StatusOr<RedisOptions> RedisOptionsOf(const StoreUrl& url);
+TRIVET_EXPORT absl::StatusOr<EtcdOptions> EtcdOptionsOf(const StoreUrl& url);
 TRIVET_EXPORT absl::StatusOr<ZooKeeperOptions> ZooKeeperOptionsOf(
-    const BackendUrl& url);
+    const StoreUrl& url);
 
 // Passes on every option for which `is_keyword` returns true.
 TRIVET_EXPORT absl::StatusOr<PostgresOptions> PostgresOptionsOf(
-    const BackendUrl& url, bool (*is_keyword)(const std::string&));
+    const StoreUrl& url, bool (*is_keyword)(const std::string&));
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

@@ -17,7 +17,6 @@
 namespace trivet {
 namespace {
 
-using internal::BackendUrl;
 using internal::ParseBackendUrl;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
@@ -25,14 +24,14 @@ using ::testing::IsEmpty;
 using ::testing::Not;
 using ::testing::Pair;
 
-BackendUrl Parsed(const std::string& text) {
-  const absl::StatusOr<BackendUrl> url = ParseBackendUrl(text);
+StoreUrl Parsed(const std::string& text) {
+  const absl::StatusOr<StoreUrl> url = ParseBackendUrl(text);
   EXPECT_TRUE(url.ok()) << text << ": " << url.status();
-  return url.ok() ? *url : BackendUrl();
+  return url.ok() ? *url : StoreUrl();
 }
 
 TEST(BackendUrlTest, HasParts) {
-  const BackendUrl url =
+  const StoreUrl url =
       Parsed("Redis://me:pa%3Ass%40@redis.internal:6380/2?layout=plain&x=%26");
   EXPECT_EQ(url.scheme, "redis");
   EXPECT_EQ(url.user, "me");
@@ -45,7 +44,7 @@ TEST(BackendUrlTest, HasParts) {
 }
 
 TEST(BackendUrlTest, PartsMayBeMissing) {
-  BackendUrl url = Parsed("redis://h");
+  StoreUrl url = Parsed("redis://h");
   EXPECT_EQ(url.host, "h");
   EXPECT_EQ(url.port + url.path + url.user + url.password, "");
   url = Parsed("sqlite:///var/lib/my%20locks.db");

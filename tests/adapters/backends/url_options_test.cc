@@ -15,6 +15,7 @@
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/backends/locks.h"
+#include "trivet/adapters/backends/register_store.h"
 
 namespace trivet {
 namespace url_options_test {
@@ -25,7 +26,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-internal::BackendUrl Url(const char* text) {
+StoreUrl Url(const char* text) {
   return internal::ParseBackendUrl(text).value();
 }
 
@@ -47,6 +48,17 @@ TEST(UrlOptionsTest, SentinelAndCluster) {
   options = internal::RedisOptionsOf(Url("redis+cluster://a,b:1")).value();
   EXPECT_THAT(options.cluster_nodes, ElementsAre("a:6379", "b:1"));
   EXPECT_FALSE(options.tls);
+}
+
+TEST(UrlOptionsTest, AnswerTimeout) {
+  const StoreUrl url = Url("x://h?answer_timeout=1500ms");
+  const absl::Duration expected = absl::Milliseconds(1500);
+  EXPECT_EQ(internal::RedisOptionsOf(url).value().answer_timeout, expected);
+  EXPECT_EQ(internal::EtcdOptionsOf(url).value().answer_timeout, expected);
+  const auto none = [](const std::string&) { return false; };
+  EXPECT_EQ(internal::PostgresOptionsOf(url, none).value().answer_timeout,
+            expected);
+  EXPECT_THAT(ErrorOf("redis://h?answer_timeout=2"), HasSubstr("add a unit"));
 }
 
 TEST(UrlOptionsTest, EtcdEndpoints) {

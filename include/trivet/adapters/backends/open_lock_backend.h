@@ -25,16 +25,19 @@
 //   every server    password_file
 //   TLS             ca, cert and key (files); server_name, except for etcd
 //   sqlite          strict=true
-//   redis           strict=true, layout=plain, fence_retention=1h
+//   redis           strict=true, layout=plain, fence_retention=1h,
+//                   answer_timeout=5s
 //   redis+sentinel  sentinel_username, sentinel_password,
 //                   sentinel_password_file
-//   etcd            prefix
-//   postgres        schema, and every connection parameter of libpq
+//   etcd            prefix, answer_timeout=2s
+//   postgres        schema, answer_timeout=5s, and every connection
+//                   parameter of libpq
 //   zk              session_timeout=30s
 //
 // Write reserved characters as %XX (RFC 3986). Each adapter's headers explain
 // its options and guarantees; see also the backend's Traits(). Opening does not
 // wait for a server. The first request reports connection errors.
+// RegisterStore in register_store.h adds a scheme of your own.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_OPEN_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_BACKENDS_OPEN_LOCK_BACKEND_H_
@@ -51,7 +54,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // Opens the backend that `url` names. Does not own `executor`, which must
-// outlive the backend; only "memory:" uses it. Errors:
+// outlive the backend; only "memory:" and registered stores use it. Errors:
 //   kInvalidArgument  `url` is malformed, names an unknown store, or has a part
 //                     that the store does not support.
 //   kUnimplemented    trivet was built without the store's adapter.

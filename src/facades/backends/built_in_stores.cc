@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One row for each of trivet's stores. No other file knows which are built.
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/adapters/postgres/postgres_inventory.h"
+#include "src/adapters/postgres/postgres_keywords.h"
+#include "src/databases/inventory.h"
+#include "src/facades/backends/stores.h"
+#include "src/facades/backends/url_options.h"
+#include "trivet/adapters/backends/register_store.h"
+#include "trivet/adapters/etcd/etcd_lock_backend.h"
+#include "trivet/adapters/etcd/etcd_log_store.h"
+#include "trivet/adapters/etcd/etcd_versioned_store.h"
+#include "trivet/adapters/memory/memory_lock_backend.h"
+#include "trivet/adapters/postgres/postgres_lock_backend.h"
+#include "trivet/adapters/postgres/postgres_log_store.h"
+#include "trivet/adapters/postgres/postgres_versioned_store.h"
+#include "trivet/adapters/redis/redis_lock_backend.h"
+#include "trivet/adapters/sqlite/sqlite_database.h"
+#include "trivet/adapters/sqlite/sqlite_lock_backend.h"
+#include "trivet/adapters/sqlite/sqlite_versioned_store.h"
+#include "trivet/adapters/zookeeper/zookeeper_lock_backend.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/log_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+using Url = const StoreUrl&;
+
+Store SqliteRow() {
+  Store row = {{{"sqlite", "///PATH[?strict=true]   for one machine"}},
+               [](Url url) { return SqliteOptionsOf(url).status(); }};
+#ifdef TRIVET_HAS_SQLITE
+  row.open_locks = [](Url url, Executor*) {
+    return SqliteLockBackend::Open(url.path, *SqliteOptionsOf(url));
+  };
+  row.open_registers = [](Url url) {
+    return SqliteVersionedStore::Open(url.path, *SqliteOptionsOf(url));
+  };
+#ifdef TRIVET_HAS_TXN
+  row.open_databases = [](Url url) -> absl::StatusOr<Inventory> {
+    auto database = SqliteDatabase::OpenUnchanged(url.path);
+    if (!database.ok()) return database.status();
+    Inventory inventory;
+    inventory.databases.push_back(*std::move(database));
+    return inventory;
+  };
+#endif
+  row.txn_syntax = "sqlite:///FILE";
+#endif
+  return row;
+}
+
+Store RedisRow() {
+  Store row = {
+      {{"redis",
+        "//[USER:PASSWORD@]HOST[:PORT][/DATABASE][?layout=plain]\n"
+        "    [&strict=true][&fence_retention=1h]"},
+       {"rediss",
+        "//...[?ca=FILE][&cert=FILE&key=FILE][&server_name=NAME]   with TLS"},
+       {"redis+unix", "//[USER:PASSWORD@]/PATH[?database=N]"},
+       {"redis+sentinel",
+        "//[USER:PASSWORD@]HOST[:PORT][,...]/MASTER[/DATABASE]\n"
+        "    [?sentinel_password=TEXT]   rediss+sentinel: with TLS"},
+       {"rediss+sentinel"},
+       {"redis+cluster",
+        "//[USER:PASSWORD@]HOST[:PORT][,...]   rediss+cluster: with TLS"},
+       {"rediss+cluster"}},
+      [](Url url) { return RedisOptionsOf(url).status(); }};
+#ifdef TRIVET_HAS_REDIS
+  row.open_locks = [](Url url, Executor*) {
+    return RedisLockBackend::Open(*RedisOptionsOf(url));
+  };
+#endif
+  return row;
+}
+
+Store EtcdRow() {
+  Store row = {
+      {{"etcd", "//[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][?prefix=TEXT]"},
+       {"etcds", "//...[?ca=FILE][&cert=FILE&key=FILE]   etcd with TLS"},
+       {"https", "//HOST:PORT[,https://HOST:PORT...]   etcd's own endpoints"},
+       {"http"}},
+      [](Url url) { return EtcdOptionsOf(url).status(); }};
+#ifdef TRIVET_HAS_ETCD
+  row.open_locks = [](Url url, Executor*) {
+    return EtcdLockBackend::Open(*EtcdOptionsOf(url));
+  };
+  row.open_registers = [](Url url) {
+    return EtcdVersionedStore::Open(*EtcdOptionsOf(url));
+  };
+  row.read_log = [](Url url, const std::string& name, LogStore::Visitor visit) {
+    return ReadEtcdLog(*EtcdOptionsOf(url), name, visit);
+  };
+  row.txn_syntax = "etcd://...?log=NAME";
+#endif
+  return row;
+}
+
+Store PostgresRow() {
+  Store row = {{{"postgres", "//...[?schema=NAME]   any URL that libpq takes"},
+                {"postgresql"}},
+               [](Url) { return absl::OkStatus(); }};  // Only libpq can tell.
+#ifdef TRIVET_HAS_POSTGRES
+  static constexpr auto kOptionsOf = [](Url url) {
+    return PostgresOptionsOf(url, IsPostgresKeyword);
+  };
+  row.check = [](Url url) { return kOptionsOf(url).status(); };
+  row.open_locks = [](Url url, Executor*) {
+    return PostgresLockBackend::Open(*kOptionsOf(url));
+  };
+  row.open_registers = [](Url url) {
+    return PostgresVersionedStore::Open(*kOptionsOf(url));
+  };
+  row.read_log = [](Url url, const std::string& name, LogStore::Visitor visit) {
+    return ReadPostgresLog(*kOptionsOf(url), name, visit);
+  };
+#ifdef TRIVET_HAS_TXN
+  row.open_databases = [](Url url) {
+    return TakePostgresInventory(*kOptionsOf(url));
+  };
+#endif
+  row.txn_syntax = "postgres://...[?log=NAME]";
+#endif
+  return row;
+}
+
+Store ZooKeeperRow() {
+  Store row = {
+      {{"zk",
+        "//[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][/BASE]\n"
+        "    [?session_timeout=30s]   the ttl is at most half of this"},
+       {"zks", "//...   zk with TLS, and the TLS options of rediss"}},
+      [](Url url) { return ZooKeeperOptionsOf(url).status(); }};
+#ifdef TRIVET_HAS_ZOOKEEPER
+  row.open_locks = [](Url url, Executor*) {
+    return ZooKeeperLockBackend::Open(*ZooKeeperOptionsOf(url));
+  };
+#endif
+  return row;
+}
+
+Store MemoryRow() {
+  return {{{"memory", "   for one process"}},
+          CheckIsBare,
+          [](Url, Executor* executor) {
+            return std::make_unique<MemoryLockBackend>(executor);
+          }};
+}
+
+}  // namespace
+
+const std::vector<Store>& BuiltInStores() {
+  static const auto* const rows =
+      new std::vector<Store>{SqliteRow(),   RedisRow(),     EtcdRow(),
+                             PostgresRow(), ZooKeeperRow(), MemoryRow()};
+  return *rows;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

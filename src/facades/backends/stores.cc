@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Looks up a URL in the table of stores, and adds the user's rows to it.
+
+#include "src/facades/backends/stores.h"
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "src/facades/backends/backend_url.h"
+#include "src/facades/backends/url_options.h"
+#include "src/internal/quoted.h"
+#include "trivet/adapters/backends/open_lock_backend.h"
+#include "trivet/adapters/backends/open_versioned_store.h"
+#include "trivet/adapters/backends/register_store.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/lock/cas_lock_backend.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace {
+
+using internal::Quoted;
+using internal::Store;
+
+// A list that only grows. It has no mutex, which a forked child could inherit
+// locked.
+struct UserStore {
+  Store store;
+  const UserStore* next;
+};
+std::atomic<const UserStore*> user_stores{nullptr};
+
+const Store* FindUserStore(const UserStore* list, const std::string& scheme) {
+  for (; list != nullptr; list = list->next) {
+    if (list->store.schemes[0].name == scheme) return &list->store;
+  }
+  return nullptr;
+}
+
+std::string KnownSchemes() {
+  std::vector<std::string> names;
+  for (const Store& store : internal::BuiltInStores()) {
+    for (const Store::Scheme& scheme : store.schemes) {
+      if (scheme.syntax != nullptr) names.push_back(scheme.name);
+    }
+  }
+  for (const UserStore* user = user_stores; user != nullptr; user = user->next)
+    names.push_back(user->store.schemes[0].name);
+  return absl::StrJoin(names, ", ");
+}
+
+// As the first base, the registers outlive the CasLockBackend.
+struct OwnedRegisters {
+  std::unique_ptr<VersionedStore> registers;
+};
+class OwningCasBackend final : private OwnedRegisters, public CasLockBackend {
+ public:
+  OwningCasBackend(Executor* executor, std::unique_ptr<VersionedStore> store)
+      : OwnedRegisters{std::move(store)},
+        CasLockBackend(executor, registers.get()) {}
+};
+
+}  // namespace
+
+const Store* internal::FindStore(const std::string& scheme) {
+  if (const Store* store = FindUserStore(user_stores, scheme)) return store;
+  for (const Store& store : BuiltInStores()) {
+    for (const Store::Scheme& known : store.schemes) {
+      if (known.name == scheme) return &store;
+    }
+  }
+  return nullptr;
+}
+
+std::string internal::BackendUrlHelp() {
+  std::string help;
+  for (const Store& store : BuiltInStores()) {
+    for (const Store::Scheme& scheme : store.schemes) {
+      if (scheme.syntax == nullptr) continue;
+      absl::StrAppend(&help, "  ", scheme.name, ":", scheme.syntax, "\n");
+    }
+  }
+  return help +
+         "  Instead of a password: ?password_file=FILE\n"
+         "  For redis, etcd and postgres: ?answer_timeout=2s\n";
+}
+
+absl::Status RegisterStore(StoreType type) {
+  const std::string scheme = absl::AsciiStrToLower(type.scheme);
+  const std::string name = "StoreType.scheme " + Quoted(type.scheme);
+  if (!internal::IsScheme(scheme)) {
+    return absl::InvalidArgumentError(
+        name + " must be a letter, then letters, digits, '+', '-' and '.'");
+  }
+  if (!type.open_registers && !type.open_locks) {
+    return absl::InvalidArgumentError(name +
+                                      " needs open_registers or open_locks");
+  }
+  auto check = [names = std::move(type.options)](const StoreUrl& url) {
+    return internal::CheckOptionNames(url, names);
+  };
+  auto user =
+      std::make_unique<UserStore>(UserStore{{{{scheme}},
+                                             std::move(check),
+                                             std::move(type.open_locks),
+                                             std::move(type.open_registers)},
+                                            user_stores});
+  do {
+    if (FindUserStore(user->next, scheme) != nullptr)
+      return absl::AlreadyExistsError(name + " is already registered");
+  } while (!user_stores.compare_exchange_weak(user->next, user.get()));
+  std::ignore = user.release();  // The list owns it.
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackend(
+    std::string_view text, Executor* executor) {
+  const absl::StatusOr<StoreUrl> url = internal::ParseBackendUrl(text);
+  if (!url.ok()) return url.status();
+  const Store* const store = internal::FindStore(url->scheme);
+  if (store == nullptr) {
+    return internal::UrlError("names the unknown store " + Quoted(url->scheme) +
+                              "; use one of " + KnownSchemes());
+  }
+  if (absl::Status valid = store->check(*url); !valid.ok()) return valid;
+  if (store->open_locks) return store->open_locks(*url, executor);
+  if (!store->open_registers) {
+    return absl::UnimplementedError(
+        "this trivet was built without an adapter for " + url->scheme);
+  }
+  auto registers = store->open_registers(*url);
+  if (!registers.ok()) return registers.status();
+  return std::make_unique<OwningCasBackend>(executor, *std::move(registers));
+}
+
+absl::StatusOr<std::unique_ptr<VersionedStore>> OpenVersionedStore(
+    std::string_view text) {
+  const absl::StatusOr<StoreUrl> url = internal::ParseBackendUrl(text);
+  if (!url.ok()) return url.status();
+  const Store* const store = internal::FindStore(url->scheme);
+  if (store == nullptr || !store->open_registers) {
+    return absl::UnimplementedError(
+        "this trivet has no registers for " + Quoted(url->scheme) +
+        "; use sqlite, postgres or etcd, in a build with that adapter");
+  }
+  if (absl::Status valid = store->check(*url); !valid.ok()) return valid;
+  return store->open_registers(*url);
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The table that maps a URL to everything that its store opens.
+
+#ifndef TRIVET_SRC_FACADES_BACKENDS_STORES_H_
+#define TRIVET_SRC_FACADES_BACKENDS_STORES_H_
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/databases/inventory.h"
+#include "trivet/adapters/backends/register_store.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// A row. A function is empty if the store, or this build, lacks what it opens.
+struct Store {
+  struct Scheme {
+    std::string name;
+    const char* syntax = nullptr;  // What follows the colon; null for an alias.
+  };
+
+  std::vector<Scheme> schemes;
+
+  // The functions below REQUIRE a URL that passes this one.
+  std::function<absl::Status(const StoreUrl&)> check;
+
+  decltype(StoreType::open_locks) open_locks = {};
+  decltype(StoreType::open_registers) open_registers = {};
+
+  // For `trivet txn`. Neither writes anything.
+  std::function<absl::Status(const StoreUrl&, const std::string& name,
+                             LogStore::Visitor)>
+      read_log = {};
+  std::function<absl::StatusOr<Inventory>(const StoreUrl&)> open_databases = {};
+  const char* txn_syntax = nullptr;
+};
+
+// trivet's own rows.
+TRIVET_EXPORT const std::vector<Store>& BuiltInStores();
+
+// Also finds the rows of RegisterStore. Returns null for an unknown scheme.
+TRIVET_EXPORT const Store* FindStore(const std::string& scheme);
+
+// The syntax of every store's URL, for --help.
+TRIVET_EXPORT std::string BackendUrlHelp();
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_FACADES_BACKENDS_STORES_H_
