@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The house rules, held against the tree and tried on planted violations.
-trivet_test_objects(tidy_rules SOURCES source.cc outline.cc file_rules.cc
-                                       tree_rules.cc)
+trivet_test_objects(tidy_rules SOURCES source.cc file_rules.cc tree_rules.cc)
 trivet_test(
   NAME tidy_test QUICK
   SOURCES tree_test.cc file_rules_test.cc tree_rules_test.cc

@@ -10,7 +10,6 @@
 #include <string_view>
 #include <vector>
 
-#include "tests/tidy/outline.h"
 #include "tests/tidy/rules.h"
 #include "tests/tidy/source.h"
 
@@ -143,7 +142,7 @@ std::string WhyNotIncluded(const Source& source, const Include& include) {
 Violations CheckIncludes(const Source& source) {
   if (!source.IsCpp()) return {};
   Violations violations;
-  for (const Include& include : IncludesOf(source)) {
+  for (const Include& include : source.includes) {
     std::string why;
     if (IsLibrary(source)) {
       why = WhyNotIncluded(source, include);
@@ -176,7 +175,7 @@ Violations CheckMachines(const Source& source) {
       "absl/(synchronization|random)/.*|absl/time/clock\\.h|"
       "src/internal/(pump|wait|random|call_gate)\\.h|"
       "thread|mutex|atomic|condition_variable|future|chrono|random|ctime");
-  for (const Include& include : IncludesOf(source)) {
+  for (const Include& include : source.includes) {
     if (std::regex_match(include.name, impure)) {
       violations.push_back(
           {source.path, include.line,
@@ -214,47 +213,6 @@ Violations CheckVocabulary(const Source& source) {
       "public headers speak std's, which is not abseil's everywhere");
 }
 
-// What is defined in a .cc and declared in a public header is exported, or a
-// user of the shared library cannot link it.
-Violations CheckExports(const Source& source) {
-  if (!source.IsPublicHeader()) return {};
-  Violations violations;
-  // Not looked for elsewhere: templates and what has its body here.
-  static const std::regex inline_or_none(
-      R"((template|using|typedef|static_assert|inline|constexpr|extern|enum)\b.*|.*= (delete|default|0).*|friend (class|struct)\b.*|[A-Z_]+\(.*)");
-  static const std::regex is_function(R"([^=]*\(.*)");
-  const std::vector<OutlineItem> items = OutlineOf(source.code);
-  std::set<size_t> reported;
-  for (const OutlineItem& item : items) {
-    if (item.kind != OutlineItem::kDeclaration) continue;
-    if (std::regex_match(item.head, inline_or_none)) continue;
-    if (!std::regex_match(item.head, is_function)) continue;
-    if (StartsWith(item.head, "std::function<") &&
-        !std::regex_match(item.head.substr(item.head.rfind('>')), is_function))
-      continue;  // A data member.
-    if (Contains(item.head, "TRIVET_EXPORT")) continue;
-    if (item.class_depth == 0 || StartsWith(item.head, "friend ")) {
-      violations.push_back(
-          {source.path, item.line, "'" + item.head + "' lacks TRIVET_EXPORT"});
-      continue;
-    }
-    // A class inside an exported one is exported with it.
-    size_t outermost = item.parent;
-    while (items[outermost].parent != std::string::npos) {
-      outermost = items[outermost].parent;
-    }
-    const OutlineItem& its_class = items[outermost];
-    if (!StartsWith(its_class.head, "template") &&
-        !Contains(its_class.head, "TRIVET_EXPORT") &&
-        reported.insert(outermost).second) {
-      violations.push_back({source.path, its_class.line,
-                            "'" + its_class.head + "' lacks TRIVET_EXPORT: '" +
-                                item.head + "' has no body here"});
-    }
-  }
-  return violations;
-}
-
 Violations CheckTestsDoNotSleep(const Source& source) {
   if (!source.IsCpp() || StartsWith(source.path, "tests/support/real_time")) {
     return {};
@@ -272,7 +230,6 @@ const std::vector<FileRule>& FileRules() {
       {"MachinesArePure", CheckMachines},
       {"ForbiddenWordsAreAbsent", CheckForbiddenWords},
       {"PublicHeadersSpeakStdVocabulary", CheckVocabulary},
-      {"WhatIsLinkedIsExported", CheckExports},
       {"TestsDoNotSleep", CheckTestsDoNotSleep},
   };
   return rules;

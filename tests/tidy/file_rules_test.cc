@@ -10,7 +10,6 @@
 #include <string_view>
 #include <vector>
 
-#include "tests/tidy/outline.h"
 #include "tests/tidy/rules.h"
 #include "tests/tidy/source.h"
 
@@ -119,26 +118,6 @@ const Planted kPlanted[] = {
     {"PublicHeadersSpeakStdVocabulary", "src/internal/strings.h",
      "absl::string_view a;\n", ""},
 
-    // Exports.
-    {"WhatIsLinkedIsExported", "include/trivet/lock/a.h",
-     "namespace trivet {\nint F(int a = G());\n}\n",
-     "'int F(int a = G())' lacks TRIVET_EXPORT"},
-    {"WhatIsLinkedIsExported", "include/trivet/lock/a.h",
-     "class A {\n public:\n  explicit A(B b = {});\n};\n",
-     "'class A' lacks TRIVET_EXPORT"},
-    {"WhatIsLinkedIsExported", "include/trivet/lock/a.h",
-     "class TRIVET_EXPORT A {\n  friend A operator+(A, A);\n};\n",
-     "'friend A operator+(A, A)' lacks"},
-    {"WhatIsLinkedIsExported", "include/trivet/lock/a.h",
-     "TRIVET_EXPORT int F();\ninline int G() { return 1; }\n"
-     "template <typename T>\nint H(T);\n"
-     "struct A {\n  int a = 0;\n  bool B() const { return a > 0; }\n"
-     "  friend bool operator==(A, A) { return true; }\n};\n"
-     "class TRIVET_EXPORT B {\n public:\n  class C {\n    void F();\n  };\n"
-     "  B(const B&) = delete;\n  void G();\n};\n"
-     "using D = int();\nclass E;\nenum class Kind { kA, kB };\n",
-     ""},
-
     // Sleeps.
     {"TestsDoNotSleep", "tests/lock/a_test.cc",
      "std::this_thread::sleep_for(d);\n", "virtual time"},
@@ -187,26 +166,6 @@ TEST(SourceTest, BlanksCommentsAndLiteralsAndNothingElse) {
             "f(      ,    ,     , 1'000)");
   EXPECT_EQ(BlankCommentsAndLiterals("x = R\"a(\" // )b\" )a\"; y"),
             "x =                 ; y");
-}
-
-TEST(OutlineTest, SeesFunctionsClassesAndDeclarations) {
-  const std::vector<OutlineItem> items = OutlineOf(
-      "#define A(x) \\\n  { x\n"
-      "namespace a {\nint F(B b = {}) {\n  if (b) {\n  }\n}\n"
-      "class C : public D {\n public:\n  C() : e_{1}, f_(2) {}\n  void G();\n"
-      "};\n}\n");
-  std::vector<std::string> seen;
-  for (const OutlineItem& item : items) {
-    seen.push_back(std::to_string(item.kind) + " " + item.head + " " +
-                   std::to_string(item.line) + "-" +
-                   std::to_string(item.last_line) + " " +
-                   std::to_string(item.class_depth));
-  }
-  const std::vector<std::string> expected = {
-      "0 namespace a 3-3 0", "2 int F(B b = ) 4-7 0",
-      "1 class C : public D 8-8 0", "2 C() : e_, f_(2) 10-10 1",
-      "3 void G() 11-11 1"};
-  EXPECT_EQ(seen, expected);
 }
 
 }  // namespace

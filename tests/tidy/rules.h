@@ -27,7 +27,6 @@ Violations CheckIncludes(const Source& source);
 Violations CheckMachines(const Source& source);
 Violations CheckForbiddenWords(const Source& source);
 Violations CheckVocabulary(const Source& source);
-Violations CheckExports(const Source& source);
 Violations CheckTestsDoNotSleep(const Source& source);
 
 // Rules about how files stand to one another. The last ones ask what the build
@@ -47,10 +46,8 @@ inline void PrintTo(const TreeRule& rule, std::ostream* out) {
 }
 
 Violations CheckReach(const Tree& tree, std::string_view inventory);
-Violations CheckInvariants(const Tree& tree, std::string_view inventory);
 Violations CheckVersions(const Tree& tree, std::string_view inventory);
 Violations CheckSnippets(const Tree& tree, std::string_view inventory);
-Violations CheckRoomsExplained(const Tree& tree, std::string_view inventory);
 Violations CheckSourcesBuilt(const Tree& tree, std::string_view inventory);
 
 }  // namespace tidy

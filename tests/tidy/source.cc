@@ -2,8 +2,11 @@
 
 #include "tests/tidy/source.h"
 
+#include <regex.h>
+
 #include <algorithm>
 #include <cctype>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -55,11 +58,28 @@ std::string ReadFile(const std::filesystem::path& path) {
   return std::string(std::istreambuf_iterator<char>(file), {});
 }
 
+std::vector<Include> IncludesOf(const Source& source) {
+  std::vector<Include> includes;
+  static const std::regex pattern(R"(^\s*#\s*include\s+(["<])([^">]+)[">].*)");
+  const std::vector<std::string> lines = Lines(source.text);
+  const std::vector<std::string> code = Lines(source.code);
+  for (size_t i = 0; i < code.size(); ++i) {
+    std::smatch match;  // In blanked code the name is gone; in a literal, all.
+    if (code[i].find('#') != std::string::npos &&
+        std::regex_match(lines[i], match, pattern)) {
+      includes.push_back({match[2], match[1] == "\"", i + 1});
+    }
+  }
+  return includes;
+}
+
 }  // namespace
 
 Source::Source(std::string its_path, std::string its_text)
     : path(std::move(its_path)), text(std::move(its_text)) {
-  if (IsCpp()) code = BlankCommentsAndLiterals(text);
+  if (!IsCpp()) return;
+  code = BlankCommentsAndLiterals(text);
+  includes = IncludesOf(*this);
 }
 
 bool Source::IsHeader() const { return EndsWith(path, ".h"); }
@@ -103,29 +123,19 @@ std::string BlankCommentsAndLiterals(std::string_view text) {
   return code;
 }
 
-std::vector<Include> IncludesOf(const Source& source) {
-  std::vector<Include> includes;
-  static const std::regex pattern(R"(^\s*#\s*include\s+(["<])([^">]+)[">].*)");
-  const std::vector<std::string> lines = Lines(source.text);
-  const std::vector<std::string> code = Lines(source.code);
-  for (size_t i = 0; i < code.size(); ++i) {
-    std::smatch match;  // In blanked code the name is gone; in a literal, all.
-    if (code[i].find('#') != std::string::npos &&
-        std::regex_match(lines[i], match, pattern)) {
-      includes.push_back({match[2], match[1] == "\"", i + 1});
-    }
-  }
-  return includes;
-}
-
 void ForEachMatch(
     const std::string& text, const std::string& pattern,
     const std::function<void(size_t offset, const std::string& match)>& found) {
-  const std::regex regex(pattern);
-  for (std::sregex_iterator it(text.begin(), text.end(), regex), end; it != end;
-       ++it) {
-    found(static_cast<size_t>(it->position()), it->str());
+  // Unoptimized, std::regex needs most of a minute to search the tree.
+  regex_t regex;
+  if (regcomp(&regex, pattern.c_str(), REG_EXTENDED) != 0) std::abort();
+  regmatch_t match;
+  for (size_t at = 0; regexec(&regex, text.c_str() + at, 1, &match, 0) == 0;) {
+    const size_t begin = at + static_cast<size_t>(match.rm_so);
+    at += static_cast<size_t>(match.rm_eo);
+    found(begin, text.substr(begin, at - begin));
   }
+  regfree(&regex);
 }
 
 Tree ReadTree() {

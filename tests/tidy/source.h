@@ -15,6 +15,12 @@
 namespace trivet {
 namespace tidy {
 
+struct Include {
+  std::string name;  // What stands between the quotes or brackets.
+  bool quoted;
+  size_t line;
+};
+
 struct Source {
   Source(std::string path, std::string text);
 
@@ -26,6 +32,7 @@ struct Source {
   std::string path;  // From the top of the tree.
   std::string text;
   std::string code;  // text with comments and literals blanked, where C++.
+  std::vector<Include> includes;
 };
 
 struct Violation {
@@ -46,14 +53,8 @@ std::vector<std::string> Lines(std::string_view text);
 // that offsets and lines stay what they are.
 std::string BlankCommentsAndLiterals(std::string_view text);
 
-struct Include {
-  std::string name;  // What stands between the quotes or brackets.
-  bool quoted;
-  size_t line;
-};
-std::vector<Include> IncludesOf(const Source& source);
-
-// Calls `found` with the offset of each match of `pattern` in `text`.
+// Calls `found` with the offset of each match of `pattern` in `text`. The
+// pattern is an extended POSIX expression that matches no empty text.
 void ForEachMatch(
     const std::string& text, const std::string& pattern,
     const std::function<void(size_t offset, const std::string& match)>& found);

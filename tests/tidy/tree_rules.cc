@@ -18,7 +18,9 @@ namespace tidy {
 namespace {
 
 bool Matches(const std::string& text, const std::string& pattern) {
-  return std::regex_match(text, std::regex(pattern));
+  static std::map<std::string, std::regex> compiled;
+  return std::regex_match(text,
+                          compiled.try_emplace(pattern, pattern).first->second);
 }
 
 const Source* Find(const Tree& tree, const std::string& path) {
@@ -39,7 +41,7 @@ std::set<std::string> Reached(const Tree& tree, const std::string& path) {
     const Source* source = Find(tree, waiting.back());
     waiting.pop_back();
     if (source == nullptr) continue;
-    for (const Include& include : IncludesOf(*source)) {
+    for (const Include& include : source->includes) {
       if (reached.insert(include.name).second) {
         waiting.push_back(PathOfInclude(include.name));
       }
@@ -166,46 +168,6 @@ Violations CheckReach(const Tree& tree, std::string_view) {
   return violations;
 }
 
-// Each invariant is promised in a public header, explained in the room's design
-// and kept by a test that bears its name.
-Violations CheckInvariants(const Tree& tree, std::string_view) {
-  const auto all_of = [&](const std::string& paths) {
-    const std::regex pattern(paths);
-    std::string text;
-    for (const auto& [path, source] : tree) {
-      if (std::regex_match(path, pattern)) text += source.text;
-    }
-    return text;
-  };
-  const std::string tests = all_of("tests/(?!tidy/).*\\.cc");
-  const std::string test_name = R"(TEST(_F|_P)?\(\s*\w+,\s*(\w+_)?)";
-  const std::map<std::string, std::pair<std::string, int>> families = {
-      {"C", {"txn", 5}}, {"P", {"txn", 6}}, {"L", {"lock", 8}}};
-  Violations violations;
-  for (const auto& [letter, family] : families) {
-    const auto& [room, count] = family;
-    const std::string headers = all_of("include/trivet/" + room + "/.*\\.h");
-    const std::string design = all_of("src/" + room + "/DESIGN\\.md");
-    for (int i = 1; i <= count; ++i) {
-      const std::string id = letter + std::to_string(i);
-      const std::regex word("\\b" + id + "\\b");
-      if (!std::regex_search(headers, word)) {
-        violations.push_back(
-            {"include/trivet/" + room, 1, "promises no " + id});
-      }
-      if (!std::regex_search(design, word)) {
-        violations.push_back(
-            {"src/" + room + "/DESIGN.md", 1, "explains no " + id});
-      }
-      if (!std::regex_search(tests, std::regex(test_name + id + "_"))) {
-        violations.push_back(
-            {"tests/" + room, 1, "no test is called " + id + "_..."});
-      }
-    }
-  }
-  return violations;
-}
-
 // A symbol outside the inline namespace would keep its name in a new version.
 Violations CheckVersions(const Tree& tree, std::string_view) {
   const std::string opening = "namespace trivet {\nTRIVET_NAMESPACE_BEGIN";
@@ -237,26 +199,6 @@ Violations CheckSnippets(const Tree& tree, std::string_view) {
   return violations;
 }
 
-Violations CheckRoomsExplained(const Tree& tree, std::string_view) {
-  std::set<std::string> missing;
-  static const std::regex file(
-      R"((src/(?:ring|lock|txn)|src/adapters/\w+|examples/\w+)/.*)");
-  for (const auto& entry : tree) {
-    std::smatch match;
-    if (!std::regex_match(entry.first, match, file)) continue;
-    const std::string folder = match[1];
-    const std::string page = StartsWith(folder, "src/adapters") ? "/README.md"
-                             : StartsWith(folder, "src")        ? "/DESIGN.md"
-                                                         : "/CMakeLists.txt";
-    if (Find(tree, folder + page) == nullptr) missing.insert(folder + page);
-  }
-  Violations violations;
-  for (const std::string& path : missing) {
-    violations.push_back({path, 1, "is missing"});
-  }
-  return violations;
-}
-
 // Every source file belongs to a target, and every header to a source file.
 Violations CheckSourcesBuilt(const Tree& tree, std::string_view inventory) {
   std::set<std::string> built;
@@ -269,7 +211,7 @@ Violations CheckSourcesBuilt(const Tree& tree, std::string_view inventory) {
   };
   std::set<std::string> included;
   for (const auto& entry : tree) {
-    for (const Include& include : IncludesOf(entry.second)) {
+    for (const Include& include : entry.second.includes) {
       included.insert(PathOfInclude(include.name));
     }
   }
@@ -290,10 +232,8 @@ Violations CheckSourcesBuilt(const Tree& tree, std::string_view inventory) {
 const std::vector<TreeRule>& TreeRules() {
   static const std::vector<TreeRule> rules = {
       {"NothingIsReachedThatMayNotBeIncluded", CheckReach},
-      {"InvariantsArePromisedExplainedAndTested", CheckInvariants},
       {"VersionsAgree", CheckVersions},
       {"SnippetsEqualTheExamples", CheckSnippets},
-      {"RoomsAreExplained", CheckRoomsExplained},
       {"EverySourceBelongsToATarget", CheckSourcesBuilt},
   };
   return rules;

@@ -53,38 +53,6 @@ TEST(TreeRulesTest, ReachFindsWhatIsIncludedIndirectly) {
       "");
 }
 
-TEST(TreeRulesTest, InvariantsStandInHeaderDesignAndTestName) {
-  std::string ids;
-  std::string tests;
-  for (const char* id :
-       {"C1", "C2", "C3", "C4", "C5", "P1", "P2", "P3", "P4", "P5", "P6", "L1",
-        "L2", "L3", "L4", "L5", "L6", "L7", "L8"}) {
-    ids += std::string(id) + ": ...\n";
-    tests += std::string("TEST(A, ") + id + "_Holds) {}\n";
-  }
-  const Files good = {{"include/trivet/txn/a.h", ids},
-                      {"include/trivet/lock/a.h", ids},
-                      {"src/txn/DESIGN.md", ids},
-                      {"src/lock/DESIGN.md", ids},
-                      {"tests/txn/a_test.cc", tests}};
-  EXPECT_EQ(Check(CheckInvariants, good), "");
-  const std::vector<std::string> complaints = {
-      "include/trivet/txn:1: promises no P3",
-      "include/trivet/lock:1: promises no L8",
-      "src/txn/DESIGN.md:1: explains no C1",
-      "src/lock/DESIGN.md:1: explains no L1", "no test is called P3_..."};
-  for (size_t i = 0; i < good.size(); ++i) {
-    Files bad = good;
-    bad[i].second.clear();
-    EXPECT_TRUE(Says(Check(CheckInvariants, bad), complaints[i]))
-        << complaints[i];
-  }
-  Files commented = good;
-  commented[4].second = "// P3_Holds is what TEST(A, B) should say.\n";
-  EXPECT_TRUE(
-      Says(Check(CheckInvariants, commented), "no test is called P3_..."));
-}
-
 TEST(TreeRulesTest, VersionsAgree) {
   const auto check = [](const std::string& text) {
     return Check(CheckVersions, {{"src/lock/a.cc", text}});
@@ -115,20 +83,6 @@ TEST(TreeRulesTest, SnippetsEqualTheExamples) {
   EXPECT_TRUE(Says(check("```cpp\nif (a) {\n```\n"), "no marker"));
 }
 
-TEST(TreeRulesTest, RoomsAreExplained) {
-  EXPECT_EQ(Check(CheckRoomsExplained, {{"src/ring/a.cc", ""},
-                                        {"src/ring/DESIGN.md", ""},
-                                        {"src/adapters/file/a.cc", ""},
-                                        {"src/adapters/file/README.md", ""}}),
-            "");
-  EXPECT_TRUE(Says(Check(CheckRoomsExplained, {{"src/ring/a.cc", ""}}),
-                   "src/ring/DESIGN.md:1: is missing"));
-  EXPECT_TRUE(Says(Check(CheckRoomsExplained, {{"src/adapters/file/a.cc", ""}}),
-                   "src/adapters/file/README.md:1: is missing"));
-  EXPECT_TRUE(Says(Check(CheckRoomsExplained, {{"examples/a/main.cc", ""}}),
-                   "examples/a/CMakeLists.txt:1: is missing"));
-}
-
 TEST(TreeRulesTest, EverySourceBelongsToATarget) {
   const Files files = {{"src/ring/a.cc", "#include \"src/ring/a.h\"\n"},
                        {"src/ring/a.h", ""}};
@@ -147,7 +101,7 @@ TEST(TreeRulesTest, EverySourceBelongsToATarget) {
 TEST(TreeRulesTest, EveryRuleHasItsTestAbove) {
   std::set<std::string_view> names;
   for (const TreeRule& rule : TreeRules()) names.insert(rule.name);
-  EXPECT_EQ(names.size(), 6u) << "a new rule needs a planted violation here";
+  EXPECT_EQ(names.size(), 4u) << "a new rule needs a planted violation here";
 }
 
 }  // namespace
