@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Google Benchmark programs, and what turns their JSON into tables and pictures.
+# Google Benchmark programs, and the program that prints the summary table.
 # They are built in every type of build, and run in Release only.
 if(TRIVET_SERVERS AND TARGET trivet_lock AND TRIVET_BUILD_TESTS)
   add_subdirectory(locks)
@@ -60,11 +60,8 @@ else()
                  "(Debian: libmemcached-dev pkg-config)")
 endif()
 
-add_library(bench_report STATIC figures.cc results.cc summary_table.cc tables.cc)
-trivet_compile_options(bench_report)
-target_compile_options(bench_report PRIVATE -O0)  # Compiles slowly, runs briefly.
-target_include_directories(bench_report PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(bench_report PRIVATE nlohmann_json::nlohmann_json)
-add_executable(bench_tables tables_main.cc)
-trivet_compile_options(bench_tables)
-target_link_libraries(bench_tables PRIVATE bench_report)
+add_executable(summary_table summary_table.cc)
+trivet_compile_options(summary_table)
+target_compile_options(summary_table PRIVATE -O0)  # Compiles slowly, runs briefly.
+target_link_libraries(summary_table PRIVATE absl::strings
+                                            nlohmann_json::nlohmann_json)

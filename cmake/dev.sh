@@ -10,13 +10,13 @@
 #   sh cmake/dev.sh docs      build the API reference in build/docs
 #   sh cmake/dev.sh bench     compare ring lookups with the alternatives
 #       --quick               the same table from fewer rounds
-#       --full                all ring benchmarks, with charts
+#       --full                also all other ring benchmarks
 #       --txn                 transactions instead of the ring
 #   sh cmake/dev.sh tidy [FILE...]     run clang-tidy
 #   sh cmake/dev.sh check [STAGE...]   run the long checks, which
 #                                      .github/CONTRIBUTING.md lists
 #       --budget MINUTES      divide this time among the stages (40)
-#       --full                run every stage to its goal
+#       --full                run every stage without a time limit
 #   sh cmake/dev.sh fuzz [MINUTES]     fuzz every decoder and machine (10)
 #   sh cmake/dev.sh deps [core|ci|all] only install packages
 #
@@ -174,43 +174,39 @@ docs() {
   say "the API reference is build/docs/index.html"
 }
 
-# measure PROGRAM ROUNDS SECONDS: writes build/bench/PROGRAM.json.
+# measure PROGRAM ROUNDS SECONDS [FLAG]: also writes build/bench/PROGRAM.json.
 measure() {
-  say "measuring: $1"
-  quietly "build/bench/$1.log" "build/bench/bench/$1_bench" \
-    --benchmark_out="build/bench/$1.json" --benchmark_repetitions="$2" \
-    --benchmark_min_time="$3" --benchmark_enable_random_interleaving=true
+  "build/bench/bench/$1_bench" --benchmark_out="build/bench/$1.json" \
+    --benchmark_repetitions="$2" --benchmark_min_time="$3" \
+    --benchmark_enable_random_interleaving=true ${4:-}
 }
 
 bench() {
   rounds=25
-  target="summary_bench bench_tables"
+  target="summary_bench summary_table"
   case $* in
     '') ;;
     --quick) rounds=5 ;;
     --txn)
-      deps $core_packages git
+      deps $core_packages
       JOBS=$jobs exec sh bench/txn/compare.sh
       ;;
-    --full) target=all bench_packages="$bench_packages gnuplot-nox" ;;
+    --full) target=all ;;
     *) fail "bench: unknown option '$*'; use --quick, --full, --txn or none" ;;
   esac
   deps $bench_packages
   build bench -DCMAKE_BUILD_TYPE=Release -DTRIVET_MODULES=ring \
     -DTRIVET_BUILD_TESTS=OFF -DTRIVET_BUILD_CLI=OFF -DTRIVET_BUILD_TESTKIT=OFF
   to=build/bench
-  measure summary "$rounds" 0.02
-  "$to/bench/bench_tables" "$to" --summary >"$to/tables.md"
   if [ "$*" = --full ]; then
     for program in lookup change successor snapshot balance; do
-      measure "$program" 9 0.05
+      say "measuring: $program"
+      measure "$program" 9 0.05 --benchmark_display_aggregates_only=true
     done
-    { echo && "$to/bench/bench_tables" "$to"; } >>"$to/tables.md"
-    for picture in lookup change balance; do
-      gnuplot -e "folder='$to'" "bench/$picture.gp"
-    done
-    say "$to/tables.md, and $to/*.svg"
   fi
+  say "measuring: summary"
+  quietly "$to/summary.log" measure summary "$rounds" 0.02
+  "$to/bench/summary_table" "$to/summary.json" >"$to/tables.md"
   cat "$to/tables.md"
 }
 

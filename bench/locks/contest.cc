@@ -163,18 +163,15 @@ void Hold(const Contest& contest) {
   const int theirs = times(contest.theirs);
   std::vector<double> our_times;
   std::vector<double> their_times;
-  std::vector<double> ratios;
   for (int round = 0; round < kRounds; ++round) {
     our_times.push_back(Measure(contest.ours, contest.in_flight, ours));
     their_times.push_back(Measure(contest.theirs, contest.in_flight, theirs));
-    ratios.push_back(our_times.back() / their_times.back());
   }
-  std::printf("| %s | %d | %s | %.1f | %.1f | %.2f | ", contest.store.c_str(),
-              contest.in_flight, contest.rival.c_str(),
-              Median(their_times) * 1e6, Median(our_times) * 1e6,
-              Median(ratios));
-  if (contest.goal > 0) std::printf("<= %.2f ", contest.goal);
-  std::printf("|\n");
+  const double our_us = Median(our_times) * 1e6;
+  const double their_us = Median(their_times) * 1e6;
+  std::printf("| %s | %d | %s | %.1f | %.1f | %.2f |\n", contest.store.c_str(),
+              contest.in_flight, contest.rival.c_str(), their_us, our_us,
+              our_us / their_us);
   std::fflush(stdout);
 }
 
@@ -227,8 +224,8 @@ void Fail(const absl::Status& why) {
 
 void Hold(const std::vector<Contest>& contests) {
   std::printf(
-      "| store | in flight | beside | its us | our us | ratio | goal |\n"
-      "|---|---|---|---|---|---|---|\n");
+      "| store | in flight | baseline | baseline, us | trivet, us | ratio |\n"
+      "|---|---|---|---|---|---|\n");
   for (const Contest& contest : contests) Hold(contest);
 }
 

@@ -29,8 +29,7 @@ struct Contest {
   Side ours;
   Side theirs;
   int in_flight = 1;
-  double goal = 0;  // Of ours / theirs, at most; 0: none.
-  int times = 0;    // Per round and side; 0: as many as take 100 ms.
+  int times = 0;  // Per round and side; 0: as many as take 100 ms.
 };
 
 // The name of the i-th lock.

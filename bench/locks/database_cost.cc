@@ -114,8 +114,8 @@ void Compare() {
   });
   // Rounds must be long enough for 16 clients to get out of step, and for the
   // decision rows to be deleted within them.
-  Hold({{"DatabaseTransaction", "bare libpq", ours, bare, 1, 1.4, 200},
-        {"DatabaseTransaction", "bare libpq", ours, bare, 16, 1.2, 640}});
+  Hold({{"DatabaseTransaction", "bare libpq", ours, bare, 1, 200},
+        {"DatabaseTransaction", "bare libpq", ours, bare, 16, 640}});
 }
 
 }  // namespace

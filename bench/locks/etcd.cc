@@ -265,13 +265,12 @@ std::vector<Contest> EtcdContests() {
     }
     return taken;
   };
-  return {
-      {"etcd", "gRPC, the same transactions", ours, same, 1, 1.05},
-      {"etcd", "gRPC, the same transactions", ours, same, 32, 1.15},
-      {"etcd", "gRPC, a key made and deleted: no line", ours, plain, 1},
-      {"etcd", "gRPC, a key made and deleted: no line", ours, plain, 32},
-      {"etcd, hand-over", "gRPC, the same and a watch",
-       HandOver(etcd->backend.get(), etcd->other.get()), hand_over, 1, 1.25}};
+  return {{"etcd", "gRPC, the same transactions", ours, same, 1},
+          {"etcd", "gRPC, the same transactions", ours, same, 32},
+          {"etcd", "gRPC, a key made and deleted: no line", ours, plain, 1},
+          {"etcd", "gRPC, a key made and deleted: no line", ours, plain, 32},
+          {"etcd, hand-over", "gRPC, the same and a watch",
+           HandOver(etcd->backend.get(), etcd->other.get()), hand_over, 1}};
 }
 
 }  // namespace bench

@@ -122,10 +122,10 @@ void ShowLayers() {
     });
   });
   std::printf(
-      "\n| above the store | us | allocations a renewal | goal |\n"
-      "|---|---|---|---|\n"
-      "| LockClient: lock, release; in memory | %.2f | | |\n"
-      "| LeaseMachine: acquire, renew, release | %.2f | %.2f | <= 1 us, 0 |\n",
+      "\n| above the store | us | allocations a renewal |\n"
+      "|---|---|---|\n"
+      "| LockClient: lock, release; in memory | %.2f | |\n"
+      "| LeaseMachine: acquire, renew, release | %.2f | %.2f |\n",
       client, machine, AllocationsOfARenewal());
 }
 

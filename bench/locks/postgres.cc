@@ -157,11 +157,11 @@ std::vector<Contest> PostgresContests() {
     return taken;
   };
   const char* const rival = "libpq, the same statements, prepared";
-  return {{"PostgreSQL", rival, ours, theirs, 1, 1.05},
-          {"PostgreSQL", rival, ours, theirs, 32, 1.15},
-          {"PostgreSQL, hand-over", rival,
-           HandOver(postgres->backend.get(), postgres->other.get()), hand_over,
-           1, 1.25}};
+  return {
+      {"PostgreSQL", rival, ours, theirs, 1},
+      {"PostgreSQL", rival, ours, theirs, 32},
+      {"PostgreSQL, hand-over", rival,
+       HandOver(postgres->backend.get(), postgres->other.get()), hand_over, 1}};
 }
 
 }  // namespace bench

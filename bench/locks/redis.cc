@@ -190,13 +190,13 @@ std::vector<Contest> RedisContests() {
   };
   const Contest::Side same = kept(WithOurScripts(&redis->raw));
   const Contest::Side set = kept(WithSet(&redis->raw));
-  return {{"Redis", "hiredis, the same scripts", ours, same, 1, 1.05},
-          {"Redis", "hiredis, the same scripts", ours, same, 32, 1.15},
+  return {{"Redis", "hiredis, the same scripts", ours, same, 1},
+          {"Redis", "hiredis, the same scripts", ours, same, 32},
           {"Redis", "hiredis, `SET NX`: no tokens", ours, set, 1},
           {"Redis", "hiredis, `SET NX`: no tokens", ours, set, 32},
           {"Redis, hand-over", "hiredis, the same scripts and a channel",
            HandOver(redis->backend.get(), redis->other.get()),
-           kept(RawHandOver(redis.get())), 1, 1.25}};
+           kept(RawHandOver(redis.get())), 1}};
 }
 
 }  // namespace bench

@@ -101,8 +101,8 @@ std::vector<Contest> ShortFormContests() {
     return both->locks->RunLocked(
         "job", kWait, [](const HeldLock& held) { return held.CheckHeld(); });
   });
-  return {{"Redis, Locks::Lock", "LockClient", lock, by_hand, 1, 1.05},
-          {"Redis, Locks::RunLocked", "LockClient", run, by_hand, 1, 1.05}};
+  return {{"Redis, Locks::Lock", "LockClient", lock, by_hand, 1},
+          {"Redis, Locks::RunLocked", "LockClient", run, by_hand, 1}};
 }
 
 void ShowManyLocks() {

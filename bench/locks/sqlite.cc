@@ -113,8 +113,8 @@ std::vector<Contest> SqliteContests() {
   };
   const char* const rival =
       "sqlite3, its row read and written, the first synced";
-  return {{"SQLite", rival, ours, theirs, 1, 1.05},
-          {"SQLite", rival, ours, theirs, 32, 1.15}};
+  return {{"SQLite", rival, ours, theirs, 1},
+          {"SQLite", rival, ours, theirs, 32}};
 }
 
 }  // namespace bench

@@ -193,11 +193,11 @@ std::vector<Contest> ZooKeeperContests() {
     return taken;
   };
   const char* const rival = "libzookeeper_mt, a place, a look, and away";
-  return {{"ZooKeeper", rival, ours, theirs, 1, 1.05},
-          {"ZooKeeper", rival, ours, theirs, 32, 1.15},
+  return {{"ZooKeeper", rival, ours, theirs, 1},
+          {"ZooKeeper", rival, ours, theirs, 32},
           {"ZooKeeper, hand-over", "libzookeeper_mt, a watch and a look",
            HandOver(zookeeper->backend.get(), zookeeper->other.get()),
-           hand_over, 1, 1.25}};
+           hand_over, 1}};
 }
 
 }  // namespace bench

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# Also a project of its own, which compare.sh builds against two versions.
+# Also a project of its own, which compare.sh builds with only the txn module.
 cmake_minimum_required(VERSION 3.22)
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
   project(txn_throughput LANGUAGES CXX)
   set(TRIVET_MODULES txn CACHE STRING "")
-  add_subdirectory(${TRIVET_SOURCE} trivet EXCLUDE_FROM_ALL)
+  add_subdirectory(../.. trivet EXCLUDE_FROM_ALL)
 endif()
 
 add_executable(txn_throughput throughput.cc)

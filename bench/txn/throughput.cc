@@ -5,9 +5,6 @@
 // Runs transactions of one coordinator and two participants whose resources do
 // nothing. Prints transactions a second and the heap in use afterwards, in kB.
 // `syncs` makes only the three forced writes: the limit for one at a time.
-//
-// Apart from `grpc` this uses only the interfaces of 0.1.0, so that compare.sh
-// can build it against that release too.
 
 #include <fcntl.h>
 #include <malloc.h>

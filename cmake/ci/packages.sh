@@ -34,7 +34,7 @@ dev.sh: $1. Please install by hand:
   for the tool and the tests as well:
     CLI11, nlohmann-json, GoogleTest with GoogleMock
   for 'bench' as well:
-    Google Benchmark; optionally libmemcached and pkg-config; gnuplot for --full
+    Google Benchmark; optionally libmemcached and pkg-config
   for 'tidy' and 'check' as well:
     clang with its sanitizer run-time, llvm, clang-tidy 19 and 22, spin,
     Python 3, hiredis, libpq, OpenSSL, gRPC, protobuf and prometheus-cpp

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-# That the benchmarks run, that what they leave becomes tables, and that figures
-# are judged rightly. No time decides anything here.
+# The benchmarks run, and the summary table is right. No time decides a test.
 find_package(benchmark CONFIG REQUIRED)
-find_package(nlohmann_json CONFIG REQUIRED)
 
-trivet_test(NAME bench_tables_test SOURCES tables_test.cc
-            DEPS bench_report nlohmann_json::nlohmann_json)
+add_test(NAME bench.SummaryShowsMediansAndTheirRatio
+         COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/summary_table_test.sh
+                 $<TARGET_FILE:summary_table>)
+set_tests_properties(bench.SummaryShowsMediansAndTheirRatio
+                     PROPERTIES LABELS unit)
 trivet_test(NAME bench_peers_test SOURCES peers_test.cc DEPS bench_workload)
 
 # A benchmark of another build than Release, in every build.
@@ -19,9 +20,9 @@ set_tests_properties(
              "was built as 'Debug'.*only a Release build is measured")
 
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
-  add_test(NAME bench.EveryTableIsFilled
+  add_test(NAME bench.EveryProgramRuns
            COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/bench_test.sh
-                   $<TARGET_FILE_DIR:bench_tables>
+                   $<TARGET_FILE_DIR:summary_table>
                    ${CMAKE_CURRENT_BINARY_DIR}/results)
-  set_tests_properties(bench.EveryTableIsFilled PROPERTIES LABELS unit)
+  set_tests_properties(bench.EveryProgramRuns PROPERTIES LABELS unit)
 endif()
