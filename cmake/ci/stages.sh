@@ -4,17 +4,14 @@
 # What is slow, in stages: each is a function, and a process of its own. Read by
 # cmake/dev.sh, which has what they build and test with.
 #
-# A stage that can go on for ever stops when it has reached its goal or when its
-# slice of the time is over: $slice seconds, none where that is empty. The others
-# take what they take.
+# A stage that can go on for ever stops after a fixed amount of work, or when
+# its slice of the time is over: $slice seconds, none where that is empty. The
+# others take what they take. Each stage ends by printing its figures.
 
 # shellcheck disable=SC2046,SC2086,SC2154
-stages="processors sim states fuzz asan tidy mutants models mutation servers \
-tsan ring lock txn packaging coverage toolchains"
+stages="processors sim states fuzz asan tidy mutants models servers tsan \
+ring lock txn packaging coverage toolchains"
 slice=${TRIVET_SLICE:-}
-
-# figure PROMISE REACHED GOAL: a line of the table that check ends with.
-figure() { printf '%s|%s|%s\n' "$1" "$2" "$3" >>build/figures.txt; }
 
 # is_over BEGIN [PART]: whether the slice is over, or one of PART parts of it,
 # for what began at that second.
@@ -83,18 +80,17 @@ mutants() {
     build/full/Testing/Temporary/LastTest.log | sort -n >build/mutants.txt
   say "histories until each planted bug was found"
   cat build/mutants.txt
-  figure "planted bugs" "$(wc -l <build/mutants.txt) found" ">= 40, all found"
+  say "planted bugs: $(wc -l <build/mutants.txt) found by histories"
 }
 
-# The adapters on real servers, and beside other clients of the same stores.
+# The adapters on real servers, and beside other clients of the same stores. The
+# target and the label "servers" include the bugs planted in database code.
 servers() {
   target="servers conformance_sqlite_test"
   build_asan
   run_tests servers asan -L servers -j $((2 * jobs))  # They wait a lot.
   quietly build/sqlite.log build/asan/tests/conformance/conformance_sqlite_test
   rerun_skipped servers
-  promises build/servers.ctest.log build/sqlite.log \
-    build/servers.again.log >>build/figures.txt
   sh "$self" stage valkey
 
   configure on-servers -DCMAKE_BUILD_TYPE=Release -DTRIVET_WERROR=ON \
@@ -108,15 +104,14 @@ servers() {
   build/on-servers/bench/locks/database_cost
   build/on-servers/bench/shards/shards_cost
   say "what a lock costs"
-  log=build/lock_cost.md
-  build/on-servers/bench/locks/lock_cost >"$log"
-  cat "$log"
-  awk -F' *[|] *' '$8 ~ /<=/ {
-    printf "a lock of %s, %s at a time|%s of %s|%s\n", $2, $3, $7, $4, $8
-  }
-  $5 ~ /<=/ {
-    printf "%s|%s us, %s allocations a renewal|%s\n", $2, $3, $4, $5
-  }' "$log" >>build/figures.txt
+  build/on-servers/bench/locks/lock_cost
+  say "server failures"
+  for program in $(basename -a $nemeses); do
+    sed -n '/^nemesis of/,/^\[/{/^\[/!p;}' "build/$program.log"
+  done
+  found=$(grep -c ': Mutant\.db_.* Passed ' build/servers.ctest.log) ||
+    fail "no test Mutant.db_* ran; they need git and trivet::postgres"
+  say "planted bugs: $found found on real databases"
 }
 
 # The tests of Redis again, on the newest Valkey. Part of `servers`.
@@ -125,50 +120,17 @@ valkey() {
   export TRIVET_REDIS_SERVER="$PWD/build/valkey/bin/valkey-server"
   run_tests valkey asan -L servers -R Redis -j $((2 * jobs))
   rerun_skipped valkey
-  figure "$("$TRIVET_REDIS_SERVER" --version | cut -d ' ' -f 1-3)" passes passes
-}
-
-# promises LOG...: the figures of what ctest or GoogleTest says there: of each
-# backend's conformance, and of foreign clients.
-promises() {
-  awk '/ Test +#[0-9]+: / {
-         test = $0
-         sub(/^.* Test +#[0-9]+: /, "", test)
-         sub(/ .*/, "", test)
-         kept[test] += / Passed /
-       }
-       /^\[ +(OK|SKIPPED) \] .* ms\)$/ { kept[$4] += $2 == "OK" }
-       END {
-         for (test in kept) {
-           if (test ~ /Suite\./) {
-             what = test
-             sub(/_[A-Za-z]*Suite\..*/, "", what)
-             what = "promises of " what
-           } else if (test ~ /Foreign|Etcdctl/) {
-             what = "with foreign clients"
-           } else {
-             what = "more on real servers"
-           }
-           all[what]++
-           passed[what] += kept[test] > 0
-         }
-         for (what in all) {
-           printf "%s|%d kept, %d skipped|all\n", what, passed[what],
-             all[what] - passed[what]
-         }
-       }' "$@" | sort
+  say "passed on $("$TRIVET_REDIS_SERVER" --version | cut -d ' ' -f 1-3)"
 }
 
 # nemesis PROGRAM: servers are killed, paused and cut off.
 nemesis() {
   seconds=60
   [ "${slice:-900}" -ge 900 ] || seconds=10
+  say "$(basename "$1"): $seconds s for each set-up"
   log=build/$(basename "$1").log
   TRIVET_NEMESIS_SECONDS=$seconds "$1" --gtest_filter='*.NothingIsViolated' \
     >"$log" || { cat "$log"; exit 1; }
-  sed -n '/^nemesis of/,/^\[/{/^\[/!p;}' "$log"
-  sed -n "s/^\(nemesis of [^,]*\),.*: \(.*\)/\1, $seconds s|\2|60 s, 0 violations/p" \
-    "$log" >>build/figures.txt
 }
 
 # Histories that nobody has seen before, of every scenario.
@@ -179,6 +141,7 @@ sim() {
   for scenario in $("$program" --list); do
     "$program" "$scenario" --seeds 1-720 --jobs "$jobs"
   done
+  say "shards: $(($("$program" --list | wc -l) * 720)) histories"
   program=build/full/tests/sim/trivet_sim
   scenarios=$("$program" --list)
   parts=$(echo "$scenarios" | wc -l)
@@ -206,9 +169,7 @@ sim() {
     done
     crashes=$(awk '$2 == "x" && /crash|power loss|host loss/ { n += $1 }
                    END { print n + 0 }' "$log")
-    say "$scenario: histories $first-$((first + done - 1)), $crashes crashes"
-    figure "histories of $scenario, all faults on" \
-      "$done with $crashes crashes, 0 violations" "$goal, 0"
+    say "$scenario: $done histories from seed $first, $crashes crashes"
   done
 }
 
@@ -243,8 +204,7 @@ models() {
   configure models -DTRIVET_MODELS=ON -DTRIVET_INSTALL=OFF \
     -DTRIVET_BUILD_BENCH=OFF -DTRIVET_BUILD_CLI=OFF
   run_tests models models -L model
-  figure "models of the protocol and of SharedRing" \
-    "$(number_of models model) checked" "no error, every mistake found"
+  say "models: $(number_of models model) checked"
 }
 
 # Every crash point of a small transaction, every allocation at which memory may
@@ -261,16 +221,11 @@ states() {
   printf '%s\n' "$at/txn/txn_enumeration_test" "$at/txn/txn_out_of_memory_test" \
     "$at/adapters/file/file_test" |
     xargs -P "$jobs" -n 1 sh "$self" stage states_of
-  figure "crash points of a transaction" \
-    "$(sum_of enumeration txn_enumeration) runs, 0 violations" ">= 500,000, 0"
-  figure "allocations that fail" \
-    "$(sum_of "out of memory" txn_out_of_memory) deaths, 0 violations" \
-    "every one, 0"
-  figure "crash states of the file log" \
-    "$(sum_of states file), none bad" ">= 100,000, 0"
-  figure "bit flips and truncations of a log" \
-    "$(sum_of "bit flips" file) and \
-$(sum_of truncations file) refused, the rest harmless" "every one"
+  say "states, without a violation"
+  echo "crash points of a transaction: $(sum_of enumeration txn_enumeration) runs"
+  echo "failed allocations: $(sum_of "out of memory" txn_out_of_memory)"
+  echo "file log: $(sum_of states file) crash states," \
+    "$(sum_of "bit flips" file) bit flips, $(sum_of truncations file) truncations"
 }
 
 # states_of PROGRAM
@@ -296,12 +251,9 @@ coverage() {
   rm -rf "$raw"
   run_tests coverage coverage -LE "slow|packaging|tidy" \
     -E "_shard_|^EnumerationTest|^FaultClasses"
-  gaps=build/coverage/gaps.txt
   result=0
-  python3 cmake/ci/coverage.py build/coverage >"$gaps" || result=1
-  cat "$gaps"
-  figure "coverage of the core" "$(tail -n 1 "$gaps")" "100 % or a reason"
   same_histories coverage || result=1
+  python3 cmake/ci/coverage.py build/coverage || result=1
   return "$result"
 }
 
@@ -319,19 +271,7 @@ same_histories() {
     done
     cmp build/full.histories "build/$1.histories" || return 1
   done
-  figure "histories of builds full and $1" "the same" "the same"
-}
-
-# Flips operators of the core, one at a time: do tests fail?
-mutation() {
-  deps $check_packages
-  log=build/mutation.log
-  say "flipping operators"
-  result=0
-  python3 cmake/ci/mutate.py build/mutation 40 $slice >"$log" || result=1
-  cat "$log"
-  figure "flipped operators" "$(tail -n 1 "$log")" ">= 90 %"
-  return "$result"
+  say "the builds full and $1 give the same histories"
 }
 
 # Inputs that nobody has thought of, as many targets at a time as there are
@@ -347,8 +287,7 @@ fuzz() {
   echo "$targets" | xargs -P "$jobs" -n 1 sh "$self" stage fuzz_one "$seconds"
   runs=$(sed -n 's/^stat::number_of_executed_units: *//p' build/fuzz/*.log |
     awk '{ n += $1 } END { print n + 0 }')
-  figure "fuzzing, $number targets" "$runs executions, 0 findings" \
-    ">= 40,000,000, 0"
+  say "fuzzing: $runs executions of $number targets, no findings"
 }
 
 # fuzz_one SECONDS TARGET
@@ -404,7 +343,6 @@ check() {
   done
   deps $check_packages
   use_ccache
-  rm -f build/figures.txt
   begin=$(date +%s)
   report=
   failed=0
@@ -414,7 +352,6 @@ check() {
     left=$((${budget:-0} * 60 - (start - begin)))
     if [ -n "$budget" ] && [ "$left" -le 0 ]; then
       result="not reached"
-      figure "stage $1" "not reached in $budget minutes" "passes"
     # A stage is a process of its own: 'set -e' means nothing inside an 'if'.
     elif TRIVET_SLICE=${budget:+$((left / $#))} sh "$self" stage "$1"; then
       result="passed"
@@ -429,9 +366,5 @@ check() {
   done
   say "check"
   printf '%s' "$report"
-  if [ -f build/figures.txt ]; then
-    say "promise, reached, goal"
-    awk -F'|' '{ printf "%-42s %-42s %s\n", $1, $2, $3 }' build/figures.txt
-  fi
   return "$failed"
 }

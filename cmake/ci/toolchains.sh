@@ -40,8 +40,8 @@ bare_debian() {
             mount --rbind /dev "$1/dev"
             chroot "$1" sh /trivet/cmake/ci/new_user.sh' sh "$system"
   ! grep -E ':[0-9]+: warning: ' "build/$1.log" || fail "warnings on Debian $1"
-  figure "README on bare Debian $1" \
-    "$(sed -n 's/^elapsed: //p' "build/$1.log" | paste -sd ' ')" "passes"
+  say "README on bare Debian $1:" \
+    "$(sed -n 's/^elapsed: //p' "build/$1.log" | paste -sd ' ')"
 }
 
 # try_toolchain NAME CMAKE-ARGUMENT...
@@ -56,7 +56,6 @@ try_toolchain() {
 clang_19() {
   deps $ci_packages clang-19
   try_toolchain clang-19 -C cmake/ci/test.cmake -DCMAKE_CXX_COMPILER=clang++-19
-  figure "clang 19" "passes, no warnings" "passes, no warnings"
 }
 
 # The newest g++, CMake and libraries of conda-forge. This is not a unity build,
@@ -70,6 +69,5 @@ newest_gcc() {
   export PATH="$prefix/bin:$PATH" CMAKE_PREFIX_PATH="$prefix"
   export PKG_CONFIG_LIBDIR="$prefix/lib/pkgconfig"
   try_toolchain newest-gcc -DCMAKE_CXX_COMPILER="$prefix/bin/g++"
-  figure "g++ $(g++ -dumpversion), $(cmake --version | head -n 1)" \
-    "passes, no warnings" "passes, no warnings"
+  say "passed with g++ $(g++ -dumpversion), $(cmake --version | head -n 1)"
 }
