@@ -39,6 +39,7 @@ run_tidy() {
 lint() {
   run_tidy clang-tidy-22 '-clang-analyzer-*' "$@"
   style
+  sh tests/header/addresses_complete.sh
 }
 
 style() {

@@ -30,7 +30,8 @@ foreach(component IN LISTS components)
 endforeach()
 
 # The examples in the comments of all public headers compile. Errors point to the
-# line in the header.
+# line in the header. addresses.cc shares the target, so that a unity build
+# parses the headers once. Neither is linked, so both cover every component.
 find_program(TRIVET_AWK NAMES awk mawk gawk REQUIRED)
 file(GLOB_RECURSE headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.h)
 set(extract ${CMAKE_CURRENT_SOURCE_DIR}/extract_snippets.awk)
@@ -39,7 +40,8 @@ add_custom_command(
   COMMAND ${TRIVET_AWK} -v out=snippets.cc -f ${extract} ${headers}
   DEPENDS ${extract} ${headers}
   VERBATIM)
-trivet_test_objects(header_snippets SOURCES snippets.cc snippet_context.h
+trivet_test_objects(header_snippets
+                    SOURCES snippets.cc snippet_context.h addresses.cc
                     DEPS trivet::host)
 set_target_properties(header_snippets PROPERTIES EXCLUDE_FROM_ALL OFF)
 target_compile_options(header_snippets PRIVATE -O0 -Wno-shadow -Wno-unused

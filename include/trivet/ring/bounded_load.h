@@ -53,6 +53,7 @@ class TRIVET_EXPORT BoundedLoad {
 
   // Moving a BoundedLoad moves its units. The moved-from object may only be
   // destroyed or assigned to.
+  // NOLINTNEXTLINE(performance-noexcept-move-constructor): a deque allocates.
   BoundedLoad(BoundedLoad&&) = default;
   BoundedLoad& operator=(BoundedLoad&&) = default;
 
