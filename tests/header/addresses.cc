@@ -10,6 +10,7 @@
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
+#include "trivet/adapters/backends/register_store.h"
 #include "trivet/adapters/backends/stop_token.h"  // IWYU pragma: keep
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
@@ -65,6 +66,7 @@
 #include "trivet/shards/shard_node.h"
 #include "trivet/shards/shard_options.h"
 #include "trivet/shards/shard_router.h"
+#include "trivet/store/blocking_store.h"
 #include "trivet/testing/atomicity_checker.h"
 #include "trivet/testing/conformance/executor_suite.h"
 #include "trivet/testing/conformance/gtest.h"
@@ -293,6 +295,11 @@ ADDRESS(ShardRouter::Health);
 ADDRESS(ShardRouter::Report);
 ADDRESS(ShardRouter::ShardOf);
 
+// trivet::store
+ADDRESS(BlockingStore::CompareAndSet);
+ADDRESS(BlockingStore::Get);
+ADDRESS(MakeVersionedStore);
+
 // trivet::backends
 ADDRESS(HeldLock::CheckHeld);
 ADDRESS(HeldLock::OnStop);
@@ -311,6 +318,8 @@ ADDRESS(OpenVersionedStore);
 #ifdef __cpp_lib_jthread
 ADDRESS(StopTokenOf);
 #endif
+ADDRESS(RegisterStore);
+ADDRESS(StoreUrl::Option);
 
 // trivet::databases
 ADDRESS(Database::CheckDecisionTable);
