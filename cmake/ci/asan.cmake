@@ -3,6 +3,7 @@
 # and thread safety, which clang analyses and g++ does not.
 include(${CMAKE_CURRENT_LIST_DIR}/unity.cmake)
 set(TRIVET_BATCH_TESTS ON CACHE BOOL "")
+set(BUILD_SHARED_LIBS ON CACHE BOOL "")  # Finds a missing TRIVET_EXPORT.
 set(CMAKE_BUILD_TYPE Debug CACHE STRING "")
 set(CMAKE_CXX_COMPILER clang++ CACHE STRING "")
 set(CMAKE_CXX_FLAGS

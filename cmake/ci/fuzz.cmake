@@ -4,6 +4,7 @@
 set(CMAKE_CXX_FLAGS
     "-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -gline-tables-only"
     CACHE STRING "")
+set(BUILD_SHARED_LIBS OFF CACHE BOOL "")
 set(TRIVET_FUZZ ON CACHE BOOL "")
 set(TRIVET_BUILD_EXAMPLES OFF CACHE BOOL "")
 set(TRIVET_INSTALL OFF CACHE BOOL "")

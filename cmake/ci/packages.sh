@@ -11,9 +11,9 @@ release_packages="$tool_packages libhiredis-dev libpq-dev libssl-dev"
 bench_packages="$core_packages libbenchmark-dev nlohmann-json3-dev pkg-config
                 libmemcached-dev"
 ci_packages="$test_packages $release_packages $bench_packages file dpkg-dev
-             clang clang-format clang-tidy-22 libclang-rt-dev llvm libgrpc++-dev
-             libprotobuf-dev protobuf-compiler protobuf-compiler-grpc lld
-             prometheus-cpp-dev"
+             clang clang-22 clang-format clang-tidy-22 libclang-rt-dev llvm
+             libgrpc++-dev libprotobuf-dev protobuf-compiler
+             protobuf-compiler-grpc lld prometheus-cpp-dev"
 check_packages="$ci_packages ccache clang-tidy-19 spin python3-minimal
                 g++-aarch64-linux-gnu g++-s390x-linux-gnu qemu-user-static"
 # The servers' libraries, and other clients of the same stores. The package

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The headers that most files include. Parsing them takes longer than the rest
-// of a file, so CI does it once: for clang-tidy, and for the test programs.
+// The headers that most files include. Parsing them takes longer than linting a
+// file, so `lint` in tidy.sh does it once.
 
-// IWYU pragma: begin_keep
 #include <algorithm>
 #include <atomic>
 #include <condition_variable>
@@ -24,6 +23,10 @@
 #include <variant>
 #include <vector>
 
+#include "absl/container/btree_map.h"
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "absl/container/inlined_vector.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -32,8 +35,5 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
-#ifdef GTEST_HAS_PTHREAD
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#endif
-// IWYU pragma: end_keep

@@ -12,34 +12,47 @@ tidy_files() {
   git cat-file -e "$tidy_baseline" ||
     fail "tidy needs commit $tidy_baseline; run: git fetch --unshallow"
   find src -name '*.cc'
-  set -- '*.cc' '*.h' ':!src'
+  set -- '*.cc' '*.h' ':!src' ':!cmake'
   git diff --name-only --find-renames --diff-filter=A "$tidy_baseline" -- "$@"
   git ls-files --others --exclude-standard -- "$@"
 }
 
-# run_tidy PROGRAM EXTRA-CHECKS [FILE...]
-run_tidy() {
-  program=$1
-  checks=$2
-  shift 2
-  deps $ci_packages libzookeeper-mt-dev "$program"
-  files=${*:-$(tidy_files)}
+configure_tidy() {
+  deps $ci_packages libzookeeper-mt-dev "$@"
   configure tidy -DCMAKE_EXPORT_COMPILE_COMMANDS=ON \
     -DCMAKE_CXX_COMPILER=clang++ -DTRIVET_BUILD_MUTANTS=OFF \
     -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)
-  say "$program: $(echo "$files" | wc -w) files"
+}
+
+# run_tidy PROGRAM EXTRA-CHECKS FILES [COMPILER-FLAG...]
+run_tidy() {
+  program=$1 checks=$2 some=$3
+  shift 3
+  say "$program: $(echo "$some" | wc -w) files"
   # Headers and examples have no compile command and borrow a neighbour's.
-  echo "$files" | with_huge_pages xargs -P "$jobs" -n 1 "$program" --quiet \
-    -p build/tidy --checks="$checks" --extra-arg=-fno-caret-diagnostics \
-    --extra-arg="-I$PWD" --extra-arg="-I$PWD/include"
+  echo "$some" | with_huge_pages xargs -r -P "$jobs" -n 1 "$program" --quiet \
+    -p build/tidy --checks="$checks" --extra-arg="-I$PWD" \
+    --extra-arg="-I$PWD/include" \
+    $(printf -- '--extra-arg=%s ' -fno-caret-diagnostics "$@")
 }
 
 # For CI: all checks but the static analyzer, which takes most of the time.
 # Version 22 skips system headers and is several times faster than 19.
+# Precompiling those headers without their function bodies halves the time again.
 lint() {
-  run_tidy clang-tidy-22 '-clang-analyzer-*' "$@"
+  configure_tidy
+  files=$(printf '%s\n' ${*:-$(tidy_files)})
+  flags="-std=c++17 -O0 -fPIC -pthread -fvisibility-inlines-hidden"
+  clang++-22 $flags -DNDEBUG -Xclang -skip-function-bodies -x c++-header \
+    cmake/ci/precompiled.h -o build/tidy/headers.pch
+  failed=0
+  run_tidy clang-tidy-22 '-clang-analyzer-*' "$(echo "$files" | sed /cpp20/d)" \
+    $flags -include-pch "$PWD/build/tidy/headers.pch" || failed=1
+  run_tidy clang-tidy-22 '-clang-analyzer-*' \
+    "$(echo "$files" | sed -n /cpp20/p)" || failed=1
   style
   sh tests/header/addresses_complete.sh
+  return "$failed"
 }
 
 style() {
@@ -55,6 +68,7 @@ style() {
 # to be destroyed twice.
 tidy() {
   lint "$@"
+  configure_tidy clang-tidy-19
   linted='-abseil-*,-bugprone-*,-concurrency-*,-cppcoreguidelines-*,-misc-*'
-  run_tidy clang-tidy-19 "$linted,-performance-*,-readability-*" "$@"
+  run_tidy clang-tidy-19 "$linted,-performance-*,-readability-*" "$files"
 }

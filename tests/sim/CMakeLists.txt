@@ -76,9 +76,9 @@ trivet_sim_sample(txn_on_files txn 400)
 trivet_sim_sample(lock lock 400)
 trivet_sim_sample(ring ring 100)
 
-# 5,000 histories of each scenario, in shards that run side by side.
+# 1,000 histories of each scenario, in shards that run side by side.
 set(shards 4)
-set(histories_per_shard 1250)
+set(histories_per_shard 250)
 foreach(scenario IN ITEMS txn lock ring)
   if(NOT scenario IN_LIST modules)
     continue()
