@@ -6,6 +6,7 @@
 #define TRIVET_SRC_LOCK_BACKEND_CHECKS_H_
 
 #include <cstddef>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
@@ -24,13 +25,16 @@ inline constexpr size_t kLeaseFieldMax = 512;
 // The longest ttl in most stores.
 inline constexpr absl::Duration kStoreTtlMax = absl::Hours(24 * 365);
 
-// kInvalidArgument: a field of `key`, or `ttl`, is outside the backend's
-// limits.
+// These return kInvalidArgument for an argument outside the backend's limits.
+inline absl::Status CheckLockName(const LockBackendTraits& traits,
+                                  std::string_view lock) {
+  return CheckSize("LeaseKey.lock", lock, 1, traits.lock_name_max);
+}
+
 inline absl::Status CheckLease(const LockBackendTraits& traits,
                                const LeaseKey& key, absl::Duration ttl,
                                size_t owner_max = kLeaseFieldMax) {
-  absl::Status status =
-      CheckSize("LeaseKey.lock", key.lock, 1, traits.lock_name_max);
+  absl::Status status = CheckLockName(traits, key.lock);
   status.Update(
       CheckSize("LeaseKey.lease_id", key.lease_id, 1, kLeaseFieldMax));
   status.Update(CheckSize("LeaseKey.owner", key.owner, 0, owner_max));

@@ -19,7 +19,6 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/internal/argument_checks.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/mutex_lock.h"
 #include "src/lock/backend_checks.h"
@@ -357,8 +356,7 @@ void CasLockBackend::Release(const LeaseKey& key, MonotonicTime deadline,
 
 void CasLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                              Done<std::optional<LeaseHolder>> done) {
-  const absl::Status valid =
-      internal::CheckSize("LeaseKey.lock", key.lock, 1, internal::kLockNameMax);
+  const absl::Status valid = internal::CheckLockName(Traits(), key.lock);
   if (!valid.ok()) return std::move(done)(valid);
   impl_->Inspect(key, std::move(done));
 }

@@ -19,7 +19,7 @@
 #include "src/adapters/etcd/etcd_queue.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/poll_loop.h"
-#include "src/lock/backend_checks.h"
+#include "src/store/lease_checks.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -75,32 +75,18 @@ absl::StatusOr<Grant> GrantIn(const TxnResponse& txn, const KeyValue* entry,
 
 }  // namespace
 
-class EtcdLockBackend::Impl : public internal::ForkGuard {
+class EtcdLockBackend::Impl : public internal::LeaseChecks {
  public:
   Impl(const EtcdOptions& options, std::unique_ptr<EtcdClient> client)
-      : prefix_(options.prefix),
+      : LeaseChecks(FenceStrength::kMonotonic, Order::kFair,
+                    {/*ttl_min=*/absl::Seconds(1)}),
+        prefix_(options.prefix),
         client_(std::move(client)),
         lease_pool_(client_.get()),
         notifications_(client_.get()) {}
 
   // Stops the client first, because its callbacks use the other members.
   ~Impl() { client_->Stop(); }
-
-  LockBackendTraits Traits() const {
-    LockBackendTraits traits;
-    traits.fence = FenceStrength::kMonotonic;
-    traits.fair = true;
-    traits.notifies = true;
-    traits.ttl_min = absl::Seconds(1);
-    traits.ttl_max = internal::kStoreTtlMax;
-    return traits;
-  }
-
-  absl::Status Check(const LeaseKey& key,
-                     absl::Duration ttl = internal::kStoreTtlMax) const {
-    if (IsForked()) return CheckNotForked();
-    return internal::CheckLease(Traits(), key, ttl);
-  }
 
   void Acquire(const LeaseKey& key, absl::Duration ttl, Done<Grant> done);
   void Renew(const LeaseKey& key, absl::Duration ttl, Done<Grant> done);
@@ -294,37 +280,37 @@ EtcdLockBackend::EtcdLockBackend(std::shared_ptr<Impl> impl)
 
 EtcdLockBackend::~EtcdLockBackend() = default;
 
-LockBackendTraits EtcdLockBackend::Traits() const { return impl_->Traits(); }
+LockBackendTraits EtcdLockBackend::Traits() const { return impl_->traits(); }
 
 void EtcdLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                               MonotonicTime, Done<Grant> done) {
-  absl::Status valid = impl_->Check(key, ttl);
+  absl::Status valid = impl_->CheckLease(key, ttl);
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Acquire(key, ttl, std::move(done));
 }
 
 void EtcdLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                             MonotonicTime, Done<Grant> done) {
-  absl::Status valid = impl_->Check(key, ttl);
+  absl::Status valid = impl_->CheckLease(key, ttl);
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Renew(key, ttl, std::move(done));
 }
 
 void EtcdLockBackend::Release(const LeaseKey& key, MonotonicTime,
                               Done<bool> done) {
-  absl::Status valid = impl_->Check(key);
+  absl::Status valid = impl_->CheckKey(key);
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Release(key, std::move(done));
 }
 
 void EtcdLockBackend::AwaitRelease(const LeaseKey& key,
                                    absl::AnyInvocable<void() &&> done) {
-  if (impl_->Check(key).ok()) impl_->Await(key, std::move(done));
+  if (impl_->CheckKey(key).ok()) impl_->Await(key, std::move(done));
 }
 
 void EtcdLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                               Done<std::optional<LeaseHolder>> done) {
-  absl::Status valid = impl_->Check({key.lock, "nobody", ""});
+  absl::Status valid = impl_->CheckName(key.lock);
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Inspect(key, std::move(done));
 }

@@ -20,7 +20,6 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/internal/argument_checks.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/mutex_lock.h"
 #include "src/lock/backend_checks.h"
@@ -335,8 +334,7 @@ void MemoryLockBackend::AwaitRelease(const LeaseKey& key,
 
 void MemoryLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                 Done<std::optional<LeaseHolder>> done) {
-  const absl::Status valid =
-      internal::CheckSize("LeaseKey.lock", key.lock, 1, kBytesMax);
+  const absl::Status valid = internal::CheckLockName(Traits(), key.lock);
   if (!valid.ok()) return std::move(done)(valid);
   std::move(done)(impl_->Inspect(key));
 }

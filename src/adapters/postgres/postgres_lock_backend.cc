@@ -21,7 +21,7 @@
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/poll_loop.h"
-#include "src/lock/backend_checks.h"
+#include "src/store/lease_checks.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -66,24 +66,16 @@ absl::StatusOr<std::optional<LeaseHolder>> ParseHolder(
 
 }  // namespace
 
-class PostgresLockBackend::Impl : public internal::ForkGuard {
+class PostgresLockBackend::Impl : public internal::LeaseChecks {
  public:
   explicit Impl(PostgresTarget target)
-      : target_(std::move(target)),
+      : LeaseChecks(FenceStrength::kMonotonic, Order::kAny, {}),
+        target_(std::move(target)),
         client_(&target_, sql_.make_leases, &loop_),
         notifications_(&target_, &sql_.poll, &loop_) {}
   ~Impl() {
     loop_.Stop();
     client_.Close();
-  }
-
-  LockBackendTraits Traits() const {
-    LockBackendTraits traits;
-    traits.fence = FenceStrength::kMonotonic;
-    traits.notifies = true;
-    traits.ttl_min = absl::Milliseconds(1);
-    traits.ttl_max = internal::kStoreTtlMax;
-    return traits;
   }
 
   absl::Status Start() { return loop_.Start({&client_, &notifications_}); }
@@ -92,14 +84,12 @@ class PostgresLockBackend::Impl : public internal::ForkGuard {
   PostgresNotifications& notifications() { return notifications_; }
   const std::string& schema() const { return target_.schema; }
 
-  // `read` converts the last statement's result to a T.
+  // Runs `statements` if `valid` is OK. `read` converts the last statement's
+  // result to a T.
   template <typename T, typename Read>
-  void Run(const LeaseKey& key, absl::Duration ttl,
-           std::vector<PostgresStatement> statements,
-           internal::PostgresClient::Durability durability, Read read,
-           Done<T> done) {
-    absl::Status status = Check(key, ttl);
-    if (!status.ok()) return std::move(done)(std::move(status));
+  void Run(absl::Status valid, std::vector<PostgresStatement> statements,
+           PostgresClient::Durability durability, Read read, Done<T> done) {
+    if (!valid.ok()) return std::move(done)(std::move(valid));
     client_.Run(std::move(statements), durability,
                 [read = std::move(read), done = std::move(done)](
                     absl::StatusOr<PostgresResult> result) mutable {
@@ -109,11 +99,6 @@ class PostgresLockBackend::Impl : public internal::ForkGuard {
   }
 
  private:
-  absl::Status Check(const LeaseKey& key, absl::Duration ttl) const {
-    if (IsForked()) return CheckNotForked();
-    return internal::CheckLease(Traits(), key, ttl);
-  }
-
   const PostgresTarget target_;
   const PostgresSql sql_{target_.schema};
   internal::PollLoop loop_;
@@ -138,18 +123,18 @@ PostgresLockBackend::PostgresLockBackend(std::shared_ptr<Impl> impl)
 PostgresLockBackend::~PostgresLockBackend() = default;
 
 LockBackendTraits PostgresLockBackend::Traits() const {
-  return impl_->Traits();
+  return impl_->traits();
 }
 
 void PostgresLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                                   MonotonicTime, Done<Grant> done) {
   const PostgresSql& sql = impl_->sql();
   impl_->Run<Grant>(
-      key, ttl,
+      impl_->CheckLease(key, ttl),
       {{sql.anchor.c_str(), {key.lock}},
        {sql.acquire.c_str(),
         {key.lock, key.lease_id, key.owner, InMicroseconds(ttl)}}},
-      internal::PostgresClient::Durability::kSync,
+      PostgresClient::Durability::kSync,
       [ttl, key = &key,
        notifications = &impl_->notifications()](const PostgresResult& result) {
         notifications->OnAcquireReply(key->lock, key->lease_id);
@@ -163,10 +148,10 @@ void PostgresLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                                 MonotonicTime, Done<Grant> done) {
   const PostgresSql& sql = impl_->sql();
   impl_->Run<Grant>(
-      key, ttl,
+      impl_->CheckLease(key, ttl),
       {{sql.anchor.c_str(), {key.lock}},
        {sql.renew.c_str(), {key.lock, key.lease_id, InMicroseconds(ttl)}}},
-      internal::PostgresClient::Durability::kSync,
+      PostgresClient::Durability::kSync,
       [ttl](const PostgresResult& result) { return ParseGrant(result, ttl); },
       std::move(done));
 }
@@ -177,11 +162,11 @@ void PostgresLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                   Done<bool> done) {
   if (!impl_->IsForked()) impl_->notifications().GiveUp(key.lock, key.lease_id);
   impl_->Run<bool>(
-      key, internal::kStoreTtlMax,
+      impl_->CheckKey(key),
       {{impl_->sql().release.c_str(),
         {key.lock, key.lease_id,
          internal::PostgresChannelOf(impl_->schema(), key.lock)}}},
-      internal::PostgresClient::Durability::kAsync,
+      PostgresClient::Durability::kAsync,
       [](const PostgresResult&) -> absl::StatusOr<bool> { return true; },
       std::move(done));
 }
@@ -195,10 +180,8 @@ void PostgresLockBackend::AwaitRelease(const LeaseKey& key,
 void PostgresLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                   Done<std::optional<LeaseHolder>> done) {
   impl_->Run<std::optional<LeaseHolder>>(
-      {key.lock, "nobody", ""}, internal::kStoreTtlMax,
-      {{impl_->sql().inspect.c_str(), {key.lock}}},
-      internal::PostgresClient::Durability::kAsync, ParseHolder,
-      std::move(done));
+      impl_->CheckName(key.lock), {{impl_->sql().inspect.c_str(), {key.lock}}},
+      PostgresClient::Durability::kAsync, ParseHolder, std::move(done));
 }
 
 TRIVET_NAMESPACE_END

@@ -31,6 +31,7 @@
 #include "src/internal/random.h"
 #include "src/io/poll_loop.h"
 #include "src/lock/backend_checks.h"
+#include "src/store/lease_checks.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -99,10 +100,11 @@ absl::StatusOr<std::optional<LeaseHolder>> ParseHolder(
 
 }  // namespace
 
-class RedisLockBackend::Impl : public internal::ForkGuard {
+class RedisLockBackend::Impl : public internal::LeaseChecks {
  public:
   explicit Impl(const RedisOptions& options)
-      : options_(options),
+      : LeaseChecks(FenceStrength::kMonotonicUnlessDataLost, Order::kAny, {}),
+        options_(options),
         notifications_(&options_, &loop_, keys_.ChannelPrefix()),
         router_(&options_, &loop_,
                 [this](const internal::RedisTarget& masters) {
@@ -111,15 +113,6 @@ class RedisLockBackend::Impl : public internal::ForkGuard {
   ~Impl() {
     loop_.Stop();
     router_.Close();
-  }
-
-  LockBackendTraits Traits() const {
-    LockBackendTraits traits;
-    traits.fence = FenceStrength::kMonotonicUnlessDataLost;
-    traits.notifies = true;
-    traits.ttl_min = absl::Milliseconds(1);
-    traits.ttl_max = internal::kStoreTtlMax;
-    return traits;
   }
 
   absl::Status Start() { return loop_.Start({&notifications_}); }
@@ -135,16 +128,16 @@ class RedisLockBackend::Impl : public internal::ForkGuard {
     return (generations_ += kStep) >> 1;
   }
 
-  // Runs `script` with the lease id and `more` as arguments. `read` converts
-  // the reply to a T.
+  // Runs `script` on `lock` if `valid` is OK. The first argument is the lease
+  // id. `read` converts the reply to a T.
   template <typename T, typename Read>
-  void Run(const RedisScript& script, const LeaseKey& key, absl::Duration ttl,
-           std::vector<std::string> more, Read read, Done<T> done) {
-    absl::Status status = Check(key, ttl);
-    if (!status.ok()) return std::move(done)(std::move(status));
-    more.insert(more.begin(), key.lease_id);
-    more.push_back(retention_);
-    router_.Run(script, keys_.Of(key.lock, script.keys), std::move(more),
+  void Run(absl::Status valid, const RedisScript& script,
+           const std::string& lock, std::vector<std::string> arguments,
+           Read read, Done<T> done) {
+    valid.Update(CheckNotReserved(lock));
+    if (!valid.ok()) return std::move(done)(std::move(valid));
+    arguments.push_back(retention_);
+    router_.Run(script, keys_.Of(lock, script.keys), std::move(arguments),
                 [read, done = std::move(done)](
                     absl::StatusOr<RedisReply> reply) mutable {
                   if (!reply.ok()) return std::move(done)(reply.status());
@@ -153,16 +146,13 @@ class RedisLockBackend::Impl : public internal::ForkGuard {
   }
 
  private:
-  absl::Status Check(const LeaseKey& key, absl::Duration ttl) const {
-    if (IsForked()) return CheckNotForked();
-    absl::Status status = internal::CheckLease(Traits(), key, ttl);
-    if (keys_.plain && absl::StartsWith(key.lock, kRedisPrefix)) {
-      status.Update(absl::InvalidArgumentError(
-          absl::StrCat("LeaseKey.lock is ", internal::Quoted(key.lock),
-                       "; in the plain layout names that begin with \"",
-                       kRedisPrefix, "\" are reserved")));
-    }
-    return status;
+  absl::Status CheckNotReserved(const std::string& lock) const {
+    if (!keys_.plain || !absl::StartsWith(lock, kRedisPrefix))
+      return absl::OkStatus();
+    return absl::InvalidArgumentError(
+        absl::StrCat("LeaseKey.lock is ", internal::Quoted(lock),
+                     "; in the plain layout names that begin with \"",
+                     kRedisPrefix, "\" are reserved"));
   }
 
   const RedisOptions options_;
@@ -194,7 +184,7 @@ RedisLockBackend::RedisLockBackend(std::shared_ptr<Impl> impl)
 
 RedisLockBackend::~RedisLockBackend() = default;
 
-LockBackendTraits RedisLockBackend::Traits() const { return impl_->Traits(); }
+LockBackendTraits RedisLockBackend::Traits() const { return impl_->traits(); }
 
 std::vector<std::string> RedisLockBackend::SafetyWarnings() const {
   if (impl_->IsForked()) return {};
@@ -204,8 +194,8 @@ std::vector<std::string> RedisLockBackend::SafetyWarnings() const {
 void RedisLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                                MonotonicTime, Done<Grant> done) {
   impl_->Run<Grant>(
-      internal::AcquireScript(), key, ttl,
-      {absl::StrCat(InMilliseconds(ttl)), key.owner,
+      impl_->CheckLease(key, ttl), internal::AcquireScript(), key.lock,
+      {key.lease_id, absl::StrCat(InMilliseconds(ttl)), key.owner,
        absl::StrCat(impl_->NewGeneration())},
       [ttl, key = &key, sent_at = PollLoop::Now(),
        notifications = &impl_->notifications()](const redisReply& reply) {
@@ -219,7 +209,8 @@ void RedisLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
 void RedisLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                              MonotonicTime, Done<Grant> done) {
   impl_->Run<Grant>(
-      internal::RenewScript(), key, ttl, {absl::StrCat(InMilliseconds(ttl))},
+      impl_->CheckLease(key, ttl), internal::RenewScript(), key.lock,
+      {key.lease_id, absl::StrCat(InMilliseconds(ttl))},
       [ttl](const redisReply& reply) { return ParseGrant(reply, ttl); },
       std::move(done));
 }
@@ -228,8 +219,8 @@ void RedisLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                Done<bool> done) {
   if (!impl_->IsForked()) impl_->notifications().GiveUp(key.lock, key.lease_id);
   impl_->Run<bool>(
-      internal::ReleaseScript(), key, internal::kStoreTtlMax,
-      {absl::StrCat(impl_->keys().ChannelPrefix(), key.lock)},
+      impl_->CheckKey(key), internal::ReleaseScript(), key.lock,
+      {key.lease_id, absl::StrCat(impl_->keys().ChannelPrefix(), key.lock)},
       [](const redisReply& reply) -> absl::StatusOr<bool> {
         const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
         if (parts.size() == 1 && internal::IntOf(*parts[0]) == 1) return true;
@@ -247,8 +238,8 @@ void RedisLockBackend::AwaitRelease(const LeaseKey& key,
 void RedisLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                Done<std::optional<LeaseHolder>> done) {
   impl_->Run<std::optional<LeaseHolder>>(
-      internal::InspectScript(), {key.lock, "nobody", ""},
-      internal::kStoreTtlMax, {}, ParseHolder, std::move(done));
+      impl_->CheckName(key.lock), internal::InspectScript(), key.lock,
+      {/*lease_id=*/""}, ParseHolder, std::move(done));
 }
 
 TRIVET_NAMESPACE_END

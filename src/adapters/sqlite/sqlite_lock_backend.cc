@@ -23,6 +23,7 @@
 #include "src/adapters/sqlite/worker.h"
 #include "src/internal/fork_generation.h"
 #include "src/lock/backend_checks.h"
+#include "src/store/lease_checks.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -34,12 +35,15 @@ TRIVET_NAMESPACE_BEGIN
 using internal::MachineClock;
 using internal::SqliteConnection;
 
-class SqliteLockBackend::Impl : public internal::ForkGuard {
+class SqliteLockBackend::Impl : public internal::LeaseChecks {
  public:
   using Grant = std::optional<LeaseGrant>;
 
   explicit Impl(std::unique_ptr<MachineClock> clock)
-      : clock_(std::move(clock)) {}
+      : LeaseChecks(FenceStrength::kMonotonic, Order::kFair,
+                    {absl::Milliseconds(1), internal::kStoreTtlMax,
+                     /*owner_size_max=*/SIZE_MAX}),
+        clock_(std::move(clock)) {}
 
   absl::Status Open(const std::string& path, const SqliteOptions& options) {
     auto worker = internal::SqliteWorker::Open(
@@ -52,22 +56,6 @@ class SqliteLockBackend::Impl : public internal::ForkGuard {
     notifications_ = std::make_unique<internal::SqliteNotifications>(
         worker_.get(), &leases_, &waiters_);
     return absl::OkStatus();
-  }
-
-  static LockBackendTraits Traits() {
-    LockBackendTraits traits;
-    traits.fence = FenceStrength::kMonotonic;
-    traits.fair = true;
-    traits.notifies = true;
-    traits.ttl_min = absl::Milliseconds(1);
-    traits.ttl_max = internal::kStoreTtlMax;
-    return traits;
-  }
-
-  absl::Status Check(const LeaseKey& key,
-                     absl::Duration ttl = internal::kStoreTtlMax) const {
-    if (IsForked()) return CheckNotForked();
-    return internal::CheckLease(Traits(), key, ttl, /*owner_max=*/SIZE_MAX);
   }
 
   // Only a grant is durable, because its token must never be given out again.
@@ -168,7 +156,7 @@ SqliteLockBackend::~SqliteLockBackend() {
   impl_->worker().Stop();
 }
 
-LockBackendTraits SqliteLockBackend::Traits() const { return Impl::Traits(); }
+LockBackendTraits SqliteLockBackend::Traits() const { return impl_->traits(); }
 
 std::vector<std::string> SqliteLockBackend::SafetyWarnings() const {
   return impl_->worker().warnings();
@@ -176,14 +164,14 @@ std::vector<std::string> SqliteLockBackend::SafetyWarnings() const {
 
 void SqliteLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                                 MonotonicTime, Done<Impl::Grant> done) {
-  absl::Status valid = impl_->Check(key, ttl);
+  absl::Status valid = impl_->CheckLease(key, ttl);
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Acquire(key, ttl, std::move(done));
 }
 
 void SqliteLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                               MonotonicTime, Done<Impl::Grant> done) {
-  absl::Status valid = impl_->Check(key, ttl);
+  absl::Status valid = impl_->CheckLease(key, ttl);
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->worker().Add<Impl::Grant>(
       /*durable=*/false,
@@ -195,21 +183,21 @@ void SqliteLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
 
 void SqliteLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                 Done<bool> done) {
-  absl::Status valid = impl_->Check(key);
+  absl::Status valid = impl_->CheckKey(key);
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Release(key, std::move(done));
 }
 
 void SqliteLockBackend::AwaitRelease(const LeaseKey& key,
                                      absl::AnyInvocable<void() &&> done) {
-  if (impl_->Check(key).ok()) {
+  if (impl_->CheckKey(key).ok()) {
     impl_->notifications().Await(key, std::move(done));
   }
 }
 
 void SqliteLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                 Done<std::optional<LeaseHolder>> done) {
-  absl::Status valid = impl_->Check({key.lock, "nobody", ""});
+  absl::Status valid = impl_->CheckName(key.lock);
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->worker().Add<std::optional<LeaseHolder>>(
       /*durable=*/false,

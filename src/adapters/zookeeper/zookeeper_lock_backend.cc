@@ -16,7 +16,7 @@
 #include "src/adapters/zookeeper/zookeeper_leases.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/poll_loop.h"
-#include "src/lock/backend_checks.h"
+#include "src/store/lease_checks.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -33,33 +33,32 @@ using Grant = std::optional<LeaseGrant>;
 
 }  // namespace
 
-class ZooKeeperLockBackend::Impl : public internal::ForkGuard {
+class ZooKeeperLockBackend::Impl : public internal::LeaseChecks {
  public:
   explicit Impl(const ZooKeeperOptions& options)
-      : options_(options), client_(&options_, &loop_) {}
+      : LeaseChecks(FenceStrength::kMonotonic, Order::kFair,
+                    {absl::Milliseconds(1), options.session_timeout / 2}),
+        options_(options),
+        client_(&options_, &loop_) {}
   ~Impl() {
     loop_.Stop();
     client_.Close();
   }
 
-  LockBackendTraits Traits() const {
-    LockBackendTraits traits;
-    traits.fence = FenceStrength::kMonotonic;
-    traits.fair = true;
-    traits.notifies = true;
-    traits.ttl_min = absl::Milliseconds(1);
-    traits.ttl_max = options_.session_timeout / 2;
-    return traits;
-  }
-
   absl::Status Start() { return loop_.Start({&client_}); }
 
-  // Validates `key` and `ttl`, and then calls `operation` with the leases and
-  // `done`.
+  // Like CheckLease, but says where the longest ttl comes from.
+  absl::Status CheckSessionLease(const LeaseKey& key,
+                                 absl::Duration ttl) const {
+    absl::Status status = CheckLease(key, ttl);
+    if (IsForked() || ttl <= traits().ttl_max) return status;
+    return absl::InvalidArgumentError(absl::StrCat(
+        status.message(), ", half of ZooKeeperOptions.session_timeout"));
+  }
+
+  // Calls `operation` with the leases and `done`, if `valid` is OK.
   template <typename T, typename Operation>
-  void Do(const LeaseKey& key, absl::Duration ttl, Done<T> done,
-          Operation operation) {
-    absl::Status valid = Check(key, ttl);
+  void Do(absl::Status valid, Done<T> done, Operation operation) {
     if (!valid.ok()) return std::move(done)(std::move(valid));
     client_.Do(
         [&](ZooKeeperLeases* leases) { operation(leases, std::move(done)); });
@@ -68,14 +67,6 @@ class ZooKeeperLockBackend::Impl : public internal::ForkGuard {
   ZooKeeperClient& client() { return client_; }
 
  private:
-  absl::Status Check(const LeaseKey& key, absl::Duration ttl) const {
-    if (IsForked()) return CheckNotForked();
-    absl::Status status = internal::CheckLease(Traits(), key, ttl);
-    if (ttl <= Traits().ttl_max) return status;
-    return absl::InvalidArgumentError(absl::StrCat(
-        status.message(), ", half of ZooKeeperOptions.session_timeout"));
-  }
-
   const ZooKeeperOptions options_;
   PollLoop loop_;
   ZooKeeperClient client_;
@@ -98,12 +89,12 @@ ZooKeeperLockBackend::ZooKeeperLockBackend(std::shared_ptr<Impl> impl)
 ZooKeeperLockBackend::~ZooKeeperLockBackend() = default;
 
 LockBackendTraits ZooKeeperLockBackend::Traits() const {
-  return impl_->Traits();
+  return impl_->traits();
 }
 
 void ZooKeeperLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                                    MonotonicTime, Done<Grant> done) {
-  impl_->Do(key, ttl, std::move(done),
+  impl_->Do(impl_->CheckSessionLease(key, ttl), std::move(done),
             [&](ZooKeeperLeases* leases, Done<Grant> callback) {
               leases->Acquire(key, ttl, std::move(callback));
             });
@@ -111,7 +102,7 @@ void ZooKeeperLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
 
 void ZooKeeperLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                                  MonotonicTime, Done<Grant> done) {
-  impl_->Do(key, ttl, std::move(done),
+  impl_->Do(impl_->CheckSessionLease(key, ttl), std::move(done),
             [&](ZooKeeperLeases* leases, Done<Grant> callback) {
               leases->Renew(key, ttl, std::move(callback));
             });
@@ -119,7 +110,7 @@ void ZooKeeperLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
 
 void ZooKeeperLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                    Done<bool> done) {
-  impl_->Do(key, Traits().ttl_min, std::move(done),
+  impl_->Do(impl_->CheckKey(key), std::move(done),
             [&](ZooKeeperLeases* leases, Done<bool> callback) {
               leases->Release(key, std::move(callback));
             });
@@ -136,7 +127,7 @@ void ZooKeeperLockBackend::AwaitRelease(const LeaseKey& key,
 void ZooKeeperLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                    Done<std::optional<LeaseHolder>> done) {
   impl_->Do(
-      {key.lock, "nobody", ""}, Traits().ttl_min, std::move(done),
+      impl_->CheckName(key.lock), std::move(done),
       [&](ZooKeeperLeases* leases, Done<std::optional<LeaseHolder>> callback) {
         leases->Inspect(key.lock, std::move(callback));
       });
