@@ -9,7 +9,6 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
 #include "trivet/config.h"
@@ -34,18 +33,14 @@ inline absl::Status CheckLockName(const LockBackendTraits& traits,
 inline absl::Status CheckLease(const LockBackendTraits& traits,
                                const LeaseKey& key, absl::Duration ttl,
                                size_t owner_max = kLeaseFieldMax) {
-  absl::Status status = CheckLockName(traits, key.lock);
+  if (ttl <= absl::ZeroDuration() && traits.ttl_min <= absl::ZeroDuration())
+    return InvalidValue("ttl", absl::FormatDuration(ttl), "positive");
+  absl::Status status =
+      CheckDuration("ttl", ttl, traits.ttl_min, traits.ttl_max);
+  status.Update(CheckLockName(traits, key.lock));
   status.Update(
       CheckSize("LeaseKey.lease_id", key.lease_id, 1, kLeaseFieldMax));
   status.Update(CheckSize("LeaseKey.owner", key.owner, 0, owner_max));
-  if (ttl <= absl::ZeroDuration() || ttl < traits.ttl_min ||
-      ttl > traits.ttl_max) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "ttl is ", absl::FormatDuration(ttl), ", must be ",
-        traits.ttl_min > absl::ZeroDuration() ? "in " : "positive and in ",
-        absl::FormatDuration(traits.ttl_min), "..",
-        absl::FormatDuration(traits.ttl_max)));
-  }
   return status;
 }
 

@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/backoff.h"
 #include "src/internal/crc32c.h"
 #include "src/internal/fork_generation.h"
@@ -38,15 +39,6 @@ TRIVET_NAMESPACE_BEGIN
 namespace {
 
 constexpr size_t kOwnerMax = 512;
-
-absl::Status CheckTtl(absl::Duration ttl, const LockBackendTraits& traits) {
-  if (ttl >= traits.ttl_min && ttl <= traits.ttl_max) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      "LeaseOptions.ttl is " + absl::FormatDuration(ttl) +
-      ", must be between the backend's " +
-      absl::FormatDuration(traits.ttl_min) + " and " +
-      absl::FormatDuration(traits.ttl_max));
-}
 
 absl::Status ForkedClientError() {
   return absl::FailedPreconditionError(
@@ -110,12 +102,7 @@ LockClient::Impl::Impl(Executor* executor, LockBackend* backend,
       jitter_seed_(uint64_t{internal::Crc32c(owner_)} << 32) {}
 
 absl::Status LockClient::Impl::CheckName(std::string_view lock) const {
-  if (!lock.empty() && lock.size() <= traits_.lock_name_max) {
-    return absl::OkStatus();
-  }
-  return absl::InvalidArgumentError(
-      "lock name has " + std::to_string(lock.size()) +
-      " bytes, must have 1 to " + std::to_string(traits_.lock_name_max));
+  return internal::CheckSize("lock name", lock, 1, traits_.lock_name_max);
 }
 
 std::shared_ptr<Lease::Session> LockClient::Impl::Open(
@@ -246,12 +233,10 @@ absl::StatusOr<std::unique_ptr<LockClient>> LockClient::Create(
                    "REQUIRES: an executor and a backend");
   absl::Status valid = options.lease.Validate();
   const LockBackendTraits traits = backend->Traits();
-  valid.Update(CheckTtl(options.lease.ttl, traits));
-  if (owner.empty() || owner.size() > kOwnerMax) {
-    valid.Update(absl::InvalidArgumentError(
-        "owner has " + std::to_string(owner.size()) +
-        " bytes, must have 1 to " + std::to_string(kOwnerMax)));
-  }
+  valid.Update(internal::CheckDuration("for this backend, LeaseOptions.ttl",
+                                       options.lease.ttl, traits.ttl_min,
+                                       traits.ttl_max));
+  valid.Update(internal::CheckSize("owner", owner, 1, kOwnerMax));
   if (!valid.ok()) return valid;
   if (traits.fence < options.require_fence) {
     return absl::FailedPreconditionError(

@@ -18,18 +18,19 @@ absl::Status ShardOptions::Validate() const {
   using internal::CheckDuration;
   using internal::CheckLimit;
   const absl::Duration day = absl::Hours(24);
-  absl::Status status = internal::CheckSize("table", table, 1, 128);
-  status.Update(CheckLimit("shards", shards, 1, internal::kShardsMax));
-  status.Update(CheckLimit("replicas", replicas, 1, internal::kReplicasMax));
-  status.Update(CheckLimit("moves", moves, 1, 1024));
-  status.Update(CheckLimit("moves_per_node", moves_per_node, 1, 1024));
-  status.Update(CheckDuration("ttl", ttl, absl::Milliseconds(100), day));
-  status.Update(CheckDuration("give_up_after", give_up_after, {}, day));
-  status.Update(CheckDuration("steady", steady, {}, day));
-  status.Update(CheckDuration("avoid_for", avoid_for, {}, day));
-  status.Update(CheckDuration("poll", poll, absl::Milliseconds(10), day));
-  status.Update(
-      CheckDuration("patience", patience, absl::Milliseconds(10), day));
+  absl::Status status = internal::CheckFields(
+      "ShardOptions",
+      {internal::CheckSize("table", table, 1, 128),
+       CheckLimit("shards", shards, 1, internal::kShardsMax),
+       CheckLimit("replicas", replicas, 1, internal::kReplicasMax),
+       CheckLimit("moves", moves, 1, 1024),
+       CheckLimit("moves_per_node", moves_per_node, 1, 1024),
+       CheckDuration("ttl", ttl, absl::Milliseconds(100), day),
+       CheckDuration("give_up_after", give_up_after, {}, day),
+       CheckDuration("steady", steady, {}, day),
+       CheckDuration("avoid_for", avoid_for, {}, day),
+       CheckDuration("poll", poll, absl::Milliseconds(10), day),
+       CheckDuration("patience", patience, absl::Milliseconds(10), day)});
   const size_t size = internal::ShardTableSizeMax(*this, {});
   if (!status.ok() || size <= table_size_max) return status;
   return absl::InvalidArgumentError(absl::StrCat(

@@ -20,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
 #include "src/internal/plain_mutex.h"
@@ -182,8 +183,8 @@ absl::Status Coordinator::Impl::CheckArguments(
   absl::flat_hash_set<std::string_view> participants(branches.size());
   for (size_t i = 0; i < branches.size(); ++i) {
     const Branch& branch = branches[i];
-    if (const absl::Status status = internal::CheckName(
-            "participant", branch.participant, PeerTable::kNameBytesMax);
+    if (const absl::Status status = internal::CheckSize(
+            "participant", branch.participant, 1, PeerTable::kNameBytesMax);
         !status.ok()) {
       return absl::InvalidArgumentError(
           absl::StrCat("branches[", i, "].", status.message()));
@@ -195,14 +196,8 @@ absl::Status Coordinator::Impl::CheckArguments(
                        "; merge its work into one branch"));
     }
   }
-  if (options.prepare_timeout.has_value() &&
-      (*options.prepare_timeout <= absl::ZeroDuration() ||
-       *options.prepare_timeout == absl::InfiniteDuration())) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "prepare_timeout is ", absl::FormatDuration(*options.prepare_timeout),
-        "; it must be positive and finite"));
-  }
-  return absl::OkStatus();
+  if (!options.prepare_timeout.has_value()) return absl::OkStatus();
+  return internal::CheckPositive("prepare_timeout", *options.prepare_timeout);
 }
 
 absl::Status Coordinator::Impl::CheckRoutes(
@@ -421,7 +416,7 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
         "CoordinatorOptions.epoch is 0; pass a fencing token, or leave it "
         "unset to claim the next epoch");
   }
-  if (absl::Status status = internal::CheckName("name", name, kNameBytesMax);
+  if (absl::Status status = internal::CheckSize("name", name, 1, kNameBytesMax);
       !status.ok()) {
     return status;
   }

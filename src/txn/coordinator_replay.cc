@@ -12,16 +12,12 @@
 #include <vector>
 
 #include "absl/container/btree_map.h"
-#include "absl/status/status.h"
 #include "absl/strings/match.h"
-#include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/internal/invariant.h"
 #include "src/txn/coordinator_state.h"
 #include "src/txn/live_records.h"
-#include "src/txn/option_check.h"
 #include "trivet/host/log_store.h"
-#include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
@@ -96,16 +92,6 @@ void CoordinatorState::Replay(absl::Span<const LoggedRecord> recovered) {
 }
 
 }  // namespace internal
-
-absl::Status CoordinatorOptions::Validate() const {
-  internal::OptionCheck check("CoordinatorOptions");
-  check.Positive("prepare_timeout", prepare_timeout);
-  check.Backoff("resend_min", resend_min, "resend_max", resend_max);
-  check.Count("max_in_flight", max_in_flight, 1, size_t{1} << 24);
-  check.Count("max_work_bytes", max_work_bytes, 0, size_t{1} << 30);
-  check.Count("max_branches", max_branches, 1, size_t{1} << 16);
-  return check.status();
-}
 
 TRIVET_NAMESPACE_END
 }  // namespace trivet

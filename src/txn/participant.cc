@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
@@ -332,7 +333,7 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
     std::string name, ParticipantOptions options) {
   if (absl::Status status = options.Validate(); !status.ok()) return status;
   if (absl::Status status =
-          internal::CheckName("name", name, PeerTable::kNameBytesMax);
+          internal::CheckSize("name", name, 1, PeerTable::kNameBytesMax);
       !status.ok()) {
     return status;
   }

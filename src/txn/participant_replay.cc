@@ -2,18 +2,15 @@
 //
 // Rebuilds the participant's state from its log.
 
-#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "absl/types/span.h"
 #include "src/txn/live_records.h"
 #include "src/txn/logged_branches.h"
-#include "src/txn/option_check.h"
 #include "src/txn/participant_state.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/transaction.h"
@@ -80,18 +77,6 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
 }
 
 }  // namespace internal
-
-absl::Status ParticipantOptions::Validate() const {
-  internal::OptionCheck check("ParticipantOptions");
-  check.Backoff("inquire_min", inquire_min, "inquire_max", inquire_max);
-  check.Backoff("apply_retry_min", apply_retry_min, "apply_retry_max",
-                apply_retry_max);
-  check.Positive("horizon_delay", horizon_delay);
-  check.Positive("orphan_scan", orphan_scan);
-  check.Count("max_in_flight", max_in_flight, 1, size_t{1} << 24);
-  check.Count("max_work_bytes", max_work_bytes, 0, size_t{1} << 30);
-  return check.status();
-}
 
 TRIVET_NAMESPACE_END
 }  // namespace trivet

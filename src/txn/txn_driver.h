@@ -20,12 +20,10 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
-#include "absl/strings/str_cat.h"
 #include "src/internal/backoff.h"
 #include "src/internal/crc32c.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/pump.h"
-#include "src/internal/strings.h"
 #include "src/txn/codec.h"
 #include "src/txn/describe_pending.h"
 #include "src/txn/log_writer.h"
@@ -52,21 +50,6 @@ struct TxnPorts {
   LogStore* log;
   std::string address;
 };
-
-// Returns kInvalidArgument if `name` is empty or longer than `bytes_max`.
-// `what` names the argument in the message.
-inline absl::Status CheckName(std::string_view what, std::string_view name,
-                              size_t bytes_max) {
-  if (name.empty()) {
-    return absl::InvalidArgumentError(absl::StrCat(Sv(what), " is empty"));
-  }
-  if (name.size() > bytes_max) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(Sv(what), " has ", name.size(), " bytes; at most ",
-                     bytes_max, " are allowed"));
-  }
-  return absl::OkStatus();
-}
 
 // Differs between roles and restarts, but is reproducible in a simulation.
 inline uint64_t JitterSeed(std::string_view address, Epoch epoch) {

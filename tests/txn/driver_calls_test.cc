@@ -42,10 +42,10 @@ TEST(DriverArgumentsTest, AreCheckedBeforeAnythingIsBegun) {
   const size_t work_max = CoordinatorOptions().max_work_bytes;
   const std::vector<BadCall> calls = {
       {{}, {}, "branches is empty"},
-      {{{"a", ""}, {"", ""}}, {}, "branches[1].participant is empty"},
+      {{{"a", ""}, {"", ""}}, {}, "branches[1].participant has 0 bytes"},
       {{{std::string(513, 'x'), ""}},
        {},
-       "branches[0].participant has 513 bytes; at most 512"},
+       "branches[0].participant has 513 bytes; it must have 1 to 512"},
       {{{"a", "1"}, {"b", ""}, {"a", "2"}},
        {},
        "branches[2].participant: duplicate participant \"a\""},

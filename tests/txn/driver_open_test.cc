@@ -118,14 +118,14 @@ TEST_F(DriverOpenTest, RefusesALogOfSmallerRecordsThanItsOptionsNeed) {
 }
 
 TEST_F(DriverOpenTest, RefusesNamesThatAreEmptyOrTooLong) {
-  EXPECT_THAT(Text(OpenCoordinator({}, "")), HasSubstr("name is empty"));
+  EXPECT_THAT(Text(OpenCoordinator({}, "")), HasSubstr("name has 0 bytes"));
   EXPECT_THAT(Text(OpenCoordinator({}, std::string(480, 'x'))),
-              HasSubstr("name has 480 bytes; at most 479"));
+              HasSubstr("name has 480 bytes; it must have 1 to 479"));
   EXPECT_TRUE(OpenCoordinator({}, std::string(479, 'x')).ok());
   coordinator_.reset();
-  EXPECT_THAT(Text(OpenParticipant({}, "")), HasSubstr("name is empty"));
+  EXPECT_THAT(Text(OpenParticipant({}, "")), HasSubstr("name has 0 bytes"));
   EXPECT_THAT(Text(OpenParticipant({}, std::string(513, 'x'))),
-              HasSubstr("name has 513 bytes; at most 512"));
+              HasSubstr("name has 513 bytes; it must have 1 to 512"));
 }
 
 TEST_F(DriverOpenTest, ANewLogGetsAnIdentityThatItKeeps) {

@@ -115,24 +115,25 @@ TEST(OptionsTest, TheComplaintNamesFieldValueAndLimit) {
   EXPECT_TRUE(c.Validate().ok());
   c.prepare_timeout = absl::ZeroDuration();
   EXPECT_EQ(Complaint(c),
-            "CoordinatorOptions.prepare_timeout is 0, must be positive and "
+            "CoordinatorOptions.prepare_timeout is 0; it must be positive and "
             "finite");
   c = {};
   c.resend_min = absl::Seconds(11);
-  EXPECT_EQ(Complaint(c),
-            "CoordinatorOptions.resend_min is 11s, must be at most resend_max, "
-            "10s");
+  EXPECT_EQ(
+      Complaint(c),
+      "CoordinatorOptions.resend_min is 11s; it must be at most resend_max, "
+      "10s");
   c = {};
   c.max_in_flight = 0;
   EXPECT_EQ(Complaint(c),
-            "CoordinatorOptions.max_in_flight is 0, must be 1 to 16777216");
+            "CoordinatorOptions.max_in_flight is 0; it must be 1 to 16777216");
   c = {};
   c.max_work_bytes = (size_t{1} << 30) + 1;
   EXPECT_THAT(Complaint(c), HasSubstr("max_work_bytes is 1073741825"));
   c = {};
   c.max_branches = 65537;
   EXPECT_EQ(Complaint(c),
-            "CoordinatorOptions.max_branches is 65537, must be 1 to 65536");
+            "CoordinatorOptions.max_branches is 65537; it must be 1 to 65536");
 }
 
 TEST(OptionsTest, EveryFieldOfAParticipantIsChecked) {
@@ -148,14 +149,14 @@ TEST(OptionsTest, EveryFieldOfAParticipantIsChecked) {
               HasSubstr("inquire_max is 0"));
   EXPECT_THAT(
       complaint([](auto* o) { o->apply_retry_min = absl::Seconds(20); }),
-      HasSubstr("apply_retry_min is 20s, must be at most apply_retry_max"));
+      HasSubstr("apply_retry_min is 20s; it must be at most apply_retry_max"));
   EXPECT_THAT(
       complaint([](auto* o) { o->horizon_delay = absl::InfiniteDuration(); }),
       HasSubstr("horizon_delay is inf"));
   EXPECT_THAT(complaint([](auto* o) { o->orphan_scan = absl::Seconds(0); }),
               HasSubstr("orphan_scan is 0"));
   EXPECT_THAT(complaint([](auto* o) { o->max_in_flight = 1 << 25; }),
-              HasSubstr("max_in_flight is 33554432, must be 1 to 16777216"));
+              HasSubstr("max_in_flight is 33554432; it must be 1 to 16777216"));
 }
 
 }  // namespace

@@ -20,6 +20,7 @@
 #include "src/adapters/file/file_ops.h"
 #include "src/adapters/file/log_files.h"
 #include "src/adapters/file/log_writer.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/invariant.h"
 #include "src/internal/plain_mutex.h"
 #include "src/io/batch_thread.h"
@@ -37,30 +38,20 @@ constexpr size_t kSegmentSizeStep = 4096;
 constexpr size_t kSegmentSizeMax = size_t{1} << 30;
 constexpr size_t kSegmentOverhead = 256;  // Headers, a mark and padding.
 
-absl::Status OutOfRange(const char* field, size_t value, size_t min,
-                        size_t max) {
-  return absl::InvalidArgumentError(
-      std::string("FileLogOptions.") + field + ": " + std::to_string(value) +
-      " is not in " + std::to_string(min) + ".." + std::to_string(max));
-}
-
 absl::Status Check(const FileLogOptions& options) {
   const size_t segment = options.segment_size;
-  if (segment < kSegmentSizeStep || segment > kSegmentSizeMax) {
-    return OutOfRange("segment_size", segment, kSegmentSizeStep,
-                      kSegmentSizeMax);
-  }
+  absl::Status status =
+      internal::CheckLimit("FileLogOptions.segment_size", segment,
+                           kSegmentSizeStep, kSegmentSizeMax);
+  if (!status.ok()) return status;
   if (segment % kSegmentSizeStep != 0) {
-    return absl::InvalidArgumentError(
-        "FileLogOptions.segment_size: " + std::to_string(segment) +
-        " is not a multiple of " + std::to_string(kSegmentSizeStep));
+    return internal::InvalidValue(
+        "FileLogOptions.segment_size", segment,
+        "a multiple of " + std::to_string(kSegmentSizeStep));
   }
-  const size_t record_max = segment - kSegmentOverhead;
-  if (options.record_size_max < 1 || options.record_size_max > record_max) {
-    return OutOfRange("record_size_max", options.record_size_max, 1,
-                      record_max);
-  }
-  return absl::OkStatus();
+  return internal::CheckLimit("FileLogOptions.record_size_max",
+                              options.record_size_max, 1,
+                              segment - kSegmentOverhead);
 }
 
 }  // namespace

@@ -86,20 +86,19 @@ bool IsLocalAddress(const std::string& address) {
 absl::Status GrpcSettings::Check() const {
   const GrpcTransportOptions& o = options_;
   const absl::Duration hour = absl::Hours(1);
-  absl::Status status =
-      CheckLimit("envelope_size_max", o.envelope_size_max, 1, size_t{1} << 30);
-  status.Update(CheckLimit("queue_size_max", o.queue_size_max,
-                           o.envelope_size_max, SIZE_MAX / 2));
-  status.Update(
-      CheckLimit("queue_length_max", o.queue_length_max, 1, SIZE_MAX / 2));
-  status.Update(
-      CheckDuration("retry_min", o.retry_min, absl::Milliseconds(1), hour));
-  status.Update(CheckDuration("retry_max", o.retry_max, o.retry_min, hour));
-  status.Update(
-      CheckDuration("dead_after", o.dead_after, absl::Milliseconds(200), hour));
+  absl::Status status = CheckFields(
+      "GrpcTransportOptions",
+      {CheckLimit("envelope_size_max", o.envelope_size_max, 1, size_t{1} << 30),
+       CheckLimit("queue_size_max", o.queue_size_max, o.envelope_size_max,
+                  SIZE_MAX / 2),
+       CheckLimit("queue_length_max", o.queue_length_max, 1, SIZE_MAX / 2),
+       CheckDuration("retry_min", o.retry_min, absl::Milliseconds(1), hour),
+       CheckDuration("retry_max", o.retry_max, o.retry_min, hour),
+       CheckDuration("dead_after", o.dead_after, absl::Milliseconds(200),
+                     hour)});
   if (o.queue_age_max != absl::InfiniteDuration()) {
-    status.Update(CheckDuration("queue_age_max", o.queue_age_max,
-                                absl::Milliseconds(1), hour));
+    status.Update(CheckDuration("GrpcTransportOptions.queue_age_max",
+                                o.queue_age_max, absl::Milliseconds(1), hour));
   }
   if (!o.listen.empty()) status.Update(CheckAddress("listen", o.listen));
   for (const auto& [role, addresses] : o.peers) {

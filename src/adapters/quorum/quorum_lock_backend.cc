@@ -451,8 +451,9 @@ namespace {
 
 absl::Status CheckMembers(const std::vector<LockBackend*>& members) {
   if (members.size() < kMembersMin) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "members has ", members.size(), ", must have at least ", kMembersMin));
+    return absl::InvalidArgumentError(
+        absl::StrCat("members has ", members.size(), "; it must have at least ",
+                     kMembersMin));
   }
   for (size_t i = 0; i < members.size(); ++i) {
     if (members[i] == nullptr) {

@@ -71,20 +71,14 @@ absl::Status CheckTopology(const RedisOptions& options) {
 absl::Status CheckRedisOptions(const RedisOptions& options) {
   absl::Status status = CheckTopology(options);
   status.Update(CheckCredentialsWithTls("RedisOptions", options));
+  if (options.unix_socket.empty())
+    status.Update(CheckLimit("RedisOptions.port", options.port, 1, 65535));
   if (!status.ok()) return status;
-  if (options.unix_socket.empty() &&
-      (options.port < 1 || options.port > 65535)) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "RedisOptions.port is ", options.port, "; it must be in 1..65535"));
-  }
   if (options.host.empty() && options.unix_socket.empty()) {
     return absl::InvalidArgumentError("RedisOptions.host is empty");
   }
-  if (options.database < 0) {
-    return absl::InvalidArgumentError(absl::StrCat("RedisOptions.database is ",
-                                                   options.database,
-                                                   "; it must be 0 or more"));
-  }
+  if (options.database < 0)
+    return InvalidValue("RedisOptions.database", options.database, "0 or more");
   if (!CredentialSource::Of(options).has_password() &&
       !options.username.empty()) {
     return absl::InvalidArgumentError(

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <condition_variable>
+#include <cstddef>
 #include <cstdint>
 #include <ctime>
 #include <deque>
@@ -22,6 +23,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/invariant.h"
 #include "src/internal/plain_mutex.h"
 #include "trivet/host/executor.h"
@@ -31,7 +33,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace {
 
-constexpr int kThreadsMax = 1024;
+constexpr size_t kThreadsMax = 1024;
 
 absl::Status ExhaustedError(const char* what, int error) {
   return absl::ResourceExhaustedError(std::string("ThreadExecutor: ") + what +
@@ -200,11 +202,9 @@ void ThreadExecutor::Impl::RunWorker() {
 
 absl::StatusOr<std::unique_ptr<ThreadExecutor>> ThreadExecutor::Create(
     ThreadExecutorOptions options) {
-  if (options.threads < 1 || options.threads > kThreadsMax) {
-    return absl::InvalidArgumentError(
-        "ThreadExecutorOptions.threads: " + std::to_string(options.threads) +
-        " is not in 1.." + std::to_string(kThreadsMax));
-  }
+  absl::Status valid = internal::CheckLimit("ThreadExecutorOptions.threads",
+                                            options.threads, 1, kThreadsMax);
+  if (!valid.ok()) return valid;
   std::unique_ptr<ThreadExecutor> executor(
       new ThreadExecutor(std::make_unique<Impl>()));
   absl::Status started = executor->impl_->Start(options.threads);

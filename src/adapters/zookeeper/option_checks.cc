@@ -11,7 +11,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
@@ -27,14 +26,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-absl::Status InvalidOption(std::string_view option, std::string_view value,
-                           std::string_view limit) {
-  return absl::InvalidArgumentError(absl::StrCat(
-      "ZooKeeperOptions.", Sv(option), " is ", Sv(value), "; ", Sv(limit)));
-}
-
 // Accepts one "host:port". Rejects the comma-separated lists and chroot
-// suffixes that other clients accept.
+// suffixes that other clients accept. Unlike Endpoint::IsValid, it accepts an
+// IPv6 address without brackets.
 bool IsServer(std::string_view text) {
   const size_t colon = text.rfind(':');
   int port = 0;
@@ -76,13 +70,14 @@ absl::Status CheckZooKeeperOptions(const ZooKeeperOptions& options) {
   }
   for (const std::string& server : options.servers) {
     if (IsServer(server)) continue;
-    return InvalidOption("servers", Quoted(WithoutCredentials(server)),
-                         "each must be \"host:port\" with a port in 1..65535");
+    return InvalidValue(
+        "ZooKeeperOptions.servers", Quoted(WithoutCredentials(server)),
+        "one HOST:PORT for each entry, with a port of 1 to 65535");
   }
   if (!IsZooKeeperPath(options.base)) {
-    return InvalidOption("base", Quoted(options.base),
-                         "it must be \"/\", or a printable ASCII path like "
-                         "\"/a/b\" outside \"/zookeeper\"");
+    return InvalidValue("ZooKeeperOptions.base", Quoted(options.base),
+                        "\"/\", or a printable ASCII path like "
+                        "\"/a/b\" outside \"/zookeeper\"");
   }
   if (options.username.empty() ==
       CredentialSource::Of(options).has_password()) {

@@ -355,10 +355,10 @@ TEST(EtcdOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
       "EtcdOptions.ca_file is \"nowhere\", which cannot be read: No such file "
       "or directory");
   EXPECT_EQ(error([](EtcdOptions* o) { o->prefix = std::string(513, 'x'); }),
-            "EtcdOptions.prefix has 513 bytes; the limit is 512");
+            "EtcdOptions.prefix has 513 bytes; it must have 0 to 512");
   EXPECT_EQ(
       error([](EtcdOptions* o) { o->answer_timeout = absl::ZeroDuration(); }),
-      "EtcdOptions.answer_timeout is 0; it must be in 1ms..1m");
+      "EtcdOptions.answer_timeout is 0; it must be 1ms to 1m");
 }
 
 }  // namespace

@@ -359,12 +359,12 @@ TEST(FileLogOptionsTest, AreCheckedByNameValueAndLimit) {
       EXPECT_THAT(std::string(made.message()), HasSubstr(text));
     }
   };
-  expect_refused(0, 1, "segment_size: 0 is not in 4096..1073741824");
-  expect_refused(4095, 1, "segment_size: 4095");
-  expect_refused((size_t{1} << 30) + 4096, 1, "segment_size: 1073745920");
-  expect_refused(4097, 1, "4097 is not a multiple of 4096");
-  expect_refused(4096, 0, "record_size_max: 0 is not in 1..3840");
-  expect_refused(4096, 3841, "record_size_max: 3841");
+  expect_refused(0, 1, "segment_size is 0; it must be 4096 to 1073741824");
+  expect_refused(4095, 1, "segment_size is 4095");
+  expect_refused((size_t{1} << 30) + 4096, 1, "segment_size is 1073745920");
+  expect_refused(4097, 1, "4097; it must be a multiple of 4096");
+  expect_refused(4096, 0, "record_size_max is 0; it must be 1 to 3840");
+  expect_refused(4096, 3841, "record_size_max is 3841");
   EXPECT_EQ(disk.calls(), 0U);
 
   FileLogOptions least;

@@ -106,7 +106,7 @@ TEST_F(FileVersionedStoreTest, RefusesKeysAndValuesAboveTheirLimits) {
        {Get(store_.get(), key).status(), Set(store_.get(), key, 0, "").status(),
         Set(store_.get(), "a", 0, value).status()}) {
     EXPECT_EQ(status.code(), absl::StatusCode::kInvalidArgument);
-    EXPECT_THAT(std::string(status.message()), HasSubstr("the limit is"));
+    EXPECT_THAT(std::string(status.message()), HasSubstr("it must have 0 to"));
   }
   EXPECT_EQ(*Set(store_.get(), "a", 0, value.substr(1)), 1U)
       << "a refusal stops nothing, and the limit itself is allowed";

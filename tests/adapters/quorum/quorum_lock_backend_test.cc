@@ -361,7 +361,7 @@ TEST_F(QuorumLockBackendTest, CreateRefusesWhatIsNoQuorum) {
   EXPECT_THAT(refusal(nullptr, them), HasSubstr("executor"));
   EXPECT_THAT(refusal(&executor_, {}), HasSubstr("has 0, must"));
   EXPECT_THAT(refusal(&executor_, {them[0], them[1]}),
-              HasSubstr("has 2, must have at least 3"));
+              HasSubstr("has 2; it must have at least 3"));
   EXPECT_THAT(refusal(&executor_, {them[0], nullptr, them[1]}),
               HasSubstr("members[1] is nullptr"));
   EXPECT_THAT(refusal(&executor_, {them[0], them[1], them[2], them[1]}),
@@ -412,11 +412,11 @@ TEST_F(QuorumLockBackendTest, WhatIsOutOfBoundsIsNamedAndAskedOfNobody) {
   const absl::Duration ttl = absl::Seconds(9);
   EXPECT_THAT(ask({"", "a", ""}, ttl), HasSubstr("LeaseKey.lock has 0 bytes"));
   EXPECT_THAT(ask({"12345", "a", ""}, ttl),
-              HasSubstr("LeaseKey.lock has 5 bytes, must have 1 to 4"));
+              HasSubstr("LeaseKey.lock has 5 bytes; it must have 1 to 4"));
   EXPECT_THAT(ask({"1", "", ""}, ttl), HasSubstr("LeaseKey.lease_id has 0"));
   EXPECT_THAT(ask({"1", long_one, ""}, ttl), HasSubstr("lease_id has 513"));
   EXPECT_THAT(ask({"1", "a", long_one}, ttl), HasSubstr("owner has 513"));
-  EXPECT_THAT(ask({"1", "a", ""}, absl::Seconds(1)), HasSubstr("in 2s..9s"));
+  EXPECT_THAT(ask({"1", "a", ""}, absl::Seconds(1)), HasSubstr("2s to 9s"));
   EXPECT_THAT(ask({"1", "a", ""}, absl::Seconds(10)), HasSubstr("ttl is 10s"));
   Make(3);
   EXPECT_THAT(ask({"1", "a", ""}, absl::ZeroDuration()), HasSubstr("positive"));

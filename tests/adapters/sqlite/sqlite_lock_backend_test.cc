@@ -246,14 +246,15 @@ TEST_F(SqliteLockBackendTest, BadArgumentsAreRefusedByName) {
     return std::string(granted.status().message());
   };
   EXPECT_EQ(error({"", "a", "o"}, kTtl),
-            "LeaseKey.lock has 0 bytes, must have 1 to 512");
+            "LeaseKey.lock has 0 bytes; it must have 1 to 512");
   EXPECT_EQ(error({std::string(513, 'x'), "a", "o"}, kTtl),
-            "LeaseKey.lock has 513 bytes, must have 1 to 512");
+            "LeaseKey.lock has 513 bytes; it must have 1 to 512");
   EXPECT_EQ(error({"x", "", "o"}, kTtl),
-            "LeaseKey.lease_id has 0 bytes, must have 1 to 512");
-  EXPECT_EQ(error(a_, absl::ZeroDuration()), "ttl is 0, must be in 1ms..8760h");
+            "LeaseKey.lease_id has 0 bytes; it must have 1 to 512");
+  EXPECT_EQ(error(a_, absl::ZeroDuration()),
+            "ttl is 0; it must be 1ms to 8760h");
   EXPECT_EQ(error(a_, absl::InfiniteDuration()),
-            "ttl is inf, must be in 1ms..8760h");
+            "ttl is inf; it must be 1ms to 8760h");
 }
 
 TEST_F(SqliteLockBackendTest, WhatCannotBeOpenedIsRefusedByName) {
@@ -265,9 +266,9 @@ TEST_F(SqliteLockBackendTest, WhatCannotBeOpenedIsRefusedByName) {
     EXPECT_TRUE(absl::IsInvalidArgument(error(path, second))) << path;
   }
   EXPECT_THAT(std::string(error(path_, absl::Hours(1)).message()),
-              HasSubstr("busy_timeout is 1h; it must be in 1ms..1m"));
+              HasSubstr("busy_timeout is 1h; it must be 1ms to 1m"));
   EXPECT_THAT(std::string(error(path_, absl::ZeroDuration()).message()),
-              HasSubstr("busy_timeout is 0; it must be in 1ms..1m"));
+              HasSubstr("busy_timeout is 0; it must be 1ms to 1m"));
   const absl::Status nowhere = error(folder_.Sub("no/such/folder.db"), second);
   EXPECT_THAT(std::string(nowhere.message()),
               HasSubstr("No such file or directory"));

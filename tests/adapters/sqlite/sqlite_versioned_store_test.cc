@@ -49,7 +49,7 @@ TEST_F(SqliteVersionedStoreTest, SizesAreBounded) {
   const absl::Status long_key = Set(key + "k", 0, "").status();
   EXPECT_TRUE(absl::IsInvalidArgument(long_key));
   EXPECT_THAT(std::string(long_key.message()),
-              HasSubstr("a key of 4097 bytes; the limit is 4096"));
+              HasSubstr("the key has 4097 bytes; it must have 0 to 4096"));
   EXPECT_TRUE(absl::IsInvalidArgument(Get(key + "k").status()));
   EXPECT_TRUE(absl::IsInvalidArgument(Set("x", 0, value + "v").status()));
   EXPECT_EQ(Get("x")->version, 0U);

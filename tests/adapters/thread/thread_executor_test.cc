@@ -51,7 +51,7 @@ TEST(ThreadExecutor, RefusesOptionsByNameValueAndLimit) {
     const std::string text(status.message());
     EXPECT_THAT(text, testing::HasSubstr("threads"));
     EXPECT_THAT(text, testing::HasSubstr(std::to_string(threads)));
-    EXPECT_THAT(text, testing::HasSubstr("1..1024"));
+    EXPECT_THAT(text, testing::HasSubstr("1 to 1024"));
   }
 }
 

@@ -283,7 +283,7 @@ TEST(PostgresTargetTest, WhatIsOutOfBoundsIsRefusedByName) {
   options = {};
   options.answer_timeout = absl::ZeroDuration();
   EXPECT_EQ(error(options),
-            "PostgresOptions.answer_timeout is 0; it must be in 10ms..1m");
+            "PostgresOptions.answer_timeout is 0; it must be 10ms to 1m");
 }
 
 TEST(PostgresHostsTest, AMissingDatabaseEndsTheWait) {

@@ -299,7 +299,7 @@ TEST(RedisOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
   RedisOptions options;
   options.port = 0;
   EXPECT_EQ(error(options).message(),
-            "RedisOptions.port is 0; it must be in 1..65535");
+            "RedisOptions.port is 0; it must be 1 to 65535");
   options = {};
   options.host = "";
   EXPECT_EQ(error(options).message(), "RedisOptions.host is empty");
@@ -314,7 +314,7 @@ TEST(RedisOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
   options = {};
   options.answer_timeout = absl::ZeroDuration();
   EXPECT_EQ(error(options).message(),
-            "RedisOptions.answer_timeout is 0; it must be in 1ms..1m");
+            "RedisOptions.answer_timeout is 0; it must be 1ms to 1m");
 }
 
 }  // namespace

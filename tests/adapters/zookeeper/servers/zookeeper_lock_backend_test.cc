@@ -413,8 +413,8 @@ TEST(ZooKeeperOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
   options = {};
   options.session_timeout = absl::Milliseconds(99);
   EXPECT_EQ(error(options),
-            "ZooKeeperOptions.session_timeout is 99ms; it must be in "
-            "100ms..1h");
+            "ZooKeeperOptions.session_timeout is 99ms; it must be "
+            "100ms to 1h");
   options = {};
   options.sasl = true;
   EXPECT_TRUE(
@@ -423,7 +423,7 @@ TEST(ZooKeeperOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
   EXPECT_EQ(Acquire(backend.get(), {"job", "a", ""}, absl::Seconds(16))
                 .status()
                 .message(),
-            "ttl is 16s, must be in 1ms..15s, half of "
+            "ttl is 16s; it must be 1ms to 15s, half of "
             "ZooKeeperOptions.session_timeout");
 }
 
