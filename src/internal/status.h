@@ -6,7 +6,6 @@
 #define TRIVET_SRC_INTERNAL_STATUS_H_
 
 #include <string>
-#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/strings/cord.h"
@@ -39,13 +38,21 @@ inline bool IsPermanent(const absl::Status& error) {
   }
 }
 
-// Returns `error` with `context` and a colon before its message.
+// Returns `error` with another message, and the same code and payloads.
+inline absl::Status WithMessage(const absl::Status& error,
+                                const std::string& message) {
+  absl::Status changed(error.code(), message);
+  error.ForEachPayload([&](auto url, const absl::Cord& payload) {
+    changed.SetPayload(url, payload);
+  });
+  return changed;
+}
+
+// Returns `status` with `context` and a colon before its message. OK stays OK.
 inline absl::Status WithContext(const std::string& context,
-                                const absl::Status& error) {
-  absl::Status named(error.code(),
-                     absl::StrCat(context, ": ", error.message()));
-  if (!error.GetPayload(kPermanentPayload).has_value()) return named;
-  return Permanent(std::move(named));
+                                const absl::Status& status) {
+  if (status.ok()) return status;
+  return WithMessage(status, absl::StrCat(context, ": ", status.message()));
 }
 
 }  // namespace internal

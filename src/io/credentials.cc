@@ -107,7 +107,7 @@ absl::Status CredentialSource::Check(const std::string& options) const {
   absl::Status status;
   if (!password_file.empty()) status = ReadPassword(password_file).status();
   if (load_tls != nullptr) status.Update(load_tls().status());
-  return status.ok() ? status : WithContext(options, status);
+  return WithContext(options, status);
 }
 
 absl::StatusOr<Credentials> CredentialSource::Load() const {

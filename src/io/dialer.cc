@@ -325,7 +325,7 @@ void Dialer::Restart() {
 }
 
 absl::Status Dialer::Named(const absl::Status& error) const {
-  return error.ok() ? error : WithContext(name_, error);
+  return WithContext(name_, error);
 }
 
 }  // namespace internal

@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "src/internal/status.h"
 #include "src/shards/message_text.h"
 #include "src/shards/shard_effects.h"
 #include "trivet/host/monotonic_time.h"
@@ -128,9 +129,8 @@ std::vector<ShardHostError> HostCalls::Errors(MonotonicTime now) const {
         {shard, call, attempt->peers, now - attempt->began,
          cause.ok() ? absl::DeadlineExceededError(
                           absl::StrCat(text, " has not ended after ", age))
-                    : absl::Status(cause.code(),
-                                   absl::StrCat(text, " has failed for ", age,
-                                                ": ", cause.message()))});
+                    : WithContext(absl::StrCat(text, " has failed for ", age),
+                                  cause)});
   }
   return errors;
 }

@@ -10,9 +10,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "src/internal/bytes.h"
 #include "src/internal/quoted.h"
+#include "src/internal/status.h"
 #include "src/shards/frame.h"
 #include "src/shards/shard_table.h"
 #include "trivet/host/versioned_store.h"
@@ -111,8 +111,7 @@ absl::StatusOr<NodeStatus> DecodeStatus(const VersionedValue& stored) {
 }
 
 absl::Status OfRegister(const std::string& key, const absl::Status& status) {
-  return {status.code(), absl::StrCat("register ", Quoted(key, key.size()),
-                                      ": ", status.message())};
+  return WithContext("register " + Quoted(key, key.size()), status);
 }
 
 }  // namespace internal

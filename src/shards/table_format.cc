@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/internal/bytes.h"
 #include "src/internal/quoted.h"
+#include "src/internal/status.h"
 #include "src/shards/frame.h"
 #include "src/shards/shard_table.h"
 #include "trivet/host/versioned_store.h"
@@ -125,8 +126,7 @@ absl::Status TableWentBackError(uint64_t from, uint64_t to) {
 }
 
 absl::Status OfTable(const std::string& name, const absl::Status& status) {
-  return {status.code(),
-          absl::StrCat("shard table ", Quoted(name), ": ", status.message())};
+  return WithContext("shard table " + Quoted(name), status);
 }
 
 }  // namespace internal

@@ -15,6 +15,7 @@
 #include "src/internal/bytes.h"
 #include "src/internal/crc32c.h"
 #include "src/internal/quoted.h"
+#include "src/internal/status.h"
 #include "trivet/host/log_store.h"
 
 namespace trivet {
@@ -78,8 +79,7 @@ absl::StatusOr<LogHead> LogHead::Parse(const std::string& epoch,
 }
 
 absl::Status LogTable::Named(const absl::Status& status) const {
-  return {status.code(),
-          absl::StrCat("log ", Quoted(name()), ": ", status.message())};
+  return WithContext("log " + Quoted(name()), status);
 }
 
 std::string TakeLogBatch(LogIndex first,

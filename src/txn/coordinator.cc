@@ -26,6 +26,7 @@
 #include "src/internal/plain_mutex.h"
 #include "src/internal/pump.h"
 #include "src/internal/quoted.h"
+#include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "src/txn/below_horizon.h"
 #include "src/txn/codec.h"
@@ -209,9 +210,8 @@ absl::Status Coordinator::Impl::CheckRoutes(
         address(), branch.participant,
         internal::PrepareFrameSizeMax(self_.name.size(), branch.work.size()));
     if (route.ok()) continue;
-    return {route.code(),
-            absl::StrCat("branches[", i,
-                         "] cannot be delivered: ", route.message())};
+    return internal::WithContext(
+        absl::StrCat("branches[", i, "] cannot be delivered"), route);
   }
   return absl::OkStatus();
 }

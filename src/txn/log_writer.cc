@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "src/internal/status.h"
 #include "src/internal/strings.h"
 #include "src/txn/codec.h"
 #include "src/txn/peer_table.h"
@@ -41,9 +42,7 @@ absl::StatusOr<ClaimedLog> ClaimLog(LogStore* log, Epoch wanted,
   const auto visit = [&](LogIndex index, std::string_view bytes) {
     absl::StatusOr<TxnRecord> record = DecodeRecord(bytes, peers);
     if (!record.ok()) {
-      return absl::Status(
-          record.status().code(),
-          absl::StrCat("record ", index, ": ", record.status().message()));
+      return WithContext(absl::StrCat("record ", index), record.status());
     }
     if (!belongs(*record)) {
       return absl::DataLossError(
@@ -56,17 +55,15 @@ absl::StatusOr<ClaimedLog> ClaimLog(LogStore* log, Epoch wanted,
   };
   const absl::StatusOr<Epoch> epoch = log->Claim(wanted, visit);
   if (!epoch.ok()) {
-    return absl::Status(epoch.status().code(),
-                        absl::StrCat("claiming the log of ", Sv(owner), ": ",
-                                     epoch.status().message()));
+    return WithContext(absl::StrCat("claiming the log of ", Sv(owner)),
+                       epoch.status());
   }
   claimed.epoch = *epoch;
   return claimed;
 }
 
 absl::Status LogReplayError(std::string_view owner, const absl::Status& why) {
-  return absl::Status(
-      why.code(), absl::StrCat("the log of ", Sv(owner), ": ", why.message()));
+  return WithContext(absl::StrCat("the log of ", Sv(owner)), why);
 }
 
 void LogWriter::Write(const std::vector<LogWrite>& writes,

@@ -22,6 +22,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
+#include "src/internal/status.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
 #include "src/txn/peer_table.h"
@@ -357,9 +358,9 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
   const Epoch epoch = claimed->epoch;
   const absl::Status fenced = resource->Fence(name, epoch);  // P7
   if (!fenced.ok() && !absl::IsUnimplemented(fenced)) {
-    return absl::Status(fenced.code(), absl::StrCat("fencing the resource of ",
-                                                    owner, " at epoch ", epoch,
-                                                    ": ", fenced.message()));
+    return internal::WithContext(
+        absl::StrCat("fencing the resource of ", owner, " at epoch ", epoch),
+        fenced);
   }
   const RoleIdentity self{name, table.Intern(name), epoch, fenced.ok()};
   const uint64_t seed = internal::JitterSeed(name, epoch);

@@ -203,10 +203,7 @@ absl::Status PostgresOwnConnection::Named(const absl::Status& status) const {
         "; its pooler may be full of clients that wait for a prepared row; "
         "give PostgresDatabase::Open a direct connection or a pool of its own";
   }
-  absl::Status named(status.code(), identity().name + ": " + message);
-  status.ForEachPayload(
-      [&](auto url, const auto& payload) { named.SetPayload(url, payload); });
-  return named;
+  return WithContext(identity().name, WithMessage(status, message));
 }
 
 }  // namespace internal

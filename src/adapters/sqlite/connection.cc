@@ -20,6 +20,7 @@
 #include "src/adapters/sqlite/file_checks.h"
 #include "src/adapters/sqlite/locking_vfs.h"
 #include "src/internal/quoted.h"
+#include "src/internal/status.h"
 #include "src/internal/strings.h"
 
 namespace trivet {
@@ -244,11 +245,7 @@ SqliteConnection::~SqliteConnection() {
 }
 
 absl::Status SqliteConnection::Named(const absl::Status& status) const {
-  return absl::Status(
-      status.code(),
-      absl::StrCat("database ", Quoted(path_, PATH_MAX), ": ",
-                   Sv(std::string_view(status.message().data(),
-                                       status.message().size()))));
+  return WithContext("database " + Quoted(path_, PATH_MAX), status);
 }
 
 absl::StatusOr<SqlRow> SqliteConnection::Run(

@@ -23,6 +23,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
+#include "src/internal/status.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
@@ -43,8 +44,7 @@ namespace {
 using internal::MutexLock;
 
 absl::Status OfRole(const std::string& name, const absl::Status& status) {
-  return {status.code(), absl::StrCat("role ", internal::Quoted(name), ": ",
-                                      status.message())};
+  return internal::WithContext("role " + internal::Quoted(name), status);
 }
 
 absl::StatusOr<std::unique_ptr<FileLogStore>> OpenRoleLog(
