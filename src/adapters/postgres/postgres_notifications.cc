@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,7 +19,7 @@
 #include "src/internal/crc32c.h"
 #include "src/internal/mutex_lock.h"
 #include "src/io/poll_loop.h"
-#include "src/store/waiter_queue.h"
+#include "src/store/waiters.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
@@ -52,8 +51,7 @@ void PostgresNotifications::Await(std::string_view lock,
                                   std::string_view waiter, ReleaseHint hint) {
   {
     const MutexLock guard(&mu_);
-    LockState& state = locks_[std::string(lock)];
-    state.waiters.Add(waiter, std::move(hint));
+    LockState& state = locks_.Add(lock, waiter, std::move(hint));
     state.used_at = PollLoop::Now();
     // A poll in flight serves this waiter too, because any later release sends
     // a notification.
@@ -67,9 +65,9 @@ void PostgresNotifications::Await(std::string_view lock,
 void PostgresNotifications::OnAcquireReply(std::string_view lock,
                                            std::string_view waiter) {
   const MutexLock guard(&mu_);
-  const auto at = locks_.find(lock);
-  if (at == locks_.end() || !at->second.waiters.ClearWoken(waiter)) return;
-  at->second.poll_at = PollLoop::Now();  // Notifications were ignored.
+  LockState* const state = locks_.Find(lock);
+  if (state == nullptr || !state->waiters.ClearWoken(waiter)) return;
+  state->poll_at = PollLoop::Now();  // Notifications were ignored.
 }
 
 void PostgresNotifications::GiveUp(std::string_view lock,
@@ -77,12 +75,9 @@ void PostgresNotifications::GiveUp(std::string_view lock,
   ReleaseHint gone;  // Destroyed after the mutex is released.
   {
     const MutexLock guard(&mu_);
-    const auto at = locks_.find(lock);
-    if (at == locks_.end()) return;
-    LockState& state = at->second;
-    gone = state.waiters.Remove(waiter);
-    if (!state.waiters.ClearWoken(waiter)) return;
-    state.poll_at = PollLoop::Now();
+    LockState* const state = locks_.GiveUp(lock, waiter, &gone);
+    if (state == nullptr) return;
+    state->poll_at = PollLoop::Now();
   }
   loop_->Wake();
 }
@@ -159,18 +154,17 @@ void PostgresNotifications::HandlePollResults(
     ReleaseHints* hints) {
   const std::vector<std::string> locks = std::exchange(polled_locks_, {});
   for (size_t i = 0; i < locks.size(); ++i) {
-    const auto at = locks_.find(locks[i]);
-    if (at == locks_.end()) continue;
-    LockState& state = at->second;
+    LockState* const state = locks_.Find(locks[i]);
+    if (state == nullptr) continue;
     // The result is stale if a waiter retried or was woken meanwhile.
-    if (state.poll_at < MonotonicTime::InfiniteFuture()) continue;
+    if (state->poll_at < MonotonicTime::InfiniteFuture()) continue;
     if (!outcome.status.ok()) {
-      state.poll_at = now + target_.answer_timeout;
+      state->poll_at = now + target_.answer_timeout;
     } else if (const auto left = outcome.results[i].Int(0); left.has_value()) {
-      state.poll_at = now + std::min(absl::Microseconds(*left) + kExpiryMargin,
-                                     target_.answer_timeout);
+      state->poll_at = now + std::min(absl::Microseconds(*left) + kExpiryMargin,
+                                      target_.answer_timeout);
     } else {
-      WakeFirst(&state, now, hints);
+      WakeFirst(state, now, hints);
     }
   }
 }
@@ -180,18 +174,16 @@ void PostgresNotifications::HandlePollResults(
 void PostgresNotifications::SendNext(MonotonicTime now) {
   std::vector<std::string> listen;
   std::vector<PostgresStatement> statements;
-  for (auto at = locks_.begin(); at != locks_.end();) {
-    LockState& state = at->second;
+  locks_.EraseIf([&](const std::string& lock, LockState& state) {
     const bool idle = state.waiters.empty() && state.used_at + kIdleMax <= now;
     // Behind a pooler, LISTEN would stay in a session that other clients get.
     if (connection_.has_own_session() && (idle || !state.listening)) {
-      listen.push_back(
-          absl::StrCat(idle ? "UNLISTEN" : "LISTEN", " trivet_",
-                       PostgresChannelOf(target_.schema, at->first)));
+      listen.push_back(absl::StrCat(idle ? "UNLISTEN" : "LISTEN", " trivet_",
+                                    PostgresChannelOf(target_.schema, lock)));
     }
     state.listening = true;
-    at = idle ? locks_.erase(at) : std::next(at);
-  }
+    return idle;
+  });
   statements.reserve(listen.size());
   for (const std::string& sql : listen) statements.push_back({sql.c_str(), {}});
   if (statements.empty()) {

@@ -20,7 +20,6 @@
 #define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_NOTIFICATIONS_H_
 
 #include <cstdint>
-#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,7 +31,7 @@
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/io/poll_loop.h"
-#include "src/store/waiter_queue.h"
+#include "src/store/waiters.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -71,7 +70,6 @@ class PostgresNotifications final : public PollLoop::Client {
     MonotonicTime used_at;
     bool listening = false;
   };
-  using LockStates = std::map<std::string, LockState, std::less<>>;
 
   void WakeFirst(LockState* state, MonotonicTime now, ReleaseHints* hints);
   void HandleNotifications(const std::vector<std::string>& channels,
@@ -91,7 +89,7 @@ class PostgresNotifications final : public PollLoop::Client {
   std::vector<std::string> polled_locks_;  // In the current transaction.
 
   absl::Mutex mu_;
-  LockStates locks_ ABSL_GUARDED_BY(mu_);  // By lock.
+  Waiters<LockState> locks_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace internal

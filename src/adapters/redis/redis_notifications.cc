@@ -23,7 +23,7 @@
 #include "src/internal/mutex_lock.h"
 #include "src/internal/strings.h"
 #include "src/io/poll_loop.h"
-#include "src/store/waiter_queue.h"
+#include "src/store/waiters.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -57,9 +57,8 @@ void RedisNotifications::Await(std::string_view lock, std::string_view waiter,
   {
     const MutexLock guard(&mu_);
     const MonotonicTime now = PollLoop::Now();
-    const auto [at, is_new] = channels_.try_emplace(std::string(lock));
-    Channel& channel = at->second;
-    channel.waiters.Add(waiter, std::move(hint));
+    const bool is_new = channels_.Find(lock) == nullptr;
+    Channel& channel = channels_.Add(lock, waiter, std::move(hint));
     channel.used_at = now;
     if (channel.missed_at > MonotonicTime::InfinitePast()) {
       channel.missed_at = MonotonicTime::InfinitePast();
@@ -76,14 +75,13 @@ void RedisNotifications::OnAcquireReply(std::string_view lock,
                                         MonotonicTime sent_at,
                                         absl::Duration left) {
   const MutexLock guard(&mu_);
-  const auto at = channels_.find(std::string(lock));
-  if (at == channels_.end()) return;
-  Channel& channel = at->second;
-  channel.expires_at = PollLoop::Now() + left + kExpiryMargin;
-  if (channel.missed_at < sent_at) {  // The reply is more recent.
-    channel.missed_at = MonotonicTime::InfinitePast();
+  Channel* const channel = channels_.Find(lock);
+  if (channel == nullptr) return;
+  channel->expires_at = PollLoop::Now() + left + kExpiryMargin;
+  if (channel->missed_at < sent_at) {  // The reply is more recent.
+    channel->missed_at = MonotonicTime::InfinitePast();
   }
-  channel.waiters.ClearWoken(waiter);
+  channel->waiters.ClearWoken(waiter);
 }
 
 void RedisNotifications::GiveUp(std::string_view lock,
@@ -92,10 +90,8 @@ void RedisNotifications::GiveUp(std::string_view lock,
   ReleaseHint gone;  // Destroyed after the mutex is released.
   {
     const MutexLock guard(&mu_);
-    const auto at = channels_.find(std::string(lock));
-    if (at == channels_.end()) return;
-    gone = at->second.waiters.Remove(waiter);
-    if (at->second.waiters.ClearWoken(waiter)) WakeFirst(&at->second, &hints);
+    Channel* const channel = channels_.GiveUp(lock, waiter, &gone);
+    if (channel != nullptr) WakeFirst(channel, &hints);
   }
   RunHints(std::move(hints));
 }
@@ -160,27 +156,27 @@ void RedisNotifications::HandleReply(const redisReply& reply, MonotonicTime now,
   if (!is_message && pending_ > 0) --pending_;
   // Errors are ignored. If the user may not subscribe, timers wake the waiters.
   if (!is_message && text_at(0) != "subscribe") return;
-  const auto at =
-      channels_.find(std::string(absl::StripPrefix(Sv(text_at(1)), prefix_)));
-  if (at == channels_.end()) return;
-  if (is_message && at->second.waiters.empty()) at->second.missed_at = now;
-  WakeFirst(&at->second, hints);
+  Channel* const channel =
+      channels_.Find(std::string(absl::StripPrefix(Sv(text_at(1)), prefix_)));
+  if (channel == nullptr) return;
+  if (is_message && channel->waiters.empty()) channel->missed_at = now;
+  WakeFirst(channel, hints);
 }
 
 void RedisNotifications::HandleTimers(MonotonicTime now, ReleaseHints* hints) {
-  for (auto at = channels_.begin(); at != channels_.end();) {
-    Channel& channel = at->second;
-    if (channel.waiters.empty() && channel.used_at + kIdleMax <= now) {
-      if (connection_->is_up()) SendCommand("UNSUBSCRIBE", at->first, now);
-      at = channels_.erase(at);
-      continue;
+  channels_.EraseIf([&](const std::string& name, Channel& channel) {
+    mu_.AssertHeld();
+    if (channel.waiters.empty()) {
+      if (now < channel.used_at + kIdleMax) return false;
+      if (connection_->is_up()) SendCommand("UNSUBSCRIBE", name, now);
+      return true;
     }
-    if (!channel.waiters.empty() && channel.expires_at <= now) {
+    if (channel.expires_at <= now) {
       channel.expires_at = MonotonicTime::InfiniteFuture();
       WakeFirst(&channel, hints);
     }
-    ++at;
-  }
+    return false;
+  });
   if (connection_->KeepAlive(pending_, now)) ++pending_;
 }
 

@@ -23,7 +23,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -32,7 +31,7 @@
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/io/poll_loop.h"
-#include "src/store/waiter_queue.h"
+#include "src/store/waiters.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -95,8 +94,7 @@ class RedisNotifications final : public PollLoop::Client {
   // Null until Follow.
   std::unique_ptr<RedisConnection> connection_ ABSL_GUARDED_BY(mu_);
   size_t pending_ ABSL_GUARDED_BY(mu_) = 0;  // Commands awaiting a reply.
-  std::unordered_map<std::string, Channel> channels_
-      ABSL_GUARDED_BY(mu_);  // By lock.
+  Waiters<Channel> channels_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace internal

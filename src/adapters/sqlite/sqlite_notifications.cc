@@ -2,7 +2,6 @@
 
 #include "src/adapters/sqlite/sqlite_notifications.h"
 
-#include <iterator>
 #include <string>
 #include <utility>
 
@@ -11,7 +10,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/internal/mutex_lock.h"
-#include "src/store/waiter_queue.h"
+#include "src/store/waiters.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -21,7 +20,7 @@ namespace internal {
 void SqliteNotifications::Await(const LeaseKey& key, ReleaseHint hint) {
   const MutexLock lock(&mu_);
   if (stopped_) return;
-  queues_[key.lock].Add(key.lease_id, std::move(hint));
+  locks_.Add(key.lock, key.lease_id, std::move(hint));
   // Without the thread, waiters still poll.
   if (!thread_.joinable()) thread_.Start([this] { Watch(); }).IgnoreError();
   QueueCheck();
@@ -30,10 +29,8 @@ void SqliteNotifications::Await(const LeaseKey& key, ReleaseHint hint) {
 void SqliteNotifications::GiveUp(const LeaseKey& key) {
   ReleaseHint dropped;  // Destroyed after the mutex is released.
   const MutexLock lock(&mu_);
-  const auto queue = queues_.find(key.lock);
-  if (queue == queues_.end()) return;
-  dropped = queue->second.Remove(key.lease_id);
-  if (queue->second.empty()) queues_.erase(queue);
+  locks_.GiveUp(key.lock, key.lease_id, &dropped);
+  locks_.EraseIfEmpty(key.lock);
 }
 
 void SqliteNotifications::Stop() {
@@ -71,21 +68,22 @@ void SqliteNotifications::QueueCheck() {
 
 bool SqliteNotifications::CheckLocks() {
   const MutexLock lock(&mu_);
-  for (auto at = queues_.begin(); at != queues_.end();) {
-    WaiterQueue& queue = at->second;
-    if (leases_->IsFree(at->first)) {
-      const auto next = waiters_->NextWaiter(
-          at->first, [&](const std::string& id) { return queue.Contains(id); });
-      if (!next.ok()) return false;
-      if (next->empty()) {
-        queue.WakeFirst(&due_);  // Its queue entry has expired.
-      } else if (queue.Contains(*next)) {
-        due_.push_back(queue.Remove(*next));
-      }
+  bool ok = true;
+  locks_.EraseIf([&](const std::string& name, LockState& state) {
+    WaiterQueue& queue = state.waiters;
+    if (!ok || !leases_->IsFree(name)) return false;
+    const auto next = waiters_->NextWaiter(
+        name, [&](const std::string& id) { return queue.Contains(id); });
+    ok = next.ok();
+    if (!ok) return false;
+    if (next->empty()) {
+      queue.WakeFirst(&due_);  // Its queue entry has expired.
+    } else if (queue.Contains(*next)) {
+      due_.push_back(queue.Remove(*next));
     }
-    at = queue.empty() ? queues_.erase(at) : std::next(at);
-  }
-  return true;
+    return queue.empty();
+  });
+  return ok;
 }
 
 }  // namespace internal

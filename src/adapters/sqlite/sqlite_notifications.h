@@ -9,16 +9,13 @@
 #ifndef TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_NOTIFICATIONS_H_
 #define TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_NOTIFICATIONS_H_
 
-#include <map>
-#include <string>
-
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "src/adapters/sqlite/sqlite_leases.h"
 #include "src/adapters/sqlite/waiter_table.h"
 #include "src/adapters/sqlite/worker.h"
 #include "src/io/background_thread.h"
-#include "src/store/waiter_queue.h"
+#include "src/store/waiters.h"
 #include "trivet/config.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -41,11 +38,15 @@ class SqliteNotifications {
   void Stop();
 
  private:
+  struct LockState {
+    WaiterQueue waiters;
+  };
+
   void Watch();
   void QueueCheck() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool CheckLocks();
   bool HasWork() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
-    return stopped_ || !queues_.empty();
+    return stopped_ || !locks_.empty();
   }
 
   SqliteWorker* const worker_;
@@ -54,7 +55,7 @@ class SqliteNotifications {
   ReleaseHints due_;  // For the worker's thread; run after the commit.
 
   absl::Mutex mu_;
-  std::map<std::string, WaiterQueue> queues_ ABSL_GUARDED_BY(mu_);  // By lock.
+  Waiters<LockState> locks_ ABSL_GUARDED_BY(mu_);
   int checks_pending_ ABSL_GUARDED_BY(mu_) = 0;
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
   BackgroundThread thread_;

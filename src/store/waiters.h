@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// WaiterQueue: the AwaitRelease callbacks for one lock in this process, oldest
-// first. It hands callbacks to its caller, which runs or destroys them after
-// releasing its mutex.
+// Waiters: the AwaitRelease callbacks of this process, by lock. It hands
+// callbacks to its caller, which runs or destroys them after releasing its
+// mutex. The store decides when to wake a waiter.
 //
 // Thread safety: thread-compatible.
 
-#ifndef TRIVET_SRC_STORE_WAITER_QUEUE_H_
-#define TRIVET_SRC_STORE_WAITER_QUEUE_H_
+#ifndef TRIVET_SRC_STORE_WAITERS_H_
+#define TRIVET_SRC_STORE_WAITERS_H_
 
 #include <algorithm>
+#include <functional>
+#include <iterator>
 #include <list>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,6 +33,7 @@ inline void RunHints(ReleaseHints hints) {
   for (ReleaseHint& hint : hints) std::move(hint)();
 }
 
+// The waiters for one lock, oldest first.
 class WaiterQueue {
  public:
   bool empty() const { return waiters_.empty(); }
@@ -86,8 +90,59 @@ class WaiterQueue {
   std::string woken_;
 };
 
+// `Lock` is the store's state for one lock: a WaiterQueue named `waiters`, and
+// any timers. It exists from the first Add until it is erased.
+template <typename Lock>
+class Waiters {
+ public:
+  // Iterates over pairs of a name and a Lock.
+  auto begin() { return locks_.begin(); }
+  auto end() { return locks_.end(); }
+  bool empty() const { return locks_.empty(); }
+
+  // Returns null if `name` has no state.
+  Lock* Find(std::string_view name) {
+    const auto found = locks_.find(name);
+    return found == locks_.end() ? nullptr : &found->second;
+  }
+
+  // Queues a waiter behind the others for `name`.
+  Lock& Add(std::string_view name, std::string_view lease_id,
+            ReleaseHint hint) {
+    Lock& lock = locks_[std::string(name)];
+    lock.waiters.Add(lease_id, std::move(hint));
+    return lock;
+  }
+
+  // Removes a waiter and moves its callback to `dropped`. Returns the lock if
+  // that waiter had been woken, because the next one then needs its turn.
+  Lock* GiveUp(std::string_view name, std::string_view lease_id,
+               ReleaseHint* dropped) {
+    Lock* const lock = Find(name);
+    if (lock == nullptr) return nullptr;
+    *dropped = lock->waiters.Remove(lease_id);
+    return lock->waiters.ClearWoken(lease_id) ? lock : nullptr;
+  }
+
+  void EraseIfEmpty(std::string_view name) {
+    const auto found = locks_.find(name);
+    if (found != locks_.end() && found->second.waiters.empty())
+      locks_.erase(found);
+  }
+
+  // Calls `is_done(name, lock)` for each lock, and erases it if that is true.
+  template <typename IsDone>
+  void EraseIf(IsDone is_done) {
+    for (auto at = locks_.begin(); at != locks_.end();)
+      at = is_done(at->first, at->second) ? locks_.erase(at) : std::next(at);
+  }
+
+ private:
+  std::map<std::string, Lock, std::less<>> locks_;
+};
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_STORE_WAITER_QUEUE_H_
+#endif  // TRIVET_SRC_STORE_WAITERS_H_
