@@ -22,7 +22,6 @@
 #include "src/adapters/redis/redis_settings.h"
 #include "src/io/dialer.h"
 #include "src/io/poll_loop.h"
-#include "src/io/stream.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -43,8 +42,7 @@ RedisConnection::RedisConnection(const RedisOptions& options,
     : options_(options),
       target_(target),
       kind_(kind),
-      dialer_(target.Name(), target.endpoints, Dialer::Goal::kSocket,
-              target.Login(options)) {}
+      link_(target.Name(), target.endpoints, target.Login(options)) {}
 
 std::vector<std::string> RedisConnection::warnings() const {
   if (info_.eviction_warning.empty()) return {};
@@ -53,7 +51,7 @@ std::vector<std::string> RedisConnection::warnings() const {
 
 bool RedisConnection::KeepAlive(size_t pending, MonotonicTime now) {
   if (!is_up() || pending > 0 ||
-      now < last_activity_ + KeepAliveInterval(options_.answer_timeout)) {
+      now < link_.active_at() + KeepAliveInterval(options_.answer_timeout)) {
     return false;
   }
   Send("*1\r\n$4\r\nPING\r\n", pending, now);
@@ -63,48 +61,31 @@ bool RedisConnection::KeepAlive(size_t pending, MonotonicTime now) {
 
 void RedisConnection::Send(std::string_view command, size_t pending,
                            MonotonicTime now) {
-  if (pending == 0) last_activity_ = now;
-  stream_.Send(command);
-}
-
-bool RedisConnection::Flush() {
-  if (state_ != State::kUp) return true;
-  if (write_error_.ok()) write_error_ = stream_.Flush();
-  return write_error_.ok();
+  if (pending == 0) link_.MarkActive(now);
+  link_.stream().Send(command);
 }
 
 PollLoop::Wait RedisConnection::Next(size_t pending) const {
-  PollLoop::Wait wait;
-  if (!write_error_.ok()) {
-    wait.until = MonotonicTime::InfinitePast();
-    return wait;
-  }
-  if (state_ == State::kDown) return dialer_.Next();
-  wait = stream_.Next();
-  wait.until = last_activity_ + options_.answer_timeout;
-  if (is_up() && pending == 0) {
-    // A new request does not wake the loop, so wake in time to notice its
-    // timeout.
-    wait.until =
-        std::min(PollLoop::Now() + options_.answer_timeout,
-                 last_activity_ + KeepAliveInterval(options_.answer_timeout));
-  }
-  return wait;
+  const absl::Duration timeout = options_.answer_timeout;
+  if (!is_up() || pending > 0) return link_.Next(link_.active_at() + timeout);
+  // A new request does not wake the loop, so wake in time to notice its
+  // timeout.
+  return link_.Next(std::min(PollLoop::Now() + timeout,
+                             link_.active_at() + KeepAliveInterval(timeout)));
 }
 
 RedisConnection::Progress RedisConnection::Advance(int events, size_t pending,
                                                    MonotonicTime now) {
   Progress progress;
-  const bool was_up = state_ == State::kUp;
-  absl::Status status = write_error_;
-  if (state_ == State::kDown) {
-    auto winner = dialer_.Advance(now, options_.answer_timeout);
+  const bool was_up = is_up();
+  absl::Status status = link_.error();
+  if (is_down()) {
+    const auto winner = link_.Dial(now, options_.answer_timeout);
     if (!winner.has_value()) return progress;
     host_ = winner->host;
     password_ = winner->credentials.password;
-    last_activity_ = now;
     events = 0;  // They belong to the dialer's descriptor.
-    status = stream_.Open(&*winner);
+    status = link_.error();
     if (status.ok()) status = StartHandshake();
   }
   if (status.ok() && (events & POLLIN) != 0) status = Receive(now, &progress);
@@ -118,14 +99,12 @@ RedisConnection::Progress RedisConnection::Advance(int events, size_t pending,
       (events & POLLIN) == 0) {
     status = absl::UnavailableError("the connection was cut");
   }
-  if (status.ok()) status = stream_.Flush();
-  const bool waits = pending > replies || state_ != State::kUp;
-  if (status.ok() && waits && now >= last_activity_ + options_.answer_timeout) {
-    status = absl::UnavailableError(absl::StrCat(
-        "no answer for ", absl::FormatDuration(options_.answer_timeout)));
-  }
-  progress.came_up = !was_up && state_ == State::kUp;
-  if (!status.ok()) progress.lost = Disconnect(stream_.Explain(status), now);
+  if (status.ok()) status = link_.Flush();
+  status.Update(
+      link_.CheckTimeout(pending > replies, now, options_.answer_timeout));
+  progress.came_up = !was_up && is_up();
+  if (!status.ok())
+    progress.lost = Disconnect(link_.stream().Explain(status), now);
   return progress;
 }
 
@@ -150,12 +129,11 @@ absl::Status RedisConnection::StartHandshake() {
   for (const std::vector<std::string_view>& command : commands) {
     absl::StatusOr<std::string> bytes = RedisCommand(command);
     if (!bytes.ok()) return bytes.status();
-    stream_.Send(*bytes);
+    link_.stream().Send(*bytes);
   }
   handshake_replies_due_ = commands.size();
   auth_due_ = !password_.empty();
   info_due_ = true;
-  state_ = State::kHandshake;
   return absl::OkStatus();
 }
 
@@ -174,7 +152,7 @@ absl::Status RedisConnection::HandleHandshakeReply(const redisReply& reply) {
   if (status.ok() && !is_auth && std::exchange(info_due_, false)) {
     status = CheckServer(TextOf(reply).value_or(""));
   }
-  if (status.ok() && --handshake_replies_due_ == 0) state_ = State::kUp;
+  if (status.ok() && --handshake_replies_due_ == 0) link_.MarkUp();
   return status;
 }
 
@@ -184,7 +162,7 @@ absl::Status RedisConnection::CheckServer(std::string_view info) {
   // A lone replica still answers Inspect, and one in a cluster redirects.
   const bool needs_master =
       target_.role == Role::kSentinelMaster ||
-      (target_.role == Role::kSingleServer && dialer_.HasAlternative());
+      (target_.role == Role::kSingleServer && link_.dialer().HasAlternative());
   if (parsed->is_replica && needs_master) {
     return absl::UnavailableError("the server is a replica");
   }
@@ -196,17 +174,17 @@ absl::Status RedisConnection::CheckServer(std::string_view info) {
 }
 
 absl::Status RedisConnection::Receive(MonotonicTime now, Progress* progress) {
-  const absl::StatusOr<std::string_view> got = stream_.Receive();
+  const absl::StatusOr<std::string_view> got = link_.stream().Receive();
   if (!got.ok()) return got.status();
   if (got->empty()) return absl::OkStatus();
-  last_activity_ = now;
+  link_.MarkActive(now);
   absl::Status status = reader_.Feed(*got);
   while (status.ok()) {
     absl::StatusOr<RedisReply> reply = reader_.Next();
     if (!reply.ok()) return reply.status();
     if (*reply == nullptr) break;
-    if (state_ == State::kUp) {
-      if ((*reply)->type != REDIS_REPLY_ERROR) dialer_.Confirm();
+    if (is_up()) {
+      if ((*reply)->type != REDIS_REPLY_ERROR) link_.dialer().Confirm();
       progress->replies.push_back(*std::move(reply));
     } else {
       status = HandleHandshakeReply(**reply);
@@ -217,17 +195,10 @@ absl::Status RedisConnection::Receive(MonotonicTime now, Progress* progress) {
 
 absl::Status RedisConnection::Disconnect(const absl::Status& why,
                                          MonotonicTime now) {
-  if (is_up()) {
-    if (target_.role != Role::kSingleServer) dialer_.AvoidWinner();
-    dialer_.Lost(why, now);
-  } else {
-    dialer_.Rejected(why, now);
-  }
-  stream_ = Stream();
+  if (is_up() && target_.role != Role::kSingleServer)
+    link_.dialer().AvoidWinner();
   reader_ = RedisReader();
-  write_error_ = absl::OkStatus();
-  state_ = State::kDown;
-  return dialer_.Named(why);
+  return link_.Disconnect(why, now);
 }
 
 }  // namespace internal

@@ -2,11 +2,6 @@
 //
 // RedisConnection: a connection to Redis that reconnects automatically.
 //
-//           the Dialer connects                done
-//   kDown ----------------------> kHandshake --------> kUp
-//     ^                               |                 |
-//     +-------------------------------+-----------------+
-//
 // The handshake sends AUTH, INFO and SELECT. Commands lost with a connection
 // are not sent again.
 //
@@ -28,10 +23,9 @@
 #include "src/adapters/redis/redis_info.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_settings.h"
-#include "src/io/dialer.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
-#include "src/io/stream.h"
+#include "src/io/server_link.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -53,7 +47,7 @@ class RedisConnection {
 
   // For the next connection. The current one stays.
   void SetEndpoints(std::vector<Endpoint> endpoints) {
-    dialer_.SetEndpoints(std::move(endpoints));
+    link_.dialer().SetEndpoints(std::move(endpoints));
   }
 
   // The host of the latest connection.
@@ -63,9 +57,9 @@ class RedisConnection {
   absl::Status Disconnect(const absl::Status& why, MonotonicTime now);
 
   // See Dialer::status.
-  const absl::Status& status() const { return dialer_.status(); }
-  bool is_up() const { return state_ == State::kUp; }
-  bool is_down() const { return state_ == State::kDown; }
+  const absl::Status& status() const { return link_.dialer().status(); }
+  bool is_up() const { return link_.is_up(); }
+  bool is_down() const { return link_.is_down(); }
 
   // Changes with every start of the server. Valid while is_up().
   const std::string& run_id() const { return info_.run_id; }
@@ -82,7 +76,7 @@ class RedisConnection {
 
   // Writes as much as the socket accepts. Returns false if the connection is
   // broken; the next Advance reports the error.
-  bool Flush();
+  bool Flush() { return !is_up() || link_.Flush().ok(); }
 
   PollLoop::Wait Next(size_t pending) const;
 
@@ -94,8 +88,6 @@ class RedisConnection {
   Progress Advance(int events, size_t pending, MonotonicTime now);
 
  private:
-  enum class State { kDown, kHandshake, kUp };
-
   absl::Status StartHandshake();
   absl::Status HandleHandshakeReply(const redisReply& reply);
   absl::Status CheckServer(std::string_view info);
@@ -104,19 +96,15 @@ class RedisConnection {
   const RedisOptions& options_;
   const RedisTarget target_;
   const Kind kind_;
-  Dialer dialer_;
-  State state_ = State::kDown;
+  ServerLink link_;
 
-  Stream stream_;
   std::string host_;
   std::string password_;
   RedisReader reader_;
   size_t handshake_replies_due_ = 0;
   bool auth_due_ = false;  // The next reply is for AUTH.
   bool info_due_ = false;  // INFO has no reply yet.
-  absl::Status write_error_;
   RedisInfo info_;
-  MonotonicTime last_activity_;  // Timeouts count from here.
 };
 
 }  // namespace internal

@@ -13,13 +13,11 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/adapters/zookeeper/zookeeper_wire.h"
 #include "src/internal/status.h"
-#include "src/io/dialer.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
 #include "src/io/stream.h"
@@ -43,20 +41,19 @@ constexpr absl::Duration kShortSessionReplyTimeout = absl::Seconds(1);
 
 ZooKeeperConnection::ZooKeeperConnection(const ZooKeeperOptions& options)
     : options_(options),
-      dialer_("ZooKeeper at " +
-                  WithoutCredentials(absl::StrJoin(options.servers, ",")),
-              ClusterEndpoints(options.servers), Dialer::Goal::kSocket,
-              CredentialsWithTls(options)) {}
+      link_("ZooKeeper at " +
+                WithoutCredentials(absl::StrJoin(options.servers, ",")),
+            ClusterEndpoints(options.servers), CredentialsWithTls(options)) {}
 
 absl::Status ZooKeeperConnection::ConnectError() const {
-  if (IsPermanent(dialer_.status())) return dialer_.status();
-  const bool exhausted = dialer_.failed_rounds() >= 2;
+  if (IsPermanent(link_.dialer().status())) return link_.dialer().status();
+  const bool exhausted = link_.dialer().failed_rounds() >= 2;
   return exhausted || !absl::IsUnavailable(status_) ? status_
                                                     : absl::OkStatus();
 }
 
 absl::Duration ZooKeeperConnection::Timeout() const {
-  if (state_ == State::kUp) {
+  if (is_up()) {
     const absl::Duration timeout =  // Caps the server's value.
         std::min(session_.timeout,
                  std::max(options_.session_timeout, absl::Minutes(1)));
@@ -74,40 +71,26 @@ absl::Duration ZooKeeperConnection::Timeout() const {
 
 void ZooKeeperConnection::SendHandshake(const std::string& password) {
   session_.timeout = options_.session_timeout;
-  stream_.Send(EncodeZooKeeperHandshake(session_));
+  link_.stream().Send(EncodeZooKeeperHandshake(session_));
   // The login must precede all requests.
   if (!options_.username.empty()) {
-    stream_.Send(EncodeZooKeeperLogin(options_.username + ":" + password));
+    link_.stream().Send(
+        EncodeZooKeeperLogin(options_.username + ":" + password));
   }
-  state_ = State::kHandshake;
 }
 
 void ZooKeeperConnection::Send(ZooKeeperRequest request, MonotonicTime now) {
-  if (pending_.empty()) active_at_ = now;
+  if (pending_.empty()) link_.MarkActive(now);
   const int32_t xid = NextXid();
-  stream_.Send(
+  link_.stream().Send(
       EncodeZooKeeperRequest(xid, request, !options_.username.empty()));
   pending_.push_back({xid, std::move(request)});
 }
 
-void ZooKeeperConnection::Flush() {
-  if (state_ == State::kUp && write_failed_.ok()) {
-    write_failed_ = stream_.Flush();
-  }
-}
-
 PollLoop::Wait ZooKeeperConnection::Next() const {
-  PollLoop::Wait wait;
-  if (!write_failed_.ok()) {
-    wait.until = MonotonicTime::InfinitePast();
-    return wait;
-  }
-  if (state_ == State::kDown) return dialer_.Next();
-  wait = stream_.Next();
-  if (state_ != State::kUp || !pending_.empty()) {
-    wait.until = active_at_ + Timeout();
-  }
-  return wait;
+  const bool waits = !is_up() || !pending_.empty();
+  return link_.Next(waits ? link_.active_at() + Timeout()
+                          : MonotonicTime::InfiniteFuture());
 }
 
 // --- Receiving ---------------------------------------------------------------
@@ -115,28 +98,25 @@ PollLoop::Wait ZooKeeperConnection::Next() const {
 ZooKeeperConnection::Progress ZooKeeperConnection::Advance(int events,
                                                            MonotonicTime now) {
   Progress progress;
-  absl::Status status = write_failed_;
-  if (state_ == State::kDown) {
-    auto winner = dialer_.Advance(now, Timeout());
+  absl::Status status = link_.error();
+  if (is_down()) {
+    const auto winner = link_.Dial(now, Timeout());
     if (!winner.has_value()) {
-      if (!dialer_.status().ok()) status_ = dialer_.status();
+      if (!link_.dialer().status().ok()) status_ = link_.dialer().status();
       return progress;
     }
-    status = stream_.Open(&*winner);
-    active_at_ = now;
+    status = link_.error();
     SendHandshake(winner->credentials.password);
   } else if (status.ok() && events != 0) {  // Reading reports errors.
     status = Receive(now, &progress);
   }
-  if (status.ok()) status = stream_.Flush();
-  const bool waits = state_ != State::kUp || !pending_.empty();
-  if (status.ok() && waits && now >= active_at_ + Timeout()) {
-    status = absl::UnavailableError(
-        absl::StrCat("no answer for ", absl::FormatDuration(Timeout())));
-    if (state_ != State::kUp) ++handshake_timeouts_;
+  if (status.ok()) status = link_.Flush();
+  if (status.ok()) {
+    status = link_.CheckTimeout(!pending_.empty(), now, Timeout());
+    if (!status.ok() && !is_up()) ++handshake_timeouts_;
   }
   if (!status.ok()) {
-    Disconnect(stream_.Explain(status), now);
+    Disconnect(link_.stream().Explain(status), now);
     FailPending(&progress);
   }
   return progress;
@@ -144,18 +124,17 @@ ZooKeeperConnection::Progress ZooKeeperConnection::Advance(int events,
 
 absl::Status ZooKeeperConnection::Receive(MonotonicTime now,
                                           Progress* progress) {
-  const absl::StatusOr<std::string_view> got = stream_.Receive();
+  const absl::StatusOr<std::string_view> got = link_.stream().Receive();
   if (!got.ok()) return got.status();
   if (got->empty()) return absl::OkStatus();
-  if (state_ == State::kUp) active_at_ = now;  // Not for handshakes.
+  if (is_up()) link_.MarkActive(now);  // Not for handshakes.
   messages_.Feed(*got);
   while (true) {
     std::string_view message;
     const absl::StatusOr<bool> complete = messages_.Next(&message);
     if (!complete.ok() || !*complete) return complete.status();
-    absl::Status status = state_ == State::kUp
-                              ? HandleReply(message, progress)
-                              : HandleHandshake(message, progress);
+    absl::Status status = is_up() ? HandleReply(message, progress)
+                                  : HandleHandshake(message, progress);
     if (!status.ok()) return status;
   }
 }
@@ -169,7 +148,7 @@ absl::Status ZooKeeperConnection::HandleHandshake(std::string_view message,
     progress->ended = true;
     return ZooKeeperError(ZooKeeperResponse::kSessionEnded);
   }
-  state_ = State::kUp;
+  link_.MarkUp();
   handshake_timeouts_ = 0;
   progress->came_up = true;
   return status;
@@ -193,8 +172,8 @@ absl::Status ZooKeeperConnection::HandleReply(std::string_view message,
   absl::StatusOr<ZooKeeperResponse> response =
       DecodeZooKeeperResponse(pending_.front().request.kind, *reply);
   if (!response.ok()) return response.status();
-  if (response->status.ok()) dialer_.Confirm();
-  response->status = dialer_.Named(response->status);
+  if (response->status.ok()) link_.dialer().Confirm();
+  response->status = link_.dialer().Named(response->status);
   progress->completed.push_back(
       {std::move(pending_.front().request), *std::move(response)});
   pending_.pop_front();
@@ -218,31 +197,23 @@ void ZooKeeperConnection::FailPending(Progress* progress) {
 
 void ZooKeeperConnection::Disconnect(const absl::Status& why,
                                      MonotonicTime now) {
-  status_ = dialer_.Named(why);
-  if (is_up()) {
-    dialer_.AvoidWinner();
-    dialer_.Lost(why, now);
-  } else if (!is_down()) {
-    dialer_.Rejected(why, now);
-  }
-  stream_ = Stream();
+  if (is_up()) link_.dialer().AvoidWinner();
+  status_ = link_.Disconnect(why, now);
   messages_ = ZooKeeperMessages();
-  write_failed_ = absl::OkStatus();
-  state_ = State::kDown;
 }
 
 ZooKeeperConnection::PendingClose ZooKeeperConnection::AbandonSession(
     Progress* progress) {
   PendingClose closing;
-  if (state_ == State::kUp) {
-    closing = std::exchange(stream_, Stream());
+  if (is_up()) {
+    closing = std::exchange(link_.stream(), Stream());
     closing.Send(EncodeZooKeeperClose(NextXid()));
   }
   Disconnect(absl::UnavailableError("the client abandoned the session"),
              MonotonicTime::InfinitePast());
   FailPending(progress);
   session_ = ZooKeeperSession();
-  dialer_.Restart();
+  link_.dialer().Restart();
   status_ = absl::OkStatus();
   return closing;
 }

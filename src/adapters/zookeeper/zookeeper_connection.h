@@ -2,11 +2,6 @@
 //
 // ZooKeeperConnection: keeps a ZooKeeper session across reconnections.
 //
-//           the Dialer connects               response
-//   kDown ----------------------> kHandshake ---------> kUp
-//     ^                               |                  |
-//     +------ to the next server -----+------------------+
-//
 // The handshake starts a session or resumes the current one. After a timeout
 // the connection moves to another server, because a starting server may accept
 // a connection and never respond. When a connection is lost, its pending
@@ -30,8 +25,8 @@
 #include "absl/time/time.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/adapters/zookeeper/zookeeper_wire.h"
-#include "src/io/dialer.h"
 #include "src/io/poll_loop.h"
+#include "src/io/server_link.h"
 #include "src/io/stream.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/config.h"
@@ -46,8 +41,8 @@ class TRIVET_EXPORT ZooKeeperConnection {
   // `options` must outlive it.
   explicit ZooKeeperConnection(const ZooKeeperOptions& options);
 
-  bool is_down() const { return state_ == State::kDown; }
-  bool is_up() const { return state_ == State::kUp; }
+  bool is_down() const { return link_.is_down(); }
+  bool is_up() const { return link_.is_up(); }
 
   // Returns an error if requests should stop waiting for a connection: every
   // server has failed twice, or the login or a certificate was rejected.
@@ -63,7 +58,9 @@ class TRIVET_EXPORT ZooKeeperConnection {
   void Send(ZooKeeperRequest request, MonotonicTime now);
 
   // Writes as much as the socket accepts without blocking.
-  void Flush();
+  void Flush() {
+    if (is_up()) link_.Flush().IgnoreError();
+  }
 
   PollLoop::Wait Next() const;
 
@@ -89,7 +86,6 @@ class TRIVET_EXPORT ZooKeeperConnection {
   static void FinishClose(PendingClose closing, absl::Duration timeout);
 
  private:
-  enum class State { kDown, kHandshake, kUp };
   struct Pending {
     int32_t xid;
     ZooKeeperRequest request;
@@ -105,19 +101,15 @@ class TRIVET_EXPORT ZooKeeperConnection {
   void FailPending(Progress* progress);
 
   const ZooKeeperOptions& options_;
-  Dialer dialer_;
+  ServerLink link_;
 
   ZooKeeperSession session_;
-  State state_ = State::kDown;
   absl::Status status_;              // The latest connection error.
   uint32_t handshake_timeouts_ = 0;  // Consecutive ones.
 
-  Stream stream_;
   ZooKeeperMessages messages_;
-  absl::Status write_failed_;
   int32_t xid_ = 0;  // The xid of the latest request.
   std::deque<Pending> pending_;
-  MonotonicTime active_at_;  // Timeout() counts from here.
 };
 
 }  // namespace internal
