@@ -3,6 +3,7 @@ trivet_library(
   NAME postgres
   SOURCES $<TARGET_OBJECTS:trivet_io>
           $<TARGET_OBJECTS:trivet_remote_log>
+          postgres_blocking_connection.cc
           postgres_client.cc
           postgres_connection.cc
           postgres_fence.cc

@@ -2,32 +2,27 @@
 
 #include "trivet/adapters/postgres/postgres_log_store.h"
 
-#include <libpq-fe.h>
-#include <sys/poll.h>
-
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/substitute.h"
 #include "absl/time/time.h"
+#include "src/adapters/postgres/postgres_blocking_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/status.h"
-#include "src/io/poll_loop.h"
 #include "src/store/log_table.h"
 #include "src/store/remote_log.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/log_store.h"
-#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -140,60 +135,37 @@ class PostgresLogTable final : public LogTable {
 
   // The transaction is one message, so a stopped client never holds the lock.
   absl::StatusOr<bool> Change(const std::string& sql) {
-    const QueryReply reply = Run([&] {
-      const absl::Duration timeout = target_.answer_timeout;
-      return absl::StrCat(BeginDurableSql(timeout),
-                          has_replicated_ ? "" : CheckStandbysSql(timeout), ";",
-                          sql, "; COMMIT");
-    });
+    const absl::Duration timeout = target_.answer_timeout;
+    const QueryReply reply = connection_.Run(
+        /*is_durable=*/true, [&](PostgresQuery* query, bool check_standbys) {
+          return WithServer(query->Run(
+              absl::StrCat(BeginDurableSql(timeout),
+                           check_standbys ? CheckStandbysSql(timeout) : "", ";",
+                           sql, "; COMMIT")));
+        });
     if (!reply.status.ok()) return reply.status;
-    has_replicated_ = true;
     return !reply.rows.empty();
   }
 
   QueryReply Query(const std::string& sql) {
-    return Run([&] { return LimitLockWaitsSql(target_.answer_timeout) + sql; });
+    return connection_.Run(
+        /*is_durable=*/false, [&](PostgresQuery* query, bool) {
+          return WithServer(
+              query->Run(LimitLockWaitsSql(target_.answer_timeout) + sql));
+        });
   }
 
-  // Calls `sql` once there is a connection.
-  QueryReply Run(absl::FunctionRef<std::string()> sql) {
-    QueryReply reply;
-    reply.status = Connect();
-    if (!reply.status.ok()) return reply;
-    reply = PostgresQuery(connection_.get(), target_.answer_timeout).Run(sql());
-    used_ = PollLoop::Now();
-    if (reply.status.ok()) return reply;
-    connection_ = nullptr;
+  QueryReply WithServer(QueryReply reply) const {
     reply.status = WithContext(target_.name, reply.status);
     return reply;
   }
 
-  // A write cannot be retried, so a connection is tested first if it was idle
-  // or has unexpected input, such as the server's notice of shutdown.
-  absl::Status Connect() {
-    if (connection_ != nullptr) {
-      pollfd input = {PQsocket(connection_.get()), POLLIN, 0};
-      const bool is_fresh =
-          PollLoop::Now() - used_ < absl::Seconds(1) && poll(&input, 1, 0) == 0;
-      if (is_fresh || PostgresQuery(connection_.get(), target_.answer_timeout)
-                          .Run("SELECT")
-                          .status.ok())
-        return absl::OkStatus();
-    }
-    connection_ = nullptr;
-    has_replicated_ = false;
-    auto connection = target_.ConnectAndWait();
-    if (!connection.ok()) return connection.status();
-    connection_ = *std::move(connection);
-    PQsetnonblocking(connection_.get(), 1);  // So that sending can time out.
-    return absl::OkStatus();
-  }
-
   const PostgresTarget target_;
   const std::string name_;
-  PostgresTarget::Connection connection_{nullptr, PQfinish};
-  MonotonicTime used_;
-  bool has_replicated_ = false;  // This connection has made a durable commit.
+  // A write whose reply was lost may have happened, so it must not run again.
+  PostgresBlockingConnection connection_{
+      [this] { return target_.ConnectAndWait(); }, target_.answer_timeout,
+      PostgresBlockingConnection::Retry::kNever};
 };
 
 }  // namespace

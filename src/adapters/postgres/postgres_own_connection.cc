@@ -16,8 +16,10 @@
 #include "absl/strings/strip.h"
 #include "absl/strings/substitute.h"
 #include "absl/time/time.h"
+#include "src/adapters/postgres/postgres_blocking_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_receipt.h"
+#include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
@@ -70,9 +72,12 @@ PostgresIdentity IdentityIn(const QueryReply& reply, const PGconn* connection,
 
 }  // namespace
 
-PostgresOwnConnection::~PostgresOwnConnection() {
-  if (IsForked()) LeaveToParent<PGconn>(std::move(connection_));
-}
+PostgresOwnConnection::PostgresOwnConnection(PostgresTarget target)
+    : target_(std::move(target)),
+      unknown_{"", "", "", target_.name},
+      connection_(MakeForkSafe<PostgresBlockingConnection>(
+          [this] { return Connect(); }, target_.answer_timeout,
+          PostgresBlockingConnection::Retry::kOnce)) {}
 
 absl::Status PostgresOwnConnection::Identify() {
   return is_identified_ ? absl::OkStatus() : Run("SELECT", false).status;
@@ -149,29 +154,20 @@ QueryReply PostgresOwnConnection::Run(const std::string& sql, bool is_durable) {
   reply.status = CheckNotForked();
   if (!reply.status.ok()) return reply;
   const MutexLock lock(&mu_);
-  for (bool is_new = false; !is_new;) {
-    reply = {};
-    is_new = connection_ == nullptr;
-    if (is_new) reply.status = Reconnect();
-    if (connection_ == nullptr) return reply;
-    PostgresQuery query(connection_.get(), target_.answer_timeout);
-    if (is_durable && !has_replicated_)
-      reply = query.Run(CheckStandbysSql(target_.answer_timeout));
-    if (reply.status.ok()) reply = query.Run(sql);
-    has_replicated_ = has_replicated_ || (is_durable && reply.status.ok());
-    query.Rollback();
-    if (!reply.lost && reply.sqlstate != "25006") break;  // 25006: a standby.
-    connection_ = nullptr;
-  }
-  reply.status = Named(reply.status);
-  return reply;
+  return connection_->Run(
+      is_durable, [&](PostgresQuery* query, bool check_standbys) {
+        QueryReply answer;
+        if (check_standbys)
+          answer = query->Run(CheckStandbysSql(target_.answer_timeout));
+        if (answer.status.ok()) answer = query->Run(sql);
+        answer.status = Named(answer.status);
+        return answer;
+      });
 }
 
-absl::Status PostgresOwnConnection::Reconnect() {
-  has_replicated_ = false;
+absl::StatusOr<PostgresTarget::Connection> PostgresOwnConnection::Connect() {
   auto connection = target_.ConnectAndWait();
   if (!connection.ok()) return Named(connection.status());
-  PQsetnonblocking(connection->get(), 1);  // So that sending can time out.
   const QueryReply reply =
       PostgresQuery(connection->get(), target_.answer_timeout).Run(kIdentify);
   if (!reply.status.ok()) return Named(reply.status);
@@ -191,8 +187,8 @@ absl::Status PostgresOwnConnection::Reconnect() {
   }
   // Another database at this address has none of the decisions.
   absl::Status same = CheckSame(found);
-  if (same.ok()) connection_ = *std::move(connection);
-  return same;
+  if (!same.ok()) return same;
+  return connection;
 }
 
 absl::Status PostgresOwnConnection::Named(const absl::Status& status) const {

@@ -16,13 +16,13 @@
 #include <atomic>
 #include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "src/adapters/postgres/postgres_blocking_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/fork_generation.h"
@@ -44,9 +44,7 @@ struct PostgresIdentity {
 
 class PostgresOwnConnection : ForkGuard {
  public:
-  explicit PostgresOwnConnection(PostgresTarget target)
-      : target_(std::move(target)), unknown_{"", "", "", target_.name} {}
-  ~PostgresOwnConnection();
+  explicit PostgresOwnConnection(PostgresTarget target);
 
   const PostgresTarget& target() const { return target_; }
 
@@ -84,7 +82,7 @@ class PostgresOwnConnection : ForkGuard {
  private:
   std::string Begin() const;
   QueryReply Run(const std::string& sql, bool is_durable);
-  absl::Status Reconnect() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  absl::StatusOr<PostgresTarget::Connection> Connect();
   absl::Status CheckSame(const PostgresIdentity& other) const;
   absl::Status Named(const absl::Status& status) const;
 
@@ -94,8 +92,8 @@ class PostgresOwnConnection : ForkGuard {
   std::atomic<bool> is_identified_{false};
 
   absl::Mutex mu_;
-  std::shared_ptr<PGconn> connection_ ABSL_GUARDED_BY(mu_);
-  bool has_replicated_ ABSL_GUARDED_BY(mu_) = false;  // On `connection_`.
+  const std::shared_ptr<PostgresBlockingConnection> connection_
+      ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace internal

@@ -203,7 +203,10 @@ absl::StatusOr<PostgresTarget::Connection> PostgresTarget::ConnectAndWait()
     Connection connection(Connect(hosts, *winner), PQfinish);
     const absl::Status status =
         FinishConnecting(connection.get(), connect_timeout);
-    if (status.ok()) return connection;
+    if (status.ok()) {
+      PQsetnonblocking(connection.get(), 1);  // So that sending can time out.
+      return connection;
+    }
     dialer.Rejected(status, PollLoop::Now());
   }
   return dialer.status();
