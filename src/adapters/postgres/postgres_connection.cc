@@ -40,10 +40,10 @@ constexpr char kAsyncCommit[] = "SET LOCAL synchronous_commit TO off";
 // Applies the settings and returns the session's process id. They last for the
 // session if that id is {own}, and otherwise for the transaction.
 //
-// {row} limits the wait for a locked row, in ms, because the whole batch waits
-// with it. {us} limits how long the server waits for this client, in seconds.
-// Without it, a client that vanished mid-transaction would keep its row locks
-// until TCP gives up, after two hours.
+// {lock_wait_ms} limits the wait for a locked row, because the whole batch
+// waits with it. {idle_seconds} limits how long the server waits for this
+// client. Without it, a client that vanished mid-transaction would keep its row
+// locks until TCP gives up, after two hours.
 constexpr char kSettings[] = R"sql(
 SELECT pg_catalog.pg_backend_pid(),
   pg_catalog.set_config(name, value, pg_catalog.pg_backend_pid() <> {own})
@@ -51,19 +51,20 @@ FROM (VALUES
   ('synchronous_commit', 'on'),
   ('client_min_messages', 'warning'),
   ('search_path', 'pg_catalog'),
-  ('lock_timeout', '{row}'),
-  ('idle_in_transaction_session_timeout', '{us}s'),
-  ('tcp_keepalives_idle', '{us}'),
+  ('lock_timeout', '{lock_wait_ms}'),
+  ('idle_in_transaction_session_timeout', '{idle_seconds}s'),
+  ('tcp_keepalives_idle', '{idle_seconds}'),
   ('tcp_keepalives_interval', '1'),
   ('tcp_keepalives_count', '5')) AS settings (name, value))sql";
 
 std::string Settings(int own_session, absl::Duration answer_timeout) {
-  const int64_t row = absl::ToInt64Milliseconds(answer_timeout / 10);
-  const int64_t us = absl::ToInt64Seconds(answer_timeout);
+  const int64_t wait_ms = absl::ToInt64Milliseconds(answer_timeout / 10);
+  const int64_t seconds = absl::ToInt64Seconds(answer_timeout);
   return absl::StrReplaceAll(
-      kSettings, {{"{own}", absl::StrCat(own_session)},
-                  {"{row}", absl::StrCat(std::max<int64_t>(row, 1))},
-                  {"{us}", absl::StrCat(std::max<int64_t>(us, 1))}});
+      kSettings,
+      {{"{own}", absl::StrCat(own_session)},
+       {"{lock_wait_ms}", absl::StrCat(std::max<int64_t>(wait_ms, 1))},
+       {"{idle_seconds}", absl::StrCat(std::max<int64_t>(seconds, 1))}});
 }
 
 // There is no such prepared statement.
