@@ -120,6 +120,7 @@ class ByteReader {
   // Returns whether all reads succeeded and consumed the whole input.
   bool Finished() const { return ok_ && rest_.empty(); }
 
+  std::string_view rest() const { return rest_; }
   size_t remaining() const { return rest_.size(); }
 
   // Marks the input as invalid, for example after an out-of-range value.
@@ -143,6 +144,20 @@ class ByteReader {
   std::string_view rest_;
   bool ok_ = true;
 };
+
+// For the protocols of servers. trivet's own formats are little-endian.
+inline std::string ToBigEndian(uint64_t value, size_t size) {
+  std::string bytes(size, '\0');
+  for (; size > 0; value >>= 8) bytes[--size] = static_cast<char>(value & 0xFF);
+  return bytes;
+}
+
+inline uint64_t FromBigEndian(std::string_view bytes) {
+  uint64_t value = 0;
+  for (const char byte : bytes)
+    value = value << 8 | static_cast<unsigned char>(byte);
+  return value;
+}
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

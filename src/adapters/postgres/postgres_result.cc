@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "src/internal/bytes.h"
 #include "src/internal/status.h"
 
 namespace trivet {
@@ -50,11 +51,9 @@ std::string OnOneLine(std::string_view text) {
 PostgresValue::PostgresValue(std::string bytes)
     : type_(kBytea), bytes_(std::move(bytes)) {}
 
-PostgresValue::PostgresValue(int64_t number) : type_(kBigint) {
-  for (int shift = 56; shift >= 0; shift -= 8) {
-    bytes_.push_back(static_cast<char>(static_cast<uint64_t>(number) >> shift));
-  }
-}
+PostgresValue::PostgresValue(int64_t number)
+    : type_(kBigint),
+      bytes_(ToBigEndian(static_cast<uint64_t>(number), sizeof number)) {}
 
 PostgresArguments::PostgresArguments(const std::vector<PostgresValue>& values)
     : formats(values.size(), kBinary) {
@@ -81,11 +80,7 @@ std::optional<int64_t> PostgresResult::Int(int column) const {
   if (!bytes.has_value() || bytes->size() != sizeof(int64_t)) {
     return std::nullopt;
   }
-  uint64_t number = 0;
-  for (const char byte : *bytes) {
-    number = (number << 8) | static_cast<unsigned char>(byte);
-  }
-  return static_cast<int64_t>(number);
+  return static_cast<int64_t>(FromBigEndian(*bytes));
 }
 
 std::string SqlStateOf(const PGresult* error) {

@@ -36,12 +36,10 @@ void Run(Callbacks callbacks) {
 
 }  // namespace
 
-ZooKeeperClient::ZooKeeperClient(const ZooKeeperOptions* options,
-                                 PollLoop* loop)
-    : options_(*options),
-      loop_(loop),
-      leases_(options->base == "/" ? "" : options->base),
-      connection_(*options) {}
+ZooKeeperClient::ZooKeeperClient(const ZooKeeperOptions& options)
+    : options_(options),
+      leases_(options.base == "/" ? "" : options.base),
+      connection_(options_) {}
 
 void ZooKeeperClient::Do(absl::FunctionRef<void(ZooKeeperLeases*)> act) {
   Callbacks callbacks;
@@ -100,10 +98,10 @@ ZooKeeperClient::Callbacks ZooKeeperClient::ApplyEffects() {
     }
   }
   connection_.Flush();
-  if (closed_.ok() && !loop_->OnOwnThread()) {  // Else Next runs anyway.
+  if (closed_.ok() && !loop_.OnOwnThread()) {  // Else Next runs anyway.
     const PollLoop::Wait wait = ComputeWait();
     if (wait.events != loop_wait_.events || wait.until < loop_wait_.until) {
-      loop_->Wake();
+      loop_.Wake();
     }
   }
   return callbacks;
@@ -210,7 +208,8 @@ ZooKeeperClient::PendingClose ZooKeeperClient::AbandonSession() {
 }
 
 // Closing the session deletes all its entries, if a server is reachable.
-void ZooKeeperClient::Close() {
+ZooKeeperClient::~ZooKeeperClient() {
+  loop_.Stop();
   Callbacks callbacks;
   PendingClose closing;
   {

@@ -43,12 +43,13 @@ namespace internal {
 
 class ZooKeeperClient final : public PollLoop::Client {
  public:
-  // `options` and `loop` must outlive this object.
-  ZooKeeperClient(const ZooKeeperOptions* options, PollLoop* loop);
+  explicit ZooKeeperClient(const ZooKeeperOptions& options);
 
-  // Closes the session. Fails all pending and later requests with kUnavailable.
-  // REQUIRES: the loop has stopped.
-  void Close();
+  // Stops the thread, fails all calls with kUnavailable and closes the session.
+  ~ZooKeeperClient();
+
+  // Starts the thread. Call once, before anything else.
+  absl::Status Start() { return loop_.Start({this}); }
 
   // Calls `act` under the mutex, and then carries out the leases' effects.
   void Do(absl::FunctionRef<void(ZooKeeperLeases*)> act);
@@ -80,8 +81,8 @@ class ZooKeeperClient final : public PollLoop::Client {
   MonotonicTime AbandonAt() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   PollLoop::Wait ComputeWait() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
-  const ZooKeeperOptions& options_;
-  PollLoop* const loop_;
+  const ZooKeeperOptions options_;
+  PollLoop loop_;
 
   absl::Mutex mu_;
   absl::Status closed_ ABSL_GUARDED_BY(mu_);

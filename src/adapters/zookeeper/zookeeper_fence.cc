@@ -16,7 +16,6 @@
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
-#include "src/io/poll_loop.h"
 #include "src/store/fenced_write.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/lock/fencing_token.h"
@@ -30,13 +29,9 @@ using internal::ZooKeeperResponse;
 
 class ZooKeeperFence::Impl : public internal::ForkGuard {
  public:
-  explicit Impl(ZooKeeperOptions options) : options_(std::move(options)) {}
-  ~Impl() {
-    loop_.Stop();
-    client_.Close();
-  }
+  explicit Impl(const ZooKeeperOptions& options) : client_(options) {}
 
-  absl::Status Start() { return loop_.Start({&client_}); }
+  absl::Status Start() { return client_.Start(); }
 
   // Each response is kOk or kNoNode.
   absl::StatusOr<std::vector<ZooKeeperResponse>> Get(
@@ -125,9 +120,7 @@ class ZooKeeperFence::Impl : public internal::ForkGuard {
     }
   }
 
-  const ZooKeeperOptions options_;
-  internal::PollLoop loop_;
-  internal::ZooKeeperClient client_{&options_, &loop_};
+  internal::ZooKeeperClient client_;
 };
 
 absl::StatusOr<std::unique_ptr<ZooKeeperFence>> ZooKeeperFence::Open(

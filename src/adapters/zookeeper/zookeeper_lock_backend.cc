@@ -15,7 +15,6 @@
 #include "src/adapters/zookeeper/zookeeper_client.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
 #include "src/internal/fork_generation.h"
-#include "src/io/poll_loop.h"
 #include "src/store/lease_checks.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -26,7 +25,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace {
 
-using internal::PollLoop;
 using internal::ZooKeeperClient;
 using internal::ZooKeeperLeases;
 using Grant = std::optional<LeaseGrant>;
@@ -38,14 +36,7 @@ class ZooKeeperLockBackend::Impl : public internal::LeaseChecks {
   explicit Impl(const ZooKeeperOptions& options)
       : LeaseChecks(FenceStrength::kMonotonic, Order::kFair,
                     {absl::Milliseconds(1), options.session_timeout / 2}),
-        options_(options),
-        client_(&options_, &loop_) {}
-  ~Impl() {
-    loop_.Stop();
-    client_.Close();
-  }
-
-  absl::Status Start() { return loop_.Start({&client_}); }
+        client_(options) {}
 
   // Like CheckLease, but says where the longest ttl comes from.
   absl::Status CheckSessionLease(const LeaseKey& key,
@@ -67,8 +58,6 @@ class ZooKeeperLockBackend::Impl : public internal::LeaseChecks {
   ZooKeeperClient& client() { return client_; }
 
  private:
-  const ZooKeeperOptions options_;
-  PollLoop loop_;
   ZooKeeperClient client_;
 };
 
@@ -77,7 +66,7 @@ ZooKeeperLockBackend::Open(const ZooKeeperOptions& options) {
   absl::Status valid = internal::CheckZooKeeperOptions(options);
   if (!valid.ok()) return valid;
   auto impl = internal::MakeForkSafe<Impl>(options);
-  absl::Status started = impl->Start();
+  absl::Status started = impl->client().Start();
   if (!started.ok()) return started;
   return std::unique_ptr<ZooKeeperLockBackend>(
       new ZooKeeperLockBackend(std::move(impl)));

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
+#include "src/internal/bytes.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -48,8 +49,12 @@ constexpr size_t kMessageSizeMax = size_t{16} << 20;
 class Writer {
  public:
   void Byte(bool value) { bytes_.push_back(value ? '\1' : '\0'); }
-  void Int(int32_t value) { Number(static_cast<uint32_t>(value), 4); }
-  void Long(int64_t value) { Number(static_cast<uint64_t>(value), 8); }
+  void Int(int32_t value) {
+    bytes_ += ToBigEndian(static_cast<uint32_t>(value), 4);
+  }
+  void Long(int64_t value) {
+    bytes_ += ToBigEndian(static_cast<uint64_t>(value), 8);
+  }
   void Text(std::string_view text) {
     Int(static_cast<int32_t>(text.size()));
     bytes_.append(text);
@@ -63,49 +68,29 @@ class Writer {
   }
 
  private:
-  void Number(uint64_t value, int size) {
-    for (int i = size - 1; i >= 0; --i) {
-      bytes_.push_back(static_cast<char>((value >> (8 * i)) & 0xFF));
-    }
-  }
-
   std::string bytes_;
 };
 
 // After a read past the end, ok() stays false and reads return 0 or empty.
 class Reader {
  public:
-  explicit Reader(std::string_view bytes) : rest_(bytes) {}
+  explicit Reader(std::string_view bytes) : in_(bytes) {}
 
-  bool ok() const { return ok_; }
-  std::string_view rest() const { return rest_; }
+  bool ok() const { return in_.ok(); }
+  std::string_view rest() const { return in_.rest(); }
 
   bool Byte() { return Number(1) != 0; }
   int32_t Int() { return static_cast<int32_t>(Number(4)); }
   int64_t Long() { return static_cast<int64_t>(Number(8)); }
   std::string_view Text() {
     const int32_t size = Int();  // -1: null.
-    return Take(size < 0 ? 0 : static_cast<size_t>(size));
+    return in_.Raw(size < 0 ? 0 : static_cast<size_t>(size));
   }
 
  private:
-  std::string_view Take(size_t size) {
-    ok_ = ok_ && size <= rest_.size();
-    if (!ok_) return {};
-    const std::string_view taken = rest_.substr(0, size);
-    rest_.remove_prefix(size);
-    return taken;
-  }
-  uint64_t Number(size_t size) {
-    uint64_t value = 0;
-    for (const char byte : Take(size)) {
-      value = value << 8 | static_cast<unsigned char>(byte);
-    }
-    return value;
-  }
+  uint64_t Number(size_t size) { return FromBigEndian(in_.Raw(size)); }
 
-  std::string_view rest_;
-  bool ok_ = true;
+  ByteReader in_;
 };
 
 absl::Status InvalidReply(std::string_view what) {
