@@ -23,6 +23,7 @@
 
 #include <deque>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -59,6 +60,19 @@ class PostgresClient final : public PollLoop::Client {
   // result, on the loop's thread or inside the call, with no mutex held.
   void Run(std::vector<PostgresStatement> statements, Durability durability,
            Done done);
+
+  // Like Run, but only if `valid` is OK. `done` gets `read(result)`.
+  template <typename Read, typename DoneWithValue>
+  void RunIfValid(absl::Status valid, std::vector<PostgresStatement> statements,
+                  Durability durability, Read read, DoneWithValue done) {
+    if (!valid.ok()) return std::move(done)(std::move(valid));
+    Run(std::move(statements), durability,
+        [read = std::move(read), done = std::move(done)](
+            absl::StatusOr<PostgresResult> result) mutable {
+          if (!result.ok()) return std::move(done)(result.status());
+          std::move(done)(read(*result));
+        });
+  }
 
   PollLoop::Wait Next() override;
   void Ready(int events) override;

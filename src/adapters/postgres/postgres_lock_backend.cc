@@ -8,7 +8,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -35,7 +34,6 @@ using internal::PostgresClient;
 using internal::PostgresNotifications;
 using internal::PostgresResult;
 using internal::PostgresSql;
-using internal::PostgresStatement;
 using internal::PostgresTarget;
 using Grant = std::optional<LeaseGrant>;
 
@@ -80,23 +78,10 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
 
   absl::Status Start() { return loop_.Start({&client_, &notifications_}); }
 
+  PostgresClient& client() { return client_; }
   const PostgresSql& sql() const { return sql_; }
   PostgresNotifications& notifications() { return notifications_; }
   const std::string& schema() const { return target_.schema; }
-
-  // Runs `statements` if `valid` is OK. `read` converts the last statement's
-  // result to a T.
-  template <typename T, typename Read>
-  void Run(absl::Status valid, std::vector<PostgresStatement> statements,
-           PostgresClient::Durability durability, Read read, Done<T> done) {
-    if (!valid.ok()) return std::move(done)(std::move(valid));
-    client_.Run(std::move(statements), durability,
-                [read = std::move(read), done = std::move(done)](
-                    absl::StatusOr<PostgresResult> result) mutable {
-                  if (!result.ok()) return std::move(done)(result.status());
-                  std::move(done)(read(*result));
-                });
-  }
 
  private:
   const PostgresTarget target_;
@@ -129,7 +114,7 @@ LockBackendTraits PostgresLockBackend::Traits() const {
 void PostgresLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                                   MonotonicTime, Done<Grant> done) {
   const PostgresSql& sql = impl_->sql();
-  impl_->Run<Grant>(
+  impl_->client().RunIfValid(
       impl_->CheckLease(key, ttl),
       {{sql.anchor.c_str(), {key.lock}},
        {sql.acquire.c_str(),
@@ -147,7 +132,7 @@ void PostgresLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
 void PostgresLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                                 MonotonicTime, Done<Grant> done) {
   const PostgresSql& sql = impl_->sql();
-  impl_->Run<Grant>(
+  impl_->client().RunIfValid(
       impl_->CheckLease(key, ttl),
       {{sql.anchor.c_str(), {key.lock}},
        {sql.renew.c_str(), {key.lock, key.lease_id, InMicroseconds(ttl)}}},
@@ -161,7 +146,7 @@ void PostgresLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
 void PostgresLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                   Done<bool> done) {
   if (!impl_->IsForked()) impl_->notifications().GiveUp(key.lock, key.lease_id);
-  impl_->Run<bool>(
+  impl_->client().RunIfValid(
       impl_->CheckKey(key),
       {{impl_->sql().release.c_str(),
         {key.lock, key.lease_id,
@@ -179,7 +164,7 @@ void PostgresLockBackend::AwaitRelease(const LeaseKey& key,
 
 void PostgresLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                   Done<std::optional<LeaseHolder>> done) {
-  impl_->Run<std::optional<LeaseHolder>>(
+  impl_->client().RunIfValid(
       impl_->CheckName(key.lock), {{impl_->sql().inspect.c_str(), {key.lock}}},
       PostgresClient::Durability::kAsync, ParseHolder, std::move(done));
 }

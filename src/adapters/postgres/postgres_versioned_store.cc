@@ -60,19 +60,14 @@ class PostgresVersionedStore::Impl : public internal::ForkGuard {
 
   absl::Status Start() { return loop_.Start({&client_}); }
 
+  PostgresClient& client() { return client_; }
   const PostgresSql& sql() const { return sql_; }
 
-  template <typename T, typename Read>
-  void Run(PostgresStatement statement,
-           internal::PostgresClient::Durability durability, Read read,
-           Done<T> done) {
-    if (IsForked()) return std::move(done)(CheckNotForked());
-    client_.Run({std::move(statement)}, durability,
-                [read = std::move(read), done = std::move(done)](
-                    absl::StatusOr<PostgresResult> result) mutable {
-                  if (!result.ok()) return std::move(done)(result.status());
-                  std::move(done)(read(*result));
-                });
+  absl::Status Check(const std::string& key, const std::string& value) const {
+    absl::Status status =
+        internal::CheckRegister<PostgresVersionedStore>(key, value);
+    status.Update(CheckNotForked());
+    return status;
   }
 
  private:
@@ -99,20 +94,16 @@ PostgresVersionedStore::PostgresVersionedStore(std::shared_ptr<Impl> impl)
 PostgresVersionedStore::~PostgresVersionedStore() = default;
 
 void PostgresVersionedStore::Get(std::string key, Done<VersionedValue> done) {
-  absl::Status checked = internal::CheckRegister<PostgresVersionedStore>(key);
-  if (!checked.ok()) return std::move(done)(std::move(checked));
-  impl_->Run<VersionedValue>({impl_->sql().read.c_str(), {std::move(key)}},
-                             internal::PostgresClient::Durability::kAsync,
-                             ValueIn, std::move(done));
+  impl_->client().RunIfValid(
+      impl_->Check(key, ""), {{impl_->sql().read.c_str(), {key}}},
+      PostgresClient::Durability::kAsync, ValueIn, std::move(done));
 }
 
 void PostgresVersionedStore::CompareAndSet(std::string key,
                                            uint64_t expected_version,
                                            std::string value,
                                            Done<uint64_t> done) {
-  absl::Status checked =
-      internal::CheckRegister<PostgresVersionedStore>(key, value);
-  if (!checked.ok()) return std::move(done)(std::move(checked));
+  absl::Status valid = impl_->Check(key, value);
   PostgresStatement statement{impl_->sql().create.c_str(),
                               {std::move(key), std::move(value)}};
   if (expected_version > 0) {
@@ -123,8 +114,9 @@ void PostgresVersionedStore::CompareAndSet(std::string key,
     statement.sql = impl_->sql().write.c_str();
     statement.values.emplace_back(expected);
   }
-  impl_->Run<uint64_t>(
-      std::move(statement), internal::PostgresClient::Durability::kSync,
+  impl_->client().RunIfValid(
+      std::move(valid), {std::move(statement)},
+      PostgresClient::Durability::kSync,
       [expected_version](
           const PostgresResult& result) -> absl::StatusOr<uint64_t> {
         if (result.has_row()) return VersionIn(result);
