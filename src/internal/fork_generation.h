@@ -31,6 +31,8 @@ TRIVET_EXPORT absl::Status CheckGrpcNotForked();
 // threads and shares its connections with the parent, so it must do nothing.
 class ForkGuard {
  public:
+  // Check this before locking a mutex, which another thread of the parent may
+  // have held during fork().
   bool IsForked() const { return generation_ != ForkGeneration(); }
 
   // kFailedPrecondition in a forked child.

@@ -32,7 +32,6 @@
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
-#include <cstdint>
 #include <deque>
 #include <memory>
 #include <utility>
@@ -52,7 +51,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 template <typename Machine>
-class Pump : public std::enable_shared_from_this<Pump<Machine>> {
+class Pump : public std::enable_shared_from_this<Pump<Machine>>,
+             public ForkGuard {
  public:
   using Event = typename Machine::Event;
   using Effects = typename Machine::Effects;
@@ -106,10 +106,6 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
     }
     while (Callback callback = NextCallback()) std::move(callback)();
   }
-
-  // Check this before locking a mutex, which another thread of the parent may
-  // have held during fork().
-  bool IsForked() const { return ForkGeneration() != fork_generation_; }
 
  protected:
   // Does not own `executor`.
@@ -301,7 +297,6 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>> {
   }
 
   Executor* const executor_;
-  const uint64_t fork_generation_ = ForkGeneration();
   CallGate gate_;
   std::atomic<bool> busy_{false};
 

@@ -38,6 +38,11 @@ inline bool IsPermanent(const absl::Status& error) {
   }
 }
 
+// Completes the requests that a store's destructor finds unfinished.
+inline absl::Status BackendDestroyedError() {
+  return absl::UnavailableError("the backend is being destroyed");
+}
+
 // Returns `error` with another message, and the same code and payloads.
 inline absl::Status WithMessage(const absl::Status& error,
                                 const std::string& message) {

@@ -21,6 +21,7 @@
 #include "absl/time/time.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/status.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/cas_register.h"
 #include "trivet/host/executor.h"
@@ -33,6 +34,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace {
 
+using internal::BackendDestroyedError;
 using internal::CasRegister;
 using GrantDone = LockBackend::Done<std::optional<LeaseGrant>>;
 using HolderDone = LockBackend::Done<std::optional<LeaseHolder>>;
@@ -45,10 +47,6 @@ constexpr int kConflictsMax = 16;
 constexpr absl::Duration kTtlMax = absl::Nanoseconds(INT64_MAX);
 
 enum class Method { kAcquire, kRenew, kRelease };
-
-absl::Status BackendDestroyedError() {
-  return absl::UnavailableError("the backend is being destroyed");
-}
 
 // An LRU cache of when this process first saw each register's current version.
 // Eviction is safe: it only restarts the wait for a takeover.

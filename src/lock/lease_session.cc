@@ -9,7 +9,6 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
@@ -52,15 +51,10 @@ Lease::Session::Session(std::weak_ptr<LockClient::Impl> client,
       key(std::move(lease_key)),
       client_(std::move(client)),
       executor_(executor),
-      fork_generation_(internal::ForkGeneration()),
       acquired_(std::move(done)) {}
 
 // L8: a forked child holds nothing. Check this before locking a mutex, which
 // another thread of the parent may have held during fork().
-bool Lease::Session::Forked() const {
-  return internal::ForkGeneration() != fork_generation_;
-}
-
 std::shared_ptr<LockClient::Impl> Lease::Session::OpenClient() const {
   auto client = client_.lock();
   if (client != nullptr && !client->IsOpen()) client.reset();
@@ -73,14 +67,14 @@ absl::Status Lease::Session::WithLockName(const absl::Status& status) const {
 }
 
 FencingToken Lease::Session::token() const {
-  if (Forked()) return FencingToken();  // Every gate refuses token 0.
+  if (IsForked()) return FencingToken();  // Every gate refuses token 0.
   const internal::MutexLock lock(&mu_);
   return token_;
 }
 
 // Reads the clock, because after a pause the machine may not have ticked yet.
 absl::Status Lease::Session::CheckHeld() const {
-  if (Forked()) {
+  if (IsForked()) {
     return WithLockName(absl::FailedPreconditionError(
         "the lease belongs to the process that forked this one"));
   }
@@ -95,7 +89,7 @@ absl::Status Lease::Session::CheckHeld() const {
 }
 
 absl::Duration Lease::Session::ValidFor() const {
-  if (Forked()) return absl::ZeroDuration();
+  if (IsForked()) return absl::ZeroDuration();
   MonotonicTime valid_until;
   {
     const internal::MutexLock lock(&mu_);
@@ -107,7 +101,7 @@ absl::Duration Lease::Session::ValidFor() const {
 }
 
 void Lease::Session::OnLost(LostDone on_lost) {
-  if (Forked()) return;
+  if (IsForked()) return;
   const auto client = client_.lock();
   absl::Status why;
   {
@@ -125,7 +119,7 @@ void Lease::Session::OnLost(LostDone on_lost) {
 
 void Lease::Session::Release(ReleaseDone done) {
   const bool has_callback = done != nullptr;
-  if (Forked()) {
+  if (IsForked()) {
     if (has_callback) std::move(done)(CheckHeld());
     return;
   }
@@ -159,7 +153,7 @@ absl::Status Lease::Session::BlockingRelease() {
 }
 
 void Lease::Session::Cancel() {
-  if (Forked()) return;
+  if (IsForked()) return;
   if (const auto client = client_.lock()) {
     client->Enqueue(LeaseTable::SessionEvent{id, LeaseMachine::Cancelled{}});
   }

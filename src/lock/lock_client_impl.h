@@ -26,6 +26,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/internal/fork_generation.h"
 #include "src/internal/pump.h"
 #include "src/lock/lease_table.h"
 #include "trivet/config.h"
@@ -39,7 +40,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // Thread safety: thread-safe.
-class Lease::Session : public std::enable_shared_from_this<Lease::Session> {
+class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
+                       private internal::ForkGuard {
  public:
   using Id = internal::LeaseTable::SessionId;
   using Callback = absl::AnyInvocable<void() &&>;
@@ -72,14 +74,12 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session> {
   void Deliver(LockClient::LockDone done);
   absl::Status WithLockName(const absl::Status& status) const;
   absl::Status ClosedError() const;
-  bool Forked() const;
 
   // Returns nullptr once the client's destruction has begun.
   std::shared_ptr<LockClient::Impl> OpenClient() const;
 
   const std::weak_ptr<LockClient::Impl> client_;
   const Executor* const executor_;
-  const uint64_t fork_generation_;
 
   mutable absl::Mutex mu_;
   MonotonicTime valid_until_ ABSL_GUARDED_BY(mu_) =

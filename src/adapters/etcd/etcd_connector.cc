@@ -15,6 +15,7 @@
 #include "src/adapters/etcd/etcd_calls.h"
 #include "src/adapters/etcd/etcd_settings.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/status.h"
 #include "src/io/credentials.h"
 #include "src/io/dialer.h"
 #include "src/io/endpoint.h"
@@ -25,13 +26,6 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
-namespace {
-
-absl::Status Stopped() {
-  return absl::UnavailableError("the backend is being destroyed");
-}
-
-}  // namespace
 
 EtcdConnector::EtcdConnector(const EtcdOptions* options, EtcdCalls* calls)
     : endpoints_(ClusterEndpoints(options->endpoints)),
@@ -49,7 +43,7 @@ void EtcdConnector::Stop() {
     waiting.swap(waiting_);
   }
   loop_.Stop();
-  for (Connected& done : waiting) std::move(done)(Stopped());
+  for (Connected& done : waiting) std::move(done)(BackendDestroyedError());
 }
 
 std::shared_ptr<EtcdConnection> EtcdConnector::Use() {
@@ -63,7 +57,7 @@ void EtcdConnector::Connect(Connected done) {
   {
     const MutexLock lock(&mu_);
     if (stopped_) {
-      status = Stopped();
+      status = BackendDestroyedError();
     } else if (connection_ == nullptr) {
       // The dialer's pause is skipped: only requests start a round, and their
       // callers already back off.

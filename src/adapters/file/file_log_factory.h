@@ -44,7 +44,7 @@ class TRIVET_EXPORT FileVersionedFactory {
 
  private:
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> Start(
-      std::unique_ptr<FileLogStore> log);
+      absl::StatusOr<std::unique_ptr<FileLogStore>> log);
 };
 
 }  // namespace internal

@@ -199,22 +199,20 @@ void FileVersionedStore::Impl::Compact() {
 
 absl::StatusOr<std::unique_ptr<FileVersionedStore>>
 internal::FileVersionedFactory::Create(FileOps* ops, std::string directory) {
-  auto log = FileLogFactory::Create(ops, std::move(directory), LogOptions());
-  if (!log.ok()) return log.status();
-  return Start(*std::move(log));
+  return Start(FileLogFactory::Create(ops, std::move(directory), LogOptions()));
 }
 
 absl::StatusOr<std::unique_ptr<FileVersionedStore>>
 internal::FileVersionedFactory::Open(FileOps* ops, std::string directory) {
-  auto log = FileLogFactory::Open(ops, std::move(directory), LogOptions());
-  if (!log.ok()) return log.status();
-  return Start(*std::move(log));
+  return Start(FileLogFactory::Open(ops, std::move(directory), LogOptions()));
 }
 
 absl::StatusOr<std::unique_ptr<FileVersionedStore>>
-internal::FileVersionedFactory::Start(std::unique_ptr<FileLogStore> log) {
+internal::FileVersionedFactory::Start(
+    absl::StatusOr<std::unique_ptr<FileLogStore>> log) {
+  if (!log.ok()) return log.status();
   auto impl = std::make_unique<FileVersionedStore::Impl>();
-  absl::Status started = impl->Start(std::move(log));
+  absl::Status started = impl->Start(*std::move(log));
   if (!started.ok()) return started;
   return std::unique_ptr<FileVersionedStore>(
       new FileVersionedStore(std::move(impl)));

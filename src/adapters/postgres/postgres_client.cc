@@ -13,6 +13,7 @@
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/status.h"
 #include "src/io/poll_loop.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -41,7 +42,7 @@ void PostgresClient::Close() {
   std::vector<Completion> completions;
   {
     const MutexLock lock(&mu_);
-    error_ = absl::UnavailableError("the backend is being destroyed");
+    error_ = BackendDestroyedError();
     FailAll(error_, &completions);
   }
   RunCompletions(std::move(completions));

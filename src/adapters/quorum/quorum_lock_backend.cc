@@ -39,14 +39,11 @@ constexpr size_t kMembersMin = 3;
 // has at least this many entries.
 constexpr size_t kRoundsMin = 64;
 
+using internal::BackendDestroyedError;
 using Grant = std::optional<LeaseGrant>;
 using Reply = absl::StatusOr<Grant>;
 
 enum class Method { kAcquire, kRenew, kRelease };
-
-absl::Status BackendDestroyedError() {
-  return absl::UnavailableError("the backend is being destroyed");
-}
 
 }  // namespace
 

@@ -24,6 +24,7 @@
 #include "src/adapters/redis/redis_settings.h"
 #include "src/adapters/redis/redis_topology.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/status.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/redis/redis_options.h"
@@ -50,8 +51,7 @@ RedisRouter::RedisRouter(const RedisOptions* options, PollLoop* loop,
 }
 
 void RedisRouter::Close() {
-  const absl::Status why =
-      absl::UnavailableError("the backend is being destroyed");
+  const absl::Status why = BackendDestroyedError();
   if (single_ != nullptr) return single_->Close(why);
   std::map<std::string, Node> nodes;
   {

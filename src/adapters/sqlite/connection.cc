@@ -75,10 +75,6 @@ absl::Status SqliteError(std::string_view what, int code,
 
 // --- SqlRow ------------------------------------------------------------------
 
-bool SqlRow::IsNull(size_t column) const {
-  return std::holds_alternative<std::monostate>(columns_[column]);
-}
-
 int64_t SqlRow::Int(size_t column) {
   const auto* const number = std::get_if<int64_t>(&columns_[column]);
   damaged_ = damaged_ || number == nullptr;
@@ -286,14 +282,14 @@ absl::Status SqliteConnection::Begin(bool durable) {
     durable_ = durable;
   }
   error_ = absl::OkStatus();
-  absl::Status status = Run("BEGIN IMMEDIATE").status();
+  absl::Status status = Execute("BEGIN IMMEDIATE");
   if (!status.ok()) return status;
   status = CheckNotMoved();
   if (!status.ok()) Rollback();
   return status;
 }
 
-absl::Status SqliteConnection::Commit() { return Run("COMMIT").status(); }
+absl::Status SqliteConnection::Commit() { return Execute("COMMIT"); }
 
 void SqliteConnection::Rollback() {
   if (sqlite3_get_autocommit(connection_) != 0) return;  // No open transaction.

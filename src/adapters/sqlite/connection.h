@@ -52,7 +52,6 @@ class SqlRow {
   bool found() const { return !columns_.empty(); }
 
   // REQUIRES: found().
-  bool IsNull(size_t column) const;
   int64_t Int(size_t column);
   std::string Bytes(size_t column);
   bool damaged() const { return damaged_; }
@@ -101,6 +100,12 @@ class TRIVET_EXPORT SqliteConnection {
   // Runs `sql` and caches the prepared statement.
   absl::StatusOr<SqlRow> Run(std::string_view sql,
                              std::initializer_list<SqlValue> values = {});
+
+  // Like Run, for a statement whose rows do not matter.
+  absl::Status Execute(std::string_view sql,
+                       std::initializer_list<SqlValue> values = {}) {
+    return Run(sql, values).status();
+  }
 
   // Begins a write transaction. If `durable`, Commit waits for the disk.
   // kDataLoss: the file was moved, replaced or deleted.

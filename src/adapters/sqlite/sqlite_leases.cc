@@ -53,11 +53,10 @@ absl::StatusOr<LeaseRow> Read(SqliteConnection* database,
 
 absl::Status Write(SqliteConnection* database, const LeaseKey& key,
                    const LeaseRow& row) {
-  return database
-      ->Run("REPLACE INTO trivet_lease VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
-            {key.lock, row.token, row.version, row.lease_id, key.owner, row.ttl,
-             row.until, row.clock})
-      .status();
+  return database->Execute(
+      "REPLACE INTO trivet_lease VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
+      {key.lock, row.token, row.version, row.lease_id, key.owner, row.ttl,
+       row.until, row.clock});
 }
 
 }  // namespace

@@ -58,10 +58,8 @@ absl::StatusOr<uint64_t> Write(SqliteConnection* database,
   }
   const uint64_t version = held->version + 1;
   absl::Status written =
-      database
-          ->Run("REPLACE INTO trivet_register VALUES (?1, ?2, ?3)",
-                {key, static_cast<int64_t>(version), value})
-          .status();
+      database->Execute("REPLACE INTO trivet_register VALUES (?1, ?2, ?3)",
+                        {key, static_cast<int64_t>(version), value});
   if (!written.ok()) return written;
   return version;
 }

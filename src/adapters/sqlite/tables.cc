@@ -16,12 +16,9 @@ namespace internal {
 
 absl::Status MakeTable(SqliteConnection* database, std::string_view name,
                        std::string_view columns, int64_t format) {
-  absl::Status made =
-      database
-          ->Run(
-              "CREATE TABLE IF NOT EXISTS trivet_format (name BLOB PRIMARY "
-              "KEY, format INTEGER NOT NULL) WITHOUT ROWID")
-          .status();
+  absl::Status made = database->Execute(
+      "CREATE TABLE IF NOT EXISTS trivet_format (name BLOB PRIMARY "
+      "KEY, format INTEGER NOT NULL) WITHOUT ROWID");
   if (!made.ok()) return made;
   auto row =
       database->Run("SELECT format FROM trivet_format WHERE name = ?1", {name});
@@ -33,14 +30,11 @@ absl::Status MakeTable(SqliteConnection* database, std::string_view name,
         absl::StrCat("the database's table ", Sv(name), " has format ", found,
                      "; this trivet knows format ", format));
   }
-  made = database
-             ->Run(absl::StrCat("CREATE TABLE ", Sv(name), " (", Sv(columns),
-                                ") WITHOUT ROWID"))
-             .status();
+  made = database->Execute(absl::StrCat("CREATE TABLE ", Sv(name), " (",
+                                        Sv(columns), ") WITHOUT ROWID"));
   if (!made.ok()) return made;
-  return database
-      ->Run("INSERT INTO trivet_format VALUES (?1, ?2)", {name, format})
-      .status();
+  return database->Execute("INSERT INTO trivet_format VALUES (?1, ?2)",
+                           {name, format});
 }
 
 }  // namespace internal

@@ -46,16 +46,14 @@ absl::Status WaiterTable::Join(const LeaseKey& key, absl::Duration ttl) {
     ON CONFLICT (lock, lease_id) DO UPDATE
     SET slot = ?3, clock = ?4, until = max(until, ?5), turn_until = 0)sql";
   const int64_t until = absl::ToInt64Nanoseconds(clock_.Now() + ttl);
-  return database_
-      ->Run(kJoin, {key.lock, key.lease_id, file_->slot(), clock_name_, until})
-      .status();
+  return database_->Execute(
+      kJoin, {key.lock, key.lease_id, file_->slot(), clock_name_, until});
 }
 
 absl::Status WaiterTable::Leave(const LeaseKey& key) {
-  return database_
-      ->Run("DELETE FROM trivet_waiter WHERE lock = ?1 AND lease_id = ?2",
-            {key.lock, key.lease_id})
-      .status();
+  return database_->Execute(
+      "DELETE FROM trivet_waiter WHERE lock = ?1 AND lease_id = ?2",
+      {key.lock, key.lease_id});
 }
 
 absl::StatusOr<std::string> WaiterTable::NextWaiter(

@@ -17,6 +17,7 @@
 #include "src/adapters/zookeeper/zookeeper_leases.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/status.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -214,7 +215,7 @@ ZooKeeperClient::~ZooKeeperClient() {
   PendingClose closing;
   {
     const MutexLock lock(&mu_);
-    closed_ = absl::UnavailableError("the backend is being destroyed");
+    closed_ = BackendDestroyedError();
     leases_.DropHints();
     PassTime();
     closing = AbandonSession();

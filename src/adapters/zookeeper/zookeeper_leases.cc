@@ -14,10 +14,12 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/zookeeper/zookeeper_names.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
+#include "src/internal/strings.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -37,10 +39,6 @@ constexpr int kTriesMax = 5;
 // The delay before a failed release is retried.
 constexpr absl::Duration kReleaseRetryDelay = absl::Seconds(1);
 
-bool BeginsWith(std::string_view text, std::string_view start) {
-  return text.substr(0, start.size()) == start;
-}
-
 // Returns the last entry with a sequence number below `number`, or "".
 std::string LastBefore(const std::vector<std::string>& entries,
                        uint32_t number) {
@@ -58,7 +56,7 @@ std::string FirstOf(const std::vector<std::string>& entries,
   std::pair<uint32_t, std::string> first = {UINT32_MAX, ""};
   for (const std::string& entry : entries) {
     const std::optional<uint32_t> at = SequenceNumberOf(entry);
-    if (!at.has_value() || !BeginsWith(entry, name)) continue;
+    if (!at.has_value() || !absl::StartsWith(entry, Sv(name))) continue;
     first = std::min(first, {*at, entry});
   }
   return first.second;
@@ -492,7 +490,7 @@ void ZooKeeperLeases::OnQueueInspected(const std::string& queue, int tries,
            return Complete<Holder>(std::move(done), entry.status);
          }
          LeaseHolder holder;
-         if (BeginsWith(entry.text, kOwnerPrefix)) {
+         if (absl::StartsWith(entry.text, Sv(kOwnerPrefix))) {
            holder = {entry.text.substr(kOwnerPrefix.size()), {0, entry.czxid}};
          }
          Complete<Holder>(std::move(done), std::move(holder));
