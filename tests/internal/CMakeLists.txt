@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_test(
   NAME internal_test QUICK
-  SOURCES backoff_test.cc bytes_test.cc call_gate_test.cc crc32c_test.cc
-          pump_test.cc random_test.cc wait_test.cc
-  DEPS trivet::host)
+  SOURCES backoff_test.cc batch_thread_test.cc bytes_test.cc call_gate_test.cc
+          crc32c_test.cc pump_test.cc random_test.cc status_test.cc wait_test.cc
+  DEPS trivet::host absl::cord)

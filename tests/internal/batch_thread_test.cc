@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/io/batch_thread.h"
+
+#include <pthread.h>
+#include <signal.h>
+
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/synchronization/notification.h"
+#include "gtest/gtest.h"
+
+namespace trivet {
+namespace internal {
+namespace {
+
+using Batches = std::vector<std::vector<int>>;
+
+TEST(BatchThread, BatchesKeepTheOrderAndTheSizeLimit) {
+  Batches batches;
+  BatchThread<int> thread(/*batch_size_max=*/2);
+  for (int item = 1; item <= 5; ++item) thread.Push(item);
+  const absl::Status started = thread.Start(
+      [&](const std::vector<int>* batch) { batches.push_back(*batch); });
+  ASSERT_TRUE(started.ok());
+  thread.Stop();
+  EXPECT_EQ(batches, (Batches{{1, 2}, {3, 4}, {5}}));
+}
+
+TEST(BatchThread, StopHandlesWhatTheHandlerPushes) {
+  int last = 0;
+  BatchThread<int> thread;
+  const absl::Status started = thread.Start([&](const std::vector<int>* batch) {
+    last = batch->back();
+    if (last < 100) thread.Push(last + 1);
+  });
+  ASSERT_TRUE(started.ok());
+  thread.Push(1);
+  thread.Stop();
+  EXPECT_EQ(last, 100);
+}
+
+TEST(BatchThread, PushUnlessStoppingLetsStopEndAnEndlessChain) {
+  absl::Notification chained;
+  BatchThread<int> thread;
+  const absl::Status started = thread.Start([&](const std::vector<int>* batch) {
+    if (batch->back() == 1 && !chained.HasBeenNotified()) chained.Notify();
+    thread.PushUnlessStopping(1);
+  });
+  ASSERT_TRUE(started.ok());
+  thread.Push(0);
+  chained.WaitForNotification();
+  thread.Stop();  // Would hang if the chain went on.
+}
+
+TEST(BatchThread, HandlerRunsWithSignalsBlocked) {
+  bool is_current = false;
+  bool blocks_sigterm = false;
+  BatchThread<int> thread;
+  const absl::Status started = thread.Start([&](std::vector<int>*) {
+    sigset_t blocked;
+    pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
+    blocks_sigterm = sigismember(&blocked, SIGTERM) == 1;
+    is_current = thread.IsCurrent();
+  });
+  ASSERT_TRUE(started.ok());
+  EXPECT_FALSE(thread.IsCurrent());
+  thread.Push(1);
+  thread.Stop();
+  EXPECT_TRUE(is_current);
+  EXPECT_TRUE(blocks_sigterm);
+}
+
+}  // namespace
+}  // namespace internal
+}  // namespace trivet
