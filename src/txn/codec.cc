@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -36,75 +37,27 @@ constexpr size_t kFrameHeadSize = 10;
 constexpr size_t kUsualFrameSize = 50;
 constexpr size_t kUsualRecordSize = 110;
 
-// The fields of each struct in wire order, shared by the writer and the reader.
-// The pointer only selects the overload; T is the struct, const or not.
+template <typename T, typename... Structs>
+constexpr bool kIs = (std::is_same_v<std::remove_const_t<T>, Structs> || ...);
+
+// The fields of each message and record in wire order, shared by the writer and
+// the reader.
 template <typename T>
-auto FieldsOf(T& m, const PrepareRequest*) {
-  return std::tie(m.txn, m.horizon, m.work);
-}
-template <typename T>
-auto FieldsOf(T& m, const VoteReply*) {
-  return std::tie(m.txn, m.vote);
-}
-template <typename T>
-auto FieldsOf(T& m, const DecisionNotice*) {
-  return std::tie(m.txn, m.decision);
-}
-template <typename T>
-auto FieldsOf(T& m, const DecisionAck*) {
-  return std::tie(m.txn);
-}
-template <typename T>
-auto FieldsOf(T& m, const DecisionInquiry*) {
-  return std::tie(m.txn);
-}
-template <typename T>
-auto FieldsOf(T& m, const HorizonRequest*) {
-  return std::tie(m.coordinator);
-}
-template <typename T>
-auto FieldsOf(T& m, const HorizonNotice*) {
-  return std::tie(m.coordinator, m.horizon);
-}
-template <typename T>
-auto FieldsOf(T& r, const LogIdentity*) {
-  return std::tie(r.id);
-}
-template <typename T>
-auto FieldsOf(T& r, const CommitDecided*) {
-  return std::tie(r.txn, r.yes_voters);
-}
-template <typename T>
-auto FieldsOf(T& r, const Ended*) {
-  return std::tie(r.txn);
-}
-template <typename T>
-auto FieldsOf(T& r, const Forgotten*) {
-  return std::tie(r.txn);
-}
-template <typename T>
-auto FieldsOf(T& r, const Prepared*) {
-  return std::tie(r.txn, r.work);
-}
-template <typename T>
-auto FieldsOf(T& r, const Resolved*) {
-  return std::tie(r.txn, r.decision);
-}
-template <typename T>
-auto FieldsOf(T& r, const Applied*) {
-  return std::tie(r.txn);
-}
-template <typename T>
-auto FieldsOf(T& r, const HorizonPassed*) {
-  return std::tie(r.coordinator, r.horizon);
-}
-template <typename T>
-auto FieldsOf(T& r, const Heuristic*) {
-  return std::tie(r.txn, r.decision);
-}
-template <typename T>
-auto FieldsOf(T& r, const LogOwner*) {
-  return std::tie(r.participant);
+auto FieldsOf(T& s) {
+  if constexpr (kIs<T, DecisionAck, DecisionInquiry, Ended, Forgotten, Applied>)
+    return std::tie(s.txn);
+  if constexpr (kIs<T, DecisionNotice, Resolved, Heuristic>)
+    return std::tie(s.txn, s.decision);
+  if constexpr (kIs<T, HorizonNotice, HorizonPassed>)
+    return std::tie(s.coordinator, s.horizon);
+  if constexpr (kIs<T, PrepareRequest>)
+    return std::tie(s.txn, s.horizon, s.work);
+  if constexpr (kIs<T, VoteReply>) return std::tie(s.txn, s.vote);
+  if constexpr (kIs<T, HorizonRequest>) return std::tie(s.coordinator);
+  if constexpr (kIs<T, LogIdentity>) return std::tie(s.id);
+  if constexpr (kIs<T, CommitDecided>) return std::tie(s.txn, s.yes_voters);
+  if constexpr (kIs<T, Prepared>) return std::tie(s.txn, s.work);
+  if constexpr (kIs<T, LogOwner>) return std::tie(s.participant);
 }
 
 class FieldWriter {
@@ -115,7 +68,7 @@ class FieldWriter {
   template <typename Struct>
   void WriteAll(const Struct& fields) {
     std::apply([this](const auto&... field) { (this->Write(field), ...); },
-               FieldsOf(fields, &fields));
+               FieldsOf(fields));
   }
 
  private:
@@ -157,7 +110,7 @@ class FieldReader {
   template <typename Struct>
   bool ReadAll(Struct* fields) {
     std::apply([this](auto&... field) { (this->Read(&field), ...); },
-               FieldsOf(*fields, fields));
+               FieldsOf(*fields));
     return bytes_.Finished();
   }
 
