@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -53,47 +54,38 @@ Finding ExclusiveAfterRelease(LockTrial& trial) {
                 "a held lock was granted to a second client");
 }
 
-Finding SkipUnfenced() {
-  return Finding::NotChecked("the backend's Traits().fence is kNone");
-}
-
-Finding FencedAcrossRelease(LockTrial& trial) {
+// Grants one lock `leases` times, and expects rising tokens. `end` ends the
+// lease of the given id and number, or returns a finding that ends the trial.
+Finding TokensRise(
+    LockTrial& trial, int leases,
+    absl::FunctionRef<std::optional<Finding>(const std::string&, int)> end) {
   if (trial.backend().Traits().fence == FenceStrength::kNone)
-    return SkipUnfenced();
+    return Finding::NotChecked("the backend's Traits().fence is kNone");
   FencingGate gate;
-  for (int i = 0; i < 5; ++i) {
+  for (int i = 0; i < leases; ++i) {
     const std::string id = "id" + std::to_string(i);
     const auto grant = trial.AcquireWithin("lock", id, trial.ExpiryTimeout());
     if (!grant.has_value())
       return Finding::Broken("the lock was not granted within five ttls");
-    if (gate.highest() == grant->token) {
+    if (gate.highest() == grant->token)
       return Finding::Broken("a token was repeated");
-    }
     const absl::Status admitted = gate.Admit(grant->token);
     if (!admitted.ok()) return Finding::Broken(std::string(admitted.message()));
-    trial.Release("lock", id).IgnoreError();
+    if (const std::optional<Finding> finding = end(id, i)) return *finding;
   }
   return Finding::Kept();
 }
 
+Finding FencedAcrossRelease(LockTrial& trial) {
+  return TokensRise(trial, 5, [&](const std::string& id, int) {
+    trial.Release("lock", id).IgnoreError();
+    return std::nullopt;
+  });
+}
+
 Finding FencedAcrossExpiry(LockTrial& trial) {
-  if (trial.backend().Traits().fence == FenceStrength::kNone)
-    return SkipUnfenced();
-  FencingGate gate;
-  for (int i = 0; i < 5; ++i) {
-    const auto grant = trial.AcquireWithin("lock", "id" + std::to_string(i),
-                                           trial.ExpiryTimeout());
-    if (!grant.has_value()) {
-      return Finding::Broken(
-          "an unrenewed lease did not expire within five ttls");
-    }
-    if (gate.highest() == grant->token) {
-      return Finding::Broken("a token was repeated");
-    }
-    const absl::Status admitted = gate.Admit(grant->token);
-    if (!admitted.ok()) return Finding::Broken(std::string(admitted.message()));
-  }
-  return Finding::Kept();
+  return TokensRise(trial, 5,
+                    [](const std::string&, int) { return std::nullopt; });
 }
 
 Finding FencedWithinALease(LockTrial& trial) {
@@ -294,27 +286,12 @@ Finding Notifies(LockTrial& trial) {
 }
 
 Finding FencedAcrossRestart(LockTrial& trial) {
-  if (trial.backend().Traits().fence == FenceStrength::kNone)
-    return SkipUnfenced();
-  FencingGate gate;
-  for (int round = 0; round < 3; ++round) {
-    const std::string id = "id" + std::to_string(round);
-    const auto grant = trial.AcquireWithin("lock", id, trial.ExpiryTimeout());
-    if (!grant.has_value())
-      return Finding::Broken("the lock was not granted within five ttls");
-    if (gate.highest() == grant->token) {
-      return Finding::Broken("a token was repeated");
-    }
-    const absl::Status admitted = gate.Admit(grant->token);
-    if (!admitted.ok()) {
-      return Finding::Broken(std::string(admitted.message()));
-    }
-    if (round % 2 == 0) trial.Release("lock", id).IgnoreError();
-    if (!trial.subject().Restart()) {
-      return Finding::NotChecked("the subject does not support Restart()");
-    }
-  }
-  return Finding::Kept();
+  return TokensRise(
+      trial, 3, [&](const std::string& id, int i) -> std::optional<Finding> {
+        if (i % 2 == 0) trial.Release("lock", id).IgnoreError();
+        if (trial.subject().Restart()) return std::nullopt;
+        return Finding::NotChecked("the subject does not support Restart()");
+      });
 }
 
 Finding AnsweredOnce(LockTrial& trial) {

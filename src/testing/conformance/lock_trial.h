@@ -35,13 +35,9 @@ class LockTrial : public Trial {
   using Grant = absl::StatusOr<std::optional<LeaseGrant>>;
   static constexpr char kOwner[] = "owner";
 
-  // The state of one request. The callback shares ownership because the key
-  // must stay valid until it runs.
   template <typename T>
-  struct Request {
-    LeaseKey key;
-    std::optional<absl::StatusOr<T>> result;
-    int completions = 0;
+  struct Request : TrialCall<absl::StatusOr<T>> {
+    LeaseKey key;  // It must stay valid until the callback runs.
   };
 
   explicit LockTrial(testing::LockBackendSubject* subject)
@@ -67,7 +63,7 @@ class LockTrial : public Trial {
     RecordStall(absl::ZeroDuration());
     sent_at_ = subject_->Now();
     backend().Acquire(request->key, ClampTtl(ttl), Deadline(),
-                      MakeCallback(request));
+                      CallbackOf(request));
     return request;
   }
   Pending<std::optional<LeaseGrant>> StartRenew(const std::string& lock,
@@ -77,22 +73,18 @@ class LockTrial : public Trial {
     RecordStall(absl::ZeroDuration());
     sent_at_ = subject_->Now();
     backend().Renew(request->key, ClampTtl(ttl), Deadline(),
-                    MakeCallback(request));
+                    CallbackOf(request));
     return request;
   }
   Pending<bool> StartRelease(const std::string& lock, const std::string& id) {
     auto request = New<bool>(lock, id);
-    backend().Release(request->key, Deadline(), MakeCallback(request));
+    backend().Release(request->key, Deadline(), CallbackOf(request));
     return request;
   }
   template <typename T>
   absl::StatusOr<T> Wait(const Pending<T>& request) {
-    absl::StatusOr<T> result = absl::DeadlineExceededError("no answer");
-    Await([&] { return request->result.has_value(); },
-          "a request was never answered");
-    pace().Update([&] {
-      if (request->result.has_value()) result = *request->result;
-    });
+    absl::StatusOr<T> result =
+        ResultOf(*request, {absl::DeadlineExceededError("no answer")});
     RecordStall(absl::ZeroDuration());
     return result;
   }
@@ -122,7 +114,7 @@ class LockTrial : public Trial {
 
   absl::StatusOr<std::optional<LeaseHolder>> Inspect(const std::string& lock) {
     auto request = New<std::optional<LeaseHolder>>(lock, "");
-    backend().Inspect(request->key, Deadline(), MakeCallback(request));
+    backend().Inspect(request->key, Deadline(), CallbackOf(request));
     return Wait(request);
   }
 
@@ -198,15 +190,6 @@ class LockTrial : public Trial {
     auto request = std::make_shared<Request<T>>();
     request->key = {lock, id, kOwner};
     return request;
-  }
-  template <typename T>
-  LockBackend::Done<T> MakeCallback(const Pending<T>& request) {
-    return [request, pace = pace()](absl::StatusOr<T> result) {
-      pace.Update([&] {
-        request->result = std::move(result);
-        ++request->completions;
-      });
-    };
   }
   // Call after a step that should have taken `span`.
   void RecordStall(absl::Duration span) {

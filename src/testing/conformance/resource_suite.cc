@@ -7,14 +7,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
 #include <utility>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -33,19 +31,14 @@ namespace testing {
 namespace {
 
 using internal::Trial;
+using internal::TrialCall;
 using Ids = std::vector<TxnId>;
 
 constexpr char kNoRestart[] = "the subject does not support Restart()";
 constexpr char kNoFence[] = "the resource does not implement Fence";
 
-// The state of one call. The callback shares ownership because it may run late.
 template <typename T>
-struct ResourceCall {
-  std::optional<T> result;
-  int completions = 0;
-};
-template <typename T>
-using Pending = std::shared_ptr<ResourceCall<T>>;
+using Pending = std::shared_ptr<TrialCall<T>>;
 
 // One participant's part in a transaction.
 struct Part {
@@ -110,30 +103,24 @@ class ResourceClient {
   Part Unknown() { return {NewId(), ""}; }
 
   Pending<Vote> StartPrepare(const Part& part) {
-    auto call = std::make_shared<ResourceCall<Vote>>();
-    resource()->Prepare(part.id, part.work, MakeCallback(call));
+    auto call = std::make_shared<TrialCall<Vote>>();
+    resource()->Prepare(part.id, part.work, trial_.CallbackOf(call));
     return call;
   }
   Pending<absl::Status> StartApply(const Part& part, Decision decision) {
-    auto call = std::make_shared<ResourceCall<absl::Status>>();
-    resource()->Apply(part.id, decision, part.work, MakeCallback(call));
+    auto call = std::make_shared<TrialCall<absl::Status>>();
+    resource()->Apply(part.id, decision, part.work, trial_.CallbackOf(call));
     return call;
   }
   Pending<absl::StatusOr<Ids>> StartList() {
-    auto call = std::make_shared<ResourceCall<absl::StatusOr<Ids>>>();
-    resource()->ListPrepared(MakeCallback(call));
+    auto call = std::make_shared<TrialCall<absl::StatusOr<Ids>>>();
+    resource()->ListPrepared(trial_.CallbackOf(call));
     return call;
   }
 
   template <typename T>
   T Wait(const Pending<T>& call) {
-    T result;
-    trial_.Await([&] { return call->result.has_value(); },
-                 "a call was never answered");
-    trial_.pace().Update([&] {
-      if (call->result.has_value()) result = *call->result;
-    });
-    return result;
+    return trial_.ResultOf(*call, T());
   }
 
   // Prepares a new transaction, retrying until the vote is yes.
@@ -201,16 +188,6 @@ class ResourceClient {
   }
   TxnId NewId() { return {coordinator_, {1, ++last_}}; }
 
-  template <typename T>
-  absl::AnyInvocable<void(T) &&> MakeCallback(const Pending<T>& call) {
-    return [call, pace = trial_.pace()](T result) {
-      pace.Update([&] {
-        call->result = std::move(result);
-        ++call->completions;
-      });
-    };
-  }
-
   // Retries because the resource may need time to connect.
   bool Retry(absl::FunctionRef<bool()> succeeds) {
     constexpr absl::Duration kPause = absl::Milliseconds(100);
@@ -276,7 +253,7 @@ Finding DoneMayCallTheResource(ResourceSubject& subject) {
 
 Finding NothingIsOwedAfterItsEnd(ResourceSubject& subject) {
   ResourceClient client(&subject);
-  std::vector<std::weak_ptr<ResourceCall<Vote>>> calls;
+  std::vector<std::weak_ptr<TrialCall<Vote>>> calls;
   calls.reserve(ResourceSubject::kRoom);
   for (int i = 0; i < ResourceSubject::kRoom; ++i) {
     calls.push_back(client.StartPrepare(client.NewPart()));

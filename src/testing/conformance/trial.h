@@ -11,6 +11,8 @@
 #ifndef TRIVET_SRC_TESTING_CONFORMANCE_TRIAL_H_
 #define TRIVET_SRC_TESTING_CONFORMANCE_TRIAL_H_
 
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,6 +26,14 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// The state of one asynchronous call. Its callback shares ownership, because it
+// may run late.
+template <typename T>
+struct TrialCall {
+  std::optional<T> result;
+  int completions = 0;
+};
+
 class Trial {
  public:
   explicit Trial(testing::Pace pace) : pace_(std::move(pace)) {}
@@ -36,6 +46,25 @@ class Trial {
   // Returns false without waiting if the trial has already failed.
   bool Await(absl::FunctionRef<bool()> goal, std::string_view failure) {
     return failure_.empty() && Expect(pace_.Await(goal), failure);
+  }
+
+  // Returns a callback that completes `call`, a TrialCall.
+  template <typename Call>
+  auto CallbackOf(const std::shared_ptr<Call>& call) const {
+    return [call, pace = pace_](auto result) {
+      pace.Update([&] {
+        call->result = std::move(result);
+        ++call->completions;
+      });
+    };
+  }
+
+  // Waits for `call`. If the trial fails, returns `missing`.
+  template <typename T>
+  T ResultOf(const TrialCall<T>& call, T missing) {
+    Await([&] { return call.result.has_value(); }, "a call was never answered");
+    pace_.Update([&] { missing = call.result.value_or(missing); });
+    return missing;
   }
 
   testing::Finding Result() const {

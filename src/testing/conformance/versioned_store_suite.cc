@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,12 +25,8 @@ namespace {
 
 using internal::Trial;
 
-// The state of one call. The callback shares ownership because it may run late.
 template <typename T>
-struct Call {
-  std::optional<absl::StatusOr<T>> result;
-  int completions = 0;
-};
+using Call = internal::TrialCall<absl::StatusOr<T>>;
 
 // A client of the store. The Start methods return at once; the others wait.
 class Client {
@@ -44,25 +39,19 @@ class Client {
 
   Pending<VersionedValue> StartGet(const std::string& key) {
     auto call = std::make_shared<Call<VersionedValue>>();
-    store().Get(key, MakeCallback(call));
+    store().Get(key, trial_.CallbackOf(call));
     return call;
   }
   Pending<uint64_t> StartSet(const std::string& key, uint64_t expected,
                              const std::string& value) {
     auto call = std::make_shared<Call<uint64_t>>();
-    store().CompareAndSet(key, expected, value, MakeCallback(call));
+    store().CompareAndSet(key, expected, value, trial_.CallbackOf(call));
     return call;
   }
 
   template <typename T>
   absl::StatusOr<T> Wait(const Pending<T>& call) {
-    absl::StatusOr<T> result = absl::DeadlineExceededError("no answer");
-    trial_.Await([&] { return call->result.has_value(); },
-                 "a call was never answered");
-    trial_.pace().Update([&] {
-      if (call->result.has_value()) result = *call->result;
-    });
-    return result;
+    return trial_.ResultOf(*call, {absl::DeadlineExceededError("no answer")});
   }
 
   // An error fails the trial.
@@ -103,16 +92,6 @@ class Client {
  private:
   VersionedStore& store() {
     return rival_ != nullptr ? *rival_ : *subject_->store();
-  }
-
-  template <typename T>
-  VersionedStore::Done<T> MakeCallback(const Pending<T>& call) {
-    return [call, pace = trial_.pace()](absl::StatusOr<T> result) {
-      pace.Update([&] {
-        call->result = std::move(result);
-        ++call->completions;
-      });
-    };
   }
 
   VersionedStoreSubject* const subject_;
