@@ -70,14 +70,14 @@ int Complain(const absl::Status& status) {
 
 int main() {
   // [readme]
-  const absl::StatusOr<HashRing> ring = HashRing::Builder()
-                                            .Add("cache-1", 1, "east")
-                                            .Add("cache-2", 2, "east")
-                                            .Add("cache-3", 1, "west")
-                                            .Build();
-  if (!ring.ok()) return Complain(ring.status());
+  const auto ring = trivet::HashRing::Builder()
+                        .Add("cache-1", 1, "east")  // Id, weight and zone.
+                        .Add("cache-2", 2, "east")
+                        .Add("cache-3", 1, "west")
+                        .Build();
+  if (!ring.ok()) return 1;  // ring.status() has the cause.
   // Every process that knows these members finds the same owner.
-  const RingNode& owner = ring->Lookup("user:42");
+  const trivet::RingNode& owner = ring->Lookup("user:42");
   // [/readme]
   std::printf("user:42 belongs to %s\n", owner.id.c_str());
   std::printf("owner, and a copy in another zone:\n");

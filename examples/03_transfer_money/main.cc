@@ -143,7 +143,6 @@ class ScratchDirectory {
 
 void Transfer(trivet::Coordinator& bank, int amount) {
   std::cout << "alice -> bob " << amount << ": ";
-  // [readme]
   // Each account is a participant with a log of its own. Both change, or none.
   const absl::StatusOr<trivet::Outcome> outcome = bank.Run(
       {{"alice", std::to_string(-amount)}, {"bob", std::to_string(amount)}});
@@ -156,7 +155,6 @@ void Transfer(trivet::Coordinator& bank, int amount) {
   } else {
     std::cout << "unknown until the log is back: ask OutcomeOf then\n";
   }
-  // [/readme]
 }
 
 }  // namespace

@@ -29,7 +29,6 @@ namespace testing = trivet::testing;
 using trivet::Envelope;
 using trivet::LogIndex;
 
-// [mailbox]
 // Keeps letters in a log. Whoever is told that a letter is kept may forget it.
 class Mailbox {
  public:
@@ -66,9 +65,7 @@ class Mailbox {
   absl::StatusOr<trivet::Epoch> epoch_;
   std::set<std::string> letters_;
 };
-// [/mailbox]
 
-// [scenario]
 testing::History Run(const testing::HistoryOptions& options, bool hasty) {
   testing::FaultOptions faults;  // What may go wrong.
   faults.envelope_loss = 0.02;
@@ -114,11 +111,9 @@ testing::History Run(const testing::HistoryOptions& options, bool hasty) {
   history.counters["letters kept"] = kept.size();
   return history;
 }
-// [/scenario]
 
 }  // namespace
 
-// [main]
 int main(int argc, char** argv) {
   using testing::HistoryOptions;
   return testing::SimMain(
@@ -126,4 +121,3 @@ int main(int argc, char** argv) {
       {{"hasty", [](const HistoryOptions& o) { return Run(o, true); }},
        {"mended", [](const HistoryOptions& o) { return Run(o, false); }}});
 }
-// [/main]

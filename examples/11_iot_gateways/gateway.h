@@ -92,7 +92,6 @@ class Gateway final : public trivet::ShardHost {
     if (verb == "get")
       return node->Read(device, seen).ok() ? absl::StrCat(Load(shard)[device])
                                            : "";
-    // [write]
     const auto pass = node->Write(device, seen);
     if (!pass.ok()) return "";  // The client refreshes its route and retries.
     Readings readings = Load(shard);
@@ -101,7 +100,6 @@ class Gateway final : public trivet::ShardHost {
       if (!Copy(pass->NextStamp(), other, readings)) return "";
     }
     return Save(shard, readings);
-    // [/write]
   }
 
   bool Copy(const trivet::ShardStamp& stamp, const std::string& to,
@@ -112,11 +110,9 @@ class Gateway final : public trivet::ShardHost {
   }
   std::string Install(trivet::ShardStamp stamp, std::istream& in) {
     in >> stamp.epoch >> stamp.order;
-    // [admit]
     const std::scoped_lock lock(mutexes_[stamp.shard]);
     const auto pass = node->Admit(stamp);
     return pass.ok() ? Save(stamp.shard, Parse(in)) : "";
-    // [/admit]
   }
 
   static std::string Format(const Readings& readings) {

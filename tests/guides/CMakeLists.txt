@@ -17,3 +17,10 @@ if(TARGET trivet_sqlite AND TARGET trivet_testkit)
               DEPS trivet::backends trivet::testkit SQLite3::SQLite3
               LONG Table_LockBackendSuite.*)
 endif()
+if(TARGET trivet_node)
+  trivet_test(NAME node_guide_test SOURCES node_guide_test.cc DEPS trivet::node)
+endif()
+if(TARGET trivet_shards AND TARGET trivet_sqlite)
+  trivet_test(NAME shard_code_test SOURCES shards_guide_test.cc
+              DEPS trivet::shards trivet::backends trivet::file trivet::thread)
+endif()

@@ -19,9 +19,7 @@
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/backends/locks.h"
-#include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/sqlite/sqlite_fence.h"
-#include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/leader_election.h"
@@ -54,12 +52,14 @@ absl::Status WriteReport(sqlite3* db, FencingToken token) {
 
 absl::Status RunJob(const std::string& url, sqlite3* db) {
   // [take]
-  const auto locks = Locks::Open(url);
-  if (!locks.ok()) return locks.status();
+  const auto opened = Locks::Open(url);
+  if (!opened.ok()) return opened.status();
+  Locks& locks = **opened;
+
   const auto work = [db](const HeldLock& held) {
     return WriteReport(db, held.fencing_token());
   };
-  return (*locks)->RunLocked("report", absl::Seconds(30), work);
+  return locks.RunLocked("report", absl::Seconds(30), work);
   // [/take]
 }
 
@@ -79,10 +79,9 @@ struct LockGuideTest : ::testing::Test {
   }
   void TearDown() override { sqlite3_close(db); }
 
-  std::unique_ptr<LockClient> NewClient(LockClientOptions options = {}) const {
-    options.lease.request_timeout = kTimeout;  // For overloaded machines.
-    return LockClient::Create(executor.get(), backend.get(), "guide", options)
-        .value();
+  std::unique_ptr<Locks> Open(LocksOptions options = {}) const {
+    options.client.lease.request_timeout = kTimeout;  // For busy machines.
+    return Locks::Open(url, options).value();
   }
 
   int ReportLines() const {
@@ -97,65 +96,63 @@ struct LockGuideTest : ::testing::Test {
   TempDir dir{WhereSyncsAreCheap()};
   std::string path = dir.Sub("locks.db");
   std::string url = "sqlite://" + path;
-  std::unique_ptr<ThreadExecutor> executor = ThreadExecutor::Create().value();
-  std::unique_ptr<LockBackend> backend =
-      OpenLockBackend(url, executor.get()).value();
-  std::unique_ptr<LockClient> client = NewClient();
+  std::unique_ptr<Locks> opened = Open();
+  Locks& locks = *opened;
   sqlite3* db = nullptr;
 };
 
 TEST_F(LockGuideTest, JobWritesAndReleases) {
   EXPECT_EQ(RunJob(url, db), absl::OkStatus());
   EXPECT_EQ(ReportLines(), 1);
-  EXPECT_NE(client->TryLock("report").value(), std::nullopt);
+  EXPECT_NE(locks.TryLock("report").value(), std::nullopt);
 }
 
 TEST_F(LockGuideTest, LocalFileHasNoSafetyWarnings) {
   // [warnings]
-  for (const std::string& warning : backend->SafetyWarnings()) {
+  for (const std::string& warning : locks.backend()->SafetyWarnings()) {
     std::cerr << "unsafe lock store: " << warning << "\n";
   }
   // [/warnings]
-  EXPECT_TRUE(backend->SafetyWarnings().empty());
+  EXPECT_TRUE(locks.backend()->SafetyWarnings().empty());
 }
 
 TEST_F(LockGuideTest, StaleTokenCannotWrite) {
   const FencingToken stale =
-      client->Lock("report", kTimeout).value().fencing_token();
+      locks.Lock("report", kTimeout).value().fencing_token();
   ASSERT_EQ(RunJob(url, db), absl::OkStatus());
   EXPECT_TRUE(absl::IsFailedPrecondition(WriteReport(db, stale)));
   EXPECT_EQ(ReportLines(), 1);
 }
 
 TEST_F(LockGuideTest, LostLeaseStopsTheWork) {
-  LockClientOptions options;
-  options.lease.renew_after = absl::Milliseconds(50);
-  client = NewClient(options);
-  Lease lease = client->Lock("report", kTimeout).value();
+  LocksOptions options;
+  options.client.lease.renew_after = absl::Milliseconds(50);
+  const std::unique_ptr<Locks> renewing = Open(options);
+  Lease lease = renewing->Lock("report", kTimeout).value();
   // [lost]
-  const auto stop = std::make_shared<absl::Notification>();
-  lease.OnLost([stop](const absl::Status& why) {
+  const auto lost = std::make_shared<absl::Notification>();
+  lease.OnLost([lost](const absl::Status& why) {
     std::cerr << why << "\n";
-    stop->Notify();
+    lost->Notify();
   });
   // [/lost]
   EXPECT_EQ(RunOneStep(lease, db), absl::OkStatus());
 
   // The store loses the lease, so it refuses the next renewal.
   ASSERT_EQ(Exec(db, "DELETE FROM trivet_lease"), absl::OkStatus());
-  ASSERT_TRUE(stop->WaitForNotificationWithTimeout(kTimeout));
+  ASSERT_TRUE(lost->WaitForNotificationWithTimeout(kTimeout));
   EXPECT_TRUE(absl::IsFailedPrecondition(RunOneStep(lease, db)));
   EXPECT_EQ(ReportLines(), 1);
 }
 
 TEST_F(LockGuideTest, TtlBoundsTheValidity) {
   // [ttl]
-  LockClientOptions options;
-  options.lease.ttl = absl::Seconds(60);
-  options.lease.renew_after = absl::Seconds(20);
+  LocksOptions options;
+  options.client.lease.ttl = absl::Seconds(60);
+  options.client.lease.renew_after = absl::Seconds(20);
   // [/ttl]
-  client = NewClient(options);
-  const Lease lease = client->Lock("report", kTimeout).value();
+  const std::unique_ptr<Locks> patient = Open(options);
+  const Lease lease = patient->Lock("report", kTimeout).value();
   EXPECT_GT(lease.ValidFor(), absl::Seconds(15));
   EXPECT_LT(lease.ValidFor(), absl::Seconds(60) / 1.01);
 }
@@ -163,12 +160,12 @@ TEST_F(LockGuideTest, TtlBoundsTheValidity) {
 TEST_F(LockGuideTest, LockAllHoldsEveryLock) {
   // [several]
   const absl::StatusOr<LeaseSet> accounts =
-      LockAll(client.get(), {"account/7", "account/3"}, absl::Seconds(30));
+      LockAll(locks.client(), {"account/7", "account/3"}, absl::Seconds(30));
   // [/several]
   ASSERT_EQ(accounts.status(), absl::OkStatus());
   for (const char* const name : {"account/3", "account/7"}) {
     EXPECT_GT(accounts->fencing_token(name).value, 0U);
-    EXPECT_EQ(client->TryLock(name).value(), std::nullopt);
+    EXPECT_EQ(locks.TryLock(name).value(), std::nullopt);
   }
 }
 
@@ -184,7 +181,7 @@ struct Scheduler : LeaderEvents {
 TEST_F(LockGuideTest, StandbyLeadsAfterResignation) {
   // [elect]
   Scheduler scheduler;  // Your subclass of LeaderEvents.
-  LeaderElection election(client.get(), "scheduler", &scheduler);
+  LeaderElection election(locks.client(), "scheduler", &scheduler);
   election.Campaign();
   // [/elect]
   ASSERT_TRUE(scheduler.elected.WaitForNotificationWithTimeout(kTimeout));
@@ -192,7 +189,7 @@ TEST_F(LockGuideTest, StandbyLeadsAfterResignation) {
   const FencingToken first_term = election.term();
 
   Scheduler standby;
-  LeaderElection second(client.get(), "scheduler", &standby);
+  LeaderElection second(locks.client(), "scheduler", &standby);
   second.Campaign();
   EXPECT_TRUE(absl::IsFailedPrecondition(second.CheckLeading()));
   EXPECT_EQ(election.Resign(), absl::OkStatus());
@@ -202,18 +199,17 @@ TEST_F(LockGuideTest, StandbyLeadsAfterResignation) {
 }
 
 TEST_F(LockGuideTest, CodeShowsWhyTheWaitEnded) {
-  const Lease held = client->Lock("report", kTimeout).value();
-  EXPECT_EQ(client->Lock("report", absl::ZeroDuration()).status().code(),
+  const Lease held = locks.Lock("report", kTimeout).value();
+  EXPECT_EQ(locks.Lock("report", absl::ZeroDuration()).status().code(),
             absl::StatusCode::kDeadlineExceeded);
-  EXPECT_EQ(client->Lock("", kTimeout).status().code(),
+  EXPECT_EQ(locks.Lock("", kTimeout).status().code(),
             absl::StatusCode::kInvalidArgument);
 }
 
 TEST_F(LockGuideTest, WorkerRunsUntilDestroyed) {
-  const auto locks = Locks::Open(url).value();
   {
     // [worker]
-    const LockedWorker worker(locks.get(), "report", [&](const HeldLock& held) {
+    const LockedWorker worker(&locks, "report", [&](const HeldLock& held) {
       absl::Status status;
       do {
         status = WriteReport(db, held.fencing_token());
@@ -224,10 +220,10 @@ TEST_F(LockGuideTest, WorkerRunsUntilDestroyed) {
     EXPECT_TRUE(Eventually([&] { return ReportLines() == 1; }));
   }
   // [future]
-  std::future<absl::StatusOr<Lease>> lease =
-      locks->client()->LockAsync("report", absl::Seconds(30), kFuture);
+  std::future<absl::StatusOr<Lease>> pending =
+      locks.client()->LockAsync("report", absl::Seconds(30), kFuture);
   // [/future]
-  EXPECT_TRUE(lease.get().ok());
+  EXPECT_TRUE(pending.get().ok());
 }
 
 }  // namespace

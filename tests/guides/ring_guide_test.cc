@@ -28,11 +28,13 @@ using KeysByNode = std::map<std::string, std::set<std::string>>;
 
 absl::StatusOr<HashRing> BuildCacheRing() {
   // [build]
-  absl::StatusOr<HashRing> ring = HashRing::Builder()
-                                      .Add("cache-1", 1, "east")
-                                      .Add("cache-2", 2, "east")
-                                      .Add("cache-3", 1, "west")
-                                      .Build();
+  const absl::StatusOr<HashRing> built = HashRing::Builder()
+                                             .Add("cache-1", 1, "east")
+                                             .Add("cache-2", 2, "east")
+                                             .Add("cache-3", 1, "west")
+                                             .Build();
+  if (!built.ok()) return built.status();
+  const HashRing& ring = *built;
   // [/build]
   return ring;
 }
@@ -110,15 +112,15 @@ TEST(RingGuide, ReplicasAreInDifferentZones) {
 TEST(RingGuide, SurvivorsRestoreLostReplicas) {
   const HashRing ring = BuildCacheRing().value();
   // [repair]
-  const HashRing next =
+  const HashRing smaller =
       HashRing::Builder(ring).Remove("cache-2").Build().value();
-  const std::vector<RangeTransfer> plan =
-      Diff(ring, next, 2, ReplicaPolicy::kPreferZones);
+  const std::vector<RangeTransfer> repairs =
+      Diff(ring, smaller, 2, ReplicaPolicy::kPreferZones);
   // [/repair]
   KeysByNode stored = StoreKeys(ring, 2);
   stored.erase("cache-2");
-  CopyKeys(ring, plan, stored);
-  EXPECT_EQ(stored, StoreKeys(next, 2));
+  CopyKeys(ring, repairs, stored);
+  EXPECT_EQ(stored, StoreKeys(smaller, 2));
 }
 
 TEST(RingGuide, ReaderSeesUpdateFromAnotherThread) {
@@ -126,7 +128,7 @@ TEST(RingGuide, ReaderSeesUpdateFromAnotherThread) {
   // [read]
   SharedRing shared(ring);
   SharedRing::Reader reader(shared);  // Keep one per thread.
-  const std::string owner = reader.get().Lookup("user:42").id;
+  const std::string owner_id = reader.get().Lookup("user:42").id;
   // [/read]
   std::thread([&shared] {
     // [update]
@@ -137,7 +139,7 @@ TEST(RingGuide, ReaderSeesUpdateFromAnotherThread) {
     EXPECT_TRUE(status.ok()) << status;
   }).join();
   EXPECT_EQ(reader.get().Lookup("user:42").id, "cache-1");
-  EXPECT_EQ(owner, "cache-2");
+  EXPECT_EQ(owner_id, "cache-2");
 }
 
 TEST(RingGuide, BoundedLoadSpreadsAHotKey) {

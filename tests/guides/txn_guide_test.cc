@@ -2,23 +2,19 @@
 //
 // The code that src/txn/README.md shows.
 
-#include <condition_variable>
 #include <cstdint>
-#include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/numbers.h"
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "tests/guides/account.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
@@ -27,91 +23,10 @@
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
-#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace {
-
-// [resource]
-// A balance that never goes negative. The work is an amount, such as "-40".
-class Account : public Resource {
- public:
-  void Prepare(const TxnId& id, std::string work,
-               absl::AnyInvocable<void(Vote) &&> done) override {
-    std::move(done)(Reserve(id, work));
-  }
-
-  void Apply(const TxnId& id, Decision decision, std::string /*work*/,
-             absl::AnyInvocable<void(absl::Status) &&> done) override {
-    {
-      const std::scoped_lock lock(mu_);
-      const auto entry = prepared_.extract(id);  // Empty on a repeated call.
-      if (entry && decision == Decision::kCommit) balance_ += entry.mapped();
-    }
-    std::move(done)(absl::OkStatus());
-  }
-
-  void ListPrepared(
-      absl::AnyInvocable<void(absl::StatusOr<std::vector<TxnId>>) &&> done)
-      override {
-    std::vector<TxnId> ids;
-    {
-      const std::scoped_lock lock(mu_);
-      for (const auto& [id, amount] : prepared_) ids.push_back(id);
-    }
-    std::move(done)(std::move(ids));
-  }
-
-  int64_t balance() const {
-    const std::scoped_lock lock(mu_);
-    return balance_;
-  }
-
- private:
-  Vote Reserve(const TxnId& id, const std::string& work) {
-    int32_t amount = 0;
-    if (!absl::SimpleAtoi(work, &amount)) return {Vote::kNo, "invalid amount"};
-    if (amount == 0) return Vote::kReadOnly;
-    const std::scoped_lock lock(mu_);
-    if (prepared_.count(id) > 0) return Vote::kYes;  // A repeated call.
-    int64_t available = balance_;
-    for (const auto& [other, pending] : prepared_) {
-      if (pending < 0) available += pending;
-    }
-    if (available + amount < 0) return {Vote::kNo, "insufficient funds"};
-    prepared_[id] = amount;
-    return Vote::kYes;
-  }
-
-  mutable std::mutex mu_;
-  int64_t balance_ = 100;
-  std::map<TxnId, int32_t> prepared_;
-};
-// [/resource]
-
-// Lets a test wait for Apply, which may run after the outcome is reported.
-class WatchedAccount : public Account {
- public:
-  void Apply(const TxnId& id, Decision decision, std::string work,
-             absl::AnyInvocable<void(absl::Status) &&> done) override {
-    Account::Apply(id, decision, std::move(work), std::move(done));
-    const std::scoped_lock lock(applies_mu_);
-    ++applies_;
-    applied_.notify_all();
-  }
-
-  int64_t BalanceAfterApplies(int count) {
-    std::unique_lock lock(applies_mu_);
-    applied_.wait(lock, [&] { return applies_ >= count; });
-    return balance();
-  }
-
- private:
-  std::mutex applies_mu_;
-  std::condition_variable applied_;
-  int applies_ = 0;
-};
 
 struct TxnGuideTest : ::testing::Test {
   // [route]
@@ -180,25 +95,29 @@ struct TxnGuideTest : ::testing::Test {
 
   const TempDir temp;
   const std::string dir = temp.path();
+  WatchedAccount alice_account, bob_account;
   // One worker, so that tasks finish in the order posted.
+  // [parts]
   std::unique_ptr<ThreadExecutor> executor =
       ThreadExecutor::Create({1}).value();
   InProcessTransport net{executor.get()};
-  WatchedAccount alice_account, bob_account;
   std::unique_ptr<FileLogStore> bank_log, alice_log, bob_log;
   std::unique_ptr<Participant> alice, bob;
   std::unique_ptr<Coordinator> bank;
+  // [/parts]
 };
 
 TEST_F(TxnGuideTest, CommitsOrAbortsAllBranches) {
   // [run]
   const Outcome paid = bank->Run({{"alice", "-40"}, {"bob", "40"}}).value();
-  EXPECT_EQ(paid.decision, Decision::kCommit);
+  // paid.decision is Decision::kCommit.
 
   const Outcome denied = bank->Run({{"alice", "-70"}, {"bob", "70"}}).value();
+  // denied.decision is Decision::kAbort; denied.reason is "insufficient funds".
+  // [/run]
+  EXPECT_EQ(paid.decision, Decision::kCommit);
   EXPECT_EQ(denied.decision, Decision::kAbort);
   EXPECT_EQ(denied.reason, "insufficient funds");
-  // [/run]
   EXPECT_EQ(alice_account.BalanceAfterApplies(1), 60);
   EXPECT_EQ(bob_account.BalanceAfterApplies(2), 140);
 }
@@ -209,10 +128,10 @@ TEST_F(TxnGuideTest, ReopenedRolesFinishACommit) {
   OpenBob();
   EXPECT_EQ(bob->InDoubt().size(), 1U);
   ReopenBank();
-  std::vector<TxnId> committed;
+  EXPECT_EQ(bank->OutcomeOf(id).value(), Decision::kCommit);
   // [untold]
+  std::vector<TxnId> committed;
   for (const TxnId& untold : bank->Untold()) {
-    EXPECT_EQ(bank->OutcomeOf(untold).value(), Decision::kCommit);
     committed.push_back(untold);  // Record the result before you forget it.
     bank->Forget(untold);
   }
@@ -232,8 +151,11 @@ TEST_F(TxnGuideTest, StandbyFencesThePreviousCoordinator) {
   const std::unique_ptr<Coordinator> standby =
       Coordinator::Open(executor.get(), &net, bank_log.get(), "bank", options)
           .value();
+  Route("bank", standby.get());
+  // [/standby]
 
   // The previous coordinator is still running, but cannot log a commit.
+  Route("bank", bank.get());
   const Outcome stale = bank->Run({{"alice", "-10"}, {"bob", "10"}}).value();
   EXPECT_EQ(stale.decision, Decision::kAbort);
   EXPECT_TRUE(absl::IsAborted(bank->Health()));
@@ -241,7 +163,6 @@ TEST_F(TxnGuideTest, StandbyFencesThePreviousCoordinator) {
   Route("bank", standby.get());
   const Outcome paid = standby->Run({{"alice", "-40"}, {"bob", "40"}}).value();
   EXPECT_EQ(paid.decision, Decision::kCommit);
-  // [/standby]
   EXPECT_EQ(alice_account.BalanceAfterApplies(2), 60);
   EXPECT_EQ(bob_account.BalanceAfterApplies(2), 140);
   net.Unregister("bank");
@@ -249,12 +170,13 @@ TEST_F(TxnGuideTest, StandbyFencesThePreviousCoordinator) {
 
 TEST_F(TxnGuideTest, OperatorResolvesAnInDoubtTransaction) {
   const TxnId id = LeaveBobInDoubt();
+  ASSERT_EQ(bob->InDoubt().size(), 1U);
   // [resolve]
-  const std::vector<Participant::Doubt> doubts = bob->InDoubt();
-  ASSERT_EQ(doubts.size(), 1U);
+  const TxnId in_doubt = bob->InDoubt().at(0).id;
   // Alice committed this transaction, so Bob must commit it too.
-  ASSERT_EQ(bob->Resolve(doubts[0].id, Decision::kCommit), absl::OkStatus());
+  const absl::Status resolved = bob->Resolve(in_doubt, Decision::kCommit);
   // [/resolve]
+  ASSERT_EQ(resolved, absl::OkStatus());
   EXPECT_EQ(bob_account.BalanceAfterApplies(1), 140);
   EXPECT_EQ(bob->Verdicts().at(0).answer, std::nullopt);
   EXPECT_TRUE(absl::IsFailedPrecondition(bob->Resolve(id, Decision::kCommit)));
@@ -266,11 +188,13 @@ TEST_F(TxnGuideTest, OperatorResolvesAnInDoubtTransaction) {
   acknowledged.WaitForNotification();
   EXPECT_EQ(bob->Verdicts().at(0).answer, Decision::kCommit);
   // [verdicts]
+  absl::Status removed;
   for (const Participant::Verdict& verdict : bob->Verdicts()) {
     if (verdict.answer != verdict.decision) continue;  // Unanswered or mixed.
-    EXPECT_EQ(bob->Resolve(verdict.id, verdict.decision), absl::OkStatus());
+    removed.Update(bob->Resolve(verdict.id, verdict.decision));
   }
   // [/verdicts]
+  EXPECT_EQ(removed, absl::OkStatus());
 }
 
 TEST_F(TxnGuideTest, DrainFinishesRunningTransactions) {

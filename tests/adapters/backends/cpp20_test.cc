@@ -37,14 +37,15 @@ struct Task {
   using promise_type = Promise;
 };
 
-Task WithLock(Locks* locks, std::stop_token stop,
+Task WithLock(const Locks* opened, std::stop_token stop,
               std::function<void(absl::Status)> use) {
+  const Locks& locks = *opened;
   // [await]
-  const Cancellable resume(Await(locks->executor()), stop);
-  const absl::StatusOr<Lease> lease =
-      co_await locks->client()->LockAsync("report", absl::Minutes(5), resume);
+  const Cancellable resume(Await(locks.executor()), stop);
+  const absl::StatusOr<Lease> granted =
+      co_await locks.client()->LockAsync("report", absl::Minutes(5), resume);
   // [/await]
-  use(lease.status());
+  use(granted.status());
 }
 
 Task LockAndRelease(Locks* locks, std::function<void(absl::Status)> done) {
