@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.22)
 project(run_locked LANGUAGES CXX)
 
-find_package(trivet 0.1 CONFIG REQUIRED COMPONENTS backends sqlite)
+find_package(trivet 0.2 CONFIG REQUIRED COMPONENTS backends sqlite)
 
 add_executable(run_locked main.cc)
 target_link_libraries(run_locked PRIVATE trivet::backends)

@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.22)
 project(two_databases LANGUAGES CXX)
 
-find_package(trivet 0.1 CONFIG REQUIRED COMPONENTS databases postgres)
+find_package(trivet 0.2 CONFIG REQUIRED COMPONENTS databases postgres)
 find_package(PostgreSQL REQUIRED)
 
 add_executable(two_databases main.cc)

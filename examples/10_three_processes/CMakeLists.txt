@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.22)
 project(three_processes LANGUAGES CXX)
 
-find_package(trivet 0.1 CONFIG REQUIRED COMPONENTS node)
+find_package(trivet 0.2 CONFIG REQUIRED COMPONENTS node)
 find_package(SQLite3 REQUIRED)
 
 add_executable(bank main.cc)

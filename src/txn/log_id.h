@@ -4,7 +4,7 @@
 //
 //   12 random digits | 6f776e65723a ("owner:") | CRC-32C of the name
 //
-// All 32 digits are hexadecimal. The ids of trivet 0.1.0 are random throughout
+// All 32 digits are hexadecimal. The ids of older logs are random throughout
 // and name no owner. Every release treats an id as opaque text otherwise, so
 // old and new standbys can share a log.
 

@@ -64,7 +64,8 @@ struct TRIVET_EXPORT CoordinatorOptions {
   // The epoch at which to claim the log. nullopt means the last epoch plus one.
   // If several processes share the log, pass the value of a lease's fencing
   // token. The token must have generation 0 and come from a kMonotonic backend.
-  // Each token is valid for one Open.
+  // Each token is valid for one Open. With a lease in etcd or Redis, leave this
+  // unset.
   std::optional<Epoch> epoch;
 
   // A transaction aborts if a vote is still missing after this long.

@@ -54,8 +54,8 @@ struct RedisOptions {
 
   // How long Redis keeps a lock's last token after its lease has ended: 1 s to
   // 365 days, or for ever. Set it if lock names are unbounded, such as one per
-  // order. Tokens still only rise. Upgrade all clients of trivet 0.1.0 first;
-  // the adapter's README says why.
+  // order. Tokens still only rise. First upgrade every client whose release
+  // lacks this option; src/UPGRADING.md says why.
   absl::Duration fence_retention = absl::InfiniteDuration();
 
   // With `tls`, the server's certificate must be signed by an authority in
