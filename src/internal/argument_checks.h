@@ -9,6 +9,7 @@
 #define TRIVET_SRC_INTERNAL_ARGUMENT_CHECKS_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <initializer_list>
 #include <string>
 #include <string_view>
@@ -36,13 +37,14 @@ inline absl::Status CheckSize(const char* name, std::string_view bytes,
       name, " has ", bytes.size(), " bytes; it must have ", min, " to ", max));
 }
 
-// `value` is an integer of any type. REQUIRES: max <= SIZE_MAX / 2, if signed.
+// `value` is an integer of any type. REQUIRES: max <= INT64_MAX, if it is
+// signed.
 template <typename Integer>
-absl::Status CheckLimit(const char* name, Integer value, size_t min,
-                        size_t max) {
+absl::Status CheckLimit(const char* name, Integer value, uint64_t min,
+                        uint64_t max) {
   // A negative value becomes larger than any `max`.
-  const auto size = static_cast<size_t>(value);
-  if (size >= min && size <= max) return absl::OkStatus();
+  const auto number = static_cast<uint64_t>(value);
+  if (number >= min && number <= max) return absl::OkStatus();
   return InvalidValue(name, value, absl::StrCat(min, " to ", max));
 }
 

@@ -57,14 +57,6 @@ std::shared_ptr<T> MakeForkSafe(Args&&... args) {
                             });
 }
 
-// Leaks `impl`, for destructors in a forked child. Another thread of the parent
-// may have been modifying it during fork(), so destroying it is unsafe.
-template <typename Impl>
-void LeaveToParent(std::shared_ptr<Impl> impl) {
-  // NOLINTNEXTLINE(bugprone-unhandled-exception-at-new): bad_alloc is fatal.
-  new std::shared_ptr<Impl>(std::move(impl));
-}
-
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

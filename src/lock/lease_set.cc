@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/wait.h"
 #include "src/lock/lock_client_impl.h"  // IWYU pragma: keep
@@ -82,9 +83,8 @@ absl::Status LockAllCall::Check(const LockClient& client,
     valid.Update(client.impl_->CheckName(lock));
   }
   if (timeout < absl::ZeroDuration()) {
-    valid.Update(absl::InvalidArgumentError("timeout is " +
-                                            absl::FormatDuration(timeout) +
-                                            ", must not be negative"));
+    valid.Update(internal::InvalidValue(
+        "timeout", absl::FormatDuration(timeout), "0 or more"));
   }
   return valid;
 }

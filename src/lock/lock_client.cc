@@ -271,9 +271,8 @@ LockClient::Waiting LockClient::LockAsync(std::string_view lock,
                                           LockDone done) {
   absl::Status valid = impl_->CheckName(lock);
   if (timeout < absl::ZeroDuration()) {
-    valid.Update(absl::InvalidArgumentError("timeout is " +
-                                            absl::FormatDuration(timeout) +
-                                            ", must not be negative"));
+    valid.Update(internal::InvalidValue(
+        "timeout", absl::FormatDuration(timeout), "0 or more"));
   }
   if (!impl_->IsOpen())
     valid = absl::CancelledError("the LockClient is being destroyed");

@@ -13,8 +13,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "src/adapters/postgres/postgres_result.h"
+#include "src/internal/argument_checks.h"
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
@@ -59,17 +59,12 @@ absl::Status Check(const PGconn* connection, std::string_view resource,
         "AdmitInPostgres: no transaction is open, or it has failed; call it "
         "inside the transaction that writes the data");
   }
-  if (resource.size() > kResourceMax) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("AdmitInPostgres: the resource's name has ",
-                     resource.size(), " bytes; the limit is ", kResourceMax));
-  }
-  if (token.value > INT64_MAX) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("AdmitInPostgres: the token is ", token.value,
-                     "; the limit is ", INT64_MAX));
-  }
-  return CheckFence(std::nullopt, token);
+  absl::Status status = internal::CheckSize(
+      "AdmitInPostgres: the resource's name", resource, 0, kResourceMax);
+  status.Update(internal::CheckLimit("AdmitInPostgres: the token", token.value,
+                                     0, INT64_MAX));
+  status.Update(CheckFence(std::nullopt, token));
+  return status;
 }
 
 }  // namespace

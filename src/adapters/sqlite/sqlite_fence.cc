@@ -11,8 +11,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "src/adapters/sqlite/connection.h"
+#include "src/internal/argument_checks.h"
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
@@ -39,11 +39,9 @@ absl::Status AdmitInSqlite(sqlite3* db, std::string_view resource,
         "AdmitInSqlite: no transaction is open; call it inside the transaction "
         "that writes the data");
   }
-  if (token.value > INT64_MAX) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("AdmitInSqlite: the token is ", token.value,
-                     "; the limit is ", INT64_MAX));
-  }
+  absl::Status valid = internal::CheckLimit("AdmitInSqlite: the token",
+                                            token.value, 0, INT64_MAX);
+  if (!valid.ok()) return valid;
   absl::Status made =
       Run(db,
           "CREATE TABLE IF NOT EXISTS trivet_fence (resource BLOB PRIMARY KEY, "
