@@ -17,6 +17,7 @@
 #include "src/facades/backends/draining_backend.h"
 #include "src/facades/backends/holder.h"
 #include "src/facades/backends/stop_state.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
 #include "src/internal/wait.h"
@@ -45,10 +46,9 @@ struct Locks::Impl {
   static absl::StatusOr<std::unique_ptr<Locks>> Open(LocksOptions options,
                                                      OpenBackend open_backend) {
     if (options.stop_before < absl::ZeroDuration()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("LocksOptions.stop_before is ",
-                       absl::FormatDuration(options.stop_before),
-                       "; it must not be negative"));
+      return internal::InvalidValue("LocksOptions.stop_before",
+                                    absl::FormatDuration(options.stop_before),
+                                    "0 or more");
     }
     if (options.owner.empty()) options.owner = internal::DefaultOwner();
     auto impl = internal::MakeForkSafe<Impl>();

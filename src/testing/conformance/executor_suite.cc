@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <memory>
+#include <string>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -95,17 +96,22 @@ Finding NowNeverDecreases(ExecutorSubject& subject) {
   return trial.Result();
 }
 
-Finding PostRunsATaskOnce(ExecutorSubject& subject) {
+// `what` names the tasks that count in `runs`.
+Finding EachRunsOnce(ExecutorSubject& subject, const Runs& runs,
+                     const std::string& what) {
   Trial trial(subject.pace());
-  const auto runs = NewRuns(subject);
-  for (size_t i = 0; i < kTasks; ++i) {
-    subject.executor()->Post([=] { runs->Ran(i); });
-  }
-  trial.Await([&] { return runs->AllRan(); }, "a posted task never ran");
+  trial.Await([&] { return runs.AllRan(); }, what + " never ran");
   Settle(subject, &trial);
-  runs->pace.Update(
-      [&] { trial.Expect(runs->NoneTwice(), "a posted task ran twice"); });
+  runs.pace.Update(
+      [&] { trial.Expect(runs.NoneTwice(), what + " ran twice"); });
   return trial.Result();
+}
+
+Finding PostRunsATaskOnce(ExecutorSubject& subject) {
+  const auto runs = NewRuns(subject);
+  for (size_t i = 0; i < kTasks; ++i)
+    subject.executor()->Post([=] { runs->Ran(i); });
+  return EachRunsOnce(subject, *runs, "a posted task");
 }
 
 // Calls Post and records whether the task runs inside the call.
@@ -162,18 +168,13 @@ Finding PostStartsTheTasksOfOneThreadInOrder(ExecutorSubject& subject) {
 }
 
 Finding PostAtRunsATaskOnce(ExecutorSubject& subject) {
-  Trial trial(subject.pace());
   const auto runs = NewRuns(subject);
   for (size_t i = 0; i < kTasks; ++i) {
     subject.executor()->PostAt(
         subject.executor()->Now() + absl::Microseconds(200 * (i % 7)),
         [=] { runs->Ran(i); });
   }
-  trial.Await([&] { return runs->AllRan(); }, "a timer never ran");
-  Settle(subject, &trial);
-  runs->pace.Update(
-      [&] { trial.Expect(runs->NoneTwice(), "a timer ran twice"); });
-  return trial.Result();
+  return EachRunsOnce(subject, *runs, "a timer");
 }
 
 Finding PostAtIsNeverEarly(ExecutorSubject& subject) {

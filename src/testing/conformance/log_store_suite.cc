@@ -276,17 +276,22 @@ Finding FencedWhileUnderWay(LogStoreSubject& subject) {
   return trial.Result();
 }
 
+// REQUIRES: the epochs 5 and then 9 were claimed.
+void ExpectEpochsKept(LogTrial& trial) {
+  trial.ExpectFenced(5);
+  trial.Expect(absl::IsAborted(trial.TryClaim(9).status()),
+               "an epoch was claimed twice");
+  trial.Expect(trial.Claim() == 10,
+               "Claim(0) did not return the last epoch + 1");
+}
+
 Finding FencedAfterReopening(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   trial.Claim(5);
   trial.Force(5, {"a"});
   trial.Claim(9);
   trial.Reopen();
-  trial.ExpectFenced(5);
-  trial.Expect(absl::IsAborted(trial.TryClaim(9).status()),
-               "an epoch was claimed twice");
-  trial.Expect(trial.Claim() == 10,
-               "Claim(0) did not return the last epoch + 1");
+  ExpectEpochsKept(trial);
   trial.ExpectFenced(5);
   trial.ExpectRecords({"a"});
   return trial.Result();
@@ -296,15 +301,10 @@ Finding FencedAfterPowerLoss(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   trial.Claim(5);
   trial.Claim(9);
-  if (!trial.Stop(End::kPowerLoss)) {
+  if (!trial.Stop(End::kPowerLoss))
     return Finding::NotChecked("the subject does not support Stop(kPowerLoss)");
-  }
   trial.Start();
-  trial.ExpectFenced(5);
-  trial.Expect(absl::IsAborted(trial.TryClaim(9).status()),
-               "an epoch was claimed twice");
-  trial.Expect(trial.Claim() == 10,
-               "Claim(0) did not return the last epoch + 1");
+  ExpectEpochsKept(trial);
   return trial.Result();
 }
 

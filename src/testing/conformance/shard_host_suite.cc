@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -106,13 +105,9 @@ class HostPair final : public ShardHost {
   // Returns whether the call succeeded.
   bool Call(absl::FunctionRef<void(Done)> start) {
     if (!trial.ok()) return false;
-    const auto result = std::make_shared<std::optional<bool>>();
-    start([result, pace = trial.pace()](const absl::Status& status) {
-      pace.Update([&] { *result = status.ok(); });
-    });
-    return trial.Await([&] { return result->has_value(); },
-                       "a call never completed") &&
-           result->value_or(false);
+    const auto call = std::make_shared<internal::TrialCall<absl::Status>>();
+    start(trial.CallbackOf(call));
+    return trial.ResultOf(*call, absl::UnknownError("no answer")).ok();
   }
 
   ShardHostSubject& subject_;

@@ -59,15 +59,15 @@ void SimLockBackend::Call(const LeaseKey& key, Done<T> done, Invoke invoke) {
 }
 
 // Deadlines are not forwarded, because the server has a different clock.
+constexpr MonotonicTime kNoDeadline = MonotonicTime::InfiniteFuture();
+
 void SimLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                              MonotonicTime,
                              Done<std::optional<LeaseGrant>> done) {
   Call<std::optional<LeaseGrant>>(
       key, std::move(done),
-      [backend = backend_, ttl](const LeaseKey& k,
-                                Done<std::optional<LeaseGrant>> answer) {
-        backend->Acquire(k, ttl, MonotonicTime::InfiniteFuture(),
-                         std::move(answer));
+      [backend = backend_, ttl](const LeaseKey& k, auto answer) {
+        backend->Acquire(k, ttl, kNoDeadline, std::move(answer));
       });
 }
 
@@ -76,19 +76,16 @@ void SimLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                            Done<std::optional<LeaseGrant>> done) {
   Call<std::optional<LeaseGrant>>(
       key, std::move(done),
-      [backend = backend_, ttl](const LeaseKey& k,
-                                Done<std::optional<LeaseGrant>> answer) {
-        backend->Renew(k, ttl, MonotonicTime::InfiniteFuture(),
-                       std::move(answer));
+      [backend = backend_, ttl](const LeaseKey& k, auto answer) {
+        backend->Renew(k, ttl, kNoDeadline, std::move(answer));
       });
 }
 
 void SimLockBackend::Release(const LeaseKey& key, MonotonicTime,
                              Done<bool> done) {
   Call<bool>(key, std::move(done),
-             [backend = backend_](const LeaseKey& k, Done<bool> answer) {
-               backend->Release(k, MonotonicTime::InfiniteFuture(),
-                                std::move(answer));
+             [backend = backend_](const LeaseKey& k, auto answer) {
+               backend->Release(k, kNoDeadline, std::move(answer));
              });
 }
 
@@ -96,9 +93,8 @@ void SimLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                              Done<std::optional<LeaseHolder>> done) {
   Call<std::optional<LeaseHolder>>(
       key, std::move(done),
-      [backend = backend_](const LeaseKey& k,
-                           Done<std::optional<LeaseHolder>> answer) {
-        backend->Inspect(k, MonotonicTime::InfiniteFuture(), std::move(answer));
+      [backend = backend_](const LeaseKey& k, auto answer) {
+        backend->Inspect(k, kNoDeadline, std::move(answer));
       });
 }
 
