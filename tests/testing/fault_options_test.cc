@@ -34,7 +34,7 @@ TEST(FaultOptions, ErrorsNameFieldValueAndLimit) {
   faults.reply_loss = 1.5;
   EXPECT_EQ(faults.Validate().code(), absl::StatusCode::kInvalidArgument);
   EXPECT_THAT(std::string(faults.Validate().message()),
-              HasSubstr("reply_loss is 1.5; it must be in 0..1"));
+              HasSubstr("reply_loss is 1.5; it must be 0 to 1"));
 
   faults = {};
   faults.clock_rate_spread = 0.5;
@@ -49,7 +49,7 @@ TEST(FaultOptions, ErrorsNameFieldValueAndLimit) {
   faults = {};
   faults.delay_min = absl::Seconds(1);
   EXPECT_THAT(std::string(faults.Validate().message()),
-              HasSubstr("delay_min is 1s; it must not be above delay_max"));
+              HasSubstr("delay_min is 1s; it must be at most delay_max"));
 }
 
 TEST(FaultOptions, EveryClassCanBeTurnedOffOfValidOptions) {

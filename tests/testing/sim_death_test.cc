@@ -126,7 +126,7 @@ TEST(SimDeath, WrongFaultOptionsNameFieldValueAndLimit) {
   const Ran ran = Sim({"too_much", "--seeds", "1"});
   EXPECT_EQ(ran.result, 1);
   EXPECT_THAT(ran.out,
-              HasSubstr("FaultOptions::reply_loss is 1.5; it must be in 0..1"));
+              HasSubstr("FaultOptions.reply_loss is 1.5; it must be 0 to 1"));
 }
 
 }  // namespace

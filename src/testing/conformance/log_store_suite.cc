@@ -143,8 +143,8 @@ Finding AppendCompletesOnceAndInOrder(LogStoreSubject& subject) {
                    "an append was completed twice");
       trial.Expect(appends[i]->sequence == i + 1,
                    "appends were completed out of order");
-      trial.Expect(appends[i]->last.has_value() && appends[i]->last->ok() &&
-                       **appends[i]->last == i + 1,
+      trial.Expect(appends[i]->result.has_value() && appends[i]->result->ok() &&
+                       **appends[i]->result == i + 1,
                    "an append did not return the index of its last record");
     }
   });

@@ -87,7 +87,7 @@ LogTrial::Append LogTrial::Start(Epoch epoch, std::vector<std::string> records,
                   pace.Update([&] { is_alive = *alive; });
                   if (then && is_alive) then();
                   pace.Update([&] {
-                    append->last = std::move(last);
+                    append->result = std::move(last);
                     ++append->completions;
                     append->sequence = ++*completed;
                   });
@@ -96,18 +96,12 @@ LogTrial::Append LogTrial::Start(Epoch epoch, std::vector<std::string> records,
 }
 
 absl::StatusOr<LogIndex> LogTrial::Wait(const Append& append) {
-  absl::StatusOr<LogIndex> last = absl::DeadlineExceededError("no answer");
-  Await([&] { return append->last.has_value(); },
-        "an append was never completed");
-  pace().Update([&] {
-    if (append->last.has_value()) last = *append->last;
-  });
-  return last;
+  return ResultOf(*append, {absl::DeadlineExceededError("no answer")});
 }
 
 bool LogTrial::IsComplete(const Append& append) const {
   bool complete = false;
-  pace().Update([&] { complete = append->last.has_value(); });
+  pace().Update([&] { complete = append->result.has_value(); });
   return complete;
 }
 

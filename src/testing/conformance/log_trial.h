@@ -16,7 +16,6 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -38,11 +37,7 @@ class LogTrial : public Trial {
  public:
   using End = testing::LogStoreSubject::End;
 
-  // The state of one append. The callback shares ownership because it may
-  // outlive the trial.
-  struct Pending {
-    std::optional<absl::StatusOr<LogIndex>> last;
-    int completions = 0;
+  struct Pending : TrialCall<absl::StatusOr<LogIndex>> {
     size_t sequence = 0;  // Position in the trial's completion order, from 1.
   };
   using Append = std::shared_ptr<Pending>;

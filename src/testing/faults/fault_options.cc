@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
 #include "src/testing/simulator/dice.h"
 
 namespace trivet {
@@ -153,32 +154,25 @@ bool FaultOptions::TurnOff(std::string_view name) {
 }
 
 absl::Status FaultOptions::Validate() const {
+  absl::Status status;
   for (const Probability& p : kProbabilities) {
     const double value = this->*p.field;
-    if (!(value >= 0 && value <= 1)) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "FaultOptions::", p.name, " is ", value, "; it must be in 0..1"));
-    }
+    if (!(value >= 0 && value <= 1))
+      status.Update(internal::InvalidValue(p.name, value, "0 to 1"));
   }
   if (clock_rate_spread >= 0.5) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("FaultOptions::clock_rate_spread is ", clock_rate_spread,
-                     "; it must be below 0.5"));
+    status.Update(internal::InvalidValue("clock_rate_spread", clock_rate_spread,
+                                         "below 0.5"));
   }
-  for (const Span& s : kSpans) {
-    const absl::Duration value = this->*s.field;
-    if (value < absl::ZeroDuration() || value > absl::Hours(24)) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("FaultOptions::", s.name, " is ",
-                       absl::FormatDuration(value), "; it must be in 0..24h"));
-    }
-  }
+  for (const Span& s : kSpans)
+    status.Update(
+        internal::CheckDuration(s.name, this->*s.field, {}, absl::Hours(24)));
   if (delay_min > delay_max) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "FaultOptions::delay_min is ", absl::FormatDuration(delay_min),
-        "; it must not be above delay_max, ", absl::FormatDuration(delay_max)));
+    status.Update(internal::InvalidValue(
+        "delay_min", absl::FormatDuration(delay_min),
+        "at most delay_max, " + absl::FormatDuration(delay_max)));
   }
-  return absl::OkStatus();
+  return internal::CheckFields("FaultOptions", {status});
 }
 
 std::string FaultOptions::ToString() const {
