@@ -67,8 +67,10 @@ processors() {
 packaging() {
   build_full
   run_tests packaging-static full -L slow
+  # CI's sanitizer stage runs the other tests on shared libraries.
+  target=src/all
   build shared -C cmake/ci/shared.cmake
-  run_tests packaging-shared shared
+  run_tests packaging-shared shared -L packaging
 }
 
 # Every planted bug is found, and how soon.
