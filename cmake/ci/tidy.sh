@@ -41,15 +41,16 @@ run_tidy() {
 # Precompiling those headers without their function bodies halves the time again.
 lint() {
   configure_tidy
-  files=$(printf '%s\n' ${*:-$(tidy_files)})
+  files=${*:-$(tidy_files)}
   flags="-std=c++17 -O0 -fPIC -pthread -fvisibility-inlines-hidden"
   clang++-22 $flags -DNDEBUG -Xclang -skip-function-bodies -x c++-header \
     cmake/ci/precompiled.h -o build/tidy/headers.pch
   failed=0
-  run_tidy clang-tidy-22 '-clang-analyzer-*' "$(echo "$files" | sed /cpp20/d)" \
+  run_tidy clang-tidy-22 '-clang-analyzer-*' "$(grep -L co_await $files)" \
     $flags -include-pch "$PWD/build/tidy/headers.pch" || failed=1
-  run_tidy clang-tidy-22 '-clang-analyzer-*' \
-    "$(echo "$files" | sed -n /cpp20/p)" || failed=1
+  # Files with coroutines are C++20, which the precompiled headers are not.
+  run_tidy clang-tidy-22 '-clang-analyzer-*' "$(grep -l co_await $files)" ||
+    failed=1
   style
   sh tests/header/addresses_complete.sh
   return "$failed"
