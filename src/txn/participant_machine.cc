@@ -105,6 +105,11 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
           branch.state == State::kApplying) {
         add(UnfinishedBranch::kUnapplied, branch.apply_error);
       }
+      if (branch.state == State::kVoting &&
+          (branch.answer || now_ - branch.since >= options_.inquire_max)) {
+        add(UnfinishedBranch::kUnapplied,
+            absl::DeadlineExceededError("Resource::Prepare has not voted"));
+      }
       if (branch.Mixed()) add(UnfinishedBranch::kMixed, {});
     }
     return pending;
@@ -169,6 +174,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     TRIVET_INVARIANT(txn.number >= peer->received, "P4");
     LocalBranch* const branch = Add(txn);  // PA-1
     branch->work = request.work;
+    branch->since = now_;
     out_->prepares.push_back({txn, std::move(request.work)});
   }
 

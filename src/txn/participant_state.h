@@ -69,7 +69,7 @@ struct LocalBranch {
 
   absl::Status apply_error;  // Of the last Apply, until one succeeds.
 
-  MonotonicTime since;  // When the branch became in doubt, or was decided.
+  MonotonicTime since;  // When it began, became in doubt or was decided.
   MonotonicTime inquire_at = MonotonicTime::InfiniteFuture();
   MonotonicTime retry_at = MonotonicTime::InfiniteFuture();
   uint32_t inquiries = 0;

@@ -74,6 +74,19 @@ TEST_F(RoleStatusTest, FollowsABranchFromDoubtThroughAFailingApply) {
   EXPECT_THAT(a.role->Status().unfinished, IsEmpty());
 }
 
+TEST_F(RoleStatusTest, ListsAPrepareThatNeverVotes) {
+  BeginAndHold();
+  EXPECT_THAT(b.role->Status().unfinished, IsEmpty());
+  world.CrashBank();  // No abort will arrive.
+  world.executor.AdvanceBy(10 * minute);
+  EXPECT_THAT(
+      b.role->Status().unfinished,
+      ElementsAre(FieldsAre(
+          ::testing::_, UnfinishedBranch::kUnapplied, "bank", 10 * minute,
+          absl::DeadlineExceededError("Resource::Prepare has not voted"))));
+  Release();
+}
+
 TEST_F(RoleStatusTest, TheCoordinatorNamesAMissingAckAlsoAfterARestart) {
   const Answer answer = BeginAndHold();
   world.CrashShard("a");

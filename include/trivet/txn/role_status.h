@@ -33,8 +33,9 @@ struct UnfinishedBranch {
   std::string peer;    // The transport address of the branch's other role.
   absl::Duration age;  // In this state, or since Open if recovered.
 
-  // For kUnapplied, the last error of Apply. For kInDoubt and kUnacknowledged,
-  // why the transport cannot reach `peer`. OK if no error is known.
+  // For kUnapplied, the last error of Apply, or that Prepare is overdue. For
+  // kInDoubt and kUnacknowledged, why the transport cannot reach `peer`, or one
+  // of its standbys. OK if no error is known.
   absl::Status last_error;
 };
 
