@@ -359,7 +359,7 @@ TEST_F(QuorumLockBackendTest, CreateRefusesWhatIsNoQuorum) {
   };
   const std::vector<LockBackend*> them = Members();
   EXPECT_THAT(refusal(nullptr, them), HasSubstr("executor"));
-  EXPECT_THAT(refusal(&executor_, {}), HasSubstr("has 0, must"));
+  EXPECT_THAT(refusal(&executor_, {}), HasSubstr("has 0; it must"));
   EXPECT_THAT(refusal(&executor_, {them[0], them[1]}),
               HasSubstr("has 2; it must have at least 3"));
   EXPECT_THAT(refusal(&executor_, {them[0], nullptr, them[1]}),
