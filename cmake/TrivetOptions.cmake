@@ -50,6 +50,8 @@ set(TRIVET_TEST_OPTIONS -O0 CACHE STRING
     "Options for the tests' own sources, which take longer to compile than to run")
 option(TRIVET_BATCH_TESTS
        "Register one ctest test per test program instead of one per case" OFF)
+option(TRIVET_SKIP_SANITIZED
+       "Leave out the test programs that CI builds with sanitizers" OFF)
 option(TRIVET_WERROR "Treat warnings as errors; for trivet's own checks" OFF)
 option(TRIVET_FUZZ "Build the fuzzers too; needs clang" OFF)
 option(TRIVET_MODELS "Check the models too; needs spin" OFF)

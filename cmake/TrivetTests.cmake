@@ -23,6 +23,35 @@ function(trivet_has_threads out)
   endforeach()
 endfunction()
 
+# trivet_leave_to_sanitizers(TEST PROGRAM)
+# The sanitizer stage of CI runs TEST. With TRIVET_SKIP_SANITIZED, this build
+# therefore labels it "sanitized", and does not compile PROGRAM.
+function(trivet_leave_to_sanitizers test program)
+  if(TRIVET_SKIP_SANITIZED)
+    set_property(TEST ${test} APPEND PROPERTY LABELS sanitized)
+    set_target_properties(${program} PROPERTIES EXCLUDE_FROM_ALL ON)
+  endif()
+endfunction()
+
+# With TRIVET_BATCH_TESTS, the test programs share one precompiled header.
+function(trivet_test_options target)
+  trivet_compile_options(${target})
+  target_compile_options(${target} PRIVATE -pthread ${TRIVET_TEST_OPTIONS})
+  target_link_libraries(${target} PRIVATE GTest::gmock GTest::gtest_main)
+  if(TRIVET_BATCH_TESTS AND NOT target STREQUAL "test_headers")
+    target_precompile_headers(${target} REUSE_FROM test_headers)
+  endif()
+endfunction()
+if(TRIVET_BATCH_TESTS)
+  file(CONFIGURE OUTPUT test_headers.cc CONTENT "")
+  add_library(test_headers OBJECT EXCLUDE_FROM_ALL
+              ${CMAKE_CURRENT_BINARY_DIR}/test_headers.cc)
+  trivet_test_options(test_headers)
+  target_link_libraries(test_headers PRIVATE trivet::host)
+  target_precompile_headers(test_headers PRIVATE
+                            ${CMAKE_CURRENT_LIST_DIR}/ci/precompiled.h)
+endif()
+
 # trivet_test_objects(NAME SOURCES ... [DEPS ...])
 # What several test programs share, or what takes long to run: compiled once, and
 # as the libraries are. Each program names it in its DEPS.
@@ -64,7 +93,7 @@ endfunction()
 # the label "servers". Then:
 #   QUICK  adds the program to `dev.sh test`.
 #   LONG   lists GoogleTest patterns of cases that take seconds. Each pattern is
-#          a ctest test with the label "long", which `dev.sh test` leaves out.
+#          a ctest test with the label "long", which `dev.sh check` runs.
 function(trivet_test)
   cmake_parse_arguments(arg "QUICK" "NAME;TIMEOUT" "SOURCES;DEPS;LABELS;LONG"
                         ${ARGN})
@@ -74,11 +103,9 @@ function(trivet_test)
     return()
   endif()
   add_executable(${arg_NAME} ${arg_SOURCES})
-  trivet_compile_options(${arg_NAME})
-  target_compile_options(${arg_NAME} PRIVATE ${TRIVET_TEST_OPTIONS})
   target_include_directories(${arg_NAME} PRIVATE ${PROJECT_SOURCE_DIR})
-  target_link_libraries(${arg_NAME} PRIVATE ${arg_DEPS} GTest::gmock
-                                            GTest::gtest_main)
+  target_link_libraries(${arg_NAME} PRIVATE ${arg_DEPS})
+  trivet_test_options(${arg_NAME})
   if(NOT arg_LABELS)
     set(arg_LABELS unit)
   endif()
@@ -88,8 +115,12 @@ function(trivet_test)
   if(arg_LABELS MATCHES "mutant")
     add_dependencies(mutants ${arg_NAME})
   endif()
+  set(is_sanitized FALSE)
   if(NOT arg_LABELS MATCHES "examples|long|mutant|servers|tidy")
-    add_dependencies(sanitized ${arg_NAME})
+    set(is_sanitized TRUE)
+    if(NOT arg_NAME IN_LIST TRIVET_SLOW_WHEN_SANITIZED)
+      add_dependencies(sanitized ${arg_NAME})
+    endif()
   endif()
   trivet_has_threads(threads ${arg_SOURCES} DEPS ${arg_DEPS})
   if(threads AND NOT arg_LABELS MATCHES "examples|mutant|slow|tidy")
@@ -102,6 +133,8 @@ function(trivet_test)
     trivet_add_batch(${arg_NAME} ${arg_NAME} "*-${long}" ${arg_LABELS})
     if(arg_QUICK)
       trivet_quick_test(${arg_NAME} ${arg_NAME})
+    elseif(is_sanitized)
+      trivet_leave_to_sanitizers(${arg_NAME} ${arg_NAME})
     endif()
     foreach(pattern IN LISTS arg_LONG)
       trivet_add_batch(${arg_NAME}/${pattern} ${arg_NAME} ${pattern}

@@ -109,7 +109,7 @@ network_stores() {
 # benchmarks. CI builds both in turn, and so compiles the rest only once.
 build_test() {
   build test -C cmake/ci/test.cmake -DTRIVET_WERROR="${TRIVET_WERROR:-OFF}" \
-    -DTRIVET_BUILD_BENCH="$1" $(network_stores "$1")
+    -DTRIVET_SKIP_SANITIZED=ON -DTRIVET_BUILD_BENCH="$1" $(network_stores "$1")
 }
 
 build_release() {

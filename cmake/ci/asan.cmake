@@ -15,8 +15,14 @@ set(CMAKE_EXE_LINKER_FLAGS -fuse-ld=lld CACHE STRING "")
 set(TRIVET_UNOPTIMIZED shop_sources trivet_backends trivet_cli trivet_cli_lock
     trivet_cli_ring trivet_cli_shards trivet_cli_txn trivet_databases trivet_etcd
     trivet_grpc trivet_io trivet_node trivet_postgres trivet_prometheus
-    trivet_redis trivet_remote_log trivet_shards trivet_sqlite
-    trivet_test_servers trivet_zookeeper CACHE STRING "")
+    trivet_redis trivet_remote_log trivet_shards trivet_sqlite trivet_store
+    trivet_stream trivet_test_servers trivet_zookeeper CACHE STRING "")
+# In the tests' own code, these checks cost a third of the compile time.
+set(TRIVET_TEST_OPTIONS -O0 -fsanitize-address-outline-instrumentation
+    -fno-sanitize=alignment,function,null,nonnull-attribute,object-size,vptr
+    CACHE STRING "")
+# CI runs these without sanitizers; `check asan` runs them with.
+set(TRIVET_SLOW_WHEN_SANITIZED ring_test testing_test CACHE STRING "")
 set(TRIVET_WERROR ON CACHE BOOL "")
 set(TRIVET_BUILD_BENCH OFF CACHE BOOL "")
 set(TRIVET_BUILD_MUTANTS OFF CACHE BOOL "")

@@ -4,19 +4,23 @@
 # The stages that .ci/run adds to `dev.sh test`. Sourced by cmake/dev.sh; run
 # one with `sh cmake/dev.sh stage NAME`.
 
-# The tests that `dev.sh test` leaves out and that need no server.
+# The tests that need no server, and that neither `dev.sh test` nor the stage
+# `sanitizers` runs.
 remaining_tests() {
   deps $ci_packages
   build_test ON
-  run_tests remaining test -LE "quick|slow" -j $((jobs + 1))  # Some only wait.
+  # The names with a '/' are the LONG cases. `check asan` runs all left out here.
+  run_tests remaining test -LE "quick|sanitized|slow" -j $((jobs + 1)) \
+    -E '_test/|out_of_memory|sim_fault_classes'
 }
 
-# ASan and UBSan, on the tests that are not long.
+# ASan and UBSan, on the tests that are not long, nor slow with them.
 sanitizers() {
   target=sanitized
   build_asan
   # "-L ." drops the unlabelled placeholders of the servers' test programs.
-  run_tests sanitizers asan -L . -LE "long|$not_sanitized" -j $((jobs + 1))
+  run_tests sanitizers asan -L . -LE "long|$not_sanitized" -j $((jobs + 1)) \
+    -E '^(ring_test|testing_test|Sim.ring_sample)$'
 }
 
 # Each store's conformance suite on its real server, under the sanitizers.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The headers that most files include. Parsing them takes longer than linting a
-// file, so `lint` in tidy.sh does it once.
+// The headers that most files include. CI parses them once for clang-tidy, and
+// once for the test programs of each build.
 
 #include <algorithm>
 #include <atomic>

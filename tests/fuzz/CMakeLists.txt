@@ -34,6 +34,7 @@ function(trivet_fuzz name)
                                      ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name}
                                      ${arg_SEEDS})
   set_tests_properties(fuzz.${name} PROPERTIES LABELS fuzz TIMEOUT 300)
+  trivet_leave_to_sanitizers(fuzz.${name} ${name}_replay)
 endfunction()
 
 if(TARGET trivet_ring)

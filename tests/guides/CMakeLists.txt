@@ -14,8 +14,7 @@ if(TARGET trivet_txn)
 endif()
 if(TARGET trivet_sqlite AND TARGET trivet_testkit)
   trivet_test(NAME store_guide_test SOURCES own_store.cc own_store_test.cc
-              DEPS trivet::backends trivet::testkit SQLite3::SQLite3
-              LONG Table_LockBackendSuite.*)
+              DEPS trivet::backends trivet::testkit SQLite3::SQLite3)
 endif()
 if(TARGET trivet_node)
   trivet_test(NAME node_guide_test SOURCES node_guide_test.cc DEPS trivet::node)

@@ -205,6 +205,7 @@ Violations CheckSourcesBuilt(const Tree& tree, std::string_view inventory) {
   for (const auto& fact : Facts(inventory, "source")) built.insert(fact[0]);
   const auto skipped = [&](const Source& source) {
     return source.IsBelow("examples") ||  // Projects of their own.
+           source.IsBelow("cmake") ||
            source.IsBelow("tests/must_not_compile") ||
            source.IsBelow("tests/packaging") ||
            IsLeftOut(tree, inventory, source);

@@ -9,4 +9,5 @@ target_compile_definitions(
           $<TARGET_PROPERTY:trivet_stream,INTERFACE_COMPILE_DEFINITIONS>)
 
 trivet_test(NAME cpp20_test SOURCES cpp20_test.cc DEPS trivet::backends)
-set_target_properties(cpp20_test PROPERTIES CXX_STANDARD 20)
+set_target_properties(cpp20_test PROPERTIES CXX_STANDARD 20
+                                            DISABLE_PRECOMPILE_HEADERS ON)
