@@ -22,7 +22,7 @@ set(TRIVET_TEST_OPTIONS -O0 -fsanitize-address-outline-instrumentation
     -fno-sanitize=alignment,function,null,nonnull-attribute,object-size,vptr
     CACHE STRING "")
 # CI runs these without sanitizers; `check asan` runs them with.
-set(TRIVET_SLOW_WHEN_SANITIZED ring_test testing_test CACHE STRING "")
+set(TRIVET_SLOW_WHEN_SANITIZED file_test ring_test testing_test CACHE STRING "")
 set(TRIVET_WERROR ON CACHE BOOL "")
 set(TRIVET_BUILD_BENCH OFF CACHE BOOL "")
 set(TRIVET_BUILD_MUTANTS OFF CACHE BOOL "")

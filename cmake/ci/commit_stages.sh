@@ -20,7 +20,7 @@ sanitizers() {
   build_asan
   # "-L ." drops the unlabelled placeholders of the servers' test programs.
   run_tests sanitizers asan -L . -LE "long|$not_sanitized" -j $((jobs + 1)) \
-    -E '^(ring_test|testing_test|Sim.ring_sample)$'
+    -E '^(file|ring|testing)_test$|^Sim\.'
 }
 
 # Each store's conformance suite on its real server, under the sanitizers.

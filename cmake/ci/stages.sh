@@ -95,8 +95,9 @@ servers() {
   rerun_skipped servers
   sh "$self" stage valkey
 
-  configure on-servers -DCMAKE_BUILD_TYPE=Release -DTRIVET_WERROR=ON \
-    -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)
+  configure on-servers -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
+    -DTRIVET_WERROR=ON -DTRIVET_SERVERS="$PWD/build/servers" \
+    $(network_stores ON)
   nemeses=$(find tests/adapters -name '*_nemesis_test.cc' | sed 's/\.cc$//')
   # shellcheck disable=SC2046  # They are words.
   cmake --build build/on-servers -j "$jobs" \
