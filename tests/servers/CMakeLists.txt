@@ -24,3 +24,5 @@ target_compile_definitions(trivet_test_servers
 target_link_libraries(trivet_test_servers
                       PRIVATE trivet::lock trivet::testkit trivet::thread
                               GTest::gtest absl::flat_hash_map)
+# Tests read the stores' clock, which no shared library exports.
+target_sources(trivet_test_servers PRIVATE $<TARGET_OBJECTS:trivet_io>)

@@ -13,6 +13,9 @@ trivet_test(NAME etcd_hostile_test SOURCES etcd_hostile_test.cc
             DEPS trivet::etcd absl::strings gRPC::grpc++ protobuf::libprotobuf
             LABELS servers)
 add_dependencies(servers etcd_hostile_test)
+# A shared library does not export the messages.
+target_sources(etcd_hostile_test
+               PRIVATE "$<FILTER:$<TARGET_OBJECTS:trivet_etcd>,INCLUDE,[.]pb[.]>")
 target_include_directories(
   etcd_hostile_test SYSTEM
   PRIVATE $<TARGET_PROPERTY:trivet_etcd,BINARY_DIR>)
