@@ -361,7 +361,7 @@ TEST(PostgresDurabilityTest, AWaitForAStandbyThatIsCancelledIsNoGrant) {
   }
   EXPECT_TRUE(absl::IsUnavailable(status)) << status;
   EXPECT_THAT(std::string(status.message()),
-              HasSubstr("canceling wait for synchronous replication"));
+              HasSubstr("synchronous standby was cancelled"));
 }
 
 // --- Whom we meet ------------------------------------------------------------
