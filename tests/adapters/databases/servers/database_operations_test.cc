@@ -135,7 +135,10 @@ TEST_F(DatabaseOperationsTest, ACancelledWaitForAPrepareAborts) {
 
 TEST_F(DatabaseOperationsTest, RetriesWithoutAStandbyDoNotUseUpTheConnections) {
   CrashMoveBefore("COMMIT PREPARED");
-  Session(west).Run("CREATE TABLE notes (x int); GRANT ALL ON notes TO app");
+  Session(west).Run(
+      "CREATE TABLE notes (x int); CREATE TABLE trivet_decision (txn text "
+      "PRIMARY KEY, parts text, finished timestamptz); GRANT ALL ON notes, "
+      "trivet_decision TO app");
   LoseStandby(&west);
   for (int i = 0; i < 8; ++i) {
     Service service = New(absl::Milliseconds(500));
