@@ -65,6 +65,7 @@ processors() {
 
 # Every way to use the package, with archives and with shared libraries.
 packaging() {
+  target="src/all tests/header/all"
   build_full
   run_tests packaging-static full -L slow
   # CI's sanitizer stage runs the other tests on shared libraries.
