@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/fork.h"
 #include "tests/support/manual_executor.h"
 #include "tests/support/switchable_backend.h"
 #include "trivet/host/completion.h"
@@ -65,6 +66,36 @@ struct LockObserverTest : ::testing::Test, LockObserver {
   std::unique_ptr<LockClient> client =
       LockClient::Create(&executor, &backend, "me", {{}, {}, this}).value();
 };
+
+TEST_F(LockObserverTest, NeedOverrideNothing) {
+  LockObserver silent;
+  client =
+      LockClient::Create(&executor, &backend, "me", {{}, {}, &silent}).value();
+  auto holder = Lock(1);
+  auto impatient = Lock(2);
+  auto patient = Lock(60);
+  executor.AdvanceBy(absl::Seconds(6));
+  holder.get().IgnoreError();  // Releases the lease.
+  backend.renewals = SwitchableBackend::Renewals::kRefused;
+  executor.AdvanceBy(absl::Seconds(6));
+  const LockCounters counters = client->Counters();
+  EXPECT_THAT(
+      (std::vector{counters.give_ups, counters.releases, counters.losses}),
+      ElementsAre(1, 1, 1));
+  EXPECT_TRUE(backend.SafetyWarnings().empty());
+  EXPECT_TRUE(InChild([&] { return client->Counters().waits == 0; }));
+  client.reset();
+}
+
+TEST_F(LockObserverTest, ALostLeaseDoesNotEndAgainWithTheClient) {
+  auto holder = Lock(1);
+  executor.AdvanceBy(absl::Seconds(5));  // A renewal is now in flight.
+  executor.JumpBy(absl::Minutes(1));
+  holder.get().IgnoreError();  // The release notices the loss.
+  client.reset();
+  EXPECT_THAT(events, ElementsAre("wait job 0 OK", "grant job 0 OK",
+                                  "loss job 1m5s FAILED_PRECONDITION"));
+}
 
 TEST_F(LockObserverTest, ReportsWaitsRenewalsAndLosses) {
   auto holder = Lock(1);

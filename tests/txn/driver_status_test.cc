@@ -14,11 +14,15 @@
 #include "gtest/gtest.h"
 #include "src/txn/codec.h"
 #include "src/txn/peer_table.h"
+#include "tests/support/fork.h"
 #include "tests/support/memory_log_store.h"
 #include "tests/txn/driver_fixture.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/transport.h"
 #include "trivet/txn/participant.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_counters.h"
 #include "trivet/txn/txn_message.h"
 
 namespace trivet {
@@ -133,6 +137,117 @@ TEST_F(RoleStatusTest, WarnsWhileTheOrphanScanFails) {
   resource.is_mended = true;
   world.executor.AdvanceBy(minute);
   EXPECT_THAT(role->Status().warnings, IsEmpty());
+}
+
+TEST_F(RoleStatusTest, AFenceThatStopsTheRoleIsNoWarning) {
+  struct Fenced final : TestResource {
+    absl::Status Fence(const std::string&, Epoch) override {
+      return absl::OkStatus();
+    }
+    void ListPrepared(
+        absl::AnyInvocable<void(absl::StatusOr<Ids>) &&> done) override {
+      if (lists == 0) return TestResource::ListPrepared(std::move(done));
+      scan = std::move(done);
+    }
+    absl::AnyInvocable<void(absl::StatusOr<Ids>) &&> scan;
+  } resource;
+  MemoryLogStore log;
+  const auto role =
+      Participant::Open(&world.executor, &world.net, &log, &resource, "c", {})
+          .value();
+  world.net.Connect(
+      "c", [&](Envelope envelope) { role->Receive(std::move(envelope)); });
+  for (int i = 0; i < 2; ++i) {  // The second refusal finds a scan under way.
+    EXPECT_EQ(world.Run({{"c", "no: fenced"}}).decision(), Decision::kAbort);
+    world.executor.AdvanceBy(minute);
+  }
+  std::move(resource.scan)(absl::AbortedError("a later epoch has fenced it"));
+  world.executor.RunUntilIdle();
+  EXPECT_FALSE(role->Status().health.ok());
+  EXPECT_THAT(role->Status().warnings, IsEmpty());
+}
+
+TEST_F(RoleStatusTest, ListsAPrepareThatHasNotVotedOnceItIsAborted) {
+  b.resource.hold = true;
+  world.Run({{"a", "no: funds"}, {"b", "w"}});
+  EXPECT_THAT(b.role->Status().unfinished,
+              ElementsAre(::testing::Field(&UnfinishedBranch::state,
+                                           UnfinishedBranch::kUnapplied)));
+  Release();
+}
+
+TEST_F(RoleStatusTest, AVerdictIsUnappliedUntilDurableAndMixedOnlyIfWrong) {
+  BeginAndHold();
+  a.log.Hold();
+  ASSERT_EQ(a.role->Resolve(a.role->InDoubt().at(0).id, Decision::kCommit),
+            absl::OkStatus());
+  const auto unapplied = ElementsAre(
+      ::testing::Field(&UnfinishedBranch::state, UnfinishedBranch::kUnapplied));
+  EXPECT_THAT(a.role->Status().unfinished, unapplied);
+  a.resource.apply_status = read_only;
+  a.log.Release();
+  Release();  // The coordinator commits too.
+  EXPECT_THAT(a.role->Status().unfinished, unapplied);
+}
+
+TEST_F(RoleStatusTest, NamesEveryFailedAddressOfThePeer) {
+  struct Broken final : Transport {
+    void Send(Envelope) override {}
+    TransportStatus Diagnose() const override {
+      const absl::Status refused = absl::UnavailableError("refused");
+      return {{{"bank", "one", false, 0, 0, 0, refused},
+               {"shop", "two", false, 0, 0, 0, refused},
+               {"bank", "three", true, 0, 0, 0, {}},
+               {"bank", "four", false, 0, 0, 0, refused}},
+              0,
+              {}};
+    }
+  } broken;
+  BeginAndHold();
+  BeginAndHold();
+  world.CrashShard("a");
+  const auto role =
+      Participant::Open(&world.executor, &broken, &a.log, &a.resource, "a", {})
+          .value();
+  EXPECT_THAT(role->Status().unfinished,
+              ::testing::AllOf(
+                  ::testing::SizeIs(2),
+                  ::testing::Each(::testing::Field(
+                      &UnfinishedBranch::last_error,
+                      absl::UnavailableError("one: refused; four: refused")))));
+  Release();
+}
+
+TEST_F(RoleStatusTest, AForkedChildReportsNoWorkAndDrainsAtOnce) {
+  BeginAndHold();
+  EXPECT_TRUE(InChild([&] {
+    a.role->Drain([this] { drained = true; });
+    const RoleStatus status = a.role->Status();
+    return drained && status.unfinished.empty() && !status.health.ok();
+  }));
+  Release();
+}
+
+TEST_F(RoleStatusTest, ADrainFromTheDestructorsCallbackEndsToo) {
+  BeginAndHold();
+  Participant* const role = a.role.get();
+  role->Drain([&] { role->Drain([this] { drained = true; }); });
+  world.CrashShard("a");
+  EXPECT_TRUE(drained);
+}
+
+TEST_F(RoleStatusTest, AFrameForAnotherCoordinatorCostsOnlyItself) {
+  internal::PeerTable peers;
+  Envelope envelope{"a", "bank", ""};
+  const std::string own = world.Run({{"a", "w"}}).id().coordinator;
+  for (const std::string& name : {own, std::string("other"), own})
+    internal::AppendFrame(DecisionAck{{peers.Intern(name), {1, 1}}}, peers,
+                          &envelope.payload);
+  const TxnCounters before = world.bank->Counters();
+  world.bank->Receive(std::move(envelope));
+  EXPECT_EQ(world.bank->Counters().misaddressed, 1U);
+  EXPECT_EQ(world.bank->Counters().messages_received,
+            before.messages_received + 2);
 }
 
 TEST_F(RoleStatusTest, DrainVotesNoAndWaitsForTheDecisionTheApplyAndTheAck) {
