@@ -36,7 +36,8 @@ run_tidy() {
     $(printf -- '--extra-arg=%s ' -fno-caret-diagnostics "$@")
 }
 
-# For CI: all checks but the static analyzer, which takes most of the time.
+# For CI: all checks but the two slowest, the static analyzer and the search for
+# reserved names, which walks the precompiled headers.
 # Version 22 skips system headers and is several times faster than 19.
 # Precompiling those headers without their function bodies halves the time again.
 lint() {
@@ -46,11 +47,11 @@ lint() {
   clang++-22 $flags -DNDEBUG -Xclang -skip-function-bodies -x c++-header \
     cmake/ci/precompiled.h -o build/tidy/headers.pch
   failed=0
-  run_tidy clang-tidy-22 '-clang-analyzer-*' "$(grep -L co_await $files)" \
+  slow='-clang-analyzer-*,-bugprone-reserved-identifier'
+  run_tidy clang-tidy-22 "$slow" "$(grep -L co_await $files)" \
     $flags -include-pch "$PWD/build/tidy/headers.pch" || failed=1
   # Files with coroutines are C++20, which the precompiled headers are not.
-  run_tidy clang-tidy-22 '-clang-analyzer-*' "$(grep -l co_await $files)" ||
-    failed=1
+  run_tidy clang-tidy-22 "$slow" "$(grep -l co_await $files)" || failed=1
   style
   sh tests/header/addresses_complete.sh
   return "$failed"
@@ -65,11 +66,12 @@ style() {
     fail "these lines name a path of one machine"
 }
 
-# Adds the analyzer, of version 19. That of 22 takes parameters passed by value
-# to be destroyed twice.
+# Adds those two, of version 19. The analyzer of 22 takes parameters passed by
+# value to be destroyed twice.
 tidy() {
   lint "$@"
   configure_tidy clang-tidy-19
   linted='-abseil-*,-bugprone-*,-concurrency-*,-cppcoreguidelines-*,-misc-*'
-  run_tidy clang-tidy-19 "$linted,-performance-*,-readability-*" "$files"
+  linted="$linted,-performance-*,-readability-*"
+  run_tidy clang-tidy-19 "$linted,bugprone-reserved-identifier" "$files"
 }
