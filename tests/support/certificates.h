@@ -44,6 +44,14 @@ class Certificates {
     }
   }
 
+  // Makes ca.pem an intermediate CA, whose root is in no file of a client or a
+  // server. Its key stays, and so the certificates stay valid.
+  void MakeCaIntermediate() const {
+    NewKey("root");
+    Issue("root", {});
+    Issue("ca", {"-CA", File("root.pem"), "-CAkey", File("root.key")});
+  }
+
   // Replaces one certificate.
   void Reissue(const std::string& name, const std::string& subject,
                const std::string& usage = "") const {

@@ -21,6 +21,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <string>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
@@ -55,6 +56,9 @@ class ManualExecutor final : public Executor {
     tasks_.emplace(Turn{std::max(when, now_), next_++}, std::move(task));
   }
   bool MayBlock() const override { return false; }
+  std::string ClockName() const override { return clock_name; }
+
+  std::string clock_name;
 
   // Runs what is due, also what that posts, while time stands still. Returns
   // how many tasks ran.

@@ -12,6 +12,8 @@
 #ifndef TRIVET_HOST_EXECUTOR_H_
 #define TRIVET_HOST_EXECUTOR_H_
 
+#include <string>
+
 #include "absl/functional/any_invocable.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -44,6 +46,13 @@ class TRIVET_EXPORT Executor {
   // is false on the executor's own threads and in a simulation, where trivet's
   // blocking methods abort the process rather than deadlock.
   virtual bool MayBlock() const = 0;
+
+  // Identifies the clock of Now() to other processes, in at most 256 bytes. Two
+  // executors that return the same name must agree on the time to within a
+  // second, so the name changes with each boot. CasLockBackend uses it to
+  // continue a wait that an earlier process began. The default, "", shares the
+  // clock with no other executor.
+  virtual std::string ClockName() const { return ""; }
 };
 
 TRIVET_NAMESPACE_END

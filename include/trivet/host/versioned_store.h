@@ -11,6 +11,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -20,11 +21,19 @@ TRIVET_NAMESPACE_BEGIN
 struct VersionedValue {
   std::string value;
   uint64_t version = 0;
+
+  // At least this much time has passed since the write, or 0 if that is
+  // unknown. CasLockBackend takes over at once from a holder that has not
+  // written for its ttl, so too large an age gives a lock two holders. Measure
+  // it on the store's clock, and subtract its rounding and its largest jump.
+  absl::Duration age = absl::ZeroDuration();
 };
 
 // Contract: each key is a linearizable register, and its version strictly
 // increases with every successful write. Keys are never deleted, so a version
-// is never reused. CasLockBackend derives fencing tokens from the versions.
+// is never reused. CasLockBackend derives fencing tokens from the versions. If
+// an operator can delete a key, start it again above its old versions, for
+// example at the store's time in microseconds.
 class TRIVET_EXPORT VersionedStore {
  public:
   template <typename T>

@@ -3,4 +3,5 @@ trivet_library(
   NAME thread
   SOURCES thread_executor.cc
   HEADERS adapters/thread
-  PUBLIC_DEPS trivet::host)
+  PUBLIC_DEPS trivet::host
+  PRIVATE_DEPS absl::cord absl::strings)

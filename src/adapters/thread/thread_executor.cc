@@ -2,7 +2,6 @@
 
 #include "trivet/adapters/thread/thread_executor.h"
 
-#include <pthread.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -26,6 +25,9 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/invariant.h"
 #include "src/internal/plain_mutex.h"
+#include "src/internal/status.h"
+#include "src/io/background_thread.h"
+#include "src/io/boot_clock.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -34,12 +36,6 @@ TRIVET_NAMESPACE_BEGIN
 namespace {
 
 constexpr size_t kThreadsMax = 1024;
-
-absl::Status ExhaustedError(const char* what, int error) {
-  return absl::ResourceExhaustedError(std::string("ThreadExecutor: ") + what +
-                                      ": " +
-                                      std::generic_category().message(error));
-}
 
 }  // namespace
 
@@ -72,7 +68,6 @@ class ThreadExecutor::Impl {
     return a.when != b.when ? a.when > b.when : a.order > b.order;
   }
 
-  absl::Status StartThread(void* (*run)(void*));
   void RunWorker();
   void RunTimers();
   void Arm(MonotonicTime when);
@@ -87,7 +82,7 @@ class ThreadExecutor::Impl {
   uint64_t timers_posted_ ABSL_GUARDED_BY(mu_) = 0;
 
   int timer_fd_ = -1;
-  std::vector<pthread_t> threads_;
+  std::deque<internal::BackgroundThread> threads_;
 };
 
 thread_local const ThreadExecutor::Impl*
@@ -95,27 +90,14 @@ thread_local const ThreadExecutor::Impl*
 
 absl::Status ThreadExecutor::Impl::Start(int threads) {
   timer_fd_ = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
-  if (timer_fd_ < 0) return ExhaustedError("cannot create a timerfd", errno);
-  absl::Status started = StartThread([](void* self) -> void* {
-    static_cast<Impl*>(self)->RunTimers();
-    return nullptr;
-  });
-  for (int i = 0; i < threads && started.ok(); ++i) {
-    started = StartThread([](void* self) -> void* {
-      static_cast<Impl*>(self)->RunWorker();
-      return nullptr;
-    });
+  if (timer_fd_ < 0) {
+    return absl::ResourceExhaustedError("cannot create a timerfd: " +
+                                        std::generic_category().message(errno));
   }
+  absl::Status started = threads_.emplace_back().Start([this] { RunTimers(); });
+  for (int i = 0; i < threads && started.ok(); ++i)
+    started = threads_.emplace_back().Start([this] { RunWorker(); });
   return started;
-}
-
-// Uses pthread_create because std::thread throws on failure.
-absl::Status ThreadExecutor::Impl::StartThread(void* (*run)(void*)) {
-  pthread_t thread;
-  const int error = pthread_create(&thread, nullptr, run, this);
-  if (error != 0) return ExhaustedError("cannot start a thread", error);
-  threads_.push_back(thread);
-  return absl::OkStatus();
 }
 
 void ThreadExecutor::Impl::Stop() {
@@ -127,7 +109,7 @@ void ThreadExecutor::Impl::Stop() {
     wake_.notify_all();
   }
   if (timer_fd_ >= 0) Arm(MonotonicTime::InfinitePast());
-  for (const pthread_t thread : threads_) pthread_join(thread, nullptr);
+  for (internal::BackgroundThread& thread : threads_) thread.Join();
   if (timer_fd_ >= 0) close(timer_fd_);
 
   // Destroys the tasks outside the mutex, because their destructors may post.
@@ -207,8 +189,8 @@ absl::StatusOr<std::unique_ptr<ThreadExecutor>> ThreadExecutor::Create(
   if (!valid.ok()) return valid;
   std::unique_ptr<ThreadExecutor> executor(
       new ThreadExecutor(std::make_unique<Impl>()));
-  absl::Status started = executor->impl_->Start(options.threads);
-  if (!started.ok()) return started;
+  const absl::Status started = executor->impl_->Start(options.threads);
+  if (!started.ok()) return internal::WithContext("ThreadExecutor", started);
   return executor;
 }
 
@@ -226,6 +208,10 @@ void ThreadExecutor::PostAt(MonotonicTime when, Task task) {
 }
 
 bool ThreadExecutor::MayBlock() const { return !impl_->OnOwnThread(); }
+
+std::string ThreadExecutor::ClockName() const {
+  return internal::GlobalNameOfBootClock();
+}
 
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -59,6 +59,9 @@ class SimClock {
   // INT64_MAX: never.
   int64_t WorldTime(MonotonicTime own_time) const;
 
+  // When the host was powered on.
+  int64_t world_origin() const { return world_origin_; }
+
  private:
   int64_t Elapsed(int64_t world_time) const;
 

@@ -52,6 +52,10 @@ class Process::ExecutorPort : public Executor {
     Add(at + late, std::move(task), /*is_timer=*/true);
   }
   bool MayBlock() const override { return false; }
+  std::string ClockName() const override {
+    return std::to_string(process_->node()->hash()) + "/" +
+           std::to_string(clock_.world_origin());
+  }
 
  private:
   void Add(int64_t at, Task task, bool is_timer = false) {

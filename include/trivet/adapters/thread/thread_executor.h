@@ -13,7 +13,7 @@
 // Workers take tasks from one FIFO queue, so tasks posted by one thread start
 // in the order posted. Expired timers join the same queue. A task is destroyed
 // right after it runs, on the same thread. No mutex is held while a task runs
-// or is destroyed.
+// or is destroyed. The threads block all signals except faults such as SIGSEGV.
 //
 // Thread safety: thread-safe. After fork() the child has no threads: it must
 // not use the executor.
@@ -22,6 +22,7 @@
 #define TRIVET_ADAPTERS_THREAD_THREAD_EXECUTOR_H_
 
 #include <memory>
+#include <string>
 
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
@@ -52,6 +53,7 @@ class TRIVET_EXPORT ThreadExecutor : public Executor {
   void Post(Task task) override;
   void PostAt(MonotonicTime when, Task task) override;
   bool MayBlock() const override;
+  std::string ClockName() const override;  // Reads /proc; "" without it.
 
  private:
   class Impl;
