@@ -4,6 +4,7 @@ trivet_library(
   NAME lock
   SOURCES cas_lock_backend.cc
           cas_register.cc
+          cas_watch.cc
           fencing_token.cc
           leader_election.cc
           lease_machine.cc

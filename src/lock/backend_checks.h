@@ -24,6 +24,9 @@ inline constexpr size_t kLeaseFieldMax = 512;
 // The longest ttl in most stores.
 inline constexpr absl::Duration kStoreTtlMax = absl::Hours(24 * 365);
 
+// Starts the key of each register that holds a lease of CasLockBackend.
+inline constexpr char kLockRegisterPrefix[] = "trivet/lock/";
+
 // These return kInvalidArgument for an argument outside the backend's limits.
 inline absl::Status CheckLockName(const LockBackendTraits& traits,
                                   std::string_view lock) {
