@@ -3,14 +3,12 @@
 #include "trivet/lock/cas_lock_backend.h"
 
 #include <algorithm>
-#include <cstddef>
+#include <atomic>
 #include <cstdint>
-#include <list>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -24,6 +22,7 @@
 #include "src/internal/status.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/cas_register.h"
+#include "src/lock/cas_watch.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
@@ -36,70 +35,30 @@ namespace {
 
 using internal::BackendDestroyedError;
 using internal::CasRegister;
+using internal::CasWatch;
+using internal::CasWatchNote;
 using GrantDone = LockBackend::Done<std::optional<LeaseGrant>>;
 using HolderDone = LockBackend::Done<std::optional<LeaseHolder>>;
-
-constexpr size_t kCachedVersionsMax = 16'384;
 
 // Limits the compare-and-set attempts of one call.
 constexpr int kConflictsMax = 16;
 
 constexpr absl::Duration kTtlMax = absl::Nanoseconds(INT64_MAX);
 
+// How far clocks of the same name may differ; see Executor::ClockName.
+constexpr absl::Duration kSameClockError = absl::Seconds(1);
+
 enum class Method { kAcquire, kRenew, kRelease };
-
-// An LRU cache of when this process first saw each register's current version.
-// Eviction is safe: it only restarts the wait for a takeover.
-class VersionAgeCache {
- public:
-  // Records that a read returned `version` at `now`. A new version's age counts
-  // from `since`. Returns the age, or zero if a later version is already known.
-  absl::Duration Observe(const std::string& key, uint64_t version,
-                         MonotonicTime since, MonotonicTime now) {
-    const auto found = by_key_.find(key);
-    if (found == by_key_.end()) {
-      recent_.push_front({key, version, since});
-      by_key_.emplace(key, recent_.begin());
-      if (recent_.size() > kCachedVersionsMax) {
-        by_key_.erase(recent_.back().key);
-        recent_.pop_back();
-      }
-      return now - since;
-    }
-    recent_.splice(recent_.begin(), recent_, found->second);
-    Entry& entry = recent_.front();
-    if (version > entry.version) {
-      entry.version = version;
-      entry.since = since;
-    }
-    return version == entry.version ? now - entry.since : absl::ZeroDuration();
-  }
-
-  void Forget(const std::string& key) {
-    const auto found = by_key_.find(key);
-    if (found == by_key_.end()) return;
-    recent_.erase(found->second);
-    by_key_.erase(found);
-  }
-
- private:
-  struct Entry {
-    std::string key;
-    uint64_t version;
-    MonotonicTime since;
-  };
-
-  std::list<Entry> recent_;  // Most recently used first.
-  std::unordered_map<std::string, std::list<Entry>::iterator> by_key_;
-};
 
 }  // namespace
 
 // Every call is a read-modify-write of the register:
 //
 //   Start -> Read -> OnRead -> Finish
-//              ^        `----> Write -> OnWritten -> Finish
-//              `----- conflict -----------'
+//              ^        +----> Create ---> OnRead
+//              |        +----> ReadNote -> OnNote -> Finish, or Write
+//              |        `----> Write ----> Finish
+//              `---- conflict --'
 class CasLockBackend::Impl
     : public std::enable_shared_from_this<CasLockBackend::Impl> {
  public:
@@ -127,24 +86,48 @@ class CasLockBackend::Impl
   };
   using CallPtr = std::shared_ptr<Call>;
 
+  // What a read of the lock's register returned, and when.
+  struct Seen {
+    uint64_t version;
+    CasRegister lease;
+    MonotonicTime at;
+  };
+
+  // Returns a callback for the store that calls `handler`, unless the backend
+  // is closed by then.
+  template <typename Handler>
+  auto WhileOpen(Handler handler) {
+    return [weak = weak_from_this(),
+            handler = std::move(handler)](const auto& reply) {
+      const auto self = weak.lock();
+      if (self == nullptr || !self->gate_.Enter()) return;
+      handler(reply);
+      self->gate_.Leave();
+    };
+  }
+
   void Begin(const CallPtr& call);
   void Read(const CallPtr& call);
-  void OnRead(const CallPtr& call, absl::StatusOr<VersionedValue> content);
-  std::optional<CasRegister> NextValue(const Call& call, uint64_t version,
-                                       const CasRegister& seen);
+  void OnRead(const CallPtr& call, uint64_t read,
+              const absl::StatusOr<VersionedValue>& content);
+  void Create(const CallPtr& call);
+  void ReadNote(const CallPtr& call, const Seen& seen);
+  void OnNote(const CallPtr& call, const Seen& seen, const std::string& clock,
+              const VersionedValue& content);
+  void Grant(const CallPtr& call, uint64_t version);
   void Write(const CallPtr& call, uint64_t version, const CasRegister& lease);
-  void OnWritten(const CallPtr& call, const CasRegister& lease,
-                 const absl::Status& written);
+  void OnWriteFailed(const CallPtr& call, const absl::Status& error);
   void Finish(const CallPtr& call,
               absl::StatusOr<std::optional<LeaseGrant>> result);
-  bool HasExpired(const Call& call, uint64_t version, const CasRegister& seen);
 
   Executor* const executor_;
   VersionedStore* const store_;
   internal::CallGate gate_;
 
+  std::atomic<uint64_t> last_read_{0};
+
   absl::Mutex mu_;
-  VersionAgeCache ages_ ABSL_GUARDED_BY(mu_);
+  internal::CasWatches watches_ ABSL_GUARDED_BY(mu_);
   uint64_t last_call_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<uint64_t, CallPtr> calls_ ABSL_GUARDED_BY(mu_);
 };
@@ -190,87 +173,130 @@ void CasLockBackend::Impl::Begin(const CallPtr& call) {
 }
 
 void CasLockBackend::Impl::Read(const CallPtr& call) {
-  store_->Get(call->store_key, [weak = weak_from_this(),
-                                call](absl::StatusOr<VersionedValue> content) {
-    const auto self = weak.lock();
-    if (self == nullptr || !self->gate_.Enter()) return;
-    self->OnRead(call, std::move(content));
-    self->gate_.Leave();
-  });
+  store_->Get(call->store_key,
+              WhileOpen([this, call, read = ++last_read_](
+                            const absl::StatusOr<VersionedValue>& content) {
+                OnRead(call, read, content);
+              }));
 }
 
-void CasLockBackend::Impl::OnRead(const CallPtr& call,
-                                  absl::StatusOr<VersionedValue> content) {
+void CasLockBackend::Impl::OnRead(
+    const CallPtr& call, uint64_t read,
+    const absl::StatusOr<VersionedValue>& content) {
   if (!content.ok()) return Finish(call, content.status());
-  const absl::StatusOr<CasRegister> seen =
-      internal::DecodeCasRegister(*content);
-  if (!seen.ok()) return Finish(call, seen.status());
+  absl::StatusOr<CasRegister> lease = internal::DecodeCasRegister(*content);
+  if (!lease.ok()) return Finish(call, lease.status());
   if (call->holder != nullptr) {
-    if (!seen->IsFree())
-      *call->holder = LeaseHolder{seen->owner, {0, seen->token}};
+    if (!lease->IsFree())
+      *call->holder = LeaseHolder{lease->owner, {0, lease->token}};
     return Finish(call, std::nullopt);
   }
-  const std::optional<CasRegister> next =
-      NextValue(*call, content->version, *seen);
-  if (!next.has_value()) return Finish(call, std::nullopt);
-  Write(call, content->version, *next);
-}
-
-// Returns the register's next value, or nullopt to leave it unchanged.
-std::optional<CasRegister> CasLockBackend::Impl::NextValue(
-    const Call& call, uint64_t version, const CasRegister& seen) {
-  const bool ours = seen.lease_id == call.key.lease_id;
-  if (call.method == Method::kRelease) {
-    if (!ours) return std::nullopt;
-    return CasRegister();
+  const uint64_t version = content->version;
+  const bool acquires = call->method == Method::kAcquire;
+  if (version == 0) return acquires ? Create(call) : Finish(call, std::nullopt);
+  // Count from the reply: the holder may have written after the read was sent.
+  const MonotonicTime now = executor_->Now();
+  absl::Duration watched;
+  {
+    const internal::MutexLock lock(&mu_);
+    watched = watches_.Observe(call->store_key, read, version, *lease, now);
   }
-  if (ours) {
+  if (lease->lease_id == call->key.lease_id) {
+    if (call->method == Method::kRelease) return Write(call, version, {});
     // A repeated Acquire also renews. The ttl never shrinks, because the holder
     // may still rely on the longer one.
-    CasRegister renewed = seen;
-    renewed.ttl = std::max(seen.ttl, call.ttl);
-    ++renewed.beat;
-    return renewed;
+    lease->ttl = std::max(lease->ttl, call->ttl);
+    ++lease->beat;
+    return Write(call, version, *lease);
   }
-  if (call.method == Method::kRenew) return std::nullopt;
-  if (!seen.IsFree() && !HasExpired(call, version, seen)) return std::nullopt;
-  // Tokens must increase, not just differ: a resource orders holders by them.
-  const uint64_t token = version + 1;
-  return CasRegister{call.key.lease_id, call.key.owner, call.ttl, token, 0};
+  if (!acquires) return Finish(call, std::nullopt);
+  if (lease->IsFree() || std::max(watched, content->age) >= lease->ttl)
+    return Grant(call, version);
+  // A store that knows the age needs no note.
+  if (content->age > absl::ZeroDuration()) return Finish(call, std::nullopt);
+  ReadNote(call, {version, *std::move(lease), now});
 }
 
-bool CasLockBackend::Impl::HasExpired(const Call& call, uint64_t version,
-                                      const CasRegister& seen) {
-  const MonotonicTime now = executor_->Now();
-  // Count from the reply: the holder may have written after the read was sent.
-  const internal::MutexLock lock(&mu_);
-  return ages_.Observe(call.store_key, version, /*since=*/now, now) >= seen.ttl;
+// A grant at version 0 would have the token 1, also after a deletion. A
+// register that has vanished may have had a holder, so it comes back as held.
+void CasLockBackend::Impl::Create(const CallPtr& call) {
+  CasRegister first;
+  {
+    const internal::MutexLock lock(&mu_);
+    if (const CasWatch* const watch = watches_.Find(call->store_key)) {
+      first = {"deleted", "a holder whose register was deleted",
+               std::max(watch->ttl, call->ttl), watch->token};
+    }
+  }
+  const std::string value = internal::EncodeCasRegister(first);
+  store_->CompareAndSet(
+      call->store_key, 0, value,
+      WhileOpen([this, call, value](const absl::StatusOr<uint64_t>& version) {
+        if (!version.ok()) return OnWriteFailed(call, version.status());
+        OnRead(call, ++last_read_, VersionedValue{value, *version});
+      }));
+}
+
+// Once is enough for each lock, because this process then has its own watch.
+// The note only hastens a takeover, so after any error the refusal stands.
+void CasLockBackend::Impl::ReadNote(const CallPtr& call, const Seen& seen) {
+  bool is_first = false;
+  {
+    const internal::MutexLock lock(&mu_);
+    if (CasWatch* const watch = watches_.Find(call->store_key))
+      is_first = !std::exchange(watch->has_read_note, true);
+  }
+  const std::string clock = is_first ? executor_->ClockName() : "";
+  if (clock.empty() || clock.size() > CasWatchNote::kClockNameMax)
+    return Finish(call, std::nullopt);
+  store_->Get(CasWatchNote::KeyOf(call->store_key),
+              WhileOpen([this, call, seen,
+                         clock](const absl::StatusOr<VersionedValue>& content) {
+                if (!content.ok()) return Finish(call, std::nullopt);
+                OnNote(call, seen, clock, *content);
+              }));
+}
+
+void CasLockBackend::Impl::OnNote(const CallPtr& call, const Seen& seen,
+                                  const std::string& clock,
+                                  const VersionedValue& content) {
+  std::optional<CasWatchNote> note = CasWatchNote::Decode(content);
+  if (!note.has_value()) return Finish(call, std::nullopt);
+  if (note->version != seen.version || note->lease_id != seen.lease.lease_id)
+    note = CasWatchNote{seen.version, seen.lease.lease_id};
+  if (const std::optional<MonotonicTime> start = note->StartOn(clock)) {
+    if (executor_->Now() - *start < seen.lease.ttl + kSameClockError)
+      return Finish(call, std::nullopt);
+    return Grant(call, seen.version);
+  }
+  note->Add(clock, seen.at);
+  store_->CompareAndSet(
+      CasWatchNote::KeyOf(call->store_key), content.version, note->Encode(),
+      WhileOpen([this, call](const absl::StatusOr<uint64_t>&) {
+        Finish(call, std::nullopt);
+      }));
+}
+
+void CasLockBackend::Impl::Grant(const CallPtr& call, uint64_t version) {
+  // Tokens must increase, not just differ: a resource orders holders by them.
+  const uint64_t token = version + 1;
+  Write(call, version, {call->key.lease_id, call->key.owner, call->ttl, token});
 }
 
 void CasLockBackend::Impl::Write(const CallPtr& call, uint64_t version,
                                  const CasRegister& lease) {
-  store_->CompareAndSet(call->store_key, version,
-                        internal::EncodeCasRegister(lease),
-                        [weak = weak_from_this(), call,
-                         lease](const absl::StatusOr<uint64_t>& written) {
-                          const auto self = weak.lock();
-                          if (self == nullptr || !self->gate_.Enter()) return;
-                          self->OnWritten(call, lease, written.status());
-                          self->gate_.Leave();
-                        });
+  const LeaseGrant grant{FencingToken{0, lease.token}, lease.ttl};
+  store_->CompareAndSet(
+      call->store_key, version, internal::EncodeCasRegister(lease),
+      WhileOpen([this, call, grant](const absl::StatusOr<uint64_t>& written) {
+        if (!written.ok()) return OnWriteFailed(call, written.status());
+        Finish(call, grant);
+      }));
 }
 
-void CasLockBackend::Impl::OnWritten(const CallPtr& call,
-                                     const CasRegister& lease,
-                                     const absl::Status& written) {
-  if (written.ok()) {
-    {
-      const internal::MutexLock lock(&mu_);
-      ages_.Forget(call->store_key);
-    }
-    return Finish(call, LeaseGrant{FencingToken{0, lease.token}, lease.ttl});
-  }
-  if (!absl::IsAborted(written)) return Finish(call, written);
+void CasLockBackend::Impl::OnWriteFailed(const CallPtr& call,
+                                         const absl::Status& error) {
+  if (!absl::IsAborted(error)) return Finish(call, error);
   // A conflict is not a refusal: an earlier request for this lease may have
   // won.
   if (++call->conflicts < kConflictsMax && executor_->Now() < call->deadline) {
@@ -339,8 +365,9 @@ void CasLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
 
 void CasLockBackend::Release(const LeaseKey& key, MonotonicTime deadline,
                              Done<bool> done) {
+  const LockBackendTraits traits = Traits();  // A subclass may narrow them.
   const absl::Status valid =
-      internal::CheckLease(Traits(), key, kTtlMax, internal::kOwnerMax);
+      internal::CheckLease(traits, key, traits.ttl_max, internal::kOwnerMax);
   if (!valid.ok()) return std::move(done)(valid);
   // Reports true also if the lease had already ended.
   impl_->Start(

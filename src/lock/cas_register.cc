@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "src/internal/bytes.h"
 #include "src/internal/crc32c.h"
+#include "src/lock/backend_checks.h"
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
@@ -85,7 +86,7 @@ absl::StatusOr<CasRegister> DecodeCasRegister(const VersionedValue& content) {
 }
 
 std::string CasRegisterKey(std::string_view lock) {
-  std::string key = "trivet/lock/";
+  std::string key = kLockRegisterPrefix;
   for (const char c : lock) {
     if (IsUnescaped(c)) {
       key.push_back(c);

@@ -146,7 +146,8 @@ void LeaseMachine::HandleTimers(Effects* effects) {
 
 void LeaseMachine::On(Started&& event, Effects* effects) {
   TRIVET_INVARIANT(last_request_ == 0, "REQUIRES: started once, first");
-  limit_at_ = event.give_up_at;
+  give_up_at_ = event.give_up_at;
+  if (!event.finish_first_attempt) limit_at_ = give_up_at_;
   wait_ = event.wait;
   last_error_ = absl::UnavailableError("the backend did not answer in time");
   SendNext(effects);
@@ -172,9 +173,8 @@ void LeaseMachine::On(Acquired&& event, Effects* effects) {
   if (IsPending()) return OnAcquireReply(reply, effects);
   // L5: a held lease keeps its first token.
   if (state_ == LeaseState::kHeld) return;
-  if (reply.Refused()) return;
-  // L4, L5: release a grant, or possible grant, that is no longer wanted. An
-  // earlier Release may have reached the backend before this Acquire.
+  // L4, L5: release a grant, or the place in the queue that a refusal leaves.
+  // An earlier Release may have reached the backend before this Acquire.
   if (state_ == LeaseState::kReleasing) return SendRelease(effects);
   Send(Method::kRelease, now_ + options_.request_timeout, effects);
 }
@@ -323,7 +323,10 @@ void LeaseMachine::HandleError(const absl::Status& error, Effects* effects) {
 
 void LeaseMachine::ScheduleRetry(Effects* effects) {
   current_ = 0;
-  if (IsPending() && !wait_) return StartRelease(last_error_, effects);
+  if (IsPending()) {
+    limit_at_ = give_up_at_;
+    if (!wait_ || now_ >= limit_at_) return StartRelease(last_error_, effects);
+  }
   const uint64_t random =
       internal::SplitMix64(jitter_seed_ + last_request_).Next();
   act_at_ =

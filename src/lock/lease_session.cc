@@ -9,6 +9,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/internal/invariant.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
@@ -152,6 +153,18 @@ absl::Status Lease::Session::BlockingRelease() {
       executor_, [this](ReleaseDone done) { Release(std::move(done)); });
 }
 
+void Lease::Session::CountAsLost(absl::Status why) {
+  if (const auto client = OpenClient())
+    client->Enqueue(LeaseTable::CountedAsLost{id, std::move(why)});
+}
+
+absl::Status Lease::Session::WaitStatus() const {
+  const auto client = OpenClient();
+  if (client == nullptr) return absl::OkStatus();
+  return WithLockName(client->Inspect(
+      [this](const LeaseTable& table) { return table.WaitStatus(id); }));
+}
+
 void Lease::Session::Cancel() {
   if (IsForked()) return;
   if (const auto client = client_.lock()) {
@@ -276,6 +289,11 @@ absl::Duration Lease::ValidFor() const {
 
 void Lease::OnLost(absl::AnyInvocable<void(absl::Status) &&> on_lost) {
   if (session_ != nullptr) session_->OnLost(std::move(on_lost));
+}
+
+void Lease::CountAsLost(absl::Status why) {
+  TRIVET_INVARIANT(!why.ok(), "REQUIRES: an error");
+  if (session_ != nullptr) session_->CountAsLost(std::move(why));
 }
 
 void Lease::ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done) {

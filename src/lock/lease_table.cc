@@ -57,6 +57,9 @@ void LeaseTable::Step(MonotonicTime now, Event&& event, Effects* effects) {
       ObserveRenewal(now, *routed, effects);
     }
     StepEntry(now, found->second.get(), std::move(routed->event), effects);
+  } else if (auto* const counted = std::get_if<CountedAsLost>(&event)) {
+    const auto found = entries_.find(counted->session);
+    if (found != entries_.end()) found->second->loss = std::move(counted->why);
   } else {
     for (int i = 0; i < kSessionsPerTick && NextWakeup() <= now; ++i) {
       StepEntry(now, wakeups_.front(), LeaseMachine::Ticked{}, effects);
@@ -67,6 +70,12 @@ void LeaseTable::Step(MonotonicTime now, Event&& event, Effects* effects) {
 MonotonicTime LeaseTable::NextWakeup() const {
   return wakeups_.empty() ? MonotonicTime::InfiniteFuture()
                           : wakeups_.front()->wakeup;
+}
+
+absl::Status LeaseTable::WaitStatus(SessionId session) const {
+  const auto found = entries_.find(session);
+  if (found == entries_.end()) return absl::OkStatus();
+  return found->second->machine.wait_status();
 }
 
 void LeaseTable::StepEntry(MonotonicTime now, Entry* entry,
@@ -123,9 +132,10 @@ void LeaseTable::ObserveChange(MonotonicTime now, Entry* entry,
   if (!wait_ended && !lease_ended) return;
   Kind kind = wait_ended ? Kind::kGiveUp : Kind::kRelease;
   if (after == LeaseState::kHeld) kind = Kind::kGrant;
-  if (after == LeaseState::kLost) kind = Kind::kLoss;
+  if (after == LeaseState::kLost || !entry->loss.ok()) kind = Kind::kLoss;
   Observe({entry->session, kind, now - std::exchange(entry->since, now),
-           scratch_.why, entry->machine.fencing_token()},
+           scratch_.why.ok() ? entry->loss : scratch_.why,
+           entry->machine.fencing_token()},
           effects);
 }
 
@@ -135,7 +145,10 @@ std::vector<Observation> LeaseTable::FinalObservations(
   for (const Entry* const entry : wakeups_) {
     const absl::Duration duration = now - entry->since;
     if (entry->machine.state() == LeaseState::kHeld) {
-      all.push_back({entry->session, Observation::Kind::kRelease, duration});
+      all.push_back({entry->session,
+                     entry->loss.ok() ? Observation::Kind::kRelease
+                                      : Observation::Kind::kLoss,
+                     duration, entry->loss});
     } else if (IsWait(entry->machine.state())) {
       all.push_back({entry->session, Observation::Kind::kGiveUp, duration,
                      absl::CancelledError("the LockClient was destroyed")});

@@ -49,8 +49,12 @@ class TRIVET_EXPORT LeaseTable {
     LeaseMachine::Event event;
     MonotonicTime sent_at = {};  // For a reply: Request::sent_at.
   };
+  struct CountedAsLost {  // See Lease::CountAsLost.
+    SessionId session;
+    absl::Status why;
+  };
   struct Ticked {};
-  using Event = std::variant<Opened, SessionEvent, Ticked>;
+  using Event = std::variant<Opened, SessionEvent, CountedAsLost, Ticked>;
 
   // --- Effects ---------------------------------------------------------------
   struct Request {
@@ -84,6 +88,9 @@ class TRIVET_EXPORT LeaseTable {
   size_t size() const { return entries_.size(); }
   const LockCounters& counters() const { return counters_; }
 
+  // See LeaseMachine::wait_status. OK for a removed session.
+  absl::Status WaitStatus(SessionId session) const;
+
   // How each open wait and lease ends if the client is destroyed at `now`.
   std::vector<Observation> FinalObservations(MonotonicTime now) const;
 
@@ -97,6 +104,7 @@ class TRIVET_EXPORT LeaseTable {
     MonotonicTime wakeup = MonotonicTime::InfiniteFuture();
     MonotonicTime since;  // When the wait or the lease began.
     size_t index = 0;     // In wakeups_.
+    absl::Status loss;    // If not OK, a release counts as this loss.
   };
 
   void StepEntry(MonotonicTime now, Entry* entry, LeaseMachine::Event&& event,

@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Derives a lease's time-outs from its ttl, for callers whose users set only
-// the ttl.
+// Derives a lease's time-outs from its ttl. One silent connection must be
+// replaced, and the renewal repeated, before the work is asked to stop:
+//
+//   0             ttl/3     +ttl/8             2 ttl/3            ttl
+//   |---------------|---------|-------------------|----------------|
+//   renewed     next renewal  its connection   earliest request  expiry
+//               at the latest is replaced      to stop
 
 #ifndef TRIVET_SRC_LOCK_LEASE_TIMING_H_
 #define TRIVET_SRC_LOCK_LEASE_TIMING_H_
@@ -16,8 +21,21 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Shortens the default time-outs until `polls` polls fit into `ttl`. A request
-// gets a little less than two of their intervals.
+// How long before its lease expires work is asked to stop. A larger margin
+// would stop it between two successful renewals.
+inline absl::Duration StopMarginFor(absl::Duration ttl, absl::Duration wanted) {
+  return std::min(wanted, ttl / 3);
+}
+
+// How long a store's connection may be silent while a renewal is pending. Below
+// the minimum, a busy machine would replace healthy connections.
+inline absl::Duration RenewalTimeoutFor(absl::Duration ttl) {
+  return std::max(ttl / 8, absl::Milliseconds(250));
+}
+
+// For callers whose users set only the ttl. Shortens the default time-outs
+// until `polls` polls fit into `ttl`. A request gets a little less than two of
+// their intervals.
 inline LeaseOptions LeaseOptionsFor(absl::Duration ttl, int polls) {
   const absl::Duration interval = ttl / polls;
   LeaseOptions lease;

@@ -122,7 +122,14 @@ std::shared_ptr<Lease::Session> LockClient::Impl::Open(
   const uint64_t seed = internal::SplitMix64::Mix(jitter_seed_ ^ session->id ^
                                                   static_cast<uint64_t>(nanos));
   Enqueue(LeaseTable::Opened{session->id, seed, started});
+  if (cancels_waits_)
+    session->Cancel();  // CancelWaits may have come too early.
   return session;
+}
+
+void LockClient::Impl::CancelWaits() {
+  cancels_waits_ = true;
+  for (const auto& session : AllSessions()) session->Cancel();
 }
 
 void LockClient::Impl::Refuse(absl::Status status, LockDone done) {
@@ -266,6 +273,15 @@ void LockClient::Waiting::Cancel() {
   if (const auto session = session_.lock()) session->Cancel();
 }
 
+absl::Status LockClient::Waiting::status() const {
+  const auto session = session_.lock();
+  return session == nullptr ? absl::OkStatus() : session->WaitStatus();
+}
+
+void LockClient::CancelWaits() {
+  if (!impl_->IsForked()) impl_->CancelWaits();
+}
+
 LockClient::Waiting LockClient::LockAsync(std::string_view lock,
                                           absl::Duration timeout,
                                           LockDone done) {
@@ -274,6 +290,8 @@ LockClient::Waiting LockClient::LockAsync(std::string_view lock,
     valid.Update(internal::InvalidValue(
         "timeout", absl::FormatDuration(timeout), "0 or more"));
   }
+  if (impl_->cancels_waits())
+    valid = absl::CancelledError("the LockClient is shutting down");
   if (!impl_->IsOpen())
     valid = absl::CancelledError("the LockClient is being destroyed");
   if (impl_->IsForked()) valid = ForkedClientError();
@@ -284,7 +302,8 @@ LockClient::Waiting LockClient::LockAsync(std::string_view lock,
   LeaseMachine::Started started{MonotonicTime::InfiniteFuture(),
                                 /*wait=*/false};
   if (timeout > absl::ZeroDuration()) {
-    started = {impl_->executor()->Now() + timeout, /*wait=*/true};
+    started = {impl_->executor()->Now() + timeout, /*wait=*/true,
+               /*finish_first_attempt=*/true};
   }
   return Waiting(impl_->Open(lock, started, std::move(done)));
 }

@@ -13,6 +13,7 @@
 #ifndef TRIVET_SRC_LOCK_LOCK_CLIENT_IMPL_H_
 #define TRIVET_SRC_LOCK_LOCK_CLIENT_IMPL_H_
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -58,7 +59,9 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   void OnLost(LostDone on_lost);
   void Release(ReleaseDone done);  // `done` may be null.
   absl::Status BlockingRelease();
+  void CountAsLost(absl::Status why);
   void Cancel();
+  absl::Status WaitStatus() const;
 
   // --- For the client --------------------------------------------------------
   // Applies `change` and returns the callbacks to run.
@@ -109,6 +112,8 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   // destruction, calls it inline instead.
   void Refuse(absl::Status status, LockDone done);
 
+  void CancelWaits();
+  bool cancels_waits() const { return cancels_waits_; }
   void Shutdown();
 
   absl::Status CheckName(std::string_view lock) const;
@@ -133,6 +138,7 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   const absl::Duration request_timeout_;
   const LockBackendTraits traits_;
   const uint64_t jitter_seed_;
+  std::atomic<bool> cancels_waits_{false};
 
   absl::Mutex sessions_mu_;
   Lease::Session::Id last_session_ ABSL_GUARDED_BY(sessions_mu_) = 0;

@@ -175,6 +175,7 @@ TEST_F(CasLockBackendTest, AReadThatOvertookAnotherDoesNotConfuseTheCount) {
 }
 
 TEST_F(CasLockBackendTest, AConflictWithOurOwnLeaseIsNotALoss) {
+  store_.Put(register_key_, internal::EncodeCasRegister({}));
   // The grant is written, but the answer is lost and the store says conflict
   // to the repeat: its own first write has moved the version.
   Fates(Op::kCompareAndSet, {Fate::kHoldRequest, Fate::kHoldRequest});
@@ -191,7 +192,7 @@ TEST_F(CasLockBackendTest, OnlyTheHolderRenewsAndReleases) {
   ASSERT_TRUE(Granted(Acquire(a_, "a")));
   EXPECT_FALSE(Granted(Renew(b_, "b")));
   EXPECT_TRUE(Release(b_, "b").ok());
-  EXPECT_EQ(store_.writes(), 1);
+  EXPECT_EQ(store_.writes(), 2);
 }
 
 TEST_F(CasLockBackendTest, AConflictWithAnotherLeaseIsALoss) {
@@ -203,13 +204,14 @@ TEST_F(CasLockBackendTest, AConflictWithAnotherLeaseIsALoss) {
 }
 
 TEST_F(CasLockBackendTest, AnUnknownWriteIsReportedAsUnknown) {
+  store_.Put(register_key_, internal::EncodeCasRegister({}));
   Fates(Op::kCompareAndSet, {Fate::kLoseReply, Fate::kLoseRequest});
   EXPECT_TRUE(absl::IsUnavailable(Acquire(a_, "a").status()));
   // It was done, and the repeat finds it, although that is lost before.
   EXPECT_TRUE(absl::IsUnavailable(Acquire(a_, "a").status()));
   const Grant found = Acquire(a_, "a");
   ASSERT_TRUE(Granted(found));
-  EXPECT_EQ((*found)->token.value, 1);
+  EXPECT_EQ((*found)->token.value, 2);
 }
 
 TEST_F(CasLockBackendTest, AFailedReadIsReportedAsUnknown) {

@@ -161,7 +161,7 @@ TEST_F(LockClientTest, L5_AGrantThatArrivesAfterGivingUpIsReleased) {
   };
   const auto client = MakeClient();
   const Locked locked = Start(*client, "jobs", absl::Seconds(1));
-  executor_.AdvanceBy(absl::Seconds(1));
+  executor_.AdvanceBy(LeaseOptions().request_timeout);
   EXPECT_TRUE(absl::IsUnavailable((*locked)->status()));
   EXPECT_TRUE(IsFree("jobs"));
   flaky_.DeliverHeld();  // Only now does it reach the backend.

@@ -72,8 +72,8 @@ TEST_F(LockObserverTest, NeedOverrideNothing) {
   client =
       LockClient::Create(&executor, &backend, "me", {{}, {}, &silent}).value();
   auto holder = Lock(1);
-  auto impatient = Lock(2);
-  auto patient = Lock(60);
+  [[maybe_unused]] const auto impatient = Lock(2);
+  [[maybe_unused]] const auto patient = Lock(60);
   executor.AdvanceBy(absl::Seconds(6));
   holder.get().IgnoreError();  // Releases the lease.
   backend.renewals = SwitchableBackend::Renewals::kRefused;

@@ -84,6 +84,7 @@ constexpr Line kBugs[] = {
     {"refusal_ignored", "lock", 5000},
     {"cas_watch_from_send", "lock", 5000},
     {"cas_conflict_is_loss", "lock", 5000},
+    {"cas_note_never_outdated", "lock", 5000},
     {"second_grant_on_lost_reply", "lock", 5000},
     {"renew_without_owner", "lock", 5000},
     {"release_without_owner", "lock", 5000},

@@ -117,11 +117,7 @@ void LockProcess::Contend(Worker* worker) {
   worker->cancelled = false;
   if (world_->Draw("how", 4) == 0) {
     worker->give_up_at = MonotonicTime::InfinitePast();
-    // One request, and perhaps one more that asks whether its answer stands.
-    const absl::Duration request = world_->plan().lease.request_timeout;
-    After(request, [this, worker, round, request] {
-      if (worker->round == round) AwaitAnswer(worker, request);
-    });
+    AwaitAnswer(worker, absl::ZeroDuration());
     client_->TryLockAsync(
         worker->lock,
         [this, worker](absl::StatusOr<std::optional<Lease>> answer) {
@@ -227,11 +223,17 @@ void LockProcess::AwaitLoss(const std::string& holder,
 }
 
 void LockProcess::AwaitAnswer(Worker* worker, absl::Duration timeout) {
-  After(timeout, [this, worker, round = worker->round] {
+  const auto expect = [this, worker, round = worker->round] {
     AfterTimers([this, worker, round] {
       if (worker->round != round) return;
       world_->Violated("Answer", worker->holder + " is not told in time");
     });
+  };
+  // The first attempt always finishes: one request, and perhaps one more that
+  // asks whether its answer stands. Each has a timer that can be late.
+  const absl::Duration request = world_->plan().lease.request_timeout;
+  After(request, [this, expect, rest = std::max(request, timeout - request)] {
+    After(rest, expect);
   });
 }
 

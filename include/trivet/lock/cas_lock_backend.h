@@ -13,13 +13,27 @@
 // fencing token is the version that the grant replaced, plus one. It is stored
 // in the value, and renewals keep it.
 //
+// A process that tries only once, as a cron job does, cannot watch for that
+// long. It takes over from a dead holder in either of two ways:
+//
+//   * At once, if the store reports a VersionedValue::age of at least the ttl.
+//   * Otherwise the first process leaves the start of its watch in a second
+//     register, "trivet/seen/NAME". A process that tries a ttl and a second
+//     later takes over, if it has the same Executor::ClockName(). For a
+//     ThreadExecutor, that means the same machine since its last boot.
+//
+// Do not delete a lock's register, "trivet/lock/NAME". If that happens, a
+// process that has seen the register recreates it as held for one ttl. A new
+// process gets the lock at once, even if it is held. Tokens still rise if the
+// store's versions do, as in etcd, PostgreSQL and SQLite.
+//
 // A register that holds anything but a trivet lease is never overwritten.
 // Requests for that lock fail with kDataLoss, or with kUnimplemented if a newer
 // trivet wrote the register.
 //
 // Waiters poll, and are served in no particular order. The backend remembers
-// its observations of the 16,384 most recently contended locks, so a contender
-// that polls rarely still takes over an expired lease.
+// its observations of the 16,384 most recently used locks, so a contender that
+// polls rarely still takes over an expired lease.
 //
 // The destructor completes pending requests with kUnavailable. A request made
 // from one of those callbacks fails the same way, inside the call.

@@ -25,10 +25,11 @@
 //   L3  One machine is one acquisition. All its retries use the same lease id.
 //   L4  An unknown outcome counts as neither "free" nor "held": the machine
 //       retries or releases. Giving up also releases.
-//   L5  A grant that arrives after giving up, releasing or losing is released.
-//       A late reply never revives a lost lease. The first token is kept.
-//   L6  Hints (MaybeFreed) may be lost, late, duplicated or spurious.
-//   L7  The machine renews after min(renew_after, granted_ttl / 3), so two
+//   L5  A grant or a place in the queue that arrives after giving up, releasing
+//   or losing is released. A late reply never revives a lost lease. The first
+//   token is kept. L6  Hints (MaybeFreed) may be lost, late, duplicated or
+//   spurious. L7  The machine renews after min(renew_after, granted_ttl / 3),
+//   so two
 //       attempts fit into the validity. A renewal never shortens the validity.
 //       A renewal that returns a different token loses the lease.
 //   L8  A refused renewal leads to kLost, and a refused release to kReleased.
@@ -73,7 +74,8 @@ class TRIVET_EXPORT LeaseMachine {
   // --- Events ----------------------------------------------------------------
   struct Started {  // REQUIRES: is the first event, and occurs once.
     MonotonicTime give_up_at;
-    bool wait = true;  // If false, makes one attempt only.
+    bool wait = true;                   // If false, makes one attempt only.
+    bool finish_first_attempt = false;  // Also if it outlasts `give_up_at`.
   };
   struct Cancelled {};         // Stops acquiring; keeps a held lease.
   struct ReleaseRequested {};  // Stops acquiring, or releases.
@@ -122,6 +124,12 @@ class TRIVET_EXPORT LeaseMachine {
 
   LeaseState state() const { return state_; }
   FencingToken fencing_token() const { return token_; }
+
+  // While the machine waits: why its latest attempt failed, as it would report
+  // on giving up now. OK before the first attempt has ended.
+  absl::Status wait_status() const {
+    return IsPending() && attempts_ > 0 ? last_error_ : absl::OkStatus();
+  }
 
   // The lease may be relied on strictly before this. InfinitePast unless held.
   MonotonicTime valid_until() const { return valid_until_; }
@@ -190,7 +198,8 @@ class TRIVET_EXPORT LeaseMachine {
   uint64_t current_ = 0;       // The awaited request, or 0.
   uint64_t held_from_ = 0;     // The request that led to kHeld.
   uint64_t release_from_ = 0;  // Earlier releases do not count (L5).
-  std::vector<Sent> sent_;     // The newest unanswered requests.
+  MonotonicTime give_up_at_;
+  std::vector<Sent> sent_;  // The newest unanswered requests.
 };
 
 TRIVET_NAMESPACE_END

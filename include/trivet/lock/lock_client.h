@@ -82,6 +82,11 @@ class TRIVET_EXPORT Lease {
   // replaces a callback that has not been triggered yet.
   void OnLost(absl::AnyInvocable<void(absl::Status why) &&> on_lost);
 
+  // Makes the counters and the observer report the end of this lease as a loss,
+  // not as a release. Call it if you gave up work because renewals failed. The
+  // lease stays held and renewed. REQUIRES: !why.ok().
+  void CountAsLost(absl::Status why);
+
   // Releases the lease, which no longer counts as held after this call. `done`
   // receives OK, also if the lease had already ended. If the backend does not
   // confirm the release, `done` receives kUnavailable or the backend's
@@ -127,6 +132,10 @@ class TRIVET_EXPORT LockClient {
     Waiting() = default;  // Cancel does nothing.
     void Cancel();
 
+    // Returns the error that the call would end with if it timed out now. OK
+    // before its first attempt has ended, and once it has completed.
+    absl::Status status() const;
+
    private:
     friend class LockClient;
     explicit Waiting(std::weak_ptr<Lease::Session> session)
@@ -144,7 +153,9 @@ class TRIVET_EXPORT LockClient {
       LockClientOptions options);
   ~LockClient();
 
-  // Waits up to `timeout` for `lock`. A zero timeout makes one attempt.
+  // Waits up to `timeout` for `lock`. A zero timeout makes one attempt. The
+  // first attempt is always finished, which can take
+  // LeaseOptions.request_timeout.
   //   kDeadlineExceeded  Another lease still held the lock.
   //   kUnavailable       The backend failed or did not reply in time.
   //   kInvalidArgument   The name is not 1 to Traits().lock_name_max bytes, or
@@ -176,6 +187,10 @@ class TRIVET_EXPORT LockClient {
           TryLockAsync(name, std::move(done));
         });
   }
+
+  // For shutdown: ends all waits with kCancelled, and fails later ones the same
+  // way. Leases stay held until they are released.
+  void CancelWaits();
 
   // Does no I/O. In a forked child, all counters are 0.
   LockCounters Counters() const;

@@ -38,7 +38,7 @@ struct LockCounters {
   uint64_t grants = 0;
   uint64_t give_ups = 0;  // Waits that timed out, failed or were cancelled.
   uint64_t releases = 0;
-  uint64_t losses = 0;
+  uint64_t losses = 0;    // Includes work that was stopped for failed renewals.
   uint64_t renewals = 0;  // Replies to renewals, failed ones included.
   uint64_t failed_renewals = 0;
   absl::Duration wait_time;     // Summed over grants and give_ups.

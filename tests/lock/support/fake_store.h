@@ -61,6 +61,10 @@ class FakeStore final : public VersionedStore {
     ++held.version;
     ++writes_;
   }
+  // As an operator would: deletes, restores or ages a register.
+  void Replace(const std::string& key, VersionedValue content) {
+    registers_[key] = std::move(content);
+  }
   VersionedValue Now(const std::string& key) const {
     const auto found = registers_.find(key);
     return found == registers_.end() ? VersionedValue() : found->second;
