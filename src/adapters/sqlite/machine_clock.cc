@@ -2,58 +2,30 @@
 
 #include "src/adapters/sqlite/machine_clock.h"
 
-#include <sys/stat.h>
-
-#include <cerrno>
+#include <cstddef>
+#include <cstdint>
 #include <ctime>
-#include <fstream>
 #include <memory>
+#include <optional>
+#include <sstream>
 #include <string>
 
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "src/internal/random.h"
+#include "src/io/boot_clock.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-std::string WordsOf(const char* path) {
-  std::ifstream file(path);
-  std::string words;
-  for (std::string word; file >> word;) {
-    words += words.empty() ? word : " " + word;
-  }
-  return words;
-}
-
-// Returns "" if unknown. The name includes the offsets, because the kernel
-// reuses the inode of a deleted namespace.
-std::string NameOfTimeNamespace() {
-  struct stat own {};
-  if (stat("/proc/self/ns/time", &own) != 0) {
-    return errno == ENOENT ? "0" : "";  // ENOENT: no time namespaces.
-  }
-  // timens_offsets describes the namespace of future children.
-  struct stat next {};
-  if (stat("/proc/self/ns/time_for_children", &next) != 0 ||
-      own.st_ino != next.st_ino) {
-    return "";
-  }
-  const std::string offsets = WordsOf("/proc/self/timens_offsets");
-  if (offsets.empty()) return "";
-  return std::to_string(own.st_ino) + " " + offsets;
-}
-
-// The clock changes with a reboot and may differ between time namespaces.
-std::string NameOfBootClock() {
-  const std::string boot = WordsOf("/proc/sys/kernel/random/boot_id");
-  const std::string space = NameOfTimeNamespace();
-  return boot.empty() || space.empty() ? UniqueId() : boot + "/" + space;
-}
-
 class BootClock final : public MachineClock {
  public:
+  BootClock() {
+    if (name_.empty()) name_ = UniqueId();
+  }
+
   std::string name() const override { return name_; }
   absl::Duration Now() const override {
     timespec now{};
@@ -62,13 +34,27 @@ class BootClock final : public MachineClock {
   }
 
  private:
-  const std::string name_ = NameOfBootClock();
+  std::string name_ = NameOfBootClock();
 };
 
 }  // namespace
 
 std::unique_ptr<MachineClock> MachineClock::New() {
   return std::make_unique<BootClock>();
+}
+
+// The name ends in "/0", or in "boottime SECONDS NANOSECONDS".
+std::optional<absl::Duration> OffsetFromUptime(const std::string& clock_name) {
+  constexpr size_t kBootIdSize = 36;
+  if (clock_name.find('/') != kBootIdSize) return std::nullopt;
+  if (absl::EndsWith(clock_name, "/0")) return absl::ZeroDuration();
+  const size_t at = clock_name.rfind("boottime");
+  std::istringstream words(at == clock_name.npos ? "" : clock_name.substr(at));
+  std::string label;
+  int64_t seconds = 0;
+  int64_t nanoseconds = 0;
+  if (!(words >> label >> seconds >> nanoseconds)) return std::nullopt;
+  return absl::Seconds(seconds) + absl::Nanoseconds(nanoseconds);
 }
 
 }  // namespace internal

@@ -9,6 +9,7 @@
 #define TRIVET_SRC_ADAPTERS_SQLITE_MACHINE_CLOCK_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/time/time.h"
@@ -32,6 +33,10 @@ class TRIVET_EXPORT MachineClock {
   // identified, the clock gets a unique name.
   static std::unique_ptr<MachineClock> New();
 };
+
+// Returns how far the boot clock of that name is ahead of its machine's uptime,
+// or nullopt if the name does not say.
+std::optional<absl::Duration> OffsetFromUptime(const std::string& clock_name);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
+#include "src/adapters/sqlite/machine_clock.h"
 #include "src/adapters/sqlite/tables.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/lock/lock_backend.h"
@@ -85,13 +86,28 @@ bool SqliteLeases::IsHeldBy(const LeaseRow& row,
          ToInt(clock_->Now()) < row.until;
 }
 
-// Whether the lock is free. For a row from another clock, the ttl counts from
-// after the first read of this version. That is safe because the holder's last
+// Whether the row alone proves that its lease has expired. A row from another
+// clock was written before this boot, and has then ended once the machine has
+// been up for its ttl. Or it was written in a container with its own time
+// namespace or boot id, and has then ended unless the uptime is within its
+// term. Both must hold, because the two cases look alike.
+bool SqliteLeases::HasExpired(const LeaseRow& row) const {
+  if (UsesLocalClock(row)) return row.until <= ToInt(clock_->Now());
+  const std::optional<absl::Duration> offset = OffsetFromUptime(row.clock);
+  if (!offset.has_value() || !clock_offset_.has_value()) return false;
+  const absl::Duration uptime = clock_->Now() - *clock_offset_;
+  const absl::Duration ttl = absl::Nanoseconds(row.ttl);
+  const absl::Duration end = absl::Nanoseconds(row.until) - *offset;
+  return uptime >= ttl && (uptime >= end || uptime < end - ttl);
+}
+
+// Whether the lock is free. If the row does not tell, the ttl counts from after
+// the first read of this version. That is safe because the holder's last
 // request preceded the read.
 bool SqliteLeases::HasEnded(const std::string& lock, const LeaseRow& row) {
+  if (row.lease_id.empty() || HasExpired(row)) return true;
+  if (UsesLocalClock(row)) return false;
   const absl::Duration now = clock_->Now();
-  if (row.lease_id.empty()) return true;
-  if (UsesLocalClock(row)) return row.until <= ToInt(now);
   const auto seen = observations_.find(lock);
   if (seen != observations_.end() && seen->second.version == row.version) {
     return now - seen->second.since >= absl::Nanoseconds(row.ttl);
@@ -172,9 +188,7 @@ absl::StatusOr<std::optional<LeaseHolder>> SqliteLeases::Inspect(
     const LeaseKey& key) {
   const absl::StatusOr<LeaseRow> row = Read(database_, key.lock);
   if (!row.ok()) return row.status();
-  // The expiry of a row from another clock is unknown, so it counts as held.
-  const bool ended = UsesLocalClock(*row) && row->until <= ToInt(clock_->Now());
-  if (row->lease_id.empty() || ended) return std::nullopt;
+  if (row->lease_id.empty() || HasExpired(*row)) return std::nullopt;
   auto found = database_->Run("SELECT owner FROM trivet_lease WHERE lock = ?1",
                               {key.lock});
   if (!found.ok()) return found.status();

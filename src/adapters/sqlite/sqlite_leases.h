@@ -48,6 +48,9 @@ class SqliteLeases {
   // Creates the table if it is missing.
   absl::Status Open(SqliteConnection* database);
 
+  // For a file that other machines may use too. Call it before any request.
+  void ExpectOtherMachines() { clock_offset_ = std::nullopt; }
+
   // As in LockBackend. A refused Acquire does not join the queue.
   absl::StatusOr<Grant> Acquire(const LeaseKey& key, absl::Duration ttl);
   absl::StatusOr<Grant> Renew(const LeaseKey& key, absl::Duration ttl);
@@ -66,12 +69,14 @@ class SqliteLeases {
 
   bool UsesLocalClock(const LeaseRow& row) const;
   bool IsHeldBy(const LeaseRow& row, const std::string& lease_id) const;
+  bool HasExpired(const LeaseRow& row) const;
   bool HasEnded(const std::string& lock, const LeaseRow& row);
   absl::StatusOr<Grant> Extend(const LeaseKey& key, LeaseRow row,
                                absl::Duration ttl);
 
   const MachineClock* const clock_;
   const std::string clock_name_ = clock_->name();
+  std::optional<absl::Duration> clock_offset_ = OffsetFromUptime(clock_name_);
   WaiterTable* const waiters_;
   SqliteConnection* database_ = nullptr;
   std::map<std::string, Observation> observations_;

@@ -10,11 +10,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/tables.h"
 #include "src/adapters/sqlite/worker.h"
 #include "src/internal/argument_checks.h"
+#include "src/lock/backend_checks.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 #include "trivet/host/versioned_store.h"
 
@@ -41,6 +43,18 @@ absl::StatusOr<VersionedValue> ReadRegister(SqliteConnection* database,
   return value;
 }
 
+// A lock's tokens are its versions. They start at the time in microseconds, so
+// that they still rise after its row or the file was deleted.
+absl::StatusOr<uint64_t> FirstVersion(SqliteConnection* database,
+                                      const std::string& key) {
+  if (!absl::StartsWith(key, internal::kLockRegisterPrefix)) return 1;
+  auto now = database->Run(
+      "SELECT max(1, CAST((julianday() - 2440587.5) * 86400e6 AS INTEGER))",
+      {});
+  if (!now.ok()) return now.status();
+  return static_cast<uint64_t>(now->Int(0));
+}
+
 absl::StatusOr<uint64_t> Write(SqliteConnection* database,
                                const std::string& key,
                                uint64_t expected_version,
@@ -56,10 +70,12 @@ absl::StatusOr<uint64_t> Write(SqliteConnection* database,
     return absl::OutOfRangeError(
         "the register has reached the maximum version");
   }
-  const uint64_t version = held->version + 1;
+  absl::StatusOr<uint64_t> version =
+      held->version == 0 ? FirstVersion(database, key) : held->version + 1;
+  if (!version.ok()) return version;
   absl::Status written =
       database->Execute("REPLACE INTO trivet_register VALUES (?1, ?2, ?3)",
-                        {key, static_cast<int64_t>(version), value});
+                        {key, static_cast<int64_t>(*version), value});
   if (!written.ok()) return written;
   return version;
 }

@@ -2,7 +2,7 @@
 trivet_test(
   NAME sqlite_test QUICK
   SOURCES sqlite_fault_test.cc sqlite_fence_test.cc sqlite_lock_backend_test.cc
-          sqlite_power_loss_test.cc sqlite_sharing_test.cc
+          sqlite_power_loss_test.cc sqlite_reboot_test.cc sqlite_sharing_test.cc
           sqlite_versioned_store_test.cc sqlite_waiting_test.cc
   DEPS trivet::sqlite trivet::thread SQLite3::SQLite3)
 
