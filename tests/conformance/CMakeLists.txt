@@ -12,7 +12,7 @@ if(TARGET trivet_txn)
 endif()
 if(TARGET trivet_lock)
   list(APPEND sources cas_over_file_test.cc lock_backend_test.cc
-       lock_liars_test.cc quorum_test.cc)
+       lock_liars_test.cc lock_race_test.cc quorum_test.cc)
   list(APPEND modules trivet::lock trivet::memory trivet::quorum)
 endif()
 trivet_test(

@@ -56,6 +56,7 @@ class Waiting final : public VersionedStore {
 class CasOverFile final : public LockBackendSubject {
  public:
   CasOverFile() {
+    executor_.clock_name = "boot";
     EXPECT_TRUE(FileVersionedStore::Create(directory_.Sub("locks")).ok());
     Restart();
   }

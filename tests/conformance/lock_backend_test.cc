@@ -49,6 +49,7 @@ TRIVET_TEST_CONFORMANCE(MemoryLockBackend, LockBackendSuite, [] {
 // Registers that outlive the backend.
 class CasOverFake final : public LockBackendSubject {
  public:
+  CasOverFake() { executor_.clock_name = "boot"; }
   LockBackend* backend() override { return backend_.get(); }
   Pace pace() const override { return pace_; }
   MonotonicTime Now() const override { return executor_.Now(); }

@@ -42,6 +42,10 @@ class SqliteLocks final : public LockBackendSubject {
     backend_ = *SqliteLockBackend::Open(folder_.Sub("locks.db"));
     return true;
   }
+  LockBackend* rival() override {
+    if (!rival_) rival_ = *SqliteLockBackend::Open(folder_.Sub("locks.db"));
+    return rival_.get();
+  }
   bool Destroy() override {
     backend_.reset();
     return true;
@@ -52,6 +56,7 @@ class SqliteLocks final : public LockBackendSubject {
   TempDir folder_;
   std::unique_ptr<ThreadExecutor> executor_ = *ThreadExecutor::Create({1});
   std::unique_ptr<SqliteLockBackend> backend_;
+  std::unique_ptr<SqliteLockBackend> rival_;
 };
 
 TRIVET_TEST_CONFORMANCE(SqliteLockBackend, LockBackendSuite,

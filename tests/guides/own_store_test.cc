@@ -71,8 +71,10 @@ class TableLocks final : public trivet::testing::LockBackendSubject {
   absl::Duration ttl() const override { return absl::Milliseconds(400); }
   bool Restart() override {
     backend_ = trivet::OpenLockBackend(table_.url(), executor_.get()).value();
+    rival_ = trivet::OpenLockBackend(table_.url(), executor_.get()).value();
     return true;
   }
+  trivet::LockBackend* rival() override { return rival_.get(); }
   bool Destroy() override {
     backend_ = nullptr;
     return true;
@@ -84,6 +86,7 @@ class TableLocks final : public trivet::testing::LockBackendSubject {
   std::unique_ptr<trivet::ThreadExecutor> executor_ =
       trivet::ThreadExecutor::Create().value();
   std::unique_ptr<trivet::LockBackend> backend_;
+  std::unique_ptr<trivet::LockBackend> rival_;
 };
 
 using trivet::testing::LockBackendSuite;

@@ -54,6 +54,48 @@ Finding ExclusiveAfterRelease(LockTrial& trial) {
                 "a held lock was granted to a second client");
 }
 
+// Starts several Acquires of `lock` at once, and returns how many were granted.
+// None may be: a quorum can split its votes. Releases all but `keep` of those.
+int RaceFor(LockTrial& trial, const std::string& lock, const std::string& round,
+            int keep) {
+  LockBackend* const sides[] = {&trial.backend(), trial.subject().rival()};
+  std::vector<LockTrial::Pending<std::optional<LeaseGrant>>> racers(6);
+  for (size_t i = 0; i < racers.size(); ++i) {
+    racers[i] = trial.StartAcquire(lock, absl::StrCat(round, i), trial.ttl(),
+                                   sides[i % 2]);
+  }
+  std::vector<bool> won;
+  won.reserve(racers.size());
+  for (const auto& racer : racers)
+    won.push_back(trial.Wait(racer).value_or(std::nullopt).has_value());
+  for (size_t i = 0; i < racers.size(); ++i) {
+    if (won[i] && keep-- > 0) continue;
+    trial.Wait(trial.StartRelease(lock, racers[i]->key.lease_id, sides[i % 2]))
+        .IgnoreError();
+  }
+  return static_cast<int>(std::count(won.begin(), won.end(), true));
+}
+
+// A store may create, replace and take over a lease by different writes.
+Finding ARaceHasOneWinner(LockTrial& trial) {
+  constexpr int kLocks = 8;
+  const auto broken = [](const char* state) {
+    return Finding::Broken(
+        absl::StrCat("two racing Acquires both got a lock that was ", state));
+  };
+  for (int i = 0; i < kLocks && trial.ok(); ++i) {
+    const std::string lock = std::to_string(i);
+    if (RaceFor(trial, lock, "new", /*keep=*/0) > 1) return broken("new");
+    if (RaceFor(trial, lock, "free", /*keep=*/1) > 1) return broken("released");
+  }
+  trial.Pass(trial.ttl() + trial.ttl() / 10);
+  for (int i = 0; i < kLocks && trial.ok(); ++i) {
+    if (RaceFor(trial, std::to_string(i), "late", /*keep=*/0) > 1)
+      return broken("expired");
+  }
+  return Finding::Kept();
+}
+
 // Grants one lock `leases` times, and expects rising tokens. `end` ends the
 // lease of the given id and number, or returns a finding that ends the trial.
 Finding TokensRise(
@@ -206,6 +248,27 @@ Finding Ends(LockTrial& trial) {
       "an unrenewed lease did not expire within five ttls");
 }
 
+// As cron does after a crash. The first process may be refused, as long as the
+// second gets the lock.
+Finding EndsForAProcessThatTriesOnce(LockTrial& trial) {
+  trial.Acquire("lock", "dies").IgnoreError();
+  if (!trial.Restart())
+    return Finding::NotChecked("the subject does not support Restart()");
+  trial.Pass(trial.ttl() * 1.25);
+  if (trial.TryAcquire("lock", "first")) return Finding::Kept();
+  trial.Release("lock", "first").IgnoreError();
+  // A rival is the better process: a store may extend its leases in a restart.
+  LockBackend* const second = trial.subject().rival();
+  if (second == nullptr) trial.Restart();
+  trial.Pass(trial.ExpiryTimeout() + absl::Seconds(1));
+  const Grant grant =
+      trial.Wait(trial.StartAcquire("lock", "second", trial.ttl(), second));
+  if (grant.value_or(std::nullopt).has_value()) return Finding::Kept();
+  return Finding::Broken(
+      "a dead holder's lock is refused to each new process that tries once; "
+      "CasLockBackend needs VersionedValue::age or Executor::ClockName");
+}
+
 // Skips names that exceed the backend's length limit.
 Finding AnyName(LockTrial& trial) {
   const size_t max_size =
@@ -289,7 +352,7 @@ Finding FencedAcrossRestart(LockTrial& trial) {
   return TokensRise(
       trial, 3, [&](const std::string& id, int i) -> std::optional<Finding> {
         if (i % 2 == 0) trial.Release("lock", id).IgnoreError();
-        if (trial.subject().Restart()) return std::nullopt;
+        if (trial.Restart()) return std::nullopt;
         return Finding::NotChecked("the subject does not support Restart()");
       });
 }
@@ -458,6 +521,8 @@ const std::vector<Promise<LockBackendSubject>>& LockBackendSuite::Promises() {
            On<AnsweredBeforeTheDestructorReturns>},
           {"EveryMethodMayBeCalledInsideDone",
            On<EveryMethodMayBeCalledInsideDone>},
+          {"ARaceHasOneWinner", On<ARaceHasOneWinner>},
+          {"EndsForAProcessThatTriesOnce", On<EndsForAProcessThatTriesOnce>},
       };
   return *promises;
 }

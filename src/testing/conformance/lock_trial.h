@@ -56,14 +56,15 @@ class LockTrial : public Trial {
   template <typename T>
   using Pending = std::shared_ptr<Request<T>>;
 
-  Pending<std::optional<LeaseGrant>> StartAcquire(const std::string& lock,
-                                                  const std::string& id,
-                                                  absl::Duration ttl) {
+  Pending<std::optional<LeaseGrant>> StartAcquire(
+      const std::string& lock, const std::string& id, absl::Duration ttl,
+      LockBackend* through = nullptr) {
     auto request = New<std::optional<LeaseGrant>>(lock, id);
     RecordStall(absl::ZeroDuration());
     sent_at_ = subject_->Now();
-    backend().Acquire(request->key, ClampTtl(ttl), Deadline(),
-                      CallbackOf(request));
+    if (through == nullptr) through = &backend();
+    through->Acquire(request->key, ClampTtl(ttl), Deadline(),
+                     CallbackOf(request));
     return request;
   }
   Pending<std::optional<LeaseGrant>> StartRenew(const std::string& lock,
@@ -76,9 +77,11 @@ class LockTrial : public Trial {
                     CallbackOf(request));
     return request;
   }
-  Pending<bool> StartRelease(const std::string& lock, const std::string& id) {
+  Pending<bool> StartRelease(const std::string& lock, const std::string& id,
+                             LockBackend* through = nullptr) {
     auto request = New<bool>(lock, id);
-    backend().Release(request->key, Deadline(), CallbackOf(request));
+    if (through == nullptr) through = &backend();
+    through->Release(request->key, Deadline(), CallbackOf(request));
     return request;
   }
   template <typename T>
@@ -92,6 +95,13 @@ class LockTrial : public Trial {
   void Pass(absl::Duration span) {
     pace().Pass(span);
     RecordStall(span);
+  }
+
+  // Returns false if the subject cannot restart. The restart is no stall.
+  bool Restart() {
+    const bool restarted = subject_->Restart();
+    checked_at_ = subject_->Now();
+    return restarted;
   }
 
   Grant Acquire(const std::string& lock, const std::string& id) {

@@ -2,7 +2,9 @@
 //
 // LockBackendSuite: tests each clause of the contract in lock/lock_backend.h.
 //
-//   Exclusive    Exclusive, ExclusiveAfterRelease, Ends
+//   Exclusive    Exclusive, ExclusiveAfterRelease, Ends,
+//                ARaceHasOneWinner (optional hook: rival),
+//                EndsForAProcessThatTriesOnce (hooks: Restart, rival)
 //   Fenced       FencedAcrossRelease, FencedAcrossExpiry, FencedWithinALease
 //                (not where Traits().fence is kNone),
 //                FencedAcrossRestart (hook: Restart)
@@ -62,6 +64,12 @@ class TRIVET_EXPORT LockBackendSubject {
 
   // Optional hook: destroys the backend. Returns false if unsupported.
   virtual bool Destroy() { return false; }
+
+  // Optional hook: a second backend on the same store, as another process would
+  // have. Without it, a backend that sends one request at a time hides a store
+  // that lets two racing writes win. A store that extends its leases when it
+  // restarts needs it too.
+  virtual LockBackend* rival() { return nullptr; }
 };
 
 struct TRIVET_EXPORT LockBackendSuite {
