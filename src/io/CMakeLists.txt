@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-trivet_objects(io credentials.cc dialer.cc endpoint.cc name_lookup.cc
-               poll_loop.cc socket.cc)
+trivet_objects(io background_log.cc credentials.cc dialer.cc endpoint.cc
+               name_lookup.cc poll_loop.cc socket.cc)
 # For the stores whose sockets are trivet's own.
 trivet_objects(stream stream.cc)
 if(TARGET OpenSSL::SSL AND NOT TRIVET_WITH_OPENSSL STREQUAL "OFF")
   target_sources(trivet_stream PRIVATE tls_openssl.cc)
   target_compile_definitions(trivet_stream INTERFACE TRIVET_HAS_OPENSSL)
+  target_compile_definitions(trivet_io PRIVATE TRIVET_HAS_OPENSSL)
   set(left_out tls_absent.cc)
   set(tls_deps OpenSSL::SSL OpenSSL::Crypto)
   set_property(GLOBAL APPEND PROPERTY TRIVET_DEBIAN_CLIENTS libssl-dev)
@@ -20,5 +21,6 @@ else()
 endif()
 set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT
                                     ${CMAKE_CURRENT_SOURCE_DIR}/${left_out})
+target_link_libraries(trivet_io PUBLIC ${tls_deps})
 target_link_libraries(trivet_stream PUBLIC ${tls_deps})
 set(tls_deps ${tls_deps} PARENT_SCOPE)

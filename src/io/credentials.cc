@@ -6,6 +6,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#ifdef TRIVET_HAS_OPENSSL
+#include <openssl/crypto.h>
+#endif
+
 #include <cerrno>
 #include <cstddef>
 #include <string>
@@ -24,6 +28,16 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
+
+#ifdef TRIVET_HAS_OPENSSL
+// OpenSSL's first use would register a handler that frees its state in exit(),
+// while a store in a static variable still runs TLS, also through libpq or
+// gRPC. Only the first call decides, so this one precedes the program's own. It
+// is in this file because every network adapter links it.
+__attribute__((constructor(200))) void KeepOpenSslDuringExit() {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+}
+#endif
 
 constexpr size_t kCredentialFileMax = size_t{4} << 20;
 

@@ -15,11 +15,13 @@
 #include <set>
 #include <string>
 #include <system_error>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
@@ -31,6 +33,7 @@
 #include "src/io/name_lookup.h"
 #include "src/io/poll_loop.h"
 #include "src/io/socket.h"
+#include "trivet/host/connection_log.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
@@ -38,7 +41,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-constexpr absl::Duration kStagger = absl::Milliseconds(250);
+using Event = ConnectionEvent::Kind;
+
 constexpr absl::Duration kLookupWaitMax = absl::Seconds(1);
 constexpr absl::Duration kPauseMin = absl::Milliseconds(10);
 constexpr absl::Duration kPauseMax = absl::Seconds(2);
@@ -52,9 +56,16 @@ void Register(int epoll, int fd, uint32_t events) {
 
 }  // namespace
 
+absl::Status ErrorOfAllServers(const absl::Status& error,
+                               bool all_are_permanent) {
+  if (all_are_permanent || !IsPermanent(error)) return error;
+  return absl::UnavailableError(error.message());
+}
+
 Dialer::Dialer(std::string name, const std::vector<Endpoint>& endpoints,
-               Goal goal, CredentialSource credentials)
+               Goal goal, CredentialSource credentials, ConnectionLog log)
     : name_(std::move(name)),
+      log_(std::move(log)),
       goal_(goal),
       jitter_seed_(RandomSeed()),
       source_(std::move(credentials)),
@@ -108,6 +119,9 @@ std::optional<Dialer::Winner> Dialer::Advance(MonotonicTime now,
     winner_ = static_cast<size_t>(winner - candidates_.data());
     won_at_ = now;
     confirmed_ = false;
+    patience_ = HasAlternative() && !winner->is_postponed
+                    ? std::min(kStagger, timeout / 2)
+                    : absl::InfiniteDuration();
     EndRace();
     return result;
   }
@@ -115,7 +129,11 @@ std::optional<Dialer::Winner> Dialer::Advance(MonotonicTime now,
     error_.Update(absl::UnavailableError(
         absl::StrCat(Untried() == 0 ? "cannot look up its name: " : "",
                      "no answer for ", absl::FormatDuration(timeout))));
-    FailRound(error_, now);
+    for (Candidate& one : candidates_) {
+      if (one.socket.fd() >= 0)
+        FailToConnect(&one, absl::UnavailableError("no answer"));
+    }
+    FailAllAddresses(now);
   }
   return std::nullopt;
 }
@@ -153,9 +171,13 @@ void Dialer::BeginRound(MonotonicTime now, absl::Duration timeout) {
                                       [this] { return source_.Load(); });
   }
   in_round_ = true;
+  for (Candidate& one : candidates_) {
+    if (std::exchange(one.is_postponed, false)) one.failed_at = ++failures_;
+  }
   failures_before_round_ = failures_;
   status_ = error_ = absl::OkStatus();
   for (Host& host : hosts_) {
+    host.is_unfit = false;
     if (!host.is_name || host.lookup != nullptr) continue;
     host.lookup = std::make_unique<NameLookup>(host.endpoint);
     host.lookup_due = now + std::min(timeout / 4, kLookupWaitMax);
@@ -192,11 +214,14 @@ void Dialer::CollectLookups() {
     hosts_[i].lookup = nullptr;
     if (result->ok()) {
       SetAddresses(i, **result);
+      hosts_[i].logged_error.clear();
       continue;
     }
     // The old addresses of a deleted name may belong to another server by now.
     if (absl::IsNotFound(result->status())) SetAddresses(i, {});
     error_.Update(absl::UnavailableError(result->status().message()));
+    LogSkipped(WithoutCredentials(hosts_[i].endpoint.host), result->status(),
+               &hosts_[i].logged_error);
   }
 }
 
@@ -222,9 +247,7 @@ Dialer::Candidate* Dialer::FindConnected(MonotonicTime now) {
     if (ready.fd < 0 || poll(&ready, 1, 0) <= 0) continue;
     const absl::Status connected = candidate.socket.Connected();
     if (connected.ok()) return &candidate;
-    error_.Update(connected);
-    candidate.socket.Close();
-    candidate.failed_at = ++failures_;
+    FailToConnect(&candidate, connected);
     next_start_ = now;
   }
   return nullptr;
@@ -239,16 +262,16 @@ Dialer::Candidate* Dialer::StartNext(MonotonicTime now,
     wake_at_ = std::min(wake_at_, host.lookup_due);
     return nullptr;
   }
+  const auto rank = [](const Candidate& one) {
+    return std::tuple(one.is_postponed, one.failed_at, one.host);
+  };
   while (now >= next_start_) {
     Candidate* best = nullptr;
     for (Candidate& one : candidates_) {
       if (one.failed_at > failures_before_round_ || one.socket.fd() >= 0) {
         continue;
       }
-      if (best == nullptr || std::pair(one.failed_at, one.host) <
-                                 std::pair(best->failed_at, best->host)) {
-        best = &one;
-      }
+      if (best == nullptr || rank(one) < rank(*best)) best = &one;
     }
     if (best == nullptr) return nullptr;
     if (goal_ == Goal::kAddress &&
@@ -257,8 +280,7 @@ Dialer::Candidate* Dialer::StartNext(MonotonicTime now,
     }
     absl::StatusOr<Socket> socket = Socket::Dial(best->address);
     if (!socket.ok()) {
-      error_.Update(socket.status());
-      best->failed_at = ++failures_;
+      FailToConnect(best, socket.status());
       continue;
     }
     best->socket = *std::move(socket);
@@ -267,6 +289,13 @@ Dialer::Candidate* Dialer::StartNext(MonotonicTime now,
   }
   wake_at_ = std::min(wake_at_, next_start_);
   return nullptr;
+}
+
+void Dialer::FailToConnect(Candidate* candidate, const absl::Status& why) {
+  error_.Update(why);
+  candidate->socket.Close();
+  candidate->failed_at = ++failures_;
+  LogSkipped(NameOf(*candidate), why, &candidate->logged_error);
 }
 
 size_t Dialer::Untried() const {
@@ -289,15 +318,45 @@ bool Dialer::AwaitsFirstAddresses() const {
 
 void Dialer::AvoidWinner() { candidates_[winner_].failed_at = ++failures_; }
 
+void Dialer::Postpone(MonotonicTime now) {
+  Candidate& winner = candidates_[winner_];
+  winner.is_postponed = true;
+  LogSkipped(NameOf(winner),
+             absl::UnavailableError("not ready; trying the others first"),
+             &winner.logged_error);
+  wake_at_ = now;
+}
+
+void Dialer::Established() {
+  Candidate& winner = candidates_[winner_];
+  winner.logged_error.clear();
+  const std::string before = std::exchange(server_, NameOf(winner));
+  if (before.empty() || before == server_) {
+    Log(Event::kConnected, "connected to " + Shortly(server_));
+  } else {
+    Log(Event::kServerChanged,
+        absl::StrCat("connected to ", server_, " instead of ", before));
+  }
+}
+
 void Dialer::Rejected(const absl::Status& why, MonotonicTime now) {
+  Candidate& winner = candidates_[winner_];
+  LogSkipped(NameOf(winner), why, &winner.logged_error);
+  PassOver(hosts_.size() == 1 ? why : WithContext(NameOf(winner), why), now);
+}
+
+void Dialer::PassOver(const absl::Status& why, MonotonicTime now) {
   AvoidWinner();
-  if (!absl::IsUnavailable(why)) return FailRound(why, now);
+  if (IsPermanent(why)) hosts_[candidates_[winner_].host].is_unfit = true;
   if (!IsPermanent(error_)) error_ = why;
-  if (Untried() == 0 && !AwaitsFirstAddresses()) return FailRound(error_, now);
+  if (Untried() == 0 && !AwaitsFirstAddresses()) return FailAllAddresses(now);
   wake_at_ = now;
 }
 
 void Dialer::Lost(const absl::Status& why, MonotonicTime now) {
+  Log(Event::kConnectionLost,
+      absl::StrCat("lost the connection to ", Shortly(server_), ": ",
+                   why.message()));
   if (!confirmed_ && now - won_at_ < kPauseMax) return FailRound(why, now);
   // A connection that worked, or was closed for being idle, is simply replaced.
   failed_rounds_ = 0;
@@ -318,6 +377,13 @@ void Dialer::FailRound(const absl::Status& why, MonotonicTime now) {
   ++failed_rounds_;
 }
 
+void Dialer::FailAllAddresses(MonotonicTime now) {
+  const auto is_unfit = [](const Host& host) { return host.is_unfit; };
+  FailRound(ErrorOfAllServers(
+                error_, std::all_of(hosts_.begin(), hosts_.end(), is_unfit)),
+            now);
+}
+
 void Dialer::Restart() {
   failed_rounds_ = 0;
   status_ = absl::OkStatus();
@@ -326,6 +392,32 @@ void Dialer::Restart() {
 
 absl::Status Dialer::Named(const absl::Status& error) const {
   return WithContext(name_, error);
+}
+
+std::string Dialer::NameOf(const Candidate& candidate) const {
+  const Endpoint& endpoint = hosts_[candidate.host].endpoint;
+  if (endpoint.is_path) return "the socket " + endpoint.host;
+  const std::string name = WithoutCredentials(endpoint.ToString());
+  return hosts_[candidate.host].is_name
+             ? absl::StrCat(name, " (", candidate.address.text, ")")
+             : name;
+}
+
+// The store's name may already be that of its only server.
+std::string Dialer::Shortly(const std::string& server) const {
+  return absl::EndsWith(name_, " at " + server) ? "the server" : server;
+}
+
+void Dialer::Log(Event kind, const std::string& what) const {
+  if (log_ != nullptr) log_({kind, absl::StrCat(name_, ": ", what)});
+}
+
+void Dialer::LogSkipped(const std::string& server, const absl::Status& why,
+                        std::string* logged) const {
+  if (log_ == nullptr || *logged == why.message()) return;
+  *logged = std::string(why.message());
+  Log(Event::kServerSkipped,
+      absl::StrCat("cannot use ", Shortly(server), ": ", why.message()));
 }
 
 }  // namespace internal

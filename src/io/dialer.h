@@ -12,7 +12,9 @@
 // addresses with staggered starts (RFC 8305), so a silent address delays the
 // next one by 250 ms at most. Addresses that failed recently start last. If a
 // look-up is slow or fails, the round uses that name's previous addresses.
-// Pauses grow from 10 ms to 2 s, with jitter.
+// A server that accepts the connection but is silent for 250 ms is postponed:
+// it gets the whole time-out, but only after the others. Pauses grow from 10 ms
+// to 2 s, with jitter.
 //
 // Thread safety: thread-compatible.
 
@@ -37,6 +39,7 @@
 #include "src/io/poll_loop.h"
 #include "src/io/socket.h"
 #include "trivet/config.h"
+#include "trivet/host/connection_log.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
@@ -49,6 +52,14 @@ namespace internal {
 inline absl::Duration KeepAliveInterval(absl::Duration answer_timeout) {
   return std::clamp(answer_timeout, absl::Milliseconds(100), absl::Seconds(5));
 }
+
+// How long a server may be silent before another listed one is tried.
+inline constexpr absl::Duration kStagger = absl::Milliseconds(250);
+
+// Returns `error` as the error of all listed servers. It stays permanent only
+// if each server has a permanent error, because another one may come back.
+absl::Status ErrorOfAllServers(const absl::Status& error,
+                               bool all_are_permanent);
 
 class TRIVET_EXPORT Dialer {
  public:
@@ -66,9 +77,10 @@ class TRIVET_EXPORT Dialer {
     Credentials credentials;
   };
 
-  // `name` starts every error message. REQUIRES: there is an endpoint.
+  // `name` starts every message. `log` must not block; see MoveToBackground.
+  // REQUIRES: there is an endpoint.
   Dialer(std::string name, const std::vector<Endpoint>& endpoints, Goal goal,
-         CredentialSource credentials = {});
+         CredentialSource credentials = {}, ConnectionLog log = nullptr);
   ~Dialer();
   Dialer(const Dialer&) = delete;
   Dialer& operator=(const Dialer&) = delete;
@@ -78,15 +90,26 @@ class TRIVET_EXPORT Dialer {
   PollLoop::Wait Next() const;
   std::optional<Winner> Advance(MonotonicTime now, absl::Duration timeout);
 
+  // How long the winner may be silent in its handshake before the owner calls
+  // Postpone. Infinite if it is the last choice, or was postponed before.
+  absl::Duration patience() const { return patience_; }
+  void Postpone(MonotonicTime now);
+
+  // The winner has completed its handshake.
+  void Established();
+
   // The winner has answered a request. Resets the backoff.
   void Confirm() {
     confirmed_ = true;
     failed_rounds_ = 0;
   }
 
-  // The winner failed its handshake or is unfit, as a standby is. If `why` is
-  // kUnavailable, the round goes on with the other addresses.
+  // The winner failed its handshake or is unfit, as a standby is. The round
+  // goes on with the other addresses.
   void Rejected(const absl::Status& why, MonotonicTime now);
+
+  // Like Rejected, but not logged, because nothing is wrong with the winner.
+  void PassOver(const absl::Status& why, MonotonicTime now);
 
   // The established connection broke.
   void Lost(const absl::Status& why, MonotonicTime now);
@@ -94,6 +117,16 @@ class TRIVET_EXPORT Dialer {
   // Replaces the endpoints from the next round on. REQUIRES: not empty.
   void SetEndpoints(std::vector<Endpoint> endpoints) {
     next_endpoints_ = std::move(endpoints);
+  }
+
+  void set_name(std::string name) { name_ = std::move(name); }
+
+  // Whether the next Advance goes on with a round, and so keeps its endpoints.
+  bool in_round() const { return in_round_; }
+
+  // Whether the destructor would have to wait for a password function.
+  bool is_loading() const {
+    return loading_ != nullptr && !loading_->result().has_value();
   }
 
   // Makes the latest winner the last choice.
@@ -119,12 +152,16 @@ class TRIVET_EXPORT Dialer {
     bool is_name = false;
     std::unique_ptr<NameLookup> lookup = nullptr;  // While one runs.
     MonotonicTime lookup_due = {};  // Until then a round waits for it.
+    bool is_unfit = false;  // It has had a permanent error in this round.
+    std::string logged_error = {};
   };
   struct Candidate {
     size_t host;
     SocketAddress address;
     uint64_t failed_at = 0;  // In the count of failures_.
     Socket socket = {};      // While it is connecting.
+    bool is_postponed = false;
+    std::string logged_error = {};
   };
 
   void AdoptEndpoints();
@@ -140,8 +177,16 @@ class TRIVET_EXPORT Dialer {
   bool AwaitsFirstAddresses() const;
   void Pause(MonotonicTime now);
   void FailRound(const absl::Status& why, MonotonicTime now);
+  void FailAllAddresses(MonotonicTime now);
+  void FailToConnect(Candidate* candidate, const absl::Status& why);
+  std::string NameOf(const Candidate& candidate) const;
+  std::string Shortly(const std::string& server) const;
+  void Log(ConnectionEvent::Kind kind, const std::string& what) const;
+  void LogSkipped(const std::string& server, const absl::Status& why,
+                  std::string* logged) const;
 
-  const std::string name_;
+  std::string name_;
+  const ConnectionLog log_;
   const Goal goal_;
   const uint64_t jitter_seed_;
   const CredentialSource source_;
@@ -165,7 +210,9 @@ class TRIVET_EXPORT Dialer {
 
   size_t winner_ = 0;
   MonotonicTime won_at_;
+  absl::Duration patience_ = absl::InfiniteDuration();
   bool confirmed_ = false;
+  std::string server_;  // Of the latest established connection.
 };
 
 }  // namespace internal

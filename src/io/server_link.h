@@ -13,6 +13,7 @@
 #ifndef TRIVET_SRC_IO_SERVER_LINK_H_
 #define TRIVET_SRC_IO_SERVER_LINK_H_
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -20,12 +21,14 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/internal/status.h"
 #include "src/io/credentials.h"
 #include "src/io/dialer.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
 #include "src/io/stream.h"
 #include "trivet/config.h"
+#include "trivet/host/connection_log.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
@@ -36,17 +39,21 @@ class ServerLink {
  public:
   // The arguments are those of Dialer.
   ServerLink(std::string name, const std::vector<Endpoint>& endpoints,
-             CredentialSource credentials)
+             CredentialSource credentials, ConnectionLog log)
       : dialer_(std::move(name), endpoints, Dialer::Goal::kSocket,
-                std::move(credentials)) {}
+                std::move(credentials), std::move(log)) {}
 
   Dialer& dialer() { return dialer_; }
   const Dialer& dialer() const { return dialer_; }
   Stream& stream() { return stream_; }
+  const Stream& stream() const { return stream_; }
 
   bool is_down() const { return state_ == State::kDown; }
   bool is_up() const { return state_ == State::kUp; }
-  void MarkUp() { state_ = State::kUp; }
+  void MarkUp() {
+    state_ = State::kUp;
+    dialer_.Established();
+  }
 
   // Why the stream cannot be written to. It stays until Disconnect.
   const absl::Status& error() const { return error_; }
@@ -78,14 +85,21 @@ class ServerLink {
     if (!error_.ok()) return {-1, 0, MonotonicTime::InfinitePast()};
     if (is_down()) return dialer_.Next();
     PollLoop::Wait wait = stream_.Next();
-    wait.until = until;
+    wait.until = std::min(until, PostponeAt());
     return wait;
+  }
+
+  // When a silent handshake gives way to another server.
+  MonotonicTime PostponeAt() const {
+    return state_ == State::kHandshake ? active_at_ + dialer_.patience()
+                                       : MonotonicTime::InfiniteFuture();
   }
 
   // kUnavailable: the handshake or a request has had no answer for `timeout`.
   absl::Status CheckTimeout(bool has_requests, MonotonicTime now,
                             absl::Duration timeout) const {
-    if ((is_up() && !has_requests) || now < active_at_ + timeout)
+    if ((is_up() && !has_requests) ||
+        now < std::min(active_at_ + timeout, PostponeAt()))
       return absl::OkStatus();
     return absl::UnavailableError("no answer for " +
                                   absl::FormatDuration(timeout));
@@ -96,13 +110,20 @@ class ServerLink {
   absl::Status Disconnect(const absl::Status& why, MonotonicTime now) {
     if (is_up()) {
       dialer_.Lost(why, now);
+    } else if (now >= PostponeAt() && !IsPermanent(why)) {
+      dialer_.Postpone(now);
     } else if (!is_down()) {
       dialer_.Rejected(why, now);
     }
+    Close();
+    return dialer_.Named(why);
+  }
+
+  // Closes a connection that has not failed. Restart the dialer afterwards.
+  void Close() {
     stream_ = Stream();
     error_ = absl::OkStatus();
     state_ = State::kDown;
-    return dialer_.Named(why);
   }
 
  private:

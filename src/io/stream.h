@@ -46,6 +46,8 @@ class Stream {
   // Adds a hint to an error that a TLS setting may have caused.
   absl::Status Explain(const absl::Status& error) const;
 
+  bool has_answered() const { return has_answered_; }
+
  private:
   Socket socket_;
   std::unique_ptr<TlsSession> tls_;

@@ -188,8 +188,6 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Load(
     const PemFiles& paths, const std::string& server_name) {
   if (const auto readable = paths.Read(); !readable.ok())
     return readable.status();
-  // A backend in a static variable still uses OpenSSL during exit().
-  OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr);
   ERR_clear_error();
   ContextPointer owned(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
   SSL_CTX* const context = owned.get();
@@ -214,6 +212,10 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Load(
           ? SSL_CTX_set_default_verify_paths(context)
           : SSL_CTX_load_verify_locations(context, paths.ca.c_str(), nullptr);
   if (trusted != 1) return unusable(authorities);
+  // An intermediate CA in the file is trusted without its root.
+  if (!paths.ca.empty())
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context),
+                                X509_V_FLAG_PARTIAL_CHAIN);
   if (!paths.cert.empty() &&
       (SSL_CTX_use_certificate_chain_file(context, paths.cert.c_str()) != 1 ||
        SSL_CTX_use_PrivateKey_file(context, paths.key.c_str(),

@@ -7,6 +7,7 @@ trivet_library(
           etcd_calls.cc
           etcd_client.cc
           etcd_connector.cc
+          etcd_errors.cc
           etcd_fence.cc
           etcd_lease_pool.cc
           etcd_lock_backend.cc
@@ -19,5 +20,5 @@ trivet_library(
           ${generated}
   HEADERS adapters/etcd
   PUBLIC_DEPS trivet::lock
-  PRIVATE_DEPS absl::strings gRPC::grpc++ protobuf::libprotobuf)
+  PRIVATE_DEPS absl::strings gRPC::grpc++ protobuf::libprotobuf ${tls_deps})
 target_include_directories(trivet_etcd SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})

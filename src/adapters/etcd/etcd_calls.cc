@@ -97,6 +97,7 @@ class EtcdCalls::Call {
                               GPR_TIMESPAN)));
     }
     if (!request_.token.empty()) context_.AddMetadata("token", request_.token);
+    if (request_.needs_leader) context_.AddMetadata("hasleader", "true");
   }
   virtual ~Call() = default;
   Call(const Call&) = delete;
@@ -153,11 +154,7 @@ class EtcdCalls::UnaryCall final : public Call {
 class EtcdCalls::StreamCall final : public Call {
  public:
   StreamCall(Request request, OnMessage on_message)
-      : Call(std::move(request)), on_message_(std::move(on_message)) {
-    // A member without a leader delivers no events. This makes it end the
-    // stream.
-    context_.AddMetadata("hasleader", "true");
-  }
+      : Call(std::move(request)), on_message_(std::move(on_message)) {}
 
   bool is_unary() const override { return false; }
 
@@ -257,6 +254,7 @@ void EtcdCalls::SendUnary(Request request, OnResponse done) {
 }
 
 uint64_t EtcdCalls::OpenStream(Request request, OnMessage on_message) {
+  request.needs_leader = true;  // Without one, a member delivers no events.
   std::unique_ptr<Call> call =
       std::make_unique<StreamCall>(std::move(request), std::move(on_message));
   return Begin(&call);
@@ -287,10 +285,10 @@ void EtcdCalls::Send(uint64_t stream, std::string bytes) {
   static_cast<StreamCall&>(*call->second).Send(std::move(bytes));
 }
 
-void EtcdCalls::CancelStreams(const EtcdConnection& connection) {
+void EtcdCalls::CancelOn(const EtcdConnection& connection, bool and_unary) {
   const MutexLock lock(&mu_);
   for (const auto& [number, call] : calls_) {
-    if (!call->is_unary() && call->connection() == &connection) {
+    if ((and_unary || !call->is_unary()) && call->connection() == &connection) {
       call->Cancel();
     }
   }

@@ -59,6 +59,7 @@ class EtcdCalls {
     std::string bytes;
     std::string token;  // The authentication token, or empty.
     absl::Duration timeout;
+    bool needs_leader = false;  // A member without one refuses it at once.
   };
   using OnResponse = absl::AnyInvocable<void(grpc::Status, std::string) &&>;
   using OnMessage = absl::AnyInvocable<bool(const std::string* message)>;
@@ -90,8 +91,8 @@ class EtcdCalls {
   // Sends another message, unless the stream has ended.
   void Send(uint64_t stream, std::string bytes);
 
-  // Ends all streams over `connection`.
-  void CancelStreams(const EtcdConnection& connection);
+  // Ends all streams over `connection`, and with `and_unary` all other calls.
+  void CancelOn(const EtcdConnection& connection, bool and_unary);
 
  private:
   class Call;

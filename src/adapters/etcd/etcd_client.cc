@@ -19,12 +19,13 @@
 #include "absl/strings/str_cat.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_calls.h"
+#include "src/adapters/etcd/etcd_errors.h"
 #include "src/adapters/etcd/etcd_settings.h"
 #include "src/adapters/etcd/etcd_watches.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
-#include "src/internal/quoted.h"
 #include "src/internal/status.h"
+#include "src/io/background_log.h"
 #include "src/io/background_thread.h"
 #include "src/io/credentials.h"
 #include "src/io/poll_loop.h"
@@ -37,32 +38,6 @@ namespace {
 
 constexpr char kAuthenticate[] = "/etcdserverpb.Auth/Authenticate";
 
-// Whether a new authentication token could fix the error.
-bool IsTokenError(const grpc::Status& status) {
-  return status.error_code() == grpc::StatusCode::UNAUTHENTICATED ||
-         absl::StrContains(status.error_message(), "auth store is old") ||
-         absl::StrContains(status.error_message(), "user name is empty");
-}
-
-// A learner has not executed the request. Its code depends on etcd's version.
-bool IsFromLearner(const grpc::Status& status) {
-  return absl::StrContains(status.error_message(), "not supported for learner");
-}
-
-// gRPC fails a call with this text, and no distinct code, when it found no
-// connection to write the call to.
-bool IsNeverSent(const grpc::Status& status) {
-  return absl::StartsWith(status.error_message(),
-                          "failed to connect to all addresses");
-}
-
-// Whether etcd rejected the username or password.
-bool IsLoginRejected(const grpc::Status& status) {
-  return status.error_code() == grpc::StatusCode::INVALID_ARGUMENT ||
-         status.error_code() == grpc::StatusCode::FAILED_PRECONDITION ||
-         status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
-}
-
 // Rejects unprintable tokens, because gRPC aborts on an invalid header value.
 bool ParseToken(const std::string& bytes,
                 trivet_etcd::AuthenticateResponse* response) {
@@ -71,48 +46,15 @@ bool ParseToken(const std::string& bytes,
                      absl::ascii_isprint);
 }
 
-// Returns "" unless a certificate was rejected. gRPC has no code for that.
-std::string AdviceOnTls(const grpc::Status& status,
-                        const EtcdOptions& options) {
-  const std::string text = absl::AsciiStrToLower(status.error_message());
-  if (absl::StrContains(text, "is not in peer certificate") ||
-      absl::StrContains(text, "hostname verification")) {
-    return "; connect to a host name that the server's certificate lists";
-  }
-  if (!absl::StrContains(text, "ssl handshake failed") &&
-      !absl::StrContains(text, "tls handshake failed")) {
-    return "";
-  }
-  return absl::StrCat(
-      "; check the client certificate, and that the server's CA is in ca_file ",
-      Quoted(options.ca_file, 512));
-}
-
-absl::StatusCode CodeOf(const grpc::Status& status) {
-  if (IsTokenError(status)) return absl::StatusCode::kUnauthenticated;
-  switch (status.error_code()) {
-    case grpc::StatusCode::INVALID_ARGUMENT:
-      return absl::StatusCode::kInvalidArgument;
-    case grpc::StatusCode::NOT_FOUND:
-      return absl::StatusCode::kNotFound;
-    case grpc::StatusCode::PERMISSION_DENIED:
-      return absl::StatusCode::kPermissionDenied;
-    case grpc::StatusCode::RESOURCE_EXHAUSTED:
-      return absl::StatusCode::kResourceExhausted;
-    case grpc::StatusCode::UNIMPLEMENTED:
-      return absl::StatusCode::kUnimplemented;
-    default:
-      return absl::StatusCode::kUnavailable;
-  }
-}
-
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<EtcdClient>> EtcdClient::Open(
     const EtcdOptions& options) {
-  const absl::StatusOr<EtcdOptions> valid = NormalizeEtcdOptions(options);
+  absl::StatusOr<EtcdOptions> valid = NormalizeEtcdOptions(options);
   if (!valid.ok()) return valid.status();
   if (absl::Status usable = CheckGrpcNotForked(); !usable.ok()) return usable;
+  if (absl::Status moved = MoveToBackground(&valid->log); !moved.ok())
+    return moved;
   const SignalsBlocked blocked;
   std::unique_ptr<EtcdClient> client(new EtcdClient(*valid));
   absl::Status started = client->calls_.Start();
@@ -140,6 +82,8 @@ void EtcdClient::Send(PendingRequest pending) {
     return connector_.Connect([this, pending = std::move(pending)](
                                   const absl::Status& status) mutable {
       if (!status.ok()) return std::move(pending.done)(status);
+      // Finding a member may have used up the time.
+      pending.deadline = PollLoop::Now() + options_.answer_timeout;
       Send(std::move(pending));
     });
   }
@@ -149,8 +93,9 @@ void EtcdClient::Send(PendingRequest pending) {
     pending.awaits_login = needs_login_;
   }
   if (pending.awaits_login) return SendAfterLogin(std::move(pending));
-  EtcdCalls::Request request{pending.to, pending.method, pending.bytes,
-                             pending.token, pending.deadline - PollLoop::Now()};
+  EtcdCalls::Request request{
+      pending.to, pending.method, pending.bytes, pending.token,
+      std::min(pending.deadline - PollLoop::Now(), connector_.timeout())};
   calls_.SendUnary(std::move(request), [this, pending = std::move(pending)](
                                            const grpc::Status& status,
                                            std::string bytes) mutable {
@@ -171,7 +116,12 @@ void EtcdClient::SendAfterLogin(PendingRequest pending) {
 
 void EtcdClient::HandleResponse(PendingRequest pending,
                                 const grpc::Status& status, std::string bytes) {
-  if (status.ok()) return std::move(pending.done)(std::move(bytes));
+  if (status.ok()) {
+    connector_.OnAnswer(*pending.to);
+    return std::move(pending.done)(std::move(bytes));
+  }
+  const absl::Status error =
+      EtcdError(status, options_, pending.to->password());
   if (IsTokenError(status) && !options_.username.empty() &&
       !pending.token_is_new) {
     {
@@ -185,7 +135,7 @@ void EtcdClient::HandleResponse(PendingRequest pending,
   const bool learner = IsFromLearner(status);
   if (learner || unavailable ||
       status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) {
-    connector_.Drop(*pending.to);
+    connector_.Drop(*pending.to, error);
   }
   // If authentication failed, the request itself was never sent.
   const bool unsent = pending.awaits_login || IsNeverSent(status);
@@ -195,7 +145,8 @@ void EtcdClient::HandleResponse(PendingRequest pending,
       pending.deadline > PollLoop::Now()) {
     return Send(std::move(pending));
   }
-  std::move(pending.done)(StatusOf(*pending.to, status));
+  std::move(pending.done)(
+      WithContext("etcd at " + pending.to->endpoint(), error));
 }
 
 void EtcdClient::Authenticate(
@@ -224,10 +175,10 @@ void EtcdClient::HandleLogin(const std::shared_ptr<EtcdConnection>& connection,
   if (!succeeded && IsLoginRejected(status) && !IsFromLearner(status)) {
     // A new connection loads the password again.
     has_old_password = CredentialSource::Of(options_).password_changes();
-    if (has_old_password) connector_.Drop(*connection);
     refused = absl::UnauthenticatedError(
         absl::StrCat("etcd at ", connection->endpoint(),
                      " rejected the username or password"));
+    if (has_old_password) connector_.Drop(*connection, refused);
   } else if (status.ok() && !ParseToken(bytes, &response)) {
     refused = InvalidResponse();
   }
@@ -250,27 +201,6 @@ void EtcdClient::HandleLogin(const std::shared_ptr<EtcdConnection>& connection,
       HandleResponse(std::move(pending), status, "");
     }
   }
-}
-
-// Withholds a server message that echoes the password.
-absl::Status EtcdClient::StatusOf(const EtcdConnection& connection,
-                                  const grpc::Status& status) const {
-  std::string message = status.error_message();
-  if (absl::StrContains(message, "database space exceeded")) {
-    message +=
-        "; etcd has reached its quota (--quota-backend-bytes). Run etcdctl "
-        "compact, defrag and alarm disarm, and set --auto-compaction-retention";
-  }
-  const bool is_secret = !connection.password().empty() &&
-                         absl::StrContains(message, connection.password());
-  const std::string tls_advice = AdviceOnTls(status, options_);
-  const absl::Status error(
-      CodeOf(status),
-      absl::StrCat(
-          "etcd at ", connection.endpoint(), ": ",
-          is_secret ? "message withheld: it contains the password" : message,
-          tls_advice));
-  return tls_advice.empty() ? error : Permanent(error);
 }
 
 uint64_t EtcdClient::Watch(const std::string& key, int64_t revision,

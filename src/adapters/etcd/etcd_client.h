@@ -30,6 +30,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_calls.h"
 #include "src/adapters/etcd/etcd_connector.h"
@@ -102,6 +103,11 @@ class EtcdClient {
                  EtcdWatches::Deleted done);
   void Unwatch(uint64_t watch) { watches_.Cancel(watch); }
 
+  // See AnswerTimeout::Shorten.
+  void ShortenTimeout(absl::Duration limit) {
+    connector_.ShortenTimeout(limit);
+  }
+
   static absl::Status InvalidResponse();
 
  private:
@@ -132,8 +138,6 @@ class EtcdClient {
   void Authenticate(const std::shared_ptr<EtcdConnection>& connection);
   void HandleLogin(const std::shared_ptr<EtcdConnection>& connection,
                    const grpc::Status& status, const std::string& bytes);
-  absl::Status StatusOf(const EtcdConnection& connection,
-                        const grpc::Status& status) const;
 
   const EtcdOptions options_;
   absl::Mutex mu_;

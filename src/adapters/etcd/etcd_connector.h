@@ -4,6 +4,9 @@
 // connection alive while it is idle, and moves on to another member when it
 // fails.
 //
+// Where there is a choice, a member must first answer a probe. That passes over
+// one that hangs, has no leader, is a learner or is in another cluster.
+//
 // Thread safety: thread-safe.
 
 #ifndef TRIVET_SRC_ADAPTERS_ETCD_ETCD_CONNECTOR_H_
@@ -13,6 +16,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -21,6 +25,8 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/etcd/etcd_calls.h"
+#include "src/adapters/etcd/etcd_cluster_choice.h"
+#include "src/io/answer_timeout.h"
 #include "src/io/dialer.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
@@ -52,7 +58,14 @@ class EtcdConnector final : public PollLoop::Client {
   void Connect(Connected done);
 
   // Stops using `connection` and ends its watches.
-  void Drop(const EtcdConnection& connection);
+  void Drop(const EtcdConnection& connection, const absl::Status& why);
+
+  // Reports a successful request.
+  void OnAnswer(const EtcdConnection& connection);
+
+  // How long a request that is sent now may take.
+  absl::Duration timeout();
+  void ShortenTimeout(absl::Duration limit);
 
   // The number of addresses of all endpoints, as last looked up.
   size_t address_count();
@@ -61,6 +74,12 @@ class EtcdConnector final : public PollLoop::Client {
   void Ready(int events) override;
 
  private:
+  std::shared_ptr<EtcdConnection> Dial(MonotonicTime now, absl::Status* error)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Probe(const std::shared_ptr<EtcdConnection>& connection,
+             absl::Duration patience);
+  void OnProbe(const EtcdConnection& connection, const grpc::Status& status,
+               const std::string& bytes);
   void KeepAlive(const std::shared_ptr<EtcdConnection>& connection);
 
   const std::vector<Endpoint> endpoints_;
@@ -71,6 +90,12 @@ class EtcdConnector final : public PollLoop::Client {
   absl::Mutex mu_;
   Dialer dialer_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<EtcdConnection> connection_ ABSL_GUARDED_BY(mu_);
+  std::shared_ptr<EtcdConnection> probed_
+      ABSL_GUARDED_BY(mu_);  // Not yet used.
+  bool is_established_ ABSL_GUARDED_BY(mu_) = false;
+  EtcdClusterChoice cluster_ ABSL_GUARDED_BY(mu_){endpoints_.size()};
+  MonotonicTime choose_at_ ABSL_GUARDED_BY(mu_);  // While cluster_ is open.
+  AnswerTimeout answer_timeout_ ABSL_GUARDED_BY(mu_){timeout_};
   MonotonicTime keep_alive_at_ ABSL_GUARDED_BY(mu_);
   std::vector<Connected> waiting_ ABSL_GUARDED_BY(mu_);
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;

@@ -13,12 +13,14 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
+#include "src/adapters/etcd/etcd_call_order.h"
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/adapters/etcd/etcd_lease_pool.h"
 #include "src/adapters/etcd/etcd_notifications.h"
 #include "src/adapters/etcd/etcd_queue.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/poll_loop.h"
+#include "src/lock/lease_timing.h"
 #include "src/store/lease_checks.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -86,7 +88,10 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
         notifications_(client_.get()) {}
 
   // Stops the client first, because its callbacks use the other members.
-  ~Impl() { client_->Stop(); }
+  ~Impl() {
+    order_.Drain(absl::Seconds(1));
+    client_->Stop();
+  }
 
   void Acquire(const LeaseKey& key, absl::Duration ttl, Done<Grant> done);
   void Renew(const LeaseKey& key, absl::Duration ttl, Done<Grant> done);
@@ -119,6 +124,7 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
                Done<Grant> done);
   void HandleEnqueued(const TxnResponse& txn, const LeaseTime& lease,
                       Done<Grant> done);
+  void Leave(const std::string& entry, Done<bool> done);
 
   // Returns the response handler for PromoteEtcdEntry.
   static auto PromotionHandler(int64_t revision) {
@@ -136,6 +142,7 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
   const std::unique_ptr<EtcdClient> client_;
   internal::EtcdLeasePool lease_pool_;
   internal::EtcdNotifications notifications_;
+  internal::EtcdCallOrder order_;
 };
 
 template <typename Write, typename Read>
@@ -173,7 +180,14 @@ void EtcdLockBackend::Impl::SendTxn(const LeaseTime& lease,
 
 void EtcdLockBackend::Impl::Acquire(const LeaseKey& key, absl::Duration ttl,
                                     Done<Grant> done) {
-  const std::optional<EtcdTurn> turn = notifications_.TakeTurn(EntryKeyOf(key));
+  const std::string entry = EntryKeyOf(key);
+  order_.BeginAcquire(entry);
+  done = [this, entry,
+          done = std::move(done)](absl::StatusOr<Grant> grant) mutable {
+    order_.EndAcquire(entry);
+    std::move(done)(std::move(grant));
+  };
+  const std::optional<EtcdTurn> turn = notifications_.TakeTurn(entry);
   if (turn.has_value()) {
     return SendWithLease(
         ttl, [turn](int64_t lease) { return PromoteEtcdEntry(*turn, lease); },
@@ -214,6 +228,7 @@ void EtcdLockBackend::Impl::HandleEnqueued(const TxnResponse& txn,
 
 void EtcdLockBackend::Impl::Renew(const LeaseKey& key, absl::Duration ttl,
                                   Done<Grant> done) {
+  client_->ShortenTimeout(internal::RenewalTimeoutFor(ttl));
   SendWithLease(
       ttl,
       [this, &key](int64_t lease) {
@@ -229,6 +244,12 @@ void EtcdLockBackend::Impl::Renew(const LeaseKey& key, absl::Duration ttl,
 void EtcdLockBackend::Impl::Release(const LeaseKey& key, Done<bool> done) {
   const std::string entry = EntryKeyOf(key);
   notifications_.Cancel(entry);
+  order_.AfterAcquires(entry, [this, entry, done = std::move(done)]() mutable {
+    Leave(entry, std::move(done));
+  });
+}
+
+void EtcdLockBackend::Impl::Leave(const std::string& entry, Done<bool> done) {
   client_->Send<TxnResponse>(
       EtcdClient::kTxn, internal::LeaveEtcdQueue(entry),
       [done = std::move(done)](const absl::StatusOr<TxnResponse>& txn) mutable {

@@ -8,10 +8,14 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
@@ -54,6 +58,30 @@ absl::Status NormalizeEndpoints(EtcdOptions* options) {
       "all");
 }
 
+// gRPC accepts only a chain that ends at a root CA, or at a certificate that is
+// marked as trusted, as by `openssl x509 -addtrust serverAuth`. This adds the
+// mark to each certificate, so that an intermediate CA is enough.
+std::string MarkedAsTrusted(const std::string& pem) {
+  // In DER: SEQUENCE { SEQUENCE { the OID of serverAuth } }.
+  constexpr char kMark[] =
+      "\x30\x0c\x30\x0a\x06\x08\x2b\x06\x01\x05\x05\x07\x03\x01";
+  const std::vector<std::string> parts = absl::StrSplit(pem, "-----");
+  std::string marked;
+  for (size_t i = 1; i < parts.size(); ++i) {
+    std::string der;
+    if (parts[i - 1] == "BEGIN TRUSTED CERTIFICATE") return pem;
+    if (parts[i - 1] != "BEGIN CERTIFICATE") continue;
+    if (!absl::Base64Unescape(parts[i], &der)) return pem;
+    absl::StrAppend(
+        &marked, "-----BEGIN TRUSTED CERTIFICATE-----\n",
+        absl::StrJoin(
+            absl::StrSplit(absl::Base64Escape(der + kMark), absl::ByLength(64)),
+            "\n"),
+        "\n-----END TRUSTED CERTIFICATE-----\n");
+  }
+  return marked.empty() ? pem : marked;
+}
+
 }  // namespace
 
 absl::StatusOr<EtcdOptions> NormalizeEtcdOptions(EtcdOptions options) {
@@ -84,7 +112,7 @@ LoadChannelCredentials(const EtcdOptions& options) {
   const absl::StatusOr<PemFiles> pem = PemFiles::Of(options).Read();
   if (!pem.ok()) return pem.status();
   grpc::SslCredentialsOptions ssl;
-  ssl.pem_root_certs = pem->ca;
+  ssl.pem_root_certs = MarkedAsTrusted(pem->ca);
   ssl.pem_cert_chain = pem->cert;
   ssl.pem_private_key = pem->key;
   return grpc::SslCredentials(ssl);

@@ -24,7 +24,7 @@ trivet_library(
               postgres_receipt.cc
   HEADERS adapters/postgres
   PUBLIC_DEPS trivet::lock
-  PRIVATE_DEPS absl::cord absl::strings PostgreSQL::PostgreSQL)
+  PRIVATE_DEPS absl::cord absl::strings PostgreSQL::PostgreSQL ${tls_deps})
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # clang 19 reports a deprecated call inside libstdc++ 12's std::stable_sort.
   set_source_files_properties(

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_connection.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
@@ -60,9 +61,18 @@ void PostgresClient::Run(std::vector<PostgresStatement> statements,
   RunCompletions(std::move(completions));
 }
 
-PollLoop::Wait PostgresClient::Next() {
-  PollLoop::Wait wait = connection_.Next();
+void PostgresClient::ShortenTimeout(absl::Duration limit) {
   const MutexLock lock(&mu_);
+  limit_ = std::min(limit_, limit);
+}
+
+PollLoop::Wait PostgresClient::Next() {
+  const MutexLock lock(&mu_);
+  if (limit_ < absl::InfiniteDuration()) {
+    connection_.ShortenTimeout(std::exchange(limit_, absl::InfiniteDuration()),
+                               PollLoop::Now());
+  }
+  PollLoop::Wait wait = connection_.Next();
   if (connection_.is_idle() && !queue_.empty()) {
     wait.until = MonotonicTime::InfinitePast();
   }

@@ -31,6 +31,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_connection.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
@@ -74,6 +75,9 @@ class PostgresClient final : public PollLoop::Client {
         });
   }
 
+  // Call it before Run. See AnswerTimeout::Shorten.
+  void ShortenTimeout(absl::Duration limit);
+
   PollLoop::Wait Next() override;
   void Ready(int events) override;
 
@@ -100,6 +104,8 @@ class PostgresClient final : public PollLoop::Client {
   PostgresConnection connection_;  // Used only by the loop's thread.
   absl::Mutex mu_;
   absl::Status error_ ABSL_GUARDED_BY(mu_);  // If not OK, fails all requests.
+  absl::Duration limit_ ABSL_GUARDED_BY(mu_) =
+      absl::InfiniteDuration();  // For the connection.
   std::deque<Request> queue_ ABSL_GUARDED_BY(mu_);
   std::vector<Request> batch_ ABSL_GUARDED_BY(mu_);  // In flight.
 };

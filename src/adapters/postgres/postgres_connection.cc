@@ -85,9 +85,11 @@ PostgresConnection::PostgresConnection(const PostgresTarget* target,
       setup_sql_(setup_sql),
       settings_(Settings(/*own_session=*/0, target->answer_timeout)),
       check_standbys_(CheckStandbysSql(target->answer_timeout)),
-      client_id_(RandomSeed()) {
-  RefreshHosts();
-}
+      client_id_(RandomSeed()),
+      hosts_(target->ListHosts()),
+      dialer_(target->name, hosts_.endpoints, Dialer::Goal::kAddress,
+              target->credentials, target->log),
+      answer_timeout_(target->answer_timeout) {}
 
 void PostgresConnection::Close() {
   PQfinish(std::exchange(connection_, nullptr));
@@ -103,23 +105,26 @@ void PostgresConnection::Close() {
 absl::Status PostgresConnection::Disconnect(const absl::Status& why,
                                             MonotonicTime now) {
   if (is_up()) {
-    dialer_->Lost(why, now);
+    dialer_.Lost(why, now);
+    answer_timeout_.OnConnectionLost(now);
+  } else if (now >= PostponeAt()) {
+    dialer_.Postpone(now);
   } else {
-    dialer_->Rejected(why, now);
+    dialer_.Rejected(why, now);
   }
   Close();
-  return dialer_->Named(why);
+  return dialer_.Named(why);
 }
 
 // --- Connecting --------------------------------------------------------------
 
 // A service file may have been edited to name a new primary.
 void PostgresConnection::RefreshHosts() {
+  if (dialer_.in_round()) return;
   PostgresTarget::Hosts hosts = target_.ListHosts();
   if (hosts.endpoints != hosts_.endpoints) {
-    dialer_ =
-        std::make_unique<Dialer>(target_.name, hosts.endpoints,
-                                 Dialer::Goal::kAddress, target_.credentials);
+    dialer_.SetEndpoints(hosts.endpoints);
+    dialer_.Restart();
   }
   hosts_ = std::move(hosts);
 }
@@ -173,6 +178,7 @@ absl::Status PostgresConnection::ReadHandshake() {
         return LastError("cannot enter pipeline mode");
       }
       state_ = State::kUp;
+      dialer_.Established();
       events_ = POLLIN;
       return absl::OkStatus();
     }
@@ -321,7 +327,7 @@ PostgresConnection::Outcome PostgresConnection::FinishTransaction() {
       pending_.empty() && outcome.results.size() == statements_;
   if (committed_ && complete && error_.ok() && !unreplicated_) {
     has_replicated_ = has_replicated_ || durability_ == Durability::kSync;
-    dialer_->Confirm();
+    dialer_.Confirm();
     return outcome;
   }
   outcome.rolled_back = !committed_ && !error_.ok();
@@ -342,13 +348,14 @@ void PostgresConnection::ReadNotifications(Progress* progress) {
 }
 
 PollLoop::Wait PostgresConnection::Next() const {
-  if (state_ == State::kDown) return dialer_->Next();
+  if (state_ == State::kDown) return dialer_.Next();
   PollLoop::Wait wait;
   wait.fd = PQsocket(connection_);
   wait.events = static_cast<short>(events_);  // NOLINT(google-runtime-int)
-  wait.until =
-      last_activity_ +
-      (is_idle() ? KeepAliveInterval(target_.answer_timeout) : Timeout());
+  wait.until = std::min(
+      PostponeAt(),
+      last_activity_ + (is_idle() ? KeepAliveInterval(target_.answer_timeout)
+                                  : Timeout(PollLoop::Now())));
   if (!send_error_.ok()) wait.until = MonotonicTime::InfinitePast();
   return wait;
 }
@@ -361,7 +368,7 @@ PostgresConnection::Progress PostgresConnection::Advance(int events,
     // Reported below.
   } else if (state_ == State::kDown) {
     RefreshHosts();
-    const auto winner = dialer_->Advance(now, Timeout());
+    const auto winner = dialer_.Advance(now, Timeout(now));
     if (!winner.has_value()) return progress;
     last_activity_ = now;
     status = Dial(*winner);
@@ -382,9 +389,9 @@ PostgresConnection::Progress PostgresConnection::Advance(int events,
     }
   }
   if (status.ok() && state_ != State::kDown && !is_idle() &&
-      now >= last_activity_ + Timeout()) {
+      now >= std::min(last_activity_ + Timeout(now), PostponeAt())) {
     status = absl::UnavailableError(
-        absl::StrCat("no answer for ", absl::FormatDuration(Timeout())));
+        absl::StrCat("no answer for ", absl::FormatDuration(Timeout(now))));
   }
   if (!status.ok()) {
     progress.lost = Disconnect(status, now);

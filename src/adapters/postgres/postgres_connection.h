@@ -29,7 +29,6 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -38,6 +37,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/io/answer_timeout.h"
 #include "src/io/dialer.h"
 #include "src/io/poll_loop.h"
 #include "trivet/config.h"
@@ -68,7 +68,7 @@ class PostgresConnection {
   PostgresConnection& operator=(const PostgresConnection&) = delete;
 
   // See Dialer::status.
-  const absl::Status& status() const { return dialer_->status(); }
+  const absl::Status& status() const { return dialer_.status(); }
   bool is_up() const { return state_ == State::kUp; }
   bool is_idle() const { return is_up() && syncs_due_ == 0; }
   bool is_down() const { return state_ == State::kDown; }
@@ -76,6 +76,11 @@ class PostgresConnection {
   // REQUIRES: is_idle().
   void Run(const std::vector<const PostgresStatement*>& statements,
            Durability durability, MonotonicTime now);
+
+  // See AnswerTimeout::Shorten.
+  void ShortenTimeout(absl::Duration limit, MonotonicTime now) {
+    answer_timeout_.Shorten(limit, now);
+  }
 
   // False behind a pooler, where each transaction may get another session.
   bool has_own_session() const { return has_own_session_; }
@@ -96,8 +101,12 @@ class PostgresConnection {
     const char* prepares;  // The SQL being prepared, or null.
   };
 
-  absl::Duration Timeout() const {
-    return is_up() ? target_.answer_timeout : target_.connect_timeout;
+  absl::Duration Timeout(MonotonicTime now) const {
+    return is_up() ? answer_timeout_.At(now) : target_.connect_timeout;
+  }
+  MonotonicTime PostponeAt() const {
+    return state_ == State::kDialing ? last_activity_ + dialer_.patience()
+                                     : MonotonicTime::InfiniteFuture();
   }
   void Close();
   absl::Status Disconnect(const absl::Status& why, MonotonicTime now);
@@ -123,7 +132,8 @@ class PostgresConnection {
 
   State state_ = State::kDown;
   PostgresTarget::Hosts hosts_;
-  std::unique_ptr<Dialer> dialer_;
+  Dialer dialer_;
+  AnswerTimeout answer_timeout_;
 
   PGconn* connection_ = nullptr;
   MonotonicTime last_activity_;  // Timeouts count from here.

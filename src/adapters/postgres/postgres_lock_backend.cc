@@ -20,6 +20,7 @@
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/poll_loop.h"
+#include "src/lock/lease_timing.h"
 #include "src/store/lease_checks.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -132,8 +133,11 @@ void PostgresLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
 void PostgresLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                                 MonotonicTime, Done<Grant> done) {
   const PostgresSql& sql = impl_->sql();
+  absl::Status valid = impl_->CheckLease(key, ttl);
+  if (valid.ok())
+    impl_->client().ShortenTimeout(internal::RenewalTimeoutFor(ttl));
   impl_->client().RunIfValid(
-      impl_->CheckLease(key, ttl),
+      std::move(valid),
       {{sql.anchor.c_str(), {key.lock}},
        {sql.renew.c_str(), {key.lock, key.lease_id, InMicroseconds(ttl)}}},
       PostgresClient::Durability::kSync,

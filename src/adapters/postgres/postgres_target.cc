@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,9 +27,11 @@
 #include "src/adapters/postgres/postgres_keywords.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/internal/argument_checks.h"
+#include "src/io/background_log.h"
 #include "src/io/dialer.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/postgres/postgres_options.h"
+#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -98,6 +101,19 @@ absl::Status CheckSchema(const std::string& schema) {
       "'_', and must not start with a digit");
 }
 
+// `ports` has one entry for all hosts, or one for each.
+std::string NameOfServers(const std::vector<std::string>& hosts,
+                          const std::vector<std::string>& ports) {
+  std::string name =
+      hosts == std::vector<std::string>{""} ? "PostgreSQL" : "PostgreSQL at ";
+  for (size_t i = 0; i < hosts.size(); ++i) {
+    const std::string& port = ports[std::min(i, ports.size() - 1)];
+    absl::StrAppend(&name, i == 0 ? "" : ",", hosts[i], port.empty() ? "" : ":",
+                    port);
+  }
+  return name;
+}
+
 PGconn* StartConnection(const Parameters& parameters) {
   std::vector<const char*> keywords;
   std::vector<const char*> values;
@@ -128,14 +144,20 @@ std::vector<std::string> GetParameterList(const Parameters& parameters,
   return absl::StrSplit(list, ',');
 }
 
-absl::Status FinishConnecting(PGconn* connection, absl::Duration timeout) {
+// Returns nullopt if the server is silent for `patience`.
+std::optional<absl::Status> FinishConnecting(PGconn* connection,
+                                             absl::Duration timeout,
+                                             absl::Duration patience) {
   PQsetErrorVerbosity(connection, PQERRORS_VERBOSE);
   PQsetNoticeProcessor(
       connection, [](void*, const char*) {}, nullptr);
-  PollLoop::Wait wait{-1, POLLOUT, PollLoop::Now() + timeout};
+  const MonotonicTime end = PollLoop::Now() + timeout;
+  PollLoop::Wait wait{-1, POLLOUT};
   while (PQstatus(connection) != CONNECTION_BAD) {
     wait.fd = PQsocket(connection);
+    wait.until = std::min(end, PollLoop::Now() + patience);
     if (!PollLoop::Block(wait)) {
+      if (wait.until < end) return std::nullopt;
       return absl::UnavailableError("no answer for " +
                                     absl::FormatDuration(timeout));
     }
@@ -195,19 +217,24 @@ PGconn* PostgresTarget::Connect(const Hosts& hosts,
 absl::StatusOr<PostgresTarget::Connection> PostgresTarget::ConnectAndWait()
     const {
   const Hosts hosts = ListHosts();
-  Dialer dialer(name, hosts.endpoints, Dialer::Goal::kAddress, credentials);
+  Dialer dialer(name, hosts.endpoints, Dialer::Goal::kAddress, credentials,
+                log);
   while (dialer.status().ok()) {
     PollLoop::Block(dialer.Next());
     const auto winner = dialer.Advance(PollLoop::Now(), connect_timeout);
     if (!winner.has_value()) continue;
     Connection connection(Connect(hosts, *winner), PQfinish);
-    const absl::Status status =
-        FinishConnecting(connection.get(), connect_timeout);
-    if (status.ok()) {
+    const std::optional<absl::Status> status =
+        FinishConnecting(connection.get(), connect_timeout, dialer.patience());
+    if (!status.has_value()) {
+      dialer.Postpone(PollLoop::Now());
+    } else if (!status->ok()) {
+      dialer.Rejected(*status, PollLoop::Now());
+    } else {
+      dialer.Established();
       PQsetnonblocking(connection.get(), 1);  // So that sending can time out.
       return connection;
     }
-    dialer.Rejected(status, PollLoop::Now());
   }
   return dialer.status();
 }
@@ -247,7 +274,9 @@ absl::StatusOr<PostgresTarget> PostgresTargetOf(
   }
   target.credentials = {GetParameter(given, "password"), options.password_file,
                         options.password_function};
+  target.log = options.log;
   status = target.credentials.Check("PostgresOptions");
+  if (status.ok()) status = MoveToBackground(&target.log);
   if (!status.ok()) return status;
   // libpq leaves this parameter to callers of its non-blocking interface.
   int seconds = 0;
@@ -267,8 +296,7 @@ absl::StatusOr<PostgresTarget> PostgresTargetOf(
   target.parameters["target_session_attrs"] = "primary";
   target.parameters["client_encoding"] = "UTF8";
   target.parameters.emplace("fallback_application_name", "trivet");
-  target.name = absl::StrCat("PostgreSQL", hosts.empty() ? "" : " at ", hosts,
-                             port.empty() ? "" : ":", port);
+  target.name = NameOfServers(each, absl::StrSplit(port, ','));
   return target;
 }
 

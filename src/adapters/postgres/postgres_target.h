@@ -20,6 +20,7 @@
 #include "src/io/endpoint.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
+#include "trivet/host/connection_log.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -32,6 +33,7 @@ struct PostgresTarget {
   absl::Duration answer_timeout;
   absl::Duration connect_timeout;
   CredentialSource credentials;
+  ConnectionLog log;  // Does not block.
 
   // The hosts that libpq would try now, whether they come from `parameters`,
   // the environment or a service file. Looks up no name.

@@ -3,6 +3,7 @@ trivet_library(
   NAME redis
   SOURCES $<TARGET_OBJECTS:trivet_io>
           $<TARGET_OBJECTS:trivet_stream>
+          redis_choice.cc
           redis_client.cc
           redis_connection.cc
           redis_discovery.cc

@@ -11,10 +11,16 @@
 // flight fail and their outcome is unknown. A request that may have run is
 // never sent again.
 //
+// With min_replicas, the reply that grants a lease is held back until a WAIT
+// confirms it. WAIT blocks the connection, so only one is in flight, and it
+// confirms all earlier grants.
+//
 // Thread safety: thread-safe.
 
 #ifndef TRIVET_SRC_ADAPTERS_REDIS_REDIS_CLIENT_H_
 #define TRIVET_SRC_ADAPTERS_REDIS_REDIS_CLIENT_H_
+
+#include <hiredis/hiredis.h>
 
 #include <cstddef>
 #include <deque>
@@ -26,6 +32,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
@@ -46,6 +53,7 @@ struct RedisRequest {
   std::vector<std::string> words;
   size_t lease_id_at = 0;  // In `words`. Errors do not show it.
   bool asking = false;     // Follows an ASK redirection.
+  absl::Duration timeout = absl::InfiniteDuration();  // See AnswerTimeout.
 };
 
 class RedisClient final : public PollLoop::Client {
@@ -72,6 +80,9 @@ class RedisClient final : public PollLoop::Client {
 
   std::vector<std::string> warnings();
 
+  // Whether the destructor would have to wait for a password function.
+  bool is_loading();
+
   PollLoop::Wait Next() override;
   void Ready(int events) override;
 
@@ -79,6 +90,7 @@ class RedisClient final : public PollLoop::Client {
   struct Request : RedisRequest {
     Done done;               // Null for PING and ASKING.
     bool send_text = false;  // EVAL instead of EVALSHA.
+    bool is_wait = false;
   };
   struct Completion {
     Done done;
@@ -89,17 +101,30 @@ class RedisClient final : public PollLoop::Client {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Send(Request request, std::vector<Completion>* completions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  absl::Status HandleReply(Request request, RedisReply reply, bool is_connected,
+                           std::vector<Completion>* completions)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void SendWait(std::vector<Completion>* completions)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void HandleWait(const redisReply& reply, std::vector<Completion>* completions)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void FailSent(const absl::Status& why, std::vector<Completion>* completions)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   static void Fail(std::deque<Request>* requests, const absl::Status& why,
                    std::vector<Completion>* completions);
 
   PollLoop* const loop_;
   const bool in_cluster_;
+  const int min_replicas_;
   absl::Mutex mu_;
   bool wanted_ ABSL_GUARDED_BY(mu_) = !in_cluster_;
   absl::Status closed_ ABSL_GUARDED_BY(mu_);
   RedisConnection connection_ ABSL_GUARDED_BY(mu_);
   std::deque<Request> sent_ ABSL_GUARDED_BY(mu_);
   std::deque<Request> unsent_ ABSL_GUARDED_BY(mu_);  // Until connected.
+  // Grants that the WAIT in flight confirms, and those that need the next one.
+  std::vector<Completion> confirming_ ABSL_GUARDED_BY(mu_);
+  std::vector<Completion> unconfirmed_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace internal

@@ -35,6 +35,10 @@ using Role = RedisTarget::Role;
 // CLUSTER SLOTS of a cluster whose slots are scattered one by one.
 constexpr size_t kClusterReplyMax = size_t{16} << 20;
 
+// A Redis without TLS ignores a TLS handshake. This lets a single try, which
+// gives up after 2 s, report that cause.
+constexpr absl::Duration kFirstHelloTimeout = absl::Milliseconds(1500);
+
 }  // namespace
 
 RedisConnection::RedisConnection(const RedisOptions& options,
@@ -42,7 +46,20 @@ RedisConnection::RedisConnection(const RedisOptions& options,
     : options_(options),
       target_(target),
       kind_(kind),
-      link_(target.Name(), target.endpoints, target.Login(options)) {}
+      link_(target.Name(), target.endpoints, target.Login(options),
+            // A subscriber would repeat the events of the other connection.
+            kind == Kind::kCommands ? options.log : nullptr),
+      answer_timeout_(options.answer_timeout) {}
+
+void RedisConnection::Retarget(const RedisTarget& target, MonotonicTime now) {
+  // The error is for pending commands, and a subscriber has no callers.
+  Disconnect(absl::UnavailableError("the masters have changed"), now)
+      .IgnoreError();
+  target_ = target;
+  link_.dialer().set_name(target.Name());
+  link_.dialer().SetEndpoints(target.endpoints);
+  link_.dialer().Restart();
+}
 
 std::vector<std::string> RedisConnection::warnings() const {
   if (info_.eviction_warning.empty()) return {};
@@ -65,9 +82,20 @@ void RedisConnection::Send(std::string_view command, size_t pending,
   link_.stream().Send(command);
 }
 
+absl::Duration RedisConnection::Timeout(MonotonicTime now) const {
+  if (is_up()) return answer_timeout_.At(now);
+  const bool may_be_plain_text = options_.tls &&
+                                 !link_.stream().has_answered() &&
+                                 link_.dialer().failed_rounds() == 0;
+  return may_be_plain_text
+             ? std::min(options_.answer_timeout, kFirstHelloTimeout)
+             : options_.answer_timeout;
+}
+
 PollLoop::Wait RedisConnection::Next(size_t pending) const {
   const absl::Duration timeout = options_.answer_timeout;
-  if (!is_up() || pending > 0) return link_.Next(link_.active_at() + timeout);
+  if (!is_up() || pending > 0)
+    return link_.Next(link_.active_at() + Timeout(PollLoop::Now()));
   // A new request does not wake the loop, so wake in time to notice its
   // timeout.
   return link_.Next(std::min(PollLoop::Now() + timeout,
@@ -100,8 +128,7 @@ RedisConnection::Progress RedisConnection::Advance(int events, size_t pending,
     status = absl::UnavailableError("the connection was cut");
   }
   if (status.ok()) status = link_.Flush();
-  status.Update(
-      link_.CheckTimeout(pending > replies, now, options_.answer_timeout));
+  status.Update(link_.CheckTimeout(pending > replies, now, Timeout(now)));
   progress.came_up = !was_up && is_up();
   if (!status.ok())
     progress.lost = Disconnect(link_.stream().Explain(status), now);
@@ -197,6 +224,7 @@ absl::Status RedisConnection::Disconnect(const absl::Status& why,
                                          MonotonicTime now) {
   if (is_up() && target_.role != Role::kSingleServer)
     link_.dialer().AvoidWinner();
+  if (is_up()) answer_timeout_.OnConnectionLost(now);
   reader_ = RedisReader();
   return link_.Disconnect(why, now);
 }

@@ -20,9 +20,11 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "src/adapters/redis/redis_info.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_settings.h"
+#include "src/io/answer_timeout.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
 #include "src/io/server_link.h"
@@ -50,6 +52,15 @@ class RedisConnection {
     link_.dialer().SetEndpoints(std::move(endpoints));
   }
 
+  // Closes the connection, and connects to `target` at once.
+  // REQUIRES: it has the same role.
+  void Retarget(const RedisTarget& target, MonotonicTime now);
+
+  // See Dialer::is_loading.
+  bool is_loading() const { return link_.dialer().is_loading(); }
+
+  AnswerTimeout& answer_timeout() { return answer_timeout_; }
+
   // The host of the latest connection.
   const std::string& host() const { return host_; }
 
@@ -61,7 +72,7 @@ class RedisConnection {
   bool is_up() const { return link_.is_up(); }
   bool is_down() const { return link_.is_down(); }
 
-  // Changes with every start of the server. Valid while is_up().
+  // See RedisInfo. Valid while is_up().
   const std::string& run_id() const { return info_.run_id; }
 
   // See LockBackend::SafetyWarnings. Updated by each handshake.
@@ -88,15 +99,17 @@ class RedisConnection {
   Progress Advance(int events, size_t pending, MonotonicTime now);
 
  private:
+  absl::Duration Timeout(MonotonicTime now) const;
   absl::Status StartHandshake();
   absl::Status HandleHandshakeReply(const redisReply& reply);
   absl::Status CheckServer(std::string_view info);
   absl::Status Receive(MonotonicTime now, Progress* progress);
 
   const RedisOptions& options_;
-  const RedisTarget target_;
+  RedisTarget target_;
   const Kind kind_;
   ServerLink link_;
+  AnswerTimeout answer_timeout_;
 
   std::string host_;
   std::string password_;

@@ -2,24 +2,31 @@
 
 #include "src/adapters/redis/redis_discovery.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/redis/redis_choice.h"
 #include "src/adapters/redis/redis_client.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/adapters/redis/redis_topology.h"
+#include "src/internal/mutex_lock.h"
 #include "src/internal/status.h"
+#include "src/io/dialer.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/redis/redis_options.h"
+#include "trivet/host/connection_log.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
@@ -30,7 +37,7 @@ namespace {
 constexpr absl::Duration kUrgentInterval = absl::Milliseconds(200);
 constexpr absl::Duration kSentinelInterval = absl::Seconds(1);
 constexpr absl::Duration kClusterInterval = absl::Seconds(30);
-constexpr uint32_t kUrgentQuestionsPerServer = 3;
+constexpr uint32_t kUrgentRoundsPerServer = 3;
 
 }  // namespace
 
@@ -38,72 +45,236 @@ RedisDiscovery::RedisDiscovery(const RedisOptions* options, PollLoop* loop,
                                Listener listener)
     : options_(*options),
       loop_(loop),
-      seeds_(RedisTarget::Configured(*options)),
-      client_(std::make_shared<RedisClient>(options, seeds_, loop)),
-      listener_(std::move(listener)) {
-  loop->Add(client_);
+      listener_(std::move(listener)),
+      any_node_{RedisTarget::Configured(*options)} {
+  for (const Endpoint& server : any_node_.target.endpoints)
+    listed_.push_back({{any_node_.target.role, {server}}});
+  for (Source& source : listed_) asked_.push_back(&source);
 }
 
 void RedisDiscovery::RefreshSoon() {
   if (!urgent_.exchange(true)) loop_->Wake();
 }
 
+std::vector<std::string> RedisDiscovery::warnings() {
+  const MutexLock lock(&mu_);
+  return warnings_;
+}
+
 PollLoop::Wait RedisDiscovery::Next() {
+  if (in_round_) return {-1, 0, round_ends_at_};
   const absl::Duration usual =
       asks_sentinels() ? kSentinelInterval : kClusterInterval;
-  return {-1, 0, answered_at_ + (urgent_ ? kUrgentInterval : usual)};
+  return {-1, 0, round_ends_at_ + (urgent_ ? kUrgentInterval : usual)};
 }
 
 void RedisDiscovery::Ready(int /*events*/) {
-  answered_at_ = MonotonicTime::InfiniteFuture();
-  if (urgent_.exchange(false) &&
-      ++urgent_questions_ % kUrgentQuestionsPerServer == 0) {
-    client_->SwitchServer();
-  }
-  RedisRequest question{nullptr, {"CLUSTER", "SLOTS"}};
-  if (asks_sentinels()) {
-    question.words = {"SENTINEL", "GET-MASTER-ADDR-BY-NAME",
-                      options_.master_name};
-  }
-  client_->Run(
-      std::move(question),
-      [this](const absl::StatusOr<RedisReply>& reply) { OnReply(reply); });
+  if (in_round_) return EndRound();
+  BeginRound();
 }
 
-void RedisDiscovery::OnReply(const absl::StatusOr<RedisReply>& reply) {
-  answered_at_ = PollLoop::Now();
-  if (!reply.ok()) {
-    urgent_ = true;
-    return listener_(reply.status());
+// --- Asking ------------------------------------------------------------------
+
+void RedisDiscovery::BeginRound() {
+  const bool is_urgent = urgent_.exchange(false);
+  const bool switches = is_urgent && asked_.size() == 1 &&
+                        ++urgent_rounds_ % kUrgentRoundsPerServer == 0;
+  std::vector<Source*> idle;
+  for (Source* const source : asked_) {
+    // A silent Sentinel's last answer counts while that master works. Otherwise
+    // an outdated Sentinel would win whenever the others restart.
+    if (!asks_sentinels() || (is_urgent && !source->error.ok()))
+      source->topology.reset();
+    if (!std::exchange(source->is_asked, true)) idle.push_back(source);
   }
-  const RedisAddressReader reader{options_, client_->host()};
-  absl::StatusOr<RedisTopology> topology = asks_sentinels()
-                                               ? reader.FromSentinel(**reply)
-                                               : reader.FromCluster(**reply);
-  if (topology.ok()) {
-    unknown_name_answers_ = 0;
-    if (!asks_sentinels()) LearnNodes(*topology);
-  } else if (absl::IsNotFound(topology.status())) {
-    client_->SwitchServer();
-    if (++unknown_name_answers_ < seeds_.endpoints.size()) {
-      answered_at_ = MonotonicTime::InfinitePast();  // Another one may know it.
-      return;
+  in_round_ = true;
+  round_ends_at_ = MonotonicTime::InfiniteFuture();
+  for (Source* const source : idle) {
+    if (source->client == nullptr) {
+      source->client =
+          std::make_shared<RedisClient>(&options_, source->target, loop_);
+      loop_->Add(source->client);
     }
-    topology = Permanent(WithContext(seeds_.Name(), topology.status()));
-  } else {
-    urgent_ = true;
+    if (switches) source->client->SwitchServer();
+    Ask(source);
   }
-  listener_(std::move(topology));
 }
 
-// The configured nodes may all be replaced over time.
-void RedisDiscovery::LearnNodes(const RedisTopology& topology) {
-  std::map<std::string, Endpoint> others = topology.masters;
-  others.insert(topology.replicas.begin(), topology.replicas.end());
-  std::vector<Endpoint> nodes = seeds_.endpoints;
-  for (const Endpoint& seed : nodes) others.erase(seed.ToString());
+void RedisDiscovery::Ask(Source* source) {
+  if (asks_sentinels()) return AskSentinel(source);
+  source->client->Run(
+      {nullptr, {"CLUSTER", "SLOTS"}},
+      [this, source](const absl::StatusOr<RedisReply>& reply) {
+        if (absl::IsUnimplemented(reply.status())) {
+          return OnAnswer(source,
+                          absl::UnimplementedError(absl::StrCat(
+                              source->target.Name(), " is not a cluster node (",
+                              reply.status().message(),
+                              "); for a single server, use redis://HOST")));
+        }
+        if (!reply.ok()) return OnAnswer(source, reply.status());
+        OnAnswer(source, RedisAddressReader{options_, source->client->host()}
+                             .FromCluster(**reply));
+      });
+}
+
+// During a fail-over, SENTINEL MASTER has the new epoch with the old address.
+// The last command has the new address, and so is never older than the epoch.
+void RedisDiscovery::AskSentinel(Source* source) {
+  const auto state = std::make_shared<std::vector<RedisReply>>();
+  for (const char* const command : {"MASTER", "REPLICAS"}) {
+    source->client->Run({nullptr, {"SENTINEL", command, options_.master_name}},
+                        [state](absl::StatusOr<RedisReply> reply) {
+                          if (reply.ok()) state->push_back(*std::move(reply));
+                        });
+  }
+  source->client->Run(
+      {nullptr, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", options_.master_name}},
+      [this, source, state](const absl::StatusOr<RedisReply>& reply) {
+        if (!reply.ok()) return OnAnswer(source, reply.status());
+        auto topology =
+            RedisAddressReader{options_, source->client->host()}.FromSentinel(
+                **reply);
+        source->hides_state = topology.ok() && state->size() < 2;
+        if (topology.ok() && !source->hides_state)
+          ReadSentinelState(*state->at(0), *state->at(1), &*topology);
+        OnAnswer(source, std::move(topology));
+      });
+}
+
+void RedisDiscovery::OnAnswer(Source* source,
+                              absl::StatusOr<RedisTopology> topology) {
+  source->is_asked = false;
+  source->error = topology.status();
+  if (topology.ok()) {
+    source->topology = *std::move(topology);
+  } else if (absl::IsNotFound(topology.status())) {
+    source->topology.reset();
+    source->error =
+        Permanent(WithContext(source->target.Name(), topology.status()));
+  }
+  if (!in_round_) return;
+  const MonotonicTime now = PollLoop::Now();
+  const auto is_asked = [](const Source* one) { return one->is_asked; };
+  if (std::none_of(asked_.begin(), asked_.end(), is_asked)) {
+    round_ends_at_ = now;
+  } else if (source->error.ok()) {
+    round_ends_at_ = std::min(round_ends_at_, now + kStagger);
+  }
+}
+
+// --- Choosing ----------------------------------------------------------------
+
+void RedisDiscovery::EndRound() {
+  in_round_ = false;
+  round_ends_at_ = PollLoop::Now();
+  const bool asked_all = asked_.back() != &any_node_;
+  absl::StatusOr<RedisAnswers> best = ChooseOwnInstallation();
+  if (best.ok() && asks_sentinels()) best = ChooseMaster(*best);
+  if (!best.ok()) {
+    urgent_ = true;
+    if (!asked_all && IsForeign(any_node_)) {
+      for (Source& source : listed_) asked_.push_back(&source);
+      any_node_.client->SwitchServer();
+    }
+    return listener_(best.status());
+  }
+  chosen_ = *best->front().topology;
+  if (asked_all) Report();
+  if (!asks_sentinels()) AskOneNodeFromNowOn();
+  listener_(chosen_);
+}
+
+// Once an installation is chosen, only a majority of the listed servers shows
+// that it was rebuilt. A single listed address may have been given to another.
+absl::StatusOr<RedisAnswers> RedisDiscovery::ChooseOwnInstallation() const {
+  RedisAnswers answers;
+  for (const Source* const source : asked_) {
+    // any_node_ may have asked a listed server, which must not vote twice.
+    if (source->topology.has_value() &&
+        (source != &any_node_ || !IsForeign(*source)))
+      answers.push_back({source->target.Name(), &*source->topology});
+  }
+  if (answers.empty()) return ErrorOfAll();
+  absl::StatusOr<RedisAnswers> most = ChooseInstallation(answers);
+  const bool is_majority = most.ok() && 2 * most->size() > listed_.size();
+  if (chosen_.masters.empty() || is_majority) return most;
+  RedisAnswers known = AnswersFrom(chosen_, answers);
+  if (!known.empty()) return known;
+  return absl::UnavailableError(
+      answers[0].server +
+      " is in another installation than before; remove it from the list, or "
+      "restart this program to use that one");
+}
+
+bool RedisDiscovery::IsForeign(const Source& source) const {
+  return source.topology.has_value() && !chosen_.IsSameAs(*source.topology);
+}
+
+absl::Status RedisDiscovery::ErrorOfAll() const {
+  absl::Status error =
+      absl::UnavailableError("no node of the Redis Cluster has answered");
+  bool all_are_permanent = true;
+  for (const Source* const source : asked_) {
+    if (!IsPermanent(error) && !source->error.ok()) error = source->error;
+    all_are_permanent = all_are_permanent && IsPermanent(source->error);
+  }
+  return ErrorOfAllServers(error, all_are_permanent);
+}
+
+// Each fail-over leaves a Sentinel behind for a moment, so that is no warning.
+void RedisDiscovery::Report() {
+  std::vector<std::string> warnings;
+  for (Source& source : listed_) {
+    std::string problem;
+    if (IsForeign(source)) {
+      problem =
+          " is in another installation than the other listed servers; remove "
+          "it from the list";
+      warnings.push_back(source.target.Name() + problem);
+    } else if (source.is_asked) {
+      problem = " has not answered in time";
+    } else if (source.error.ok() && source.topology.has_value() &&
+               source.topology->epoch < chosen_.epoch) {
+      problem = " has an older config-epoch than another Sentinel";
+    }
+    if (source.hides_state && listed_.size() > 1) {
+      warnings.push_back(
+          source.target.Name() +
+          " hides its config-epoch, so an outdated Sentinel can be followed; "
+          "allow +sentinel|master +sentinel|replicas");
+    }
+    if (std::exchange(source.logged, problem) != problem && !problem.empty() &&
+        options_.log != nullptr)
+      options_.log({ConnectionEvent::Kind::kServerSkipped,
+                    source.target.Name() + problem});
+  }
+  const MutexLock lock(&mu_);
+  warnings_.swap(warnings);
+}
+
+// The listed nodes may all be replaced over time.
+void RedisDiscovery::AskOneNodeFromNowOn() {
+  std::map<std::string, Endpoint> others = chosen_.masters;
+  others.insert(chosen_.replicas.begin(), chosen_.replicas.end());
+  std::vector<Endpoint> nodes;
+  for (Source& source : listed_) {
+    if (!IsForeign(source)) {
+      nodes.push_back(source.target.endpoints[0]);
+      others.erase(nodes.back().ToString());
+    }
+    if (source.client == nullptr || source.client->is_loading()) continue;
+    source.client->Close(absl::UnavailableError("not needed any more"));
+    source.client = nullptr;
+  }
   for (const auto& [name, node] : others) nodes.push_back(node);
-  client_->SetEndpoints(std::move(nodes));
+  if (any_node_.client == nullptr) {
+    any_node_.client =
+        std::make_shared<RedisClient>(&options_, any_node_.target, loop_);
+    loop_->Add(any_node_.client);
+  }
+  any_node_.client->SetEndpoints(std::move(nodes));
+  asked_ = {&any_node_};
 }
 
 }  // namespace internal

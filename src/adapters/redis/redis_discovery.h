@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisDiscovery: asks a Sentinel or a cluster node where the masters are.
+// RedisDiscovery: asks the Sentinels or a cluster's nodes where the masters
+// are.
 //
-// It asks a Sentinel every second, because a deposed master keeps accepting
-// writes for a while. A cluster redirects instead, so it is asked rarely. While
-// requests fail, it asks five times a second and moves from server to server,
-// because the current one may be cut off from the majority.
+// A round asks each server at once, and ends when all have answered, or 250 ms
+// after the first useful answer. redis_choice.h then picks one answer.
+//
+// Sentinels are asked every second, because a deposed master keeps accepting
+// writes for a while. A cluster redirects instead, so it is asked rarely. Once
+// the cluster is chosen, one of its nodes is enough, until an answer comes from
+// another cluster. While requests fail, there are five rounds a second, and
+// that one node changes, because it may be cut off from the majority.
 //
 // Thread safety: thread-safe.
 
@@ -13,14 +18,19 @@
 #define TRIVET_SRC_ADAPTERS_REDIS_REDIS_DISCOVERY_H_
 
 #include <atomic>
-#include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <string>
+#include <vector>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "src/adapters/redis/redis_choice.h"
 #include "src/adapters/redis/redis_client.h"
-#include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/adapters/redis/redis_topology.h"
 #include "src/io/poll_loop.h"
@@ -34,7 +44,7 @@ namespace internal {
 
 class RedisDiscovery final : public PollLoop::Client {
  public:
-  // Runs on the loop's thread after each answer or failure.
+  // Runs on the loop's thread after each round.
   using Listener = absl::AnyInvocable<void(absl::StatusOr<RedisTopology>)>;
 
   // `options` and `loop` must outlive this. REQUIRES: the loop has not started.
@@ -44,26 +54,50 @@ class RedisDiscovery final : public PollLoop::Client {
   // Reports that the last answer may be out of date.
   void RefreshSoon();
 
+  // See LockBackend::SafetyWarnings.
+  std::vector<std::string> warnings();
+
   PollLoop::Wait Next() override;
   void Ready(int events) override;
 
  private:
+  struct Source {
+    RedisTarget target;
+    std::shared_ptr<RedisClient> client = nullptr;  // Null while it is unused.
+    bool is_asked = false;                          // And has not answered yet.
+    absl::Status error = {};                        // Of the latest question.
+    std::optional<RedisTopology> topology = {};     // The latest answer.
+    bool hides_state = false;
+    std::string logged = {};  // Why it was last skipped.
+  };
+
   bool asks_sentinels() const { return !options_.sentinels.empty(); }
-  void OnReply(const absl::StatusOr<RedisReply>& reply);
-  void LearnNodes(const RedisTopology& topology);
+  void BeginRound();
+  void Ask(Source* source);
+  void AskSentinel(Source* source);
+  void OnAnswer(Source* source, absl::StatusOr<RedisTopology> topology);
+  void EndRound();
+  absl::StatusOr<RedisAnswers> ChooseOwnInstallation() const;
+  absl::Status ErrorOfAll() const;
+  void Report();
+  void AskOneNodeFromNowOn();
+  bool IsForeign(const Source& source) const;
 
   const RedisOptions& options_;
   PollLoop* const loop_;
-  const RedisTarget seeds_;
-  const std::shared_ptr<RedisClient> client_;
   std::atomic<bool> urgent_{false};
+  absl::Mutex mu_;
+  std::vector<std::string> warnings_ ABSL_GUARDED_BY(mu_);
 
   // Used only by the loop's thread.
   Listener listener_;
-  // InfiniteFuture while a question is open.
-  MonotonicTime answered_at_ = MonotonicTime::InfinitePast();
-  uint32_t urgent_questions_ = 0;
-  size_t unknown_name_answers_ = 0;  // In a row.
+  std::vector<Source> listed_;  // One for each listed server.
+  Source any_node_;             // Of the chosen cluster.
+  std::vector<Source*> asked_;  // Those that a round asks.
+  RedisTopology chosen_;        // Empty until a round has succeeded.
+  bool in_round_ = false;
+  MonotonicTime round_ends_at_ = MonotonicTime::InfinitePast();  // Or ended.
+  uint32_t urgent_rounds_ = 0;
 };
 
 }  // namespace internal

@@ -56,16 +56,17 @@ absl::StatusOr<RedisInfo> RedisInfo::Parse(std::string_view text,
                                            RedisTarget::Role role) {
   RedisInfo info;
   info.run_id = FieldOf(text, "run_id");
-  if (info.run_id.empty()) {
+  const std::string version = FieldOf(text, "redis_version");
+  if (info.run_id.empty() && version.empty()) {
     return absl::UnavailableError(
-        "the INFO reply has no run_id; check that the server is Redis");
+        "the INFO reply has no redis_version or run_id; check that the server "
+        "is Redis");
   }
   std::string mode = FieldOf(text, "redis_mode");
   if (mode.empty()) mode = FieldOf(text, "server_mode");  // Valkey.
   absl::Status fit = CheckMode(mode, role);
   if (!fit.ok()) return fit;
   if (role == RedisTarget::Role::kSentinel) return info;
-  const std::string version = FieldOf(text, "redis_version");
   int major = 0;
   if (absl::SimpleAtoi(version.substr(0, version.find('.')), &major) &&
       major < 7) {

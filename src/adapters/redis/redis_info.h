@@ -22,7 +22,10 @@ struct RedisInfo {
   static absl::StatusOr<RedisInfo> Parse(std::string_view text,
                                          RedisTarget::Role role);
 
-  std::string run_id;  // Changes with every start of the server.
+  // Changes with every start of the server. Some hosted services omit it.
+  // Tokens then follow the clock alone, as they do on other servers without a
+  // restart.
+  std::string run_id;
   bool is_replica = false;
   std::string eviction_warning;  // Empty if the server evicts no keys.
 };

@@ -29,8 +29,10 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
+#include "src/io/background_log.h"
 #include "src/io/poll_loop.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/lease_timing.h"
 #include "src/store/lease_checks.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -133,16 +135,18 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
   template <typename T, typename Read>
   void Run(absl::Status valid, const RedisScript& script,
            const std::string& lock, std::vector<std::string> arguments,
-           Read read, Done<T> done) {
+           Read read, Done<T> done,
+           absl::Duration timeout = absl::InfiniteDuration()) {
     valid.Update(CheckNotReserved(lock));
     if (!valid.ok()) return std::move(done)(std::move(valid));
     arguments.push_back(retention_);
-    router_.Run(script, keys_.Of(lock, script.keys), std::move(arguments),
-                [read, done = std::move(done)](
-                    absl::StatusOr<RedisReply> reply) mutable {
-                  if (!reply.ok()) return std::move(done)(reply.status());
-                  std::move(done)(read(**reply));
-                });
+    router_.Run(
+        script, keys_.Of(lock, script.keys), std::move(arguments), timeout,
+        [read,
+         done = std::move(done)](absl::StatusOr<RedisReply> reply) mutable {
+          if (!reply.ok()) return std::move(done)(reply.status());
+          std::move(done)(read(**reply));
+        });
   }
 
  private:
@@ -171,8 +175,10 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
 absl::StatusOr<std::unique_ptr<RedisLockBackend>> RedisLockBackend::Open(
     const RedisOptions& options) {
   absl::Status status = internal::CheckRedisOptions(options);
+  RedisOptions own = options;
+  if (status.ok()) status = internal::MoveToBackground(&own.log);
   if (!status.ok()) return status;
-  auto impl = internal::MakeForkSafe<Impl>(options);
+  auto impl = internal::MakeForkSafe<Impl>(own);
   absl::Status started = impl->Start();
   if (!started.ok()) return started;
   return std::unique_ptr<RedisLockBackend>(
@@ -212,7 +218,7 @@ void RedisLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
       impl_->CheckLease(key, ttl), internal::RenewScript(), key.lock,
       {key.lease_id, absl::StrCat(InMilliseconds(ttl))},
       [ttl](const redisReply& reply) { return ParseGrant(reply, ttl); },
-      std::move(done));
+      std::move(done), internal::RenewalTimeoutFor(ttl));
 }
 
 void RedisLockBackend::Release(const LeaseKey& key, MonotonicTime,

@@ -45,11 +45,13 @@ RedisNotifications::RedisNotifications(const RedisOptions* options,
     : options_(*options), loop_(loop), prefix_(std::move(prefix)) {}
 
 void RedisNotifications::Follow(const RedisTarget& masters) {
-  auto next = std::make_unique<RedisConnection>(
-      options_, masters, RedisConnection::Kind::kSubscriber);
   const MutexLock guard(&mu_);
-  connection_.swap(next);
   pending_ = 0;
+  // Destroying the connection would wait for its password function.
+  if (connection_ != nullptr)
+    return connection_->Retarget(masters, PollLoop::Now());
+  connection_ = std::make_unique<RedisConnection>(
+      options_, masters, RedisConnection::Kind::kSubscriber);
 }
 
 void RedisNotifications::Await(std::string_view lock, std::string_view waiter,

@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "src/adapters/redis/redis_client.h"
 #include "src/adapters/redis/redis_discovery.h"
 #include "src/adapters/redis/redis_keys.h"
@@ -28,6 +29,7 @@
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/redis/redis_options.h"
+#include "trivet/host/connection_log.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -66,8 +68,9 @@ void RedisRouter::Close() {
 
 void RedisRouter::Run(const RedisScript& script, std::vector<std::string> keys,
                       std::vector<std::string> arguments,
-                      RedisClient::Done done) {
+                      absl::Duration timeout, RedisClient::Done done) {
   RedisRequest request{&script, {}, /*lease_id_at=*/1 + keys.size()};
+  request.timeout = timeout;
   request.words.reserve(1 + keys.size() + arguments.size());
   request.words.push_back(absl::StrCat(keys.size()));
   for (auto* const words : {&keys, &arguments}) {
@@ -161,6 +164,7 @@ void RedisRouter::OnTopology(absl::StatusOr<RedisTopology> topology) {
       error_ = absl::UnavailableError(
           "no node of the Redis Cluster serves the lock's slot");
       if (topology->masters != topology_.masters) {
+        LogChange(*topology);
         for (const auto& [name, master] : topology->masters)
           new_masters.push_back(name);
       }
@@ -173,8 +177,24 @@ void RedisRouter::OnTopology(absl::StatusOr<RedisTopology> topology) {
   }
   for (const ClientPointer& client : retired) {
     client->Close(absl::UnavailableError("Redis has another master now"));
+    closed_.push_back(client);
   }
+  const auto is_idle = [](const ClientPointer& one) {
+    return !one->is_loading();
+  };
+  closed_.erase(std::remove_if(closed_.begin(), closed_.end(), is_idle),
+                closed_.end());
   for (Call& call : waiting) Route(std::move(call));
+}
+
+void RedisRouter::LogChange(const RedisTopology& next) {
+  if (options_.log == nullptr || topology_.masters.empty()) return;
+  options_.log(
+      {ConnectionEvent::Kind::kServerChanged,
+       absl::StrCat("Redis: the ",
+                    next.masters.size() == 1 ? "master is " : "masters are ",
+                    next.MasterNames(), " instead of ",
+                    topology_.MasterNames())});
 }
 
 // Returns the clients of servers that are no longer masters.
@@ -198,7 +218,7 @@ std::vector<RedisRouter::ClientPointer> RedisRouter::Adopt(
 
 std::vector<std::string> RedisRouter::warnings() {
   if (single_ != nullptr) return single_->warnings();
-  std::vector<std::string> all;
+  std::vector<std::string> all = discovery_->warnings();
   const MutexLock lock(&mu_);
   for (const auto& [name, node] : nodes_) {
     const std::vector<std::string> some = node.client->warnings();

@@ -28,6 +28,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
 #include "src/adapters/redis/redis_client.h"
 #include "src/adapters/redis/redis_discovery.h"
 #include "src/adapters/redis/redis_scripts.h"
@@ -58,7 +59,8 @@ class RedisRouter {
 
   // As RedisClient::Run. The first argument is the lease id.
   void Run(const RedisScript& script, std::vector<std::string> keys,
-           std::vector<std::string> arguments, RedisClient::Done done);
+           std::vector<std::string> arguments, absl::Duration timeout,
+           RedisClient::Done done);
 
   std::vector<std::string> warnings();
 
@@ -83,6 +85,7 @@ class RedisRouter {
   void OnTopology(absl::StatusOr<RedisTopology> topology);
   std::vector<ClientPointer> Adopt(RedisTopology topology)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void LogChange(const RedisTopology& next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Node& NodeAt(const Endpoint& endpoint) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const RedisOptions& options_;
@@ -90,6 +93,9 @@ class RedisRouter {
   OnMasters on_masters_;
   ClientPointer single_;  // Exactly one of these two is set.
   std::shared_ptr<RedisDiscovery> discovery_;
+  // Closed, and kept until their password function has returned. Used only by
+  // the loop's thread.
+  std::vector<ClientPointer> closed_;
 
   absl::Mutex mu_;
   RedisTopology topology_ ABSL_GUARDED_BY(mu_);

@@ -71,6 +71,8 @@ absl::Status CheckTopology(const RedisOptions& options) {
 absl::Status CheckRedisOptions(const RedisOptions& options) {
   absl::Status status = CheckTopology(options);
   status.Update(CheckCredentialsWithTls("RedisOptions", options));
+  status.Update(
+      CheckLimit("RedisOptions.min_replicas", options.min_replicas, 0, 64));
   if (options.unix_socket.empty())
     status.Update(CheckLimit("RedisOptions.port", options.port, 1, 65535));
   if (!status.ok()) return status;
@@ -82,7 +84,8 @@ absl::Status CheckRedisOptions(const RedisOptions& options) {
   if (!CredentialSource::Of(options).has_password() &&
       !options.username.empty()) {
     return absl::InvalidArgumentError(
-        "RedisOptions.username is given without a password");
+        "RedisOptions.username is given without a password; in a URL, write a "
+        "password alone as redis://:PASSWORD@HOST");
   }
   if (options.fence_retention != absl::InfiniteDuration()) {
     status =

@@ -16,6 +16,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "src/adapters/redis/redis_keys.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/internal/quoted.h"
@@ -54,12 +55,55 @@ absl::StatusOr<Endpoint> ReadNode(const RedisAddressReader& reader,
                    IntOf(*parts[1]).value_or(as_text));
 }
 
+// Reads [NAME, VALUE, NAME, VALUE, ...]. Returns "" if `name` is missing.
+std::string SentinelField(const redisReply& server, std::string_view name) {
+  const auto parts = ElementsOf(server);
+  for (size_t i = 1; i < parts.size(); i += 2) {
+    if (TextOf(*parts[i - 1]) == name)
+      return std::string(TextOf(*parts[i]).value_or(""));
+  }
+  return "";
+}
+
 }  // namespace
 
 const Endpoint* RedisTopology::MasterOf(int slot) const {
   const auto found = ranges.lower_bound(slot);
   if (found == ranges.end() || slot < found->second.first) return nullptr;
   return &found->second.master;
+}
+
+std::string RedisTopology::MasterNames() const {
+  return absl::StrJoin(masters, ",", [](std::string* text, const auto& master) {
+    *text += master.first;
+  });
+}
+
+bool RedisTopology::IsSameAs(const RedisTopology& other) const {
+  return std::any_of(ids.begin(), ids.end(), [&](const std::string& id) {
+    return other.ids.count(id) > 0;
+  });
+}
+
+bool RedisTopology::HasSameMasterAs(const RedisTopology& other) const {
+  return masters == other.masters ||
+         (!master_run_id.empty() && master_run_id == other.master_run_id);
+}
+
+void ReadSentinelState(const redisReply& master, const redisReply& replicas,
+                       RedisTopology* topology) {
+  if (!absl::SimpleAtoi(SentinelField(master, "config-epoch"),
+                        &topology->epoch))
+    topology->epoch = 0;
+  topology->master_run_id = SentinelField(master, "runid");
+  const auto add = [topology](const redisReply& server) {
+    topology->ids.insert(absl::StrCat(SentinelField(server, "ip"), ":",
+                                      SentinelField(server, "port")));
+    topology->ids.insert(SentinelField(server, "runid"));
+  };
+  add(master);
+  for (const redisReply* const replica : ElementsOf(replicas)) add(*replica);
+  for (const char* const unknown : {"", ":"}) topology->ids.erase(unknown);
 }
 
 absl::StatusOr<RedisTopology> RedisAddressReader::FromSentinel(
@@ -74,6 +118,7 @@ absl::StatusOr<RedisTopology> RedisAddressReader::FromSentinel(
   RedisTopology topology;
   topology.ranges[kRedisSlots - 1] = {0, *master};
   topology.masters[master->ToString()] = *master;
+  topology.ids = {master->ToString()};
   return topology;
 }
 
@@ -95,6 +140,12 @@ absl::StatusOr<RedisTopology> RedisAddressReader::FromCluster(
     topology.ranges[static_cast<int>(last)] = {static_cast<int>(first),
                                                *master};
     topology.masters[master->ToString()] = *master;
+    for (const redisReply* const node : parts.subspan(2)) {
+      const auto fields =
+          ElementsOf(*node);  // Host, port, id. A proxy may omit the id.
+      topology.ids.emplace(fields.size() > 2 ? TextOf(*fields[2]).value_or("")
+                                             : master->ToString());
+    }
     for (const redisReply* const node : parts.subspan(3)) {
       const absl::StatusOr<Endpoint> replica = ReadNode(*this, *node);
       if (replica.ok()) topology.replicas[replica->ToString()] = *replica;

@@ -8,7 +8,9 @@
 
 #include <hiredis/hiredis.h>
 
+#include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -29,11 +31,30 @@ struct RedisTopology {
   // Returns null if no master serves `slot`.
   const Endpoint* MasterOf(int slot) const;
 
+  std::string MasterNames() const;  // For messages.
+
+  // Whether both describe one installation: they have a server in common.
+  bool IsSameAs(const RedisTopology& other) const;
+
+  // For Sentinels, which may know the master under different addresses.
+  bool HasSameMasterAs(const RedisTopology& other) const;
+
   std::map<int, Range> ranges;  // By their last slot.
   // By Endpoint::ToString.
   std::map<std::string, Endpoint> masters;
   std::map<std::string, Endpoint> replicas;
+
+  // A cluster's node ids; or the addresses and run ids of a Sentinel's master
+  // and replicas.
+  std::set<std::string> ids;
+  std::string master_run_id;  // From a Sentinel that knows it.
+  uint64_t epoch =
+      0;  // A Sentinel's config-epoch, which each fail-over raises.
 };
+
+// Adds what the replies to SENTINEL MASTER and SENTINEL REPLICAS say.
+void ReadSentinelState(const redisReply& master, const redisReply& replicas,
+                       RedisTopology* topology);
 
 // Reads the addresses in replies, and applies RedisOptions.address_map. A
 // malformed reply is kUnavailable.

@@ -2,6 +2,8 @@
 
 #include "src/adapters/zookeeper/session_life.h"
 
+#include <algorithm>
+
 #include "absl/time/time.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -15,8 +17,9 @@ void SessionLife::Begin(MonotonicTime now, absl::Duration timeout) {
   unconfirmed_.clear();
 }
 
-void SessionLife::Connected(absl::Duration timeout) {
+void SessionLife::Connected(absl::Duration timeout, MonotonicTime dialed_at) {
   timeout_ = timeout;
+  dialed_at_ = dialed_at;
   if (unconfirmed_.empty()) return;
   known_ = unconfirmed_.back();
   unconfirmed_.clear();
@@ -28,6 +31,7 @@ void SessionLife::AckedByQuorum(MonotonicTime sent_at) {
     known_ = unconfirmed_.front();
     unconfirmed_.pop_front();
   }
+  known_ = std::max(known_, dialed_at_);
 }
 
 // Allows the leader's clock to run 1% fast.

@@ -15,7 +15,8 @@
 // sent at least a quarter of the timeout later, has passed through the leader.
 // This relies on messages between the two servers staying in order. A new
 // connection is reported to the leader at once, so it confirms all earlier
-// responses.
+// responses. It counts itself once a quorum has acknowledged a request on it,
+// which proves that this leader was not deposed.
 //
 // Thread safety: thread-compatible.
 
@@ -37,8 +38,10 @@ class TRIVET_EXPORT SessionLife {
   // Starts tracking a session that is requested at `now`.
   void Begin(MonotonicTime now, absl::Duration timeout);
 
-  // Records a new connection and the timeout that it negotiated.
-  void Connected(absl::Duration timeout);
+  // Records a new connection, the timeout that it negotiated, and a time before
+  // its handshake was sent.
+  void Connected(absl::Duration timeout,
+                 MonotonicTime dialed_at = MonotonicTime::InfinitePast());
 
   // Records that a quorum acknowledged the request sent at `sent_at`.
   // REQUIRES: `sent_at` does not decrease.
@@ -61,6 +64,7 @@ class TRIVET_EXPORT SessionLife {
  private:
   absl::Duration timeout_;
   MonotonicTime known_;  // The leader has seen activity at or after this.
+  MonotonicTime dialed_at_ = MonotonicTime::InfinitePast();
   std::deque<MonotonicTime> unconfirmed_;  // Later send times, in order.
 };
 

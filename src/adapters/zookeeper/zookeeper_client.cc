@@ -53,6 +53,11 @@ void ZooKeeperClient::Do(absl::FunctionRef<void(ZooKeeperLeases*)> act) {
   Run(std::move(callbacks));
 }
 
+void ZooKeeperClient::ShortenTimeout(absl::Duration limit) {
+  const MutexLock lock(&mu_);
+  connection_.ShortenTimeout(limit, PollLoop::Now());
+}
+
 std::vector<ZooKeeperResponse> ZooKeeperClient::Call(
     std::vector<ZooKeeperRequest> requests) {
   std::vector<ZooKeeperResponse> responses(requests.size());
@@ -159,8 +164,9 @@ void ZooKeeperClient::SendHeartbeatIfDue() {
 
 void ZooKeeperClient::HandleProgress(Progress progress) {
   if (progress.came_up && !progress.lost) {
-    life_.Connected(connection_.session().timeout);
+    life_.Connected(connection_.session().timeout, progress.dialed_at);
     read_due_ = write_due_ = MonotonicTime::InfinitePast();
+    SendHeartbeatIfDue();  // Its reply lengthens the grants that follow.
     std::vector<ZooKeeperRequest> unsent = std::exchange(unsent_, {});
     for (ZooKeeperRequest& request : unsent) {
       connection_.Send(std::move(request), PollLoop::Now());

@@ -28,6 +28,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
 #include "src/adapters/zookeeper/session_life.h"
 #include "src/adapters/zookeeper/zookeeper_connection.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
@@ -53,6 +54,9 @@ class ZooKeeperClient final : public PollLoop::Client {
 
   // Calls `act` under the mutex, and then carries out the leases' effects.
   void Do(absl::FunctionRef<void(ZooKeeperLeases*)> act);
+
+  // Call it before Do. See AnswerTimeout::Shorten.
+  void ShortenTimeout(absl::Duration limit);
 
   // Sends `requests` together and blocks for their responses. Ignores their
   // `done`. REQUIRES: not on the loop's thread.

@@ -43,7 +43,8 @@ ZooKeeperConnection::ZooKeeperConnection(const ZooKeeperOptions& options)
     : options_(options),
       link_("ZooKeeper at " +
                 WithoutCredentials(absl::StrJoin(options.servers, ",")),
-            ClusterEndpoints(options.servers), CredentialsWithTls(options)) {}
+            ClusterEndpoints(options.servers), CredentialsWithTls(options),
+            options.log) {}
 
 absl::Status ZooKeeperConnection::ConnectError() const {
   if (IsPermanent(link_.dialer().status())) return link_.dialer().status();
@@ -57,8 +58,9 @@ absl::Duration ZooKeeperConnection::Timeout() const {
     const absl::Duration timeout =  // Caps the server's value.
         std::min(session_.timeout,
                  std::max(options_.session_timeout, absl::Minutes(1)));
-    return std::max(timeout / 6,
-                    std::min(timeout / 3, kShortSessionReplyTimeout));
+    return std::min(renewal_timeout_.At(PollLoop::Now()),
+                    std::max(timeout / 6,
+                             std::min(timeout / 3, kShortSessionReplyTimeout)));
   }
   // Only handshake timeouts double the timeout; refused connections do not. A
   // starting server may refuse many connections and then ignore one, and the
@@ -113,7 +115,8 @@ ZooKeeperConnection::Progress ZooKeeperConnection::Advance(int events,
   if (status.ok()) status = link_.Flush();
   if (status.ok()) {
     status = link_.CheckTimeout(!pending_.empty(), now, Timeout());
-    if (!status.ok() && !is_up()) ++handshake_timeouts_;
+    if (!status.ok() && !is_up() && now < link_.PostponeAt())
+      ++handshake_timeouts_;
   }
   if (!status.ok()) {
     Disconnect(link_.stream().Explain(status), now);
@@ -151,6 +154,7 @@ absl::Status ZooKeeperConnection::HandleHandshake(std::string_view message,
   link_.MarkUp();
   handshake_timeouts_ = 0;
   progress->came_up = true;
+  progress->dialed_at = link_.active_at();
   return status;
 }
 
@@ -197,7 +201,10 @@ void ZooKeeperConnection::FailPending(Progress* progress) {
 
 void ZooKeeperConnection::Disconnect(const absl::Status& why,
                                      MonotonicTime now) {
-  if (is_up()) link_.dialer().AvoidWinner();
+  if (is_up()) {
+    link_.dialer().AvoidWinner();
+    renewal_timeout_.OnConnectionLost(now);
+  }
   status_ = link_.Disconnect(why, now);
   messages_ = ZooKeeperMessages();
 }
@@ -209,8 +216,10 @@ ZooKeeperConnection::PendingClose ZooKeeperConnection::AbandonSession(
     closing = std::exchange(link_.stream(), Stream());
     closing.Send(EncodeZooKeeperClose(NextXid()));
   }
-  Disconnect(absl::UnavailableError("the client abandoned the session"),
-             MonotonicTime::InfinitePast());
+  link_.Close();
+  messages_ = ZooKeeperMessages();
+  status_ = link_.dialer().Named(
+      absl::UnavailableError("the client abandoned the session"));
   FailPending(progress);
   session_ = ZooKeeperSession();
   link_.dialer().Restart();

@@ -25,6 +25,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/adapters/zookeeper/zookeeper_wire.h"
+#include "src/io/answer_timeout.h"
 #include "src/io/poll_loop.h"
 #include "src/io/server_link.h"
 #include "src/io/stream.h"
@@ -57,6 +58,11 @@ class TRIVET_EXPORT ZooKeeperConnection {
   // REQUIRES: is_up().
   void Send(ZooKeeperRequest request, MonotonicTime now);
 
+  // See AnswerTimeout::Shorten.
+  void ShortenTimeout(absl::Duration limit, MonotonicTime now) {
+    if (is_up()) renewal_timeout_.Shorten(limit, now);
+  }
+
   // Writes as much as the socket accepts without blocking.
   void Flush() {
     if (is_up()) link_.Flush().IgnoreError();
@@ -72,8 +78,9 @@ class TRIVET_EXPORT ZooKeeperConnection {
     std::vector<Completion> completed;  // In order.
     std::vector<std::string> changed;   // Paths of watches that fired.
     bool came_up = false;
-    bool lost = false;   // Disconnected. All requests are in `completed`.
-    bool ended = false;  // The session has ended.
+    MonotonicTime dialed_at;  // If it came up.
+    bool lost = false;        // Disconnected. All requests are in `completed`.
+    bool ended = false;       // The session has ended.
   };
   Progress Advance(int events, MonotonicTime now);
 
@@ -102,6 +109,7 @@ class TRIVET_EXPORT ZooKeeperConnection {
 
   const ZooKeeperOptions& options_;
   ServerLink link_;
+  AnswerTimeout renewal_timeout_{absl::InfiniteDuration()};
 
   ZooKeeperSession session_;
   absl::Status status_;              // The latest connection error.

@@ -16,6 +16,7 @@
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
+#include "src/io/background_log.h"
 #include "src/store/fenced_write.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/lock/fencing_token.h"
@@ -126,8 +127,10 @@ class ZooKeeperFence::Impl : public internal::ForkGuard {
 absl::StatusOr<std::unique_ptr<ZooKeeperFence>> ZooKeeperFence::Open(
     const ZooKeeperOptions& options) {
   absl::Status status = internal::CheckZooKeeperOptions(options);
+  ZooKeeperOptions own = options;
+  if (status.ok()) status = internal::MoveToBackground(&own.log);
   if (!status.ok()) return status;
-  auto impl = internal::MakeForkSafe<Impl>(options);
+  auto impl = internal::MakeForkSafe<Impl>(own);
   status = impl->Start();
   if (!status.ok()) return status;
   return std::unique_ptr<ZooKeeperFence>(new ZooKeeperFence(std::move(impl)));

@@ -15,6 +15,8 @@
 #include "src/adapters/zookeeper/zookeeper_client.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
 #include "src/internal/fork_generation.h"
+#include "src/io/background_log.h"
+#include "src/lock/lease_timing.h"
 #include "src/store/lease_checks.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -64,8 +66,10 @@ class ZooKeeperLockBackend::Impl : public internal::LeaseChecks {
 absl::StatusOr<std::unique_ptr<ZooKeeperLockBackend>>
 ZooKeeperLockBackend::Open(const ZooKeeperOptions& options) {
   absl::Status valid = internal::CheckZooKeeperOptions(options);
+  ZooKeeperOptions own = options;
+  if (valid.ok()) valid = internal::MoveToBackground(&own.log);
   if (!valid.ok()) return valid;
-  auto impl = internal::MakeForkSafe<Impl>(options);
+  auto impl = internal::MakeForkSafe<Impl>(own);
   absl::Status started = impl->client().Start();
   if (!started.ok()) return started;
   return std::unique_ptr<ZooKeeperLockBackend>(
@@ -91,7 +95,10 @@ void ZooKeeperLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
 
 void ZooKeeperLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                                  MonotonicTime, Done<Grant> done) {
-  impl_->Do(impl_->CheckSessionLease(key, ttl), std::move(done),
+  absl::Status valid = impl_->CheckSessionLease(key, ttl);
+  if (valid.ok())
+    impl_->client().ShortenTimeout(internal::RenewalTimeoutFor(ttl));
+  impl_->Do(std::move(valid), std::move(done),
             [&](ZooKeeperLeases* leases, Done<Grant> callback) {
               leases->Renew(key, ttl, std::move(callback));
             });

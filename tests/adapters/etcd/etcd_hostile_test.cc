@@ -233,7 +233,9 @@ TEST(EtcdHostileTest, ALearnerIsPassedOverEvenForAWrite) {
 TEST(EtcdHostileTest, AWriteThatMayHaveArrivedIsNotRepeated) {
   std::atomic<int> writes = 0;
   const FakeEtcd::Answers lost = [&](const std::string& method, const auto&) {
-    writes += absl::EndsWith(method, "/Txn") ? 1 : 0;
+    if (!absl::EndsWith(method, "/Txn"))  // A proxy may lack MemberList.
+      return FakeEtcd::Answer{{}, {grpc::StatusCode::UNIMPLEMENTED, ""}};
+    ++writes;
     return FakeEtcd::Answer{{},
                             {grpc::StatusCode::UNAVAILABLE, "Socket closed"}};
   };

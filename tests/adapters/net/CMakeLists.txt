@@ -10,7 +10,8 @@ foreach(call connect epoll_create1 eventfd getaddrinfo getsockopt ppoll
 endforeach()
 
 trivet_test(NAME dialer_test
-            SOURCES dialer_test.cc ${PROJECT_SOURCE_DIR}/tests/servers/fake_dns.cc
+            SOURCES dialer_test.cc listed_servers_test.cc
+                    ${PROJECT_SOURCE_DIR}/tests/servers/fake_dns.cc
             DEPS trivet::redis)
 trivet_add_room(servers TARGETS trivet_etcd trivet_postgres trivet_zookeeper
                                 trivet_test_servers)

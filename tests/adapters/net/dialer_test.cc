@@ -111,11 +111,12 @@ TEST_F(DialerTest, ARoundFailsOnlyWhenAllEndpointsAreRejected) {
     EXPECT_EQ(AtEvent(), winner);
     dialer_->Rejected(down_, now_);
   }
-  EXPECT_EQ(dialer_->status().message(), "store: down");
+  EXPECT_EQ(dialer_->status().message(),
+            absl::StrCat("store: 127.0.0.1:", port_, ": down"));
 }
 
 TEST_F(DialerTest, AWrongPasswordEndsTheRound) {
-  Dial({{"127.0.0.1", port_}, {"127.0.0.1", port_}});
+  Dial({{"127.0.0.1", port_}});
   EXPECT_EQ(AtTimer(), "");
   EXPECT_EQ(AtEvent(), "0 127.0.0.1");
   dialer_->Rejected(absl::UnauthenticatedError("no"), now_);

@@ -83,6 +83,24 @@ std::string Say(internal::SplitMix64* random, int heard) {
   return said;
 }
 
+TEST(RedisNonsenseTest, AHostedServiceNeedsNoRunId) {
+  const auto try_at = [](const std::string& info) {
+    const NonsenseServer server(
+        0,
+        [&](internal::SplitMix64*, int heard, std::string_view) {
+          return heard == 0 ? Text(info) : Words()[0];
+        },
+        /*hangs_up=*/false);
+    RedisOptions options;
+    options.port = server.port();
+    return Acquire(RedisLockBackend::Open(options)->get(), {"job", "a", ""},
+                   absl::Seconds(1));
+  };
+  EXPECT_EQ(TokenOf(try_at("# Server\r\nredis_version:7.1\r\n")), 8U);
+  EXPECT_THAT(try_at("# Server\r\n").status().ToString(),
+              HasSubstr("no redis_version or run_id"));
+}
+
 TEST(RedisNonsenseTest, EachQuestionIsAnswered) {
   const uint64_t seed = internal::RandomSeed();
   std::fprintf(stderr, "seed %llu\n", static_cast<unsigned long long>(seed));

@@ -283,6 +283,14 @@ TEST_F(SessionLifeTest, ANewConnectionIsLaterThanWhatWasAnswered) {
   EXPECT_EQ(Left(102), before / 2);
 }
 
+TEST_F(SessionLifeTest, ANewConnectionCountsOnceAQuorumHasAnsweredOnIt) {
+  const double before = Left(100);
+  life_.Connected(absl::Seconds(12), At(105));
+  EXPECT_EQ(Left(100), before);
+  life_.AckedByQuorum(At(105.5));
+  EXPECT_EQ(Left(105), before);
+}
+
 TEST_F(SessionLifeTest, WhoAsksOftenEnoughAlwaysHasHalfOfTheTimeout) {
   life_.Connected(absl::Seconds(12));
   double now = 100;

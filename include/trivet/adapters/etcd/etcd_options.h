@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
+#include "trivet/host/connection_log.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -43,8 +44,8 @@ struct EtcdOptions {
   std::string prefix;
 
   // How long a request may take, in 1 ms..1 min. After that it fails with
-  // kUnavailable and the client moves to the next endpoint. Use a ttl at least
-  // three times as long, or the failure of one endpoint can cost a lease.
+  // kUnavailable and the client moves to the next endpoint. A renewal waits for
+  // at most an eighth of its ttl, or 250 ms if that is longer.
   absl::Duration answer_timeout = absl::Seconds(2);
 
   // Alternatives to `password`, used again for each new connection. The file
@@ -53,6 +54,9 @@ struct EtcdOptions {
   // become those of the requests.
   std::string password_file = {};
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
+
+  // Optional. Receives reconnects, fail-overs and skipped servers.
+  ConnectionLog log = nullptr;
 };
 
 TRIVET_NAMESPACE_END

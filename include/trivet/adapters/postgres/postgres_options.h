@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
+#include "trivet/host/connection_log.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -33,8 +34,8 @@ struct PostgresOptions {
 
   // If PostgreSQL is silent this long while a request is pending, the
   // connection is closed and the requests sent on it fail with kUnavailable. 10
-  // ms to 1 min. Use a ttl of at least three times this value, or a dead
-  // connection can cost a lease.
+  // ms to 1 min. A renewal waits for at most an eighth of its ttl, or 250 ms if
+  // that is longer.
   absl::Duration answer_timeout = absl::Seconds(5);
 
   // Alternatives to a password in `connection`, used again for each new
@@ -43,6 +44,9 @@ struct PostgresOptions {
   // it. Its errors become those of the requests.
   std::string password_file = {};
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
+
+  // Optional. Receives reconnects, fail-overs and skipped servers.
+  ConnectionLog log = nullptr;
 };
 
 TRIVET_NAMESPACE_END

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
+#include "trivet/host/connection_log.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -43,9 +44,9 @@ struct RedisOptions {
   bool tls = false;
 
   // If Redis is silent this long while a request is pending, the connection is
-  // closed and its pending requests fail with kUnavailable. 1 ms to 1 min. Use
-  // a ttl of at least three times this value, or a dead connection can cost a
-  // lease.
+  // closed and its pending requests fail with kUnavailable. 1 ms to 1 min. A
+  // renewal waits for at most an eighth of its ttl, or 250 ms if that is
+  // longer.
   absl::Duration answer_timeout = absl::Seconds(5);
 
   // If true, requests fail with kInvalidArgument when Redis may evict keys. If
@@ -91,6 +92,15 @@ struct RedisOptions {
   // Behind NAT or a tunnel: maps a "HOST:PORT" that a Sentinel or the cluster
   // announces to the "HOST:PORT" that this client can reach.
   std::map<std::string, std::string> address_map = {};
+
+  // A grant or renewal counts only once this many replicas have it (WAIT), and
+  // fails with kUnavailable otherwise. Set it to the number of replicas of each
+  // master, and a fail-over cannot give a lock two holders. While fewer are
+  // connected, no lock is granted or renewed. 0 to 64.
+  int min_replicas = 0;
+
+  // Optional. Receives reconnects, fail-overs and skipped servers.
+  ConnectionLog log = nullptr;
 };
 
 TRIVET_NAMESPACE_END

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
+#include "trivet/host/connection_log.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -56,6 +57,9 @@ struct ZooKeeperOptions {
   // become those of the requests.
   std::string password_file = {};
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
+
+  // Optional. Receives reconnects, fail-overs and skipped servers.
+  ConnectionLog log = nullptr;
 };
 
 TRIVET_NAMESPACE_END

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/etcd/etcd_errors.h"
+
+#include <grpcpp/support/status.h>
+#include <grpcpp/support/status_code_enum.h>
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "src/internal/quoted.h"
+#include "src/internal/status.h"
+#include "trivet/adapters/etcd/etcd_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// Returns "" unless a certificate was rejected. gRPC has no code for that.
+std::string AdviceOnTls(const grpc::Status& status,
+                        const EtcdOptions& options) {
+  const std::string text = absl::AsciiStrToLower(status.error_message());
+  if (absl::StrContains(text, "is not in peer certificate") ||
+      absl::StrContains(text, "hostname verification")) {
+    return "; connect to a host name that the server's certificate lists";
+  }
+  if (!absl::StrContains(text, "ssl handshake failed") &&
+      !absl::StrContains(text, "tls handshake failed")) {
+    return "";
+  }
+  return absl::StrCat(
+      "; check the client certificate, and that the server's CA is in ca_file ",
+      Quoted(options.ca_file, 512));
+}
+
+absl::StatusCode CodeOf(const grpc::Status& status) {
+  if (IsTokenError(status)) return absl::StatusCode::kUnauthenticated;
+  switch (status.error_code()) {
+    case grpc::StatusCode::INVALID_ARGUMENT:
+      return absl::StatusCode::kInvalidArgument;
+    case grpc::StatusCode::NOT_FOUND:
+      return absl::StatusCode::kNotFound;
+    case grpc::StatusCode::PERMISSION_DENIED:
+      return absl::StatusCode::kPermissionDenied;
+    case grpc::StatusCode::RESOURCE_EXHAUSTED:
+      return absl::StatusCode::kResourceExhausted;
+    case grpc::StatusCode::UNIMPLEMENTED:
+      return absl::StatusCode::kUnimplemented;
+    default:
+      return absl::StatusCode::kUnavailable;
+  }
+}
+
+}  // namespace
+
+bool IsTokenError(const grpc::Status& status) {
+  return status.error_code() == grpc::StatusCode::UNAUTHENTICATED ||
+         absl::StrContains(status.error_message(), "auth store is old") ||
+         absl::StrContains(status.error_message(), "user name is empty");
+}
+
+// The code depends on etcd's version.
+bool IsFromLearner(const grpc::Status& status) {
+  return absl::StrContains(status.error_message(), "not supported for learner");
+}
+
+// gRPC has no distinct code for that.
+bool IsNeverSent(const grpc::Status& status) {
+  return absl::StartsWith(status.error_message(),
+                          "failed to connect to all addresses");
+}
+
+bool IsLoginRejected(const grpc::Status& status) {
+  return status.error_code() == grpc::StatusCode::INVALID_ARGUMENT ||
+         status.error_code() == grpc::StatusCode::FAILED_PRECONDITION ||
+         status.error_code() == grpc::StatusCode::UNAUTHENTICATED;
+}
+
+absl::Status EtcdError(const grpc::Status& status, const EtcdOptions& options,
+                       const std::string& password) {
+  std::string message = status.error_message();
+  if (absl::StrContains(message, "database space exceeded")) {
+    message +=
+        "; etcd has reached its quota (--quota-backend-bytes). Run etcdctl "
+        "compact, defrag and alarm disarm, and set --auto-compaction-retention";
+  }
+  if (!password.empty() && absl::StrContains(message, password))
+    message = "message withheld: it contains the password";
+  const std::string tls_advice = AdviceOnTls(status, options);
+  const absl::Status error(CodeOf(status), message + tls_advice);
+  return tls_advice.empty() ? error : Permanent(error);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
