@@ -9,12 +9,15 @@
 #include <algorithm>
 #include <csignal>
 #include <iostream>
+#include <sstream>
 #include <string>
 #include <vector>
 
 #include "CLI/CLI.hpp"
 #include "absl/strings/match.h"
+#include "absl/strings/str_replace.h"
 #include "src/cli/subcommand.h"
+#include "src/cli/text.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -78,7 +81,14 @@ int Run(int argc, char** argv) {
   try {
     app.parse(arguments);
   } catch (const CLI::ParseError& error) {
-    return app.exit(error);
+    std::ostringstream message;
+    const int status = app.exit(error, std::cout, message);
+    // The parser quotes unexpected arguments, such as a misspelt option's URL.
+    std::string text = message.str();
+    for (int i = 1; i < argc; ++i)
+      absl::StrReplaceAll({{argv[i], WithoutPassword(argv[i])}}, &text);
+    std::cerr << text;
+    return status;
   }
   for (const Subcommand& command : commands) {
     if (!command.parser->parsed()) continue;

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "src/internal/strings.h"
@@ -98,6 +100,14 @@ std::string Brief(std::string_view bytes) {
   bool plain = false;
   const std::string text = Escaped(bytes.substr(0, kBytesMax), &plain);
   return absl::StrCat("\"", text, bytes.size() > kBytesMax ? "\"..." : "\"");
+}
+
+std::string WithoutPassword(const std::string& argument) {
+  const size_t start = argument.find_first_of(":=");
+  const bool has_password =
+      argument.find('@', start) != argument.npos ||
+      absl::StrContains(absl::AsciiStrToLower(argument), "password=");
+  return has_password ? argument.substr(0, start + 1) + "..." : argument;
 }
 
 size_t Width(std::string_view shown) {

@@ -28,6 +28,9 @@ std::string Shown(std::string_view bytes);
 // Returns `bytes` quoted, escaped and truncated, for error messages.
 std::string Brief(std::string_view bytes);
 
+// Returns `argument`, cut off before the part that may be a URL's password.
+std::string WithoutPassword(const std::string& argument);
+
 // Returns the number of characters, as an estimate of terminal columns.
 size_t Width(std::string_view shown);
 

@@ -2,8 +2,14 @@
 //
 // The code shown in src/lock/README.md.
 
+#include <signal.h>
+#include <spawn.h>
 #include <sqlite3.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
+#include <atomic>
+#include <csignal>
 #include <future>
 #include <iostream>
 #include <memory>
@@ -21,6 +27,7 @@
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/sqlite/sqlite_fence.h"
 #include "trivet/host/completion.h"
+#include "trivet/host/connection_log.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/leader_election.h"
 #include "trivet/lock/lease_set.h"
@@ -114,6 +121,55 @@ TEST_F(LockGuideTest, LocalFileHasNoSafetyWarnings) {
   }
   // [/warnings]
   EXPECT_TRUE(locks.backend()->SafetyWarnings().empty());
+}
+
+TEST_F(LockGuideTest, SigtermEndsTheWaits) {
+  // [stop]
+  static std::atomic<Locks*> to_stop;
+  to_stop = &locks;
+  std::signal(SIGTERM, [](int) { to_stop.load()->RequestStop(); });
+  // [/stop]
+  std::raise(SIGTERM);
+  std::signal(SIGTERM, SIG_DFL);
+  EXPECT_TRUE(absl::IsCancelled(locks.Lock("report", kTimeout).status()));
+}
+
+TEST_F(LockGuideTest, OpensWithALog) {
+  // [log]
+  LocksOptions options;
+  options.log = [](const ConnectionEvent& event) {
+    std::cerr << event.message << "\n";
+  };
+  // [/log]
+  EXPECT_EQ(Locks::Open(url, options).status(), absl::OkStatus());
+}
+
+TEST_F(LockGuideTest, AWorkersChildCanReceiveSignals) {
+  Awaiter<int> ended;
+  const auto spawn = [&](const HeldLock& held) {
+    std::string program = "sleep";
+    std::string seconds = "100";
+    char* const argv[] = {program.data(), seconds.data(), nullptr};
+    // [spawn]
+    sigset_t none;
+    sigemptyset(&none);
+    posix_spawnattr_t attributes;
+    posix_spawnattr_init(&attributes);
+    posix_spawnattr_setsigmask(&attributes, &none);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+    pid_t child = 0;
+    const int error =
+        posix_spawnp(&child, argv[0], nullptr, &attributes, argv, environ);
+    posix_spawnattr_destroy(&attributes);
+    // [/spawn]
+    int status = 0;
+    if (error == 0 && kill(child, SIGTERM) == 0) waitpid(child, &status, 0);
+    ended.Done()(status);
+    held.SleepFor(kPatience);
+    return absl::OkStatus();
+  };
+  const LockedWorker worker(&locks, "report", spawn);
+  EXPECT_EQ(WTERMSIG(ended.Wait()), SIGTERM);
 }
 
 TEST_F(LockGuideTest, StaleTokenCannotWrite) {

@@ -108,6 +108,7 @@
   static_assert(std::is_scalar_v<decltype(&::trivet::__VA_ARGS__)>)
 
 // trivet::host
+ADDRESS(Executor::ClockName);
 ADDRESS(Executor::MayBlock);
 ADDRESS(Executor::Now);
 ADDRESS(Executor::Post);
@@ -174,6 +175,7 @@ ADDRESS(LeaderEvents::OnCampaignFailed);
 ADDRESS(LeaderEvents::OnDeposed);
 ADDRESS(LeaderEvents::OnElected);
 ADDRESS(Lease::CheckHeld);
+ADDRESS(Lease::CountAsLost);
 ADDRESS(Lease::OnLost);
 ADDRESS(Lease::Release);
 ADDRESS(Lease::ValidFor);
@@ -186,6 +188,7 @@ ADDRESS(LeaseMachine::Step);
 ADDRESS(LeaseMachine::fencing_token);
 ADDRESS(LeaseMachine::state);
 ADDRESS(LeaseMachine::valid_until);
+ADDRESS(LeaseMachine::wait_status);
 ADDRESS(LeaseOptions::Validate);
 ADDRESS(LeaseSet::CheckHeld);
 ADDRESS(LeaseSet::OnLost);
@@ -202,11 +205,13 @@ ADDRESS(LockBackend::Release);
 ADDRESS(LockBackend::Renew);
 ADDRESS(LockBackend::SafetyWarnings);
 ADDRESS(LockBackend::Traits);
+ADDRESS(LockClient::CancelWaits);
 ADDRESS(LockClient::Counters);
 ADDRESS(LockClient::Create);
 ADDRESS(LockClient::Lock);
 ADDRESS(LockClient::TryLock);
 ADDRESS(LockClient::Waiting::Cancel);
+ADDRESS(LockClient::Waiting::status);
 ADDRESS(LockCounters::held);
 ADDRESS(LockCounters::waiting);
 ADDRESS(LockObserver::OnGiveUp);
@@ -308,13 +313,17 @@ ADDRESS(HeldLock::StopRequested);
 ADDRESS(HeldLock::fencing_token);
 ADDRESS(LockedWorker::status);
 ADDRESS(Locks::Lock);
+ADDRESS(Locks::RequestStop);
 ADDRESS(Locks::RunLocked);
+ADDRESS(Locks::StopRequested);
 ADDRESS(Locks::TryLock);
 ADDRESS(Locks::backend);
 ADDRESS(Locks::client);
 ADDRESS(Locks::executor);
 ADDRESS(OpenLockBackend);
+ADDRESS(OpenLockBackendWithLog);
 ADDRESS(OpenVersionedStore);
+ADDRESS(OpenVersionedStoreWithLog);
 #ifdef __cpp_lib_jthread
 ADDRESS(StopTokenOf);
 #endif
@@ -490,6 +499,7 @@ ADDRESS(SqliteVersionedStore::Open);
 ADDRESS(SqliteVersionedStore::SafetyWarnings);
 
 // trivet::thread
+ADDRESS(ThreadExecutor::ClockName);
 ADDRESS(ThreadExecutor::Create);
 ADDRESS(ThreadExecutor::MayBlock);
 ADDRESS(ThreadExecutor::Now);
@@ -584,6 +594,7 @@ ADDRESS(testing::LockBackendSubject::Now);
 ADDRESS(testing::LockBackendSubject::Restart);
 ADDRESS(testing::LockBackendSubject::backend);
 ADDRESS(testing::LockBackendSubject::pace);
+ADDRESS(testing::LockBackendSubject::rival);
 ADDRESS(testing::LockBackendSubject::ttl);
 ADDRESS(testing::LockBackendSuite::Promises);
 ADDRESS(testing::LogChecker::Appended);

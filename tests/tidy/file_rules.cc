@@ -74,9 +74,10 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
       {"testing", {"host", "internal", "ring", "lock", "txn", "shards"}},
   };
   static const std::set<std::string> interfaces = {
-      "src/lock/backend_checks.h",  "trivet/lock/fencing_token.h",
-      "trivet/lock/lock_backend.h", "trivet/lock/lock_observer.h",
-      "trivet/txn/resource.h",      "trivet/txn/transaction.h"};
+      "src/lock/backend_checks.h",   "src/lock/lease_timing.h",
+      "trivet/lock/fencing_token.h", "trivet/lock/lock_backend.h",
+      "trivet/lock/lock_observer.h", "trivet/txn/resource.h",
+      "trivet/txn/transaction.h"};
   const std::string target = RoomOf(header);
   if (target == room || target == "config" || room == "cli") return true;
   const auto layer = [](const std::string& name) {

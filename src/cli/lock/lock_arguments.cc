@@ -86,7 +86,7 @@ void AddDuration(CLI::App* app, const std::string& name,
         *into >= absl::ZeroDuration()) {
       return true;
     }
-    std::cerr << name << " " << Shown(text)
+    std::cerr << name << " " << Shown(WithoutPassword(text))
               << ": use seconds (30) or a number with ms, s, m or h (1.5h)\n";
     return false;
   };
@@ -103,9 +103,24 @@ void AddBackend(CLI::App* app, StoreChoice* store) {
   app->add_flag("--all-users", store->all_users,
                 "Use the store that all users of this machine share")
       ->excludes(url);
+  app->add_flag("-v,--verbose", store->verbose,
+                "Print connections, fail-overs and skipped servers");
 }
 
-std::string CheckBackend(const StoreChoice& store) {
+std::string CheckBackend(const StoreChoice& store,
+                         const std::vector<std::string>& names) {
+  // As a name, the password would be stored and shown, and the wrong store
+  // used.
+  for (const std::string& name : names) {
+    const size_t scheme_end = name.find("://");
+    if (scheme_end != name.npos &&
+        WithoutPassword(name.substr(scheme_end + 1)) !=
+            name.substr(scheme_end + 1) &&
+        internal::FindStore(name.substr(0, scheme_end)) != nullptr) {
+      return "the name of the lock is a URL with a password; pass a store's "
+             "URL with --backend";
+    }
+  }
   return StoreUrl(store).empty()
              ? "--backend is required: the default store needs an absolute "
                "path in XDG_STATE_HOME or HOME"
@@ -164,7 +179,7 @@ void AddRun(CLI::App* lock, std::vector<Subcommand>* commands) {
                        [run] {
                          return run->command.empty()
                                     ? "expected NAME -- COMMAND"
-                                    : CheckBackend(run->store);
+                                    : CheckBackend(run->store, {run->lock});
                        },
                        [run](std::ostream&) { return RunUnderLock(*run); },
                        [run, command](std::vector<std::string>* arguments) {
@@ -183,7 +198,7 @@ void AddStatus(CLI::App* lock, std::vector<Subcommand>* commands) {
   AddBackend(command, &status->store);
   command->footer(std::string(kStatusFooter) + StoreHelp());
   commands->push_back(
-      {command, [status] { return CheckBackend(status->store); },
+      {command, [status] { return CheckBackend(status->store, status->locks); },
        [status](std::ostream& out) { return ShowLocks(*status, out); }});
 }
 

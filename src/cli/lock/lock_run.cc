@@ -157,7 +157,7 @@ class Supervisor {
   // Forwards signals and monitors the lease until the command exits.
   int Watch(const Lease& lease, Child child) {
     // Send SIGTERM this early, so the command can exit before the lease does.
-    const absl::Duration early = std::min(run_.grace, run_.ttl / 3);
+    const absl::Duration early = internal::StopMarginFor(run_.ttl, run_.grace);
     std::optional<MonotonicTime> kill_at;  // Set once SIGTERM was sent.
     while (true) {
       const std::optional<int> ended = child.TryWait(kill_at.has_value());
@@ -228,7 +228,7 @@ int RunUnderLock(const LockRun& run) {
       ThreadExecutor::Create({1});
   if (!executor.ok()) return ReportError(reporter, executor.status());
   const absl::StatusOr<std::unique_ptr<LockBackend>> backend =
-      OpenStore(run.store, executor->get());
+      OpenStore(run.store, executor->get(), &reporter);
   if (!backend.ok()) return ReportError(reporter, backend.status());
   const absl::StatusOr<std::unique_ptr<LockClient>> locks =
       LockClient::Create(executor->get(), backend->get(),

@@ -48,7 +48,7 @@ int ShowLocks(const LockStatus& status, std::ostream& out) {
       ThreadExecutor::Create({1});
   if (!executor.ok()) return ReportError(reporter, executor.status());
   const absl::StatusOr<std::unique_ptr<LockBackend>> backend =
-      OpenStore(status.store, executor->get());
+      OpenStore(status.store, executor->get(), &reporter);
   if (!backend.ok()) return ReportError(reporter, backend.status());
   for (const std::string& lock : status.locks) {
     const Holder answer = HolderOf(lock, backend->get(), executor->get());

@@ -11,13 +11,16 @@
 #include <memory>
 #include <string>
 #include <system_error>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "src/cli/lock/reporter.h"
 #include "src/cli/text.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
+#include "trivet/host/connection_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -70,7 +73,7 @@ std::string StoreUrl(const StoreChoice& choice) {
 }
 
 absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
-    const StoreChoice& choice, Executor* executor) {
+    const StoreChoice& choice, Executor* executor, Reporter* reporter) {
   // Creation errors are ignored here, because OpenLockBackend then fails.
   const std::filesystem::path file = DefaultFile(choice);
   if (choice.all_users) {
@@ -84,7 +87,14 @@ absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
     std::error_code ignored;
     std::filesystem::create_directories(file.parent_path(), ignored);
   }
-  auto backend = OpenLockBackend(StoreUrl(choice), executor);
+  ConnectionLog log;
+  if (choice.verbose) {
+    log = [reporter](const ConnectionEvent& event) {
+      reporter->Print(event.message);
+    };
+  }
+  auto backend =
+      OpenLockBackendWithLog(StoreUrl(choice), executor, std::move(log));
   const absl::Status error = backend.status();
   if (choice.all_users &&
       (absl::IsNotFound(error) || absl::IsPermissionDenied(error))) {

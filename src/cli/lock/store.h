@@ -9,6 +9,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "src/cli/lock/reporter.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_backend.h"
@@ -20,14 +21,16 @@ namespace cli {
 struct StoreChoice {
   std::string url;  // --backend
   bool all_users = false;
+  bool verbose = false;
 };
 
 // Returns the store's URL, or "" if none is chosen and there is no home folder.
 std::string StoreUrl(const StoreChoice& choice);
 
 // Opens the store. Creates the folder of a default store if it is missing.
+// `reporter` must outlive the store.
 absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
-    const StoreChoice& choice, Executor* executor);
+    const StoreChoice& choice, Executor* executor, Reporter* reporter);
 
 }  // namespace cli
 TRIVET_NAMESPACE_END

@@ -16,7 +16,8 @@ list(TRANSFORM stores PREPEND trivet::)
 trivet_library(
   NAME backends
   SOURCES backend_url.cc built_in_stores.cc holder.cc locked_worker.cc locks.cc
-          stop_state.cc stores.cc url_options.cc
+          misplaced_password.cc shutdown.cc stop_state.cc stores.cc
+          url_options.cc
   HEADERS adapters/backends
   PUBLIC_DEPS trivet::lock trivet::store trivet::thread ${stores}
   PRIVATE_DEPS absl::cleanup absl::strings)

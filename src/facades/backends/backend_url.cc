@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "src/facades/backends/misplaced_password.h"
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
 #include "trivet/adapters/backends/register_store.h"
@@ -128,13 +129,11 @@ absl::Status ParseOptions(std::string_view text, StoreUrl* url) {
     if (option.empty()) return UrlError("has an option without '='");
     status.Update(DecodeInto(option.substr(1), &value));
     if (!status.ok()) return status;
-    if (value.empty()) {
-      return UrlError(
-          absl::StrCat("has the option ", Quoted(name), " without a value"));
-    }
-    if (!url->options.emplace(name, value).second) {
-      return UrlError(absl::StrCat("has the option ", Quoted(name), " twice"));
-    }
+    if (value.empty())
+      return UrlError("has " + OptionForMessage(*url, name) +
+                      " without a value");
+    if (!url->options.emplace(name, value).second)
+      return UrlError("has " + OptionForMessage(*url, name) + " twice");
   }
   return absl::OkStatus();
 }
@@ -154,12 +153,29 @@ absl::Status UrlError(std::string_view what) {
       absl::StrCat("the backend's URL ", Sv(what)));
 }
 
+std::string OptionForMessage(const StoreUrl& url, const std::string& name) {
+  for (const auto& [other, value] : url.options) {
+    if (other != name &&
+        absl::EndsWith(absl::AsciiStrToLower(other), "password"))
+      return "an option (not shown: it may be the end of a password with a "
+             "'&', "
+             "which must be written as %26)";
+  }
+  return "the option " + Quoted(name);
+}
+
 absl::StatusOr<StoreUrl> ParseBackendUrl(std::string_view text) {
   StoreUrl url;
+  const std::string advice = "; " + AdviceOnUrl(text);
+  const bool has_misplaced_password = HasMisplacedPassword(text);
   const std::string_view scheme = TakeUntil(&text, ":");
   if (!IsScheme(scheme) || text.empty()) {
-    return UrlError("does not begin with the name of a store and ':'");
+    return UrlError("does not begin with the name of a store and ':'" + advice);
   }
+  if (text.size() > 1 && text[1] != '/' && text[1] != '?')
+    return UrlError("needs '//' or an absolute path after its ':'" + advice);
+  if (has_misplaced_password)
+    return UrlError("has a password where it cannot be read" + advice);
   url.scheme = absl::AsciiStrToLower(Sv(scheme));
   text.remove_prefix(1);
   std::string joined;
@@ -186,9 +202,6 @@ absl::StatusOr<StoreUrl> ParseBackendUrl(std::string_view text) {
           "'/' as %2F and '?' as %3F");
     }
     status.Update(ParseAuthority(authority, &url));
-  }
-  if (!text.empty() && text[0] != '/' && text[0] != '?') {
-    return UrlError("needs '//' or an absolute path after its ':'");
   }
   status.Update(DecodeInto(TakeUntil(&text, "?"), &url.path));
   status.Update(ParseOptions(text, &url));

@@ -5,6 +5,7 @@
 #ifndef TRIVET_SRC_FACADES_BACKENDS_BACKEND_URL_H_
 #define TRIVET_SRC_FACADES_BACKENDS_BACKEND_URL_H_
 
+#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -21,6 +22,9 @@ bool IsScheme(std::string_view text);
 
 // kInvalidArgument: `text` is malformed.
 TRIVET_EXPORT absl::StatusOr<StoreUrl> ParseBackendUrl(std::string_view text);
+
+// Returns "the option NAME", unless `name` may be a part of a password.
+std::string OptionForMessage(const StoreUrl& url, const std::string& name);
 
 // Returns kInvalidArgument with the message "the backend's URL " + `what`.
 absl::Status UrlError(std::string_view what);

@@ -71,7 +71,8 @@ Store RedisRow() {
        {"redis+unix", "//[USER:PASSWORD@]/PATH[?database=N]"},
        {"redis+sentinel",
         "//[USER:PASSWORD@]HOST[:PORT][,...]/MASTER[/DATABASE]\n"
-        "    [?sentinel_password=TEXT]   rediss+sentinel: with TLS"},
+        "    [?min_replicas=1][&sentinel_password=TEXT]   rediss+sentinel: "
+        "with TLS"},
        {"rediss+sentinel"},
        {"redis+cluster",
         "//[USER:PASSWORD@]HOST[:PORT][,...]   rediss+cluster: with TLS"},

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include <signal.h>
-
 #include <functional>
 #include <memory>
 #include <string>
@@ -34,12 +32,8 @@ class LockedWorker::Impl : public internal::ForkGuard {
         pause_(pause) {
     TRIVET_INVARIANT(locks_ != nullptr && work_ != nullptr,
                      "REQUIRES: locks and work");
-    // The work keeps its creator's signal mask, which child processes inherit.
-    sigset_t mask;
-    pthread_sigmask(SIG_SETMASK, nullptr, &mask);
     const internal::MutexLock guard(&mu_);
-    status_ = thread_.Start([this, mask] {
-      pthread_sigmask(SIG_SETMASK, &mask, nullptr);
+    status_ = thread_.Start([this] {
       while (const auto stop = NextAttempt()) Attempt(*stop);
     });
   }
@@ -63,28 +57,47 @@ class LockedWorker::Impl : public internal::ForkGuard {
   }
 
  private:
-  // An endless wait would hide an unreachable store from status().
-  static constexpr absl::Duration kWaitMax = absl::Seconds(15);
+  // How often status() learns why a wait goes on.
+  static constexpr absl::Duration kStatusInterval = absl::Seconds(5);
 
   // Returns null if the worker is stopping.
   std::shared_ptr<internal::StopState> NextAttempt() {
     const internal::MutexLock guard(&mu_);
     if (stopping_) return nullptr;
+    if (locks_->StopRequested()) {
+      status_ = absl::CancelledError("the Locks are shutting down");
+      return nullptr;
+    }
     return stop_ = std::make_shared<internal::StopState>(locks_->executor());
   }
 
-  void Attempt(internal::StopState& stop) {
-    auto lease = internal::Block<absl::StatusOr<Lease>>([&](auto done) {
-      const internal::MutexLock guard(&mu_);
-      waiting_ = locks_->client()->LockAsync(lock_, kWaitMax, std::move(done));
-      if (stopping_) waiting_.Cancel();
-    });
-    absl::Status result = lease.status();
-    const bool has_other_holder = absl::IsDeadlineExceeded(result);
+  // Waits without a time-out. Giving up would count as a failure, and cost a
+  // standby its place in the queue.
+  absl::StatusOr<Lease> Wait() {
+    const internal::PendingResult<absl::StatusOr<Lease>> pending;
     {
       const internal::MutexLock guard(&mu_);
-      status_ = has_other_holder ? absl::OkStatus() : result;
-      if (has_other_holder || stopping_) return;
+      waiting_ = locks_->client()->LockAsync(lock_, absl::InfiniteDuration(),
+                                             pending.Callback());
+      if (stopping_) waiting_.Cancel();
+    }
+    while (true) {
+      auto lease = pending.Wait(kStatusInterval);
+      if (lease.has_value()) return *std::move(lease);
+      const internal::MutexLock guard(&mu_);
+      status_ = waiting_.status();
+      const bool has_other_holder = absl::IsDeadlineExceeded(status_);
+      if (has_other_holder) status_ = absl::OkStatus();
+    }
+  }
+
+  void Attempt(internal::StopState& stop) {
+    absl::StatusOr<Lease> lease = Wait();
+    absl::Status result = lease.status();
+    {
+      const internal::MutexLock guard(&mu_);
+      status_ = result;
+      if (stopping_) return;
     }
     if (lease.ok())
       result = locks_->RunWithLease(*std::move(lease), stop, work_);

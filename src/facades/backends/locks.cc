@@ -16,13 +16,17 @@
 #include "absl/time/time.h"
 #include "src/facades/backends/draining_backend.h"
 #include "src/facades/backends/holder.h"
+#include "src/facades/backends/shutdown.h"
 #include "src/facades/backends/stop_state.h"
 #include "src/internal/argument_checks.h"
+#include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
 #include "src/internal/wait.h"
+#include "src/lock/lease_timing.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/connection_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lease_options.h"
 #include "trivet/lock/lock_backend.h"
@@ -41,7 +45,7 @@ void HeldLock::OnStop(absl::AnyInvocable<void() &&> callback) const {
   stop_.OnStop(std::move(callback));
 }
 
-struct Locks::Impl {
+struct Locks::Impl : internal::ForkGuard {
   template <typename OpenBackend>
   static absl::StatusOr<std::unique_ptr<Locks>> Open(LocksOptions options,
                                                      OpenBackend open_backend) {
@@ -64,33 +68,61 @@ struct Locks::Impl {
                                      options.owner, options.client);
     if (!client.ok()) return client.status();
     impl->client = *std::move(client);
+    absl::Status started = impl->shutdown.Start(impl->client.get());
+    if (!started.ok()) return started;
     impl->options = std::move(options);
     return std::unique_ptr<Locks>(new Locks(std::move(impl)));
+  }
+
+  // Runs a blocking call, for whose end the destructor waits.
+  template <typename Call>
+  auto Run(Call call) -> decltype(call()) {
+    if (IsForked()) return call();  // The client refuses it.
+    if (shutdown.requested() || !calls.Enter())
+      return absl::CancelledError("the Locks are shutting down");
+    const absl::Cleanup leave = [this] {
+      if (!IsForked()) calls.Leave();
+    };
+    return call();
   }
 
   LocksOptions options;
   std::unique_ptr<ThreadExecutor> executor;
   std::unique_ptr<internal::DrainingBackend> backend;
   std::unique_ptr<LockClient> client;
+  internal::Shutdown shutdown;
+  internal::CallGate calls;
 };
 
 absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(std::string_view url,
                                                    LocksOptions options) {
-  return Impl::Open(std::move(options), [url](Executor* executor) {
-    return OpenLockBackend(url, executor);
+  ConnectionLog log = std::exchange(options.log, nullptr);
+  return Impl::Open(std::move(options), [&](Executor* executor) {
+    return OpenLockBackendWithLog(url, executor, std::move(log));
   });
 }
 
 absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(
     std::unique_ptr<LockBackend> backend, LocksOptions options) {
   if (backend == nullptr) return absl::InvalidArgumentError("backend is null");
+  if (options.log != nullptr) {
+    return absl::InvalidArgumentError(
+        "LocksOptions.log needs a URL; set log in the backend's options");
+  }
   return Impl::Open(std::move(options),
                     [&](Executor*) { return std::move(backend); });
 }
 
 Locks::Locks(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
-Locks::~Locks() = default;
+Locks::~Locks() {
+  if (impl_->IsForked()) return;
+  RequestStop();
+  impl_->calls.Close();
+}
+
+void Locks::RequestStop() { impl_->shutdown.Request(); }
+bool Locks::StopRequested() const { return impl_->shutdown.requested(); }
 
 LockClient* Locks::client() const { return impl_->client.get(); }
 LockBackend* Locks::backend() const { return impl_->backend->inner(); }
@@ -98,32 +130,48 @@ Executor* Locks::executor() const { return impl_->executor.get(); }
 
 absl::StatusOr<Lease> Locks::Lock(std::string_view lock,
                                   absl::Duration timeout) {
-  absl::StatusOr<Lease> lease = client()->Lock(lock, timeout);
-  if (lease.ok()) return lease;
-  return internal::WithHolder(lease.status(), lock, backend(), *executor());
+  return impl_->Run([&]() -> absl::StatusOr<Lease> {
+    absl::StatusOr<Lease> lease = client()->Lock(lock, timeout);
+    if (lease.ok()) return lease;
+    return internal::WithHolder(lease.status(), lock, backend(), *executor());
+  });
 }
 
 absl::StatusOr<std::optional<Lease>> Locks::TryLock(std::string_view lock) {
-  return client()->TryLock(lock);
+  return impl_->Run([&] { return client()->TryLock(lock); });
 }
 
 absl::Status Locks::RunLocked(std::string_view lock, absl::Duration timeout,
                               Work work) {
-  absl::StatusOr<Lease> lease = Lock(lock, timeout);
-  if (!lease.ok()) return lease.status();
-  const auto stop = std::make_shared<internal::StopState>(executor());
-  return RunWithLease(*std::move(lease), *stop, work);
+  return impl_->Run([&] {
+    absl::StatusOr<Lease> lease = Lock(lock, timeout);
+    if (!lease.ok()) return lease.status();
+    const auto stop = std::make_shared<internal::StopState>(executor());
+    return RunWithLease(*std::move(lease), *stop, work);
+  });
 }
 
 absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
                                  Work work) {
   const LeaseOptions& timing = impl_->options.client.lease;
-  // A larger margin would stop the work between two successful renewals. The
-  // last term covers a store that grants less than the ttl.
-  stop.Attach(&lease, std::min({impl_->options.stop_before, timing.ttl / 3,
-                                lease.ValidFor() / 2}));
+  // The second term covers a store that grants less than the ttl.
+  stop.Attach(&lease, std::min(internal::StopMarginFor(
+                                   timing.ttl, impl_->options.stop_before),
+                               lease.ValidFor() / 2));
+  const std::shared_ptr<internal::StopState> shared = stop.shared_from_this();
+  impl_->shutdown.Add(shared);
+  const auto stopped = [&] {
+    return absl::AbortedError(absl::StrCat(
+        "lock ", internal::Quoted(lease.lock_name()),
+        ": the work was asked to stop, because ",
+        stop.ran_out() ? "the lease was not renewed in time"
+                       : "its Locks or LockedWorker is shutting down"));
+  };
   const absl::Cleanup release = [&] {
+    if (impl_->IsForked()) return;
+    impl_->shutdown.Remove(shared);
     stop.Detach();
+    if (stop.ran_out()) lease.CountAsLost(stopped());
     // If the release fails, the lease expires. The work's result stands.
     internal::BlockUpTo<absl::Status>(timing.request_timeout, [&](auto done) {
       lease.ReleaseAsync(std::move(done));
@@ -135,11 +183,7 @@ absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
     return absl::AbortedError(
         absl::StrCat("the work lost its lease: ", held.message()));
   }
-  if (!stop.requested()) return result;
-  return absl::AbortedError(
-      absl::StrCat("lock ", internal::Quoted(lease.lock_name()),
-                   ": the work was asked to stop, because the lease was not "
-                   "renewed in time"));
+  return stop.requested() ? stopped() : result;
 }
 
 TRIVET_NAMESPACE_END

@@ -53,6 +53,11 @@ bool StopState::requested() {
   return requested_;
 }
 
+bool StopState::ran_out() {
+  const MutexLock lock(&mu_);
+  return ran_out_;
+}
+
 // Returns the time until the stop if no renewal comes. Zero is final. Runs no
 // callback, because the work may poll while it holds a mutex of its own.
 absl::Duration StopState::TimeLeft() {
@@ -60,7 +65,7 @@ absl::Duration StopState::TimeLeft() {
   const MutexLock lock(&mu_);
   if (requested_ || lease_ == nullptr) return absl::ZeroDuration();
   const absl::Duration left = lease_->ValidFor() - margin_;
-  requested_ = left <= absl::ZeroDuration();
+  requested_ = ran_out_ = left <= absl::ZeroDuration();
   return std::max(left, absl::ZeroDuration());
 }
 

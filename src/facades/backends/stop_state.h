@@ -11,6 +11,7 @@
 #define TRIVET_SRC_FACADES_BACKENDS_STOP_STATE_H_
 
 #include <atomic>
+#include <memory>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -44,6 +45,9 @@ class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
   // Whether a stop has been requested, without checking the lease.
   bool requested();
 
+  // Whether the reason was that the lease had no more than the margin left.
+  bool ran_out();
+
   // These implement HeldLock.
   bool Poll();
   bool WaitFor(absl::Duration duration);
@@ -62,6 +66,7 @@ class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
   const Lease* lease_ ABSL_GUARDED_BY(mu_) = nullptr;
   absl::Duration margin_ ABSL_GUARDED_BY(mu_);
   bool requested_ ABSL_GUARDED_BY(mu_) = false;
+  bool ran_out_ ABSL_GUARDED_BY(mu_) = false;
   std::vector<Callback> callbacks_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -23,6 +23,7 @@
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
 #include "trivet/adapters/backends/register_store.h"
+#include "trivet/host/connection_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/lock/cas_lock_backend.h"
@@ -127,9 +128,15 @@ absl::Status RegisterStore(StoreType type) {
 }
 
 absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackend(
-    std::string_view text, Executor* executor) {
-  const absl::StatusOr<StoreUrl> url = internal::ParseBackendUrl(text);
+    std::string_view url, Executor* executor) {
+  return OpenLockBackendWithLog(url, executor, nullptr);
+}
+
+absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackendWithLog(
+    std::string_view text, Executor* executor, ConnectionLog log) {
+  absl::StatusOr<StoreUrl> url = internal::ParseBackendUrl(text);
   if (!url.ok()) return url.status();
+  url->log = std::move(log);
   const Store* const store = internal::FindStore(url->scheme);
   if (store == nullptr) {
     return internal::UrlError("names the unknown store " + Quoted(url->scheme) +
@@ -147,9 +154,15 @@ absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackend(
 }
 
 absl::StatusOr<std::unique_ptr<VersionedStore>> OpenVersionedStore(
-    std::string_view text) {
-  const absl::StatusOr<StoreUrl> url = internal::ParseBackendUrl(text);
+    std::string_view url) {
+  return OpenVersionedStoreWithLog(url, nullptr);
+}
+
+absl::StatusOr<std::unique_ptr<VersionedStore>> OpenVersionedStoreWithLog(
+    std::string_view text, ConnectionLog log) {
+  absl::StatusOr<StoreUrl> url = internal::ParseBackendUrl(text);
   if (!url.ok()) return url.status();
+  url->log = std::move(log);
   const Store* const store = internal::FindStore(url->scheme);
   if (store == nullptr || !store->open_registers) {
     return absl::UnimplementedError(

@@ -2,6 +2,7 @@
 
 #include "src/facades/backends/url_options.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <string>
@@ -9,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -62,6 +64,24 @@ class UrlReader {
     return url_.Option(name);
   }
 
+  // For another client's option. Accepts it with those of its values that ask
+  // for what trivet does anyway, and otherwise fails with `fact`.
+  void Tolerate(const std::string& name, const std::vector<std::string>& values,
+                const char* fact) {
+    const std::string text = Take(name);
+    FailIf(!text.empty() && std::count(values.begin(), values.end(),
+                                       absl::AsciiStrToLower(text)) == 0,
+           "has ", name, "=", Quoted(text), ", but ", fact);
+  }
+
+  // With a slash too many, "USER:PASSWORD@HOST" would be shown as the path.
+  void ForbidLoginInPath() {
+    FailIf(url_.servers.empty() &&
+               url_.path.find('@', url_.path.find(':')) != std::string::npos,
+           "has a password in its path; write exactly two '/' before "
+           "USER:PASSWORD@HOST");
+  }
+
   void ParseNumber(const char* what, const std::string& text, int* value) {
     FailIf(!text.empty() && !absl::SimpleAtoi(text, value), "has the ", what,
            " ", Quoted(text), ", which is not a number");
@@ -69,6 +89,8 @@ class UrlReader {
 
   template <typename Options>
   void ReadCredentials(bool tls, Options* options) {
+    ForbidLoginInPath();
+    options->log = url_.log;
     options->username = url_.user;
     options->password = url_.password;
     Read("password_file", &options->password_file);
@@ -100,8 +122,8 @@ class UrlReader {
   template <typename Options>
   absl::StatusOr<Options> Finish(Options options) {
     for (const auto& [name, value] : unread_) {
-      FailIf(true, "has the option ", Quoted(name), ", which ", url_.scheme,
-             " does not support");
+      FailIf(true, "has ", OptionForMessage(url_, name), ", which ",
+             url_.scheme, " does not support");
     }
     if (!status_.ok()) return status_;
     return options;
@@ -122,7 +144,6 @@ void ReadRedisServers(const StoreUrl& url, UrlReader& in,
     in.FailIf(url.path.empty(), "names no socket");
     options->unix_socket = url.path;
     database = in.Take("database");
-    if (url.password.empty()) in.Read("password", &options->password);
   } else if (absl::EndsWith(url.scheme, "+sentinel")) {
     options->sentinels = in.Servers(":26379");
     options->master_name = database.substr(0, database.find('/'));
@@ -141,6 +162,23 @@ void ReadRedisServers(const StoreUrl& url, UrlReader& in,
     in.ParseNumber("port", url.port, &options->port);
   }
   in.ParseNumber("database", database, &options->database);
+}
+
+// The spellings of redis-py, go-redis, Lettuce and StackExchange.Redis.
+void TolerateOtherRedisOptions(bool tls, UrlReader& in) {
+  constexpr char kVerifies[] =
+      "trivet always verifies the certificate; set ca=FILE for a private CA, "
+      "or server_name";
+  in.Tolerate("ssl", {tls ? "true" : "false"},
+              "the scheme decides: rediss has TLS, and redis has not");
+  in.Tolerate("protocol", {"2"}, "trivet uses protocol 2");
+  in.Tolerate("abortConnect", {"false"}, "trivet always reconnects");
+  in.Tolerate("socket_keepalive", {"true"}, "trivet always sends keep-alives");
+  if (!tls) return;  // There these would promise a check that is not made.
+  in.Tolerate("ssl_cert_reqs", {"required", "cert_required"}, kVerifies);
+  in.Tolerate("ssl_check_hostname", {"true"}, kVerifies);
+  in.Tolerate("skip_verify", {"false"}, kVerifies);
+  in.Tolerate("verifyPeer", {"full", "true"}, kVerifies);
 }
 
 }  // namespace
@@ -173,7 +211,11 @@ absl::StatusOr<RedisOptions> RedisOptionsOf(const StoreUrl& url) {
   UrlReader in(url);
   RedisOptions options;
   in.ReadCredentials(absl::StartsWith(url.scheme, "rediss"), &options);
+  if (url.password.empty()) in.Read("password", &options.password);
   ReadRedisServers(url, in, &options);
+  TolerateOtherRedisOptions(options.tls, in);
+  in.ParseNumber("min_replicas", in.Take("min_replicas"),
+                 &options.min_replicas);
   in.Read("server_name", &options.server_name);
   in.Read("strict", &options.strict);
   in.Read("answer_timeout", &options.answer_timeout);
@@ -206,6 +248,9 @@ absl::StatusOr<ZooKeeperOptions> ZooKeeperOptionsOf(const StoreUrl& url) {
   in.ReadCredentials(url.scheme == "zks", &options);
   in.Read("server_name", &options.server_name);
   in.Read("session_timeout", &options.session_timeout);
+  in.FailIf(!in.Take("answer_timeout").empty(),
+            "has an answer_timeout; for ZooKeeper that is a sixth of "
+            "session_timeout, so set that");
   return in.Finish(options);
 }
 
@@ -215,6 +260,8 @@ absl::StatusOr<PostgresOptions> PostgresOptionsOf(
     const StoreUrl& url, bool (*is_keyword)(const std::string&)) {
   UrlReader in(url);
   PostgresOptions options;
+  options.log = url.log;
+  in.ForbidLoginInPath();
   const auto add = [&](const std::string& keyword, const std::string& value) {
     if (value.empty()) return;
     absl::StrAppend(&options.connection, keyword, "='",
@@ -241,6 +288,10 @@ absl::StatusOr<PostgresOptions> PostgresOptionsOf(
     in.Take("ssl");
     add("sslmode", "verify-full");
   }
+  in.Tolerate("targetServerType", {"primary", "master"},
+              "trivet always uses the primary");
+  in.Tolerate("tcpKeepAlive", {"true"}, "trivet always sends keep-alives");
+  in.Tolerate("pgbouncer", {"true", "false"}, "it must be true or false");
   in.Read("answer_timeout", &options.answer_timeout);
   in.Read("schema", &options.schema);
   in.Read("password_file", &options.password_file);

@@ -74,6 +74,32 @@ TEST_F(LockArgumentsTest, ABareNumberMeansSeconds) {
               HasSubstr("--ttl 30x: use seconds"));
 }
 
+TEST_F(LockArgumentsTest, AShortWaitGetsAFreeLock) {
+  EXPECT_EQ(Lock({"run", "--wait", "1us", "job", "true"}), "");
+}
+
+TEST_F(LockArgumentsTest, AnUnexpectedArgumentShowsNoPassword) {
+  const std::string said =
+      Lock({"status", "--backnd=redis://:SECRET@cache.test", "job"}, 109);
+  EXPECT_THAT(said, HasSubstr("--backnd"));
+  EXPECT_THAT(said, ::testing::Not(HasSubstr("SECRET")));
+  EXPECT_THAT(Lock({"run", "--ttl", "--backend=redis://:SECRET@cache.test",
+                    "job", "true"},
+                   104),
+              ::testing::Not(HasSubstr("SECRET")));
+  EXPECT_THAT(Lock({"run", "redis://:SECRET@cache.test", "true"}, 105),
+              HasSubstr("with --backend"));
+  EXPECT_EQ(Lock({"run", "https://site.test/@page", "true"}), "");
+}
+
+#ifdef TRIVET_CLI_REDIS
+TEST_F(LockArgumentsTest, VerboseShowsConnectionEvents) {
+  const std::string url = "redis+unix://" + folder_.Sub("no-socket");
+  EXPECT_THAT(Lock({"run", "-v", "-n", "--backend", url, "job", "true"}, 69),
+              HasSubstr("cannot use the socket"));
+}
+#endif
+
 TEST_F(LockArgumentsTest, AllUsersShareOneStore) {
   Lock({"run", "--all-users", "job", "env", "HOME=" + folder_.Sub("other"),
         TRIVET_TOOL, "lock", "run", "--all-users", "-n", "job", "true"},

@@ -30,6 +30,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
+#include "trivet/host/connection_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -53,7 +54,8 @@ class TRIVET_EXPORT HeldLock {
   absl::Status CheckHeld() const { return lease_.CheckHeld(); }
 
   // Whether the work should return now: its lease is lost or about to expire,
-  // or its LockedWorker is being destroyed. Once true, it stays true.
+  // Locks::RequestStop was called, or its Locks or LockedWorker is being
+  // destroyed. Once true, it stays true.
   bool StopRequested() const;
 
   // Sleeps for `duration`. Returns false as soon as a stop is requested.
@@ -81,6 +83,10 @@ struct LocksOptions {
   // If renewals fail, work is asked to stop this long before its lease expires.
   // Not negative. At most a third of the ttl is used.
   absl::Duration stop_before = absl::Seconds(5);
+
+  // Receives the store's reconnects, fail-overs and skipped servers. Only for a
+  // URL: if you open the backend yourself, set `log` in its options.
+  ConnectionLog log = nullptr;
 };
 
 class TRIVET_EXPORT Locks {
@@ -96,7 +102,9 @@ class TRIVET_EXPORT Locks {
   static absl::StatusOr<std::unique_ptr<Locks>> Open(
       std::unique_ptr<LockBackend> backend, LocksOptions options = {});
 
-  // Waits up to a second for the store to confirm outstanding releases.
+  // Calls RequestStop, and waits until other threads have returned from Lock,
+  // TryLock and RunLocked. Then waits up to a second for the store to confirm
+  // outstanding releases.
   // REQUIRES: no Lease, LockedWorker or suspended coroutine still uses this.
   ~Locks();
 
@@ -114,6 +122,13 @@ class TRIVET_EXPORT Locks {
   // returns kAborted, because the work may be incomplete.
   absl::Status RunLocked(std::string_view lock, absl::Duration timeout,
                          Work work);
+
+  // For SIGTERM: ends all waits with kCancelled, fails later ones the same way,
+  // and asks all work to stop, also that of LockedWorkers. Work keeps its lock
+  // until it returns, and so does a Lease until it is released. Returns at
+  // once. Both methods are async-signal-safe.
+  void RequestStop();
+  bool StopRequested() const;
 
   // The parts, owned by this object. The client has the asynchronous calls and
   // the counters, and serves LockAll and LeaderElection.
@@ -136,7 +151,10 @@ class TRIVET_EXPORT LockedWorker {
  public:
   // When `work` returns, the worker releases the lock, waits for `pause` and
   // competes again. It does the same after any error. `work` must not throw.
-  // `locks` must outlive the worker.
+  // `locks` must outlive the worker, which ends after its RequestStop.
+  //
+  // The thread blocks all signals except faults. A child process that the work
+  // starts inherits that; src/THREADS.md shows how to undo it.
   LockedWorker(Locks* locks, std::string lock,
                std::function<absl::Status(const HeldLock&)> work,
                absl::Duration pause = absl::Seconds(1));

@@ -26,7 +26,7 @@
 //   TLS             ca, cert and key (files); server_name, except for etcd
 //   sqlite          strict=true
 //   redis           strict=true, layout=plain, fence_retention=1h,
-//                   answer_timeout=5s
+//                   answer_timeout=5s, min_replicas=1
 //   redis+sentinel  sentinel_username, sentinel_password,
 //                   sentinel_password_file
 //   etcd            prefix, answer_timeout=2s
@@ -47,6 +47,7 @@
 
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
+#include "trivet/host/connection_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -58,12 +59,17 @@ TRIVET_NAMESPACE_BEGIN
 //   kInvalidArgument  `url` is malformed, names an unknown store, or has a part
 //                     that the store does not support.
 //   kUnimplemented    trivet was built without the store's adapter.
-// Other errors come from the backend's Open. No error message shows the
-// credentials before an '@'.
+// Other errors come from the backend's Open. No error message shows a password
+// that stands before the '@' or after "password=".
 //
 // Thread safety: thread-safe.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackend(
     std::string_view url, Executor* executor);
+
+// The same, and reports the store's reconnects and fail-overs to `log`.
+TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LockBackend>>
+OpenLockBackendWithLog(std::string_view url, Executor* executor,
+                       ConnectionLog log);
 
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
+#include "trivet/host/connection_log.h"
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
@@ -20,6 +21,10 @@ TRIVET_NAMESPACE_BEGIN
 // kUnimplemented.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<VersionedStore>>
 OpenVersionedStore(std::string_view url);
+
+// The same, and reports the store's reconnects and fail-overs to `log`.
+TRIVET_EXPORT absl::StatusOr<std::unique_ptr<VersionedStore>>
+OpenVersionedStoreWithLog(std::string_view url, ConnectionLog log);
 
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
+#include "trivet/host/connection_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/lock/lock_backend.h"
@@ -35,6 +36,10 @@ struct StoreUrl {
   std::string servers;  // Not decoded. Use it if a URL may list several.
   std::string path;     // Includes the leading '/'.
   std::map<std::string, std::string> options;
+
+  // Not part of the text: where the caller wants the store's connection events
+  // to go. May be null. It may block, so keep it off the thread that renews.
+  ConnectionLog log = nullptr;
 
   // Returns the option's value, or "" if it is absent.
   std::string Option(const std::string& name) const {
