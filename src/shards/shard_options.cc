@@ -31,7 +31,7 @@ absl::Status ShardOptions::Validate() const {
        CheckDuration("avoid_for", avoid_for, {}, day),
        CheckDuration("poll", poll, absl::Milliseconds(10), day),
        CheckDuration("patience", patience, absl::Milliseconds(10), day)});
-  const size_t size = internal::ShardTableSizeMax(*this, {});
+  const size_t size = internal::ShardTableSizeMax(*this, {}, 0);
   if (!status.ok() || size <= table_size_max) return status;
   return absl::InvalidArgumentError(absl::StrCat(
       shards, " shards need a table of up to ", size,

@@ -109,12 +109,15 @@ absl::StatusOr<ShardTable> DecodeShardTable(const VersionedValue& stored) {
 }
 
 size_t ShardTableSizeMax(const ShardOptions& options,
-                         const std::vector<ShardMember>& members) {
+                         const std::vector<ShardMember>& members,
+                         uint64_t version) {
   const size_t index = members.size() <= 128     ? 1
                        : members.size() <= 16384 ? 2
                                                  : 3;
+  size_t epoch = 5;  // Bytes of a varint.
+  for (uint64_t high = version >> 34; high > 0; high >>= 7) ++epoch;
   size_t size = 16 + size_t{9} * options.moves +
-                options.shards * (6 + index * options.replicas);
+                options.shards * (epoch + 1 + index * options.replicas);
   for (const ShardMember& member : members) size += member.id.size() + 15;
   return size;
 }

@@ -35,9 +35,12 @@ TRIVET_EXPORT std::string EncodeShardTable(const ShardTable& table);
 TRIVET_EXPORT absl::StatusOr<ShardTable> DecodeShardTable(
     const VersionedValue& stored);
 
-// Bounds the size of a table with these members, while epochs are below 2^35.
-size_t ShardTableSizeMax(const ShardOptions& options,
-                         const std::vector<ShardMember>& members);
+// Bounds the size of a table with these members. Epochs are versions of the
+// table, which start at the time in some stores. The bound holds until the
+// version is twice `version`, and at least until 2^35.
+TRIVET_EXPORT size_t ShardTableSizeMax(const ShardOptions& options,
+                                       const std::vector<ShardMember>& members,
+                                       uint64_t version);
 
 absl::Status TableWentBackError(uint64_t from, uint64_t to);
 

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <fstream>
 #include <map>
 #include <string>
@@ -15,9 +16,11 @@
 #include "src/internal/bytes.h"
 #include "src/internal/crc32c.h"
 #include "src/shards/key_hash.h"
+#include "src/shards/shard_table.h"
 #include "src/shards/table_format.h"
 #include "tests/shards/table_text.h"
 #include "tests/support/hex.h"
+#include "trivet/shards/shard_options.h"
 
 namespace trivet {
 namespace table_test {
@@ -88,6 +91,21 @@ TEST(ShardTableTest, EndCancelsMovesButKeepsCopiesAndOffers) {
     table.End(0);
     EXPECT_EQ(table.RemoveUnused(), !absl::StrContains(after, 'a'));
     EXPECT_EQ(RowText(table), after);
+  }
+}
+
+TEST(ShardTableSizeTest, TheBoundHoldsForVersionsThatAreTimes) {
+  ShardOptions options;
+  options.shards = 1000;
+  options.replicas = 1;
+  for (const int bits : {1, 34, 35, 51, 63}) {
+    internal::ShardTable table = TableOf({"a"});
+    table.rows[0].epoch = uint64_t{1} << bits;
+    table.rows.resize(options.shards, table.rows[0]);
+    EXPECT_LE(EncodeShardTable(table).size(),
+              internal::ShardTableSizeMax(options, table.members,
+                                          table.rows[0].epoch))
+        << bits;
   }
 }
 
