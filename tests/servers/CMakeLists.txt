@@ -25,4 +25,4 @@ target_link_libraries(trivet_test_servers
                       PRIVATE trivet::lock trivet::testkit trivet::thread
                               GTest::gtest absl::flat_hash_map)
 # Tests read the stores' clock, which no shared library exports.
-target_sources(trivet_test_servers PRIVATE $<TARGET_OBJECTS:trivet_io>)
+target_link_libraries(trivet_test_servers PRIVATE trivet_io)

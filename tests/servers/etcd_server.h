@@ -6,6 +6,7 @@
 #ifndef TRIVET_TESTS_SERVERS_ETCD_SERVER_H_
 #define TRIVET_TESTS_SERVERS_ETCD_SERVER_H_
 
+#include <csignal>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -28,6 +29,7 @@ class EtcdServer {
   void Start(int member = 0);
 
   void Kill(int member = 0) { members_[At(member)]->Kill(); }
+  void Stop(int member) { members_[At(member)]->Stop(SIGTERM); }
   void Pause(int member = 0) { members_[At(member)]->Pause(); }
   void Continue(int member = 0) { members_[At(member)]->Continue(); }
 

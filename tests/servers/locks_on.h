@@ -43,6 +43,10 @@ class LocksOn final : public testing::LockBackendSubject {
     backend_ = open_(server_, executor_.get());
     return true;
   }
+  LockBackend* rival() override {
+    if (rival_ == nullptr) rival_ = open_(server_, executor_.get());
+    return rival_.get();
+  }
   bool Destroy() override {
     backend_.reset();
     return true;
@@ -56,6 +60,7 @@ class LocksOn final : public testing::LockBackendSubject {
   const std::unique_ptr<ThreadExecutor> executor_ =
       *ThreadExecutor::Create({1});
   std::shared_ptr<LockBackend> backend_ = open_(server_, executor_.get());
+  std::shared_ptr<LockBackend> rival_;
 };
 
 // What registers are for. The store ends with the backend.

@@ -13,6 +13,7 @@
 
 #include <sys/types.h>
 
+#include <csignal>
 #include <memory>
 #include <string>
 #include <vector>
@@ -41,6 +42,7 @@ class PostgresServer {
   // others anew, and goes back to what is on disk.
   void KillOne();
 
+  void Stop() { process_->Stop(SIGINT); }  // A fast shutdown.
   void Pause();
   void Continue();
 

@@ -6,6 +6,7 @@
 #ifndef TRIVET_TESTS_SERVERS_REDIS_SERVER_H_
 #define TRIVET_TESTS_SERVERS_REDIS_SERVER_H_
 
+#include <csignal>
 #include <memory>
 #include <string>
 #include <vector>
@@ -30,6 +31,7 @@ class RedisServer {
   void Start();
 
   void Kill() { process_->Kill(); }  // Returns when it has ended.
+  void Stop() { process_->Stop(SIGTERM); }
   void Pause() { process_->Pause(); }
   void Continue() { process_->Continue(); }
 

@@ -81,9 +81,19 @@ void ServerProcess::Listen(int from) {
   close(from);
 }
 
-void ServerProcess::Kill() {
+void ServerProcess::Kill() { Stop(SIGKILL); }
+
+void ServerProcess::Stop(int signal) {
   if (pid_ <= 0) return;
-  kill(pid_, SIGKILL);
+  int polls = 0;
+  const auto has_ended = [&] {
+    // Redis ignores the request while it writes its first log.
+    if (polls++ % 100 == 0) kill(pid_, signal);
+    bool silent = false;
+    state_.Update([&] { silent = silent_; });
+    return silent;
+  };
+  if (signal == SIGKILL || !Eventually(has_ended)) kill(pid_, SIGKILL);
   waitpid(pid_, nullptr, 0);
   pid_ = 0;
   listener_.join();

@@ -47,7 +47,8 @@ class ServerProcess {
   bool runs() const { return pid_ > 0; }
   pid_t pid() const { return pid_; }
 
-  void Kill();  // As by kill -9. Returns when it has ended.
+  void Kill();            // As by kill -9. Returns when it has ended.
+  void Stop(int signal);  // Asks it to end, and waits for that.
   void Pause();
   void Continue();
 

@@ -38,7 +38,7 @@ class EtcdSubject final : public NemesisSubject {
   }
 
   std::vector<Fault> faults() override {
-    return {
+    std::vector<Fault> faults = {
         {"the leader is stopped",
          [this] { server_.Pause(struck_ = server_.Leader()); },
          [this] { server_.Continue(struck_); }},
@@ -46,6 +46,12 @@ class EtcdSubject final : public NemesisSubject {
          [this] { server_.Kill(struck_ = server_.Leader()); },
          [this] { server_.Start(struck_); }},
     };
+    for (int i = 0; i < static_cast<int>(ports().size()); ++i) {
+      faults.push_back({"a step of a rolling restart",
+                        [this, i] { server_.Stop(i); },
+                        [this, i] { server_.Start(i); }});
+    }
+    return faults;
   }
 
   FenceStrength fence() const override { return FenceStrength::kMonotonic; }

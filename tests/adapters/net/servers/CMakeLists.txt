@@ -6,3 +6,13 @@ foreach(test connections_test credentials_test fenced_write_test)
               LABELS servers)
   add_dependencies(servers ${test})
 endforeach()
+
+add_executable(static_locks EXCLUDE_FROM_ALL static_locks.cc
+                            ${PROJECT_SOURCE_DIR}/tests/servers/fake_dns.cc)
+trivet_compile_options(static_locks)
+target_include_directories(static_locks PRIVATE ${PROJECT_SOURCE_DIR})
+target_link_libraries(static_locks PRIVATE trivet::backends OpenSSL::SSL
+                                           GTest::gtest)
+target_compile_definitions(
+  credentials_test PRIVATE TRIVET_STATIC_LOCKS="$<TARGET_FILE:static_locks>")
+add_dependencies(credentials_test static_locks)

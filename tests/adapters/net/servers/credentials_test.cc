@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include <atomic>
+#include <csignal>
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
@@ -111,6 +112,24 @@ TYPED_TEST(TlsTest, ALeaseSurvivesNewCertificates) {
     server.Kill();
     server.Start();
   });
+}
+
+TYPED_TEST(TlsTest, AnIntermediateCaIsEnough) {
+  const TypeParam server;
+  server.files.MakeCaIntermediate();  // The server has loaded its files.
+  EXPECT_EQ(ResultAt(UrlOf(server, kTestHost, &server.files, &server.files)),
+            "OK");
+}
+
+TYPED_TEST(TlsTest, AStaticLocksSurvivesExitWhileItReconnects) {
+  TypeParam server;
+  ServerProcess program(
+      {TRIVET_STATIC_LOCKS,
+       UrlOf(server, kTestHost, &server.files, &server.files)});
+  ASSERT_TRUE(program.Start("working")) << program.said();
+  server.Kill();
+  program.Stop(SIGTERM);
+  EXPECT_THAT(program.said(), HasSubstr("destroyed everything"));
 }
 
 TEST(RedisTlsTest, ChecksBothSidesAndNeverFallsBack) {
@@ -253,9 +272,18 @@ TEST_F(PasswordTest, PostgresTakesLibpqUrlsAndAChangingPassword) {
                "SELECT count(*) FROM jobs.trivet_lease WHERE lease_id = ''") ==
            "1";
   }));
-  EXPECT_THAT(ResultAt(url + "&password=s3cret"),
-              AllOf(HasSubstr("password"), Not(HasSubstr("s3cret"))));
-  EXPECT_THAT(ResultAt(url + "&sslmode=require"),
+  // The listed server that is down may come back, so these end no wait.
+  const auto first_error = [&](const char* option) {
+    return Locks::Open(url + option)
+        .value()
+        ->TryLock("job")
+        .status()
+        .ToString();
+  };
+  EXPECT_THAT(first_error("&password=s3cret"),
+              AllOf(HasSubstr("UNAVAILABLE"), HasSubstr("password"),
+                    Not(HasSubstr("s3cret"))));
+  EXPECT_THAT(first_error("&sslmode=require"),
               HasSubstr("does not support SSL"));
 
   Save("first");

@@ -40,6 +40,8 @@ class Postgres final : public NemesisSubject {
          [this] { server_.Continue(); }},
         {"PostgreSQL is killed", [this] { server_.Kill(); },
          [this] { server_.Start(); }},
+        {"PostgreSQL restarts", [this] { server_.Stop(); },
+         [this] { server_.Start(); }},
         {"a process of PostgreSQL's is killed", [this] { server_.KillOne(); }},
         {"PostgreSQL loses its data",
          [this] {

@@ -25,9 +25,8 @@ using testing::Pace;
 
 class QuorumOfRedis final : public LockBackendSubject {
  public:
-  explicit QuorumOfRedis(bool one_is_silent) {
-    if (one_is_silent) servers_[0].Pause();
-  }
+  explicit QuorumOfRedis(bool one_is_silent)
+      : first_port_(FirstPort(one_is_silent)) {}
 
   LockBackend* backend() override { return quorum_.backend.get(); }
   Pace pace() const override { return pace_; }
@@ -39,11 +38,18 @@ class QuorumOfRedis final : public LockBackendSubject {
   }
 
  private:
+  // Silent from the start. A connection that falls silent is replaced, and a
+  // renewal that it fails may get an error instead of a refusal.
+  int FirstPort(bool is_silent) {
+    if (is_silent) servers_[0].Pause();
+    return servers_[0].port();
+  }
+
   const Pace pace_;
   std::array<RedisServer, 3> servers_;
-  RedisQuorum quorum_{
-      {servers_[0].port(), servers_[1].port(), servers_[2].port()},
-      /*answer_timeout=*/absl::Seconds(5)};
+  const int first_port_;
+  RedisQuorum quorum_{{first_port_, servers_[1].port(), servers_[2].port()},
+                      /*answer_timeout=*/absl::Seconds(5)};
 };
 
 TRIVET_TEST_CONFORMANCE(QuorumOfRedis, LockBackendSuite,

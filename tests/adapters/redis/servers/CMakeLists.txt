@@ -10,7 +10,7 @@ endforeach()
 
 trivet_test_objects(test_redis_groups SOURCES redis_groups.cc
                     DEPS trivet::redis hiredis::hiredis)
-foreach(test redis_groups_test redis_groups_nemesis_test)
+foreach(test redis_groups_test redis_operations_test redis_groups_nemesis_test)
   trivet_test(NAME ${test} SOURCES ${test}.cc
               DEPS test_redis_groups trivet::testkit trivet::backends
                    trivet_test_servers

@@ -81,6 +81,11 @@ void RedisGroup::Kill(size_t server) {
   dead_.insert(server);
 }
 
+void RedisGroup::Stop(size_t server) {
+  servers_[server]->Stop();
+  dead_.insert(server);
+}
+
 void RedisGroup::Restart(size_t server) {
   servers_[server]->Start();
   dead_.erase(server);
@@ -180,6 +185,23 @@ void RedisSentinels::Rejoin(size_t server) {
   AwaitReplication();
 }
 
+// Returns while both servers are masters.
+size_t RedisSentinels::BeginFailOver(const std::string& lock) {
+  const size_t master = MasterOf(lock);
+  Eventually([&] {
+    AskSentinel(0, {"SENTINEL", "FAILOVER", "locks"});  // Refused if too early.
+    return IsMaster(1 - master);
+  });
+  return master;
+}
+
+void RedisSentinels::FinishFailOver(size_t old_master) {
+  Eventually([&] { return MasterOf("") != old_master; });
+  Run(old_master,
+      {"REPLICAOF", "127.0.0.1", absl::StrCat(ports_[1 - old_master])});
+  AwaitReplication();
+}
+
 // --- Cluster -----------------------------------------------------------------
 
 RedisCluster::RedisCluster(Settings settings) : RedisGroup(settings) {
@@ -238,6 +260,18 @@ size_t RedisCluster::MasterOf(const std::string& lock) const {
 
 void RedisCluster::Rejoin(size_t server) {
   Restart(server);
+  AwaitReplication();
+  AwaitAgreement();
+}
+
+size_t RedisCluster::BeginFailOver(const std::string& lock) {
+  const size_t master = MasterOf(lock);
+  EXPECT_EQ(Run((master + 3) % 6, {"CLUSTER", "FAILOVER"}), "OK");
+  return master;
+}
+
+void RedisCluster::FinishFailOver(size_t old_master) {
+  Eventually([&] { return !IsMaster(old_master); });
   AwaitReplication();
   AwaitAgreement();
 }

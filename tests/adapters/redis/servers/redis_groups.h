@@ -40,11 +40,21 @@ class RedisGroup {
   // Starts a killed master again, as a replica of its successor.
   virtual void Rejoin(size_t server) = 0;
 
+  // Starts a planned fail-over of the master of `lock`, and returns that
+  // master. FinishFailOver returns once it is a replica with all data.
+  virtual size_t BeginFailOver(const std::string& lock) = 0;
+  virtual void FinishFailOver(size_t old_master) = 0;
+
   // Of the servers and then the Sentinels, as clients use them.
   const std::vector<int>& ports() const { return ports_; }
 
+  size_t size() const { return servers_.size(); }
   std::string Run(size_t server, const std::vector<std::string>& words) const;
   void Kill(size_t server);
+  void Stop(size_t server);  // As for maintenance.
+  bool IsMaster(size_t server) const {
+    return Info(server, "role") == "master";
+  }
 
   // Waits until each replica has all of its master's data.
   void AwaitReplication() const;
@@ -82,6 +92,8 @@ class RedisSentinels : public RedisGroup {
   RedisOptions options() const override;
   size_t MasterOf(const std::string& lock) const override;
   void Rejoin(size_t server) override;
+  size_t BeginFailOver(const std::string& lock) override;
+  void FinishFailOver(size_t old_master) override;
 
   ServerProcess& sentinel(size_t i) { return *sentinels_[i]; }
   std::string AskSentinel(size_t i,
@@ -100,6 +112,8 @@ class RedisCluster : public RedisGroup {
   RedisOptions options() const override;
   size_t MasterOf(const std::string& lock) const override;
   void Rejoin(size_t server) override;
+  size_t BeginFailOver(const std::string& lock) override;
+  void FinishFailOver(size_t old_master) override;
   void Start() override;
 
   // The steps that move the slot of `lock` to another master.

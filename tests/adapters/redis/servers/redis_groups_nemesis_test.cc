@@ -54,6 +54,7 @@ struct Replicated : RedisSubject {
 
   std::unique_ptr<LockBackend> Open(const std::vector<int>& proxies) override {
     RedisOptions options = group.options();
+    options.min_replicas = min_replicas;
     for (size_t i = 0; i < proxies.size(); ++i) {
       options.address_map[absl::StrCat("127.0.0.1:", group.ports()[i])] =
           absl::StrCat(kTestHost, ":", proxies[i]);
@@ -79,6 +80,7 @@ struct Replicated : RedisSubject {
 
   Group group{{absl::Milliseconds(1500)}};
   int turn = 0;
+  int min_replicas = 0;
 };
 
 struct UnderSentinel : Replicated<RedisSentinels> {
@@ -104,6 +106,49 @@ struct AsCluster : Replicated<RedisCluster> {
             MoveSlot("a slot's move stalls halfway", 2), KillMaster()};
   }
 };
+
+// No fault here excuses two holders.
+template <typename Group>
+struct InMaintenance : Replicated<Group> {
+  using Fault = NemesisSubject::Fault;
+
+  InMaintenance() { this->min_replicas = 1; }
+
+  // A master's turn in a rolling restart: it fails over, and restarts as a
+  // replica.
+  std::vector<Fault> faults() override {
+    Group* const servers = &this->group;
+    const auto stop = [this, servers] {
+      replica =
+          (servers->MasterOf(lock) + servers->size() / 2) % servers->size();
+      servers->Stop(replica);
+    };
+    Fault kill = this->KillMaster();
+    kill.loses_data = false;
+    return {{"a planned fail-over",
+             [this, servers] {
+               replica = servers->BeginFailOver(lock = this->NextLock());
+             },
+             [this, servers] { servers->FinishFailOver(replica); }, false,
+             absl::Seconds(2)},
+            {"a step of a rolling restart", stop,
+             [this, servers] { servers->Rejoin(replica); }},
+            kill};
+  }
+
+  std::string lock = NemesisLock(0);
+  size_t replica = 0;
+};
+
+TEST(RedisSentinelMaintenanceTest, NothingIsViolated) {
+  InMaintenance<RedisSentinels> subject;
+  ExpectNoViolations("redis under Sentinel with min_replicas", &subject);
+}
+
+TEST(RedisClusterMaintenanceTest, NothingIsViolated) {
+  InMaintenance<RedisCluster> subject;
+  ExpectNoViolations("redis as a cluster with min_replicas", &subject);
+}
 
 TEST(RedisTlsNemesisTest, NothingIsViolated) {
   WithTls subject;

@@ -5,6 +5,7 @@
 #ifndef TRIVET_TESTS_ADAPTERS_ZOOKEEPER_SERVERS_ZOOKEEPER_NEMESIS_H_
 #define TRIVET_TESTS_ADAPTERS_ZOOKEEPER_SERVERS_ZOOKEEPER_NEMESIS_H_
 
+#include <csignal>
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
@@ -41,13 +42,19 @@ class ZooKeeperSubject final : public NemesisSubject {
     // Of several, the one that leads is worth the most.
     const size_t victim = servers_.Leader().value_or(0);
     const std::string name = servers_.size() > 1 ? "the leader" : "ZooKeeper";
-    return {
+    std::vector<Fault> faults = {
         {name + " is stopped",
          [this, victim] { servers_.process(victim).Pause(); },
          [this, victim] { servers_.process(victim).Continue(); }},
         {name + " is killed", [this, victim] { servers_.Kill(victim); },
          [this] { servers_.Start(); }},
     };
+    for (size_t i = 0; i < servers_.size(); ++i) {
+      faults.push_back({"a step of a rolling restart",
+                        [this, i] { servers_.process(i).Stop(SIGTERM); },
+                        [this] { servers_.Start(); }});
+    }
+    return faults;
   }
 
   FenceStrength fence() const override { return FenceStrength::kMonotonic; }

@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Redis on an operator's ordinary day: planned fail-overs, and listed servers
+// that disagree or hang.
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <fstream>
+#include <ios>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/redis/servers/redis_groups.h"
+#include "tests/adapters/redis/servers/redis_test_support.h"
+#include "tests/servers/redis_server.h"
+#include "tests/servers/server_process.h"
+#include "tests/support/lease_calls.h"
+#include "tests/support/logged_events.h"
+#include "tests/support/real_time.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/redis/redis_options.h"
+#include "trivet/host/connection_log.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+namespace redis_operations_test {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using Kind = ConnectionEvent::Kind;
+
+constexpr absl::Duration kTtl = absl::Hours(1);
+
+std::string Local(int port) { return absl::StrCat("127.0.0.1:", port); }
+
+// Whether a new client gets the lock at its first try.
+bool IsGranted(const RedisOptions& options, const std::string& id) {
+  return TokenOf(Acquire(Open(options).get(), {"job", id, ""}, kTtl)) != 0;
+}
+
+TEST(RedisMinReplicasTest, AMasterWhoseReplicaWasPromotedGrantsNothing) {
+  const RedisSentinels group;
+  RedisOptions options = group.options();
+  options.min_replicas = 1;
+  const auto backend = Open(options);
+  const LeaseKey held = {"held", "a", ""};
+  ASSERT_NE(TokenOf(Acquire(backend.get(), held, kTtl)), 0U);
+  EXPECT_EQ(group.Run(1, {"GET", "trivet:lease:held"}), "a");
+
+  // The first step of SENTINEL FAILOVER. The Sentinels still name the old one.
+  group.StopReplication();
+  ASSERT_EQ(group.Run(1, {"REPLICAOF", "NO", "ONE"}), "OK");
+  EXPECT_THAT(
+      Acquire(backend.get(), {"job", "b", ""}, kTtl).status().ToString(),
+      HasSubstr("reached 0 replicas, and min_replicas is 1"));
+  EXPECT_TRUE(absl::IsUnavailable(Renew(backend.get(), held, kTtl).status()));
+  EXPECT_EQ(Acquire(backend.get(), {"held", "c", ""}, kTtl).value(),
+            std::nullopt);
+  EXPECT_TRUE(Release(backend.get(), held).ok());
+}
+
+TEST(RedisMinReplicasTest, ALeaseSurvivesAPlannedFailOverWhichIsLogged) {
+  RedisSentinels group;
+  LoggedEvents events;
+  RedisOptions options = group.options();
+  options.min_replicas = 1;
+  options.log = events.Log();
+  const auto backend = Open(options);
+  const LeaseKey key = {"job", "a", ""};
+  const uint64_t token = TokenOf(Acquire(backend.get(), key, kTtl));
+  group.FinishFailOver(group.BeginFailOver("job"));
+  Granted renewed;
+  Eventually([&] { return (renewed = Renew(backend.get(), key, kTtl)).ok(); });
+  EXPECT_EQ(TokenOf(renewed), token);
+  EXPECT_TRUE(events.Await(Kind::kServerChanged,
+                           "the master is " + Local(group.ports()[1])));
+}
+
+// A Sentinel that has no contact with the others.
+struct LoneSentinel {
+  explicit LoneSentinel(int master_port) {
+    std::ofstream(file)
+        << "bind 127.0.0.1\nport " << port
+        << "\nrequirepass watch\nsentinel monitor locks 127.0.0.1 "
+        << master_port << " 2\n";
+  }
+  // Makes it know `server` as a replica, and starts it.
+  void Start(int replica_port) {
+    std::ofstream(file, std::ios::app)
+        << "sentinel known-replica locks 127.0.0.1 " << replica_port
+        << "\nsentinel auth-user locks nobody\nsentinel auth-pass locks "
+           "wrong\n";
+    EXPECT_TRUE(process.Start("+monitor")) << process.said();
+  }
+
+  const TempDir folder;
+  const std::string file = folder.Sub("conf");
+  const int port = FreePort();
+  ServerProcess process{{RedisServer::Program(), file, "--sentinel"}};
+};
+
+TEST(RedisSentinelChoiceTest, TheHighestEpochWinsAgainstMoreSentinels) {
+  RedisSentinels group;
+  group.FinishFailOver(group.BeginFailOver("job"));
+  // It stands for the old master, and for where the new one was its replica.
+  const RedisServer outdated({"--requirepass", "unknown to the Sentinels"});
+  RedisOptions options = group.options();
+  options.sentinels.resize(1);
+  std::deque<LoneSentinel> behind;
+  for (int i = 0; i < 2; ++i) {
+    behind.emplace_back(outdated.port()).Start(group.ports()[1]);
+    options.sentinels.push_back(Local(behind.back().port));
+  }
+  for (int i = 0; i < 10; ++i)
+    EXPECT_EQ(IsGranted(options, absl::StrCat(i)), i == 0);
+}
+
+TEST(RedisSentinelChoiceTest, AHigherEpochOfAnotherInstallationIsOutvoted) {
+  const RedisSentinels ours;
+  RedisSentinels other;
+  other.FinishFailOver(other.BeginFailOver("job"));
+  RedisOptions options = ours.options();
+  ASSERT_TRUE(IsGranted(options, "holder"));
+  options.sentinels[0] = other.options().sentinels[0];
+  const auto backend = Open(options);
+  EXPECT_EQ(TokenOf(Acquire(backend.get(), {"job", "rival", ""}, kTtl)), 0U);
+  EXPECT_THAT(backend->SafetyWarnings(),
+              ElementsAre(HasSubstr("another installation")));
+}
+
+TEST(RedisSentinelChoiceTest, HungAndUnfitSentinelsArePassedOver) {
+  RedisSentinels group;
+  RedisOptions options = group.options();
+  options.answer_timeout = absl::Minutes(1);  // The test would time out.
+  options.sentinels.push_back(Local(group.ports()[0]));
+  group.sentinel(0).Pause();
+  ASSERT_EQ(group.AskSentinel(
+                1, {"ACL", "SETUSER", "default", "resetpass", ">other"}),
+            "OK");
+  for (int i = 0; i < 8; ++i)
+    EXPECT_EQ(IsGranted(options, absl::StrCat(i)), i == 0);
+}
+
+TEST(RedisSentinelChoiceTest, AUserWithoutSentinelMasterWorksAndIsWarned) {
+  const RedisSentinels group;
+  ASSERT_EQ(
+      group.AskSentinel(1, {"ACL", "SETUSER", "default", "-sentinel|master"}),
+      "OK");
+  const auto backend = Open(group.options());
+  EXPECT_NE(TokenOf(Acquire(backend.get(), {"job", "a", ""}, kTtl)), 0U);
+  EXPECT_THAT(backend->SafetyWarnings(),
+              ElementsAre(HasSubstr("allow +sentinel|master")));
+}
+
+// A cluster of one node.
+struct OtherCluster : RedisServer {
+  OtherCluster()
+      : RedisServer({"--cluster-enabled", "yes", "--cluster-port",
+                     absl::StrCat(FreePort())}) {
+    EXPECT_EQ(
+        Connection(port()).Run({"CLUSTER", "ADDSLOTSRANGE", "0", "16383"}),
+        "OK");
+  }
+};
+
+TEST(RedisClusterChoiceTest, ASeedOfAnotherClusterIsOutvotedOrStopsATie) {
+  const RedisCluster cluster;
+  const OtherCluster other;
+  RedisOptions options = cluster.options();
+  options.cluster_nodes.push_back(Local(other.port()));
+  EXPECT_THAT(
+      Acquire(Open(options).get(), {"job", "a", ""}, kTtl).status().ToString(),
+      HasSubstr("different Redis installations"));
+  options.cluster_nodes.push_back(Local(cluster.ports()[1]));
+  for (int i = 0; i < 10; ++i) {
+    const auto backend = Open(options);
+    EXPECT_EQ(TokenOf(Acquire(backend.get(), {"job", absl::StrCat(i), ""},
+                              kTtl)) != 0,
+              i == 0);
+    EXPECT_THAT(backend->SafetyWarnings(),
+                ElementsAre(HasSubstr(Local(other.port()) +
+                                      " is in another installation")));
+  }
+}
+
+TEST(RedisClusterChoiceTest, ARunningClientNeverFollowsOneForeignSeed) {
+  RedisCluster cluster;
+  OtherCluster other;
+  other.Kill();
+  RedisOptions options = cluster.options();
+  options.cluster_nodes = {Local(cluster.ports()[0]), Local(cluster.ports()[1]),
+                           Local(other.port())};
+  const auto backend = Open(options);
+  ASSERT_NE(TokenOf(Acquire(backend.get(), {"job", "a", ""}, kTtl)), 0U);
+  other.Start();
+  cluster.Kill();
+  const LeaseKey rival = {"job", "b", ""};
+  // Each failure makes the client ask again, until it has asked the stranger.
+  Eventually([&] {
+    EXPECT_FALSE(Acquire(backend.get(), rival, kTtl).ok());
+    return absl::StrContains(
+        Connection(other.port()).Run({"INFO", "commandstats"}),
+        "cluster|slots:calls=3");
+  });
+  cluster.Start();
+  Granted answer;
+  Eventually(
+      [&] { return (answer = Acquire(backend.get(), rival, kTtl)).ok(); });
+  EXPECT_EQ(TokenOf(answer), 0U);
+}
+
+TEST(RedisPasswordFunctionTest, OtherMastersAreServedWhileItBlocks) {
+  RedisCluster cluster({absl::Seconds(2)});
+  Event proceed;
+  std::atomic<bool> blocks_next{false};
+  std::atomic<bool> blocked{false};
+  LoggedEvents events;
+  RedisOptions options = cluster.options();
+  options.log = events.Log();
+  options.password_function = [&] {
+    if (blocks_next.exchange(false)) {
+      blocked = true;
+      proceed.Wait();
+    }
+    return "";
+  };
+  const auto backend = Open(options);
+  const LeaseKey safe = {"b", "lease", ""};  // On server 0.
+  const LeaseKey doomed = {"c", "lease", ""};
+  const uint64_t token = TokenOf(Acquire(backend.get(), safe, kTtl));
+  ASSERT_NE(TokenOf(Acquire(backend.get(), doomed, kTtl)), 0U);
+  cluster.AwaitReplication();
+  // The discovery's own connection must exist before the function blocks.
+  cluster.FinishFailOver(cluster.BeginFailOver("c"));
+  Eventually([&] { return Renew(backend.get(), doomed, kTtl).ok(); });
+  ASSERT_TRUE(events.Await(Kind::kServerChanged, "masters are"));
+  blocks_next = true;
+  cluster.Kill(cluster.MasterOf("c"));
+  Eventually(
+      [&] { return blocked && Renew(backend.get(), doomed, kTtl).ok(); });
+  EXPECT_EQ(TokenOf(Renew(backend.get(), safe, kTtl)), token);
+  proceed.Notify();
+}
+
+}  // namespace
+}  // namespace redis_operations_test
+}  // namespace trivet
