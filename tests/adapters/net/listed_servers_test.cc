@@ -2,6 +2,8 @@
 //
 // Several listed servers of which some hang or are unfit, and the log of that.
 
+#include <poll.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <string>
@@ -38,7 +40,8 @@ struct ListedServersTest : ::testing::Test {
       if (wait.fd < 0) {
         now = std::max(now, wait.until);
       } else {
-        internal::PollLoop::Block({wait.fd, wait.events});
+        pollfd event{wait.fd, wait.events, 0};
+        EXPECT_EQ(poll(&event, 1, 60'000), 1);
       }
       if (const auto winner = dialer.Advance(now, absl::Seconds(4)))
         return winner->endpoint;
