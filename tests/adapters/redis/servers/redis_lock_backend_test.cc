@@ -310,7 +310,8 @@ TEST(RedisOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
   options = {};
   options.username = "me";
   EXPECT_EQ(error(options).message(),
-            "RedisOptions.username is given without a password");
+            "RedisOptions.username is given without a password; in a URL, "
+            "write a password alone as redis://:PASSWORD@HOST");
   options = {};
   options.answer_timeout = absl::ZeroDuration();
   EXPECT_EQ(error(options).message(),
