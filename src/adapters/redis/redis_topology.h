@@ -48,8 +48,8 @@ struct RedisTopology {
   // and replicas.
   std::set<std::string> ids;
   std::string master_run_id;  // From a Sentinel that knows it.
-  uint64_t epoch =
-      0;  // A Sentinel's config-epoch, which each fail-over raises.
+  // A Sentinel's config-epoch, which each fail-over raises.
+  uint64_t epoch = 0;
 };
 
 // Adds what the replies to SENTINEL MASTER and SENTINEL REPLICAS say.
