@@ -2,7 +2,7 @@
 //
 // Several listed servers of which some hang or are unfit, and the log of that.
 
-#include <poll.h>
+#include <sys/poll.h>
 
 #include <algorithm>
 #include <cstddef>

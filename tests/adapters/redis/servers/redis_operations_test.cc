@@ -4,7 +4,6 @@
 // that disagree or hang.
 
 #include <atomic>
-#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <fstream>
