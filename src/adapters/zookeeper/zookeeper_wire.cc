@@ -153,9 +153,6 @@ void ReadMulti(Reader* in, ZooKeeperResponse* response) {
     if (!response->status.ok()) return;
     ++response->failed_operation;
   }
-  if (response->failed_operation > 0) {
-    response->status = InvalidReply("a failed transaction without a cause");
-  }
 }
 
 Type TypeOf(Kind kind) {
@@ -318,6 +315,8 @@ absl::StatusOr<ZooKeeperResponse> DecodeZooKeeperResponse(
       break;
     case Kind::kTransaction:
       ReadMulti(&in, &response);
+      if (response.status.ok() && response.failed_operation > 0)
+        return InvalidReply("a failed transaction without a cause");
       break;
     case Kind::kDelete:
     case Kind::kQuorumCheck:
