@@ -26,10 +26,10 @@
 //   L4  An unknown outcome counts as neither "free" nor "held": the machine
 //       retries or releases. Giving up also releases.
 //   L5  A grant or a place in the queue that arrives after giving up, releasing
-//   or losing is released. A late reply never revives a lost lease. The first
-//   token is kept. L6  Hints (MaybeFreed) may be lost, late, duplicated or
-//   spurious. L7  The machine renews after min(renew_after, granted_ttl / 3),
-//   so two
+//       or losing is released. A late reply never revives a lost lease. The
+//       first token is kept.
+//   L6  Hints (MaybeFreed) may be lost, late, duplicated or spurious.
+//   L7  The machine renews after min(renew_after, granted_ttl / 3), so two
 //       attempts fit into the validity. A renewal never shortens the validity.
 //       A renewal that returns a different token loses the lease.
 //   L8  A refused renewal leads to kLost, and a refused release to kReleased.
