@@ -246,14 +246,10 @@ TEST_F(ZooKeeperLockBackendTest, OfTwentyWaitersOneIsWokenAtATime) {
 TEST_F(ZooKeeperLockBackendTest, AServerThatAllowsShortSessionsGrantsLess) {
   const ZooKeeperServers strict(1, {"maxSessionTimeout=2000"});
   const auto backend = Open(At(strict.ports()));
-  absl::Duration longest;  // A slow answer leaves less of the session.
-  for (int tries = 0; tries < 20 && longest <= absl::Seconds(1); ++tries) {
-    const Granted granted = AcquireAtLast(backend.get(), a_, kTtl);
-    ASSERT_NE(TokenOf(granted), 0U);
-    longest = (*granted)->granted_ttl;
-  }
-  EXPECT_GT(longest, absl::Seconds(1));
-  EXPECT_LT(longest, absl::Seconds(2));
+  const Granted granted = Acquire(backend.get(), a_, kTtl);
+  ASSERT_NE(TokenOf(granted), 0U);
+  EXPECT_GT((*granted)->granted_ttl, absl::Seconds(1));
+  EXPECT_LT((*granted)->granted_ttl, absl::Seconds(2));
 }
 
 TEST_F(ZooKeeperLockBackendTest, ASessionThatNobodyNeedsIsEnded) {
