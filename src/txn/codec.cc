@@ -33,6 +33,13 @@ namespace {
 constexpr uint8_t kVersion = 1;
 constexpr size_t kFrameHeadSize = 10;
 
+// These are no alternatives of TxnMessage or TxnRecord, because a new one would
+// break programs that visit the variants.
+constexpr uint8_t kVoteDetailFrame = 8;
+constexpr uint8_t kKeyedPrepareFrame = 9;
+constexpr uint8_t kPreparedWithResult = 11;
+constexpr uint8_t kRecordTypeMax = kPreparedWithResult;
+
 // Typical sizes, to reserve memory once.
 constexpr size_t kUsualFrameSize = 50;
 constexpr size_t kUsualRecordSize = 110;
@@ -60,18 +67,43 @@ auto FieldsOf(T& s) {
   if constexpr (kIs<T, LogOwner>) return std::tie(s.participant);
 }
 
+// The same for the types with optional fields.
+template <typename T>
+auto AllFieldsOf(T& s) {
+  if constexpr (kIs<T, VoteReply>)
+    return std::tie(s.txn, s.vote.is_refusal, s.vote.result);
+  if constexpr (kIs<T, PrepareRequest>)
+    return std::tie(s.txn, s.horizon, s.work, s.key);
+  if constexpr (kIs<T, Prepared>) return std::tie(s.txn, s.work, s.result);
+}
+
+// Whether a value needs such a type. Each value has exactly one encoding.
+bool NeedsAllFields(const VoteReply& m) {
+  return m.vote.is_refusal || !m.vote.result.empty();
+}
+bool NeedsAllFields(const PrepareRequest& m) { return !m.key.empty(); }
+bool NeedsAllFields(const Prepared& r) { return !r.result.empty(); }
+
+// Returns null unless `variant` holds a T that needs all of its fields.
+template <typename T, typename Variant>
+const T* WithAllFields(const Variant& variant) {
+  const T* const value = std::get_if<T>(&variant);
+  return value != nullptr && NeedsAllFields(*value) ? value : nullptr;
+}
+
 class FieldWriter {
  public:
   FieldWriter(const PeerTable& peers, std::string* out)
       : peers_(peers), bytes_(out) {}
 
-  template <typename Struct>
-  void WriteAll(const Struct& fields) {
+  template <typename Tuple>
+  void WriteAll(const Tuple& fields) {
     std::apply([this](const auto&... field) { (this->Write(field), ...); },
-               FieldsOf(fields));
+               fields);
   }
 
  private:
+  void Write(bool flag) { bytes_.U8(flag ? 1 : 0); }
   void Write(PeerId peer) { bytes_.Bytes(peers_.Name(peer)); }
   void Write(const std::string& text) { bytes_.Bytes(text); }
   void Write(TxnNumber number) {
@@ -107,14 +139,18 @@ class FieldReader {
       : bytes_(bytes), resolve_(resolve) {}
 
   // Returns false if the bytes are malformed or the resolver rejects a name.
-  template <typename Struct>
-  bool ReadAll(Struct* fields) {
-    std::apply([this](auto&... field) { (this->Read(&field), ...); },
-               FieldsOf(*fields));
+  template <typename Tuple>
+  bool ReadAll(Tuple fields) {
+    std::apply([this](auto&... field) { (this->Read(&field), ...); }, fields);
     return bytes_.Finished();
   }
 
  private:
+  void Read(bool* flag) {
+    const uint8_t byte = bytes_.U8();
+    if (byte > 1) return bytes_.Fail();
+    *flag = byte == 1;
+  }
   void Read(PeerId* peer) {
     const std::string_view name = bytes_.Bytes(PeerTable::kNameBytesMax);
     if (!bytes_.ok()) return;
@@ -174,7 +210,13 @@ bool ReadBody(uint8_t type, FieldReader* reader, Variant* out) {
       return ReadBody<Variant, Index + 1>(type, reader, out);
     }
   }
-  return reader->ReadAll(&out->template emplace<Index>());
+  return reader->ReadAll(FieldsOf(out->template emplace<Index>()));
+}
+
+template <typename T, typename Variant>
+bool ReadAllFields(FieldReader* reader, Variant* out) {
+  T& value = out->template emplace<T>();
+  return reader->ReadAll(AllFieldsOf(value)) && NeedsAllFields(value);
 }
 
 uint32_t FrameChecksum(std::string_view version_and_type,
@@ -182,29 +224,81 @@ uint32_t FrameChecksum(std::string_view version_and_type,
   return ExtendCrc32c(Crc32c(version_and_type), body);
 }
 
-}  // namespace
-
-void AppendFrame(const TxnMessage& message, const PeerTable& peers,
-                 std::string* payload) {
+template <typename Tuple>
+void WriteFrame(uint8_t type, const Tuple& fields, const PeerTable& peers,
+                std::string* payload) {
   const size_t start = payload->size();
   payload->append(kFrameHeadSize, '\0');  // Filled in when the body is known.
-  std::visit(
-      [&](const auto& fields) { FieldWriter(peers, payload).WriteAll(fields); },
-      message);
+  FieldWriter(peers, payload).WriteAll(fields);
   const auto body = std::string_view(*payload).substr(start + kFrameHeadSize);
   std::string head;
   ByteWriter writer(&head);
   writer.U8(kVersion);
-  writer.U8(TypeOf(message));
+  writer.U8(type);
   const uint32_t checksum = FrameChecksum(head, body);
   writer.U32(static_cast<uint32_t>(body.size()));
   writer.U32(checksum);
   head.copy(payload->data() + start, kFrameHeadSize);
 }
 
-size_t PrepareFrameSizeMax(size_t name_size, size_t work_size) {
+bool ReadMessage(uint8_t type, FieldReader* reader, TxnMessage* message) {
+  if (IsKnownType<TxnMessage>(type)) return ReadBody(type, reader, message);
+  if (type == kVoteDetailFrame)
+    return ReadAllFields<VoteReply>(reader, message);
+  return type == kKeyedPrepareFrame &&
+         ReadAllFields<PrepareRequest>(reader, message);
+}
+
+// Adds the fields of frame 8 to `message`. Returns false if that is not the
+// vote which they belong to.
+bool AddDetail(VoteReply* detail, TxnMessage* message) {
+  auto* const reply = std::get_if<VoteReply>(message);
+  if (reply == nullptr || reply->txn != detail->txn) return false;
+  reply->vote.is_refusal = detail->vote.is_refusal;
+  reply->vote.result = std::move(detail->vote.result);
+  return true;
+}
+
+template <typename Tuple>
+std::string WriteRecord(uint8_t type, const Tuple& fields,
+                        const PeerTable& peers) {
+  std::string bytes;
+  bytes.reserve(kUsualRecordSize);
+  ByteWriter head(&bytes);
+  head.U8(kVersion);
+  head.U8(type);
+  FieldWriter(peers, &bytes).WriteAll(fields);
+  return bytes;
+}
+
+// REQUIRES: `type` is 1 to kRecordTypeMax.
+bool ReadRecord(uint8_t type, FieldReader* reader, TxnRecord* record) {
+  if (type == kPreparedWithResult)
+    return ReadAllFields<Prepared>(reader, record);
+  return ReadBody(type, reader, record);
+}
+
+}  // namespace
+
+void AppendFrame(const TxnMessage& message, const PeerTable& peers,
+                 std::string* payload) {
+  if (const auto* request = WithAllFields<PrepareRequest>(message))
+    return WriteFrame(kKeyedPrepareFrame, AllFieldsOf(*request), peers,
+                      payload);
+  if (const auto* reply = WithAllFields<VoteReply>(message))
+    WriteFrame(kVoteDetailFrame, AllFieldsOf(*reply), peers, payload);
+  std::visit(
+      [&](const auto& m) {
+        WriteFrame(TypeOf(message), FieldsOf(m), peers, payload);
+      },
+      message);
+}
+
+size_t PrepareFrameSizeMax(size_t name_size, size_t work_size,
+                           size_t key_size) {
   constexpr size_t kVarints = 2 + 4 * 10 + 5;  // Two sizes and two numbers.
-  return kFrameHeadSize + kVarints + name_size + work_size;
+  return kFrameHeadSize + kVarints + name_size + work_size +
+         (key_size == 0 ? 0 : 2 + key_size);
 }
 
 DecodedPayload DecodePayload(std::string_view payload,
@@ -213,6 +307,7 @@ DecodedPayload DecodePayload(std::string_view payload,
   decoded.messages.reserve(
       std::min<size_t>(payload.size() / kUsualFrameSize, 256));
   ByteReader frames(payload);
+  std::optional<VoteReply> detail;  // From the previous frame.
   while (frames.remaining() > 0) {
     const std::string_view version_and_type = frames.Raw(2);
     const uint32_t size = frames.U32();
@@ -226,26 +321,30 @@ DecodedPayload DecodePayload(std::string_view payload,
     const auto type = static_cast<uint8_t>(version_and_type[1]);
     FieldReader reader(body, resolve);
     TxnMessage message;
-    if (version == kVersion && IsKnownType<TxnMessage>(type) &&
-        ReadBody(type, &reader, &message)) {
-      decoded.messages.push_back(std::move(message));
-    } else {
+    if (version != kVersion || !ReadMessage(type, &reader, &message)) {
       ++decoded.dropped;
+    } else if (type == kVoteDetailFrame) {
+      detail = std::get<VoteReply>(std::move(message));
+      ++decoded.dropped;  // Unless its vote follows.
+      continue;
+    } else {
+      if (detail.has_value() && AddDetail(&*detail, &message))
+        --decoded.dropped;
+      decoded.messages.push_back(std::move(message));
     }
+    detail.reset();
   }
   return decoded;
 }
 
 std::string EncodeRecord(const TxnRecord& record, const PeerTable& peers) {
-  std::string bytes;
-  bytes.reserve(kUsualRecordSize);
-  ByteWriter head(&bytes);
-  head.U8(kVersion);
-  head.U8(TypeOf(record));
-  std::visit(
-      [&](const auto& fields) { FieldWriter(peers, &bytes).WriteAll(fields); },
+  if (const auto* prepared = WithAllFields<Prepared>(record))
+    return WriteRecord(kPreparedWithResult, AllFieldsOf(*prepared), peers);
+  return std::visit(
+      [&](const auto& r) {
+        return WriteRecord(TypeOf(record), FieldsOf(r), peers);
+      },
       record);
-  return bytes;
 }
 
 absl::StatusOr<TxnRecord> DecodeRecord(std::string_view bytes,
@@ -258,19 +357,19 @@ absl::StatusOr<TxnRecord> DecodeRecord(std::string_view bytes,
         "not a transaction record: ", bytes.size(), " bytes, version ",
         static_cast<int>(version), ", type ", static_cast<int>(type)));
   }
-  if (version > kVersion || !IsKnownType<TxnRecord>(type)) {
+  if (version > kVersion || type > kRecordTypeMax) {
     return absl::UnimplementedError(absl::StrCat(
         "transaction record of version ", static_cast<int>(version), ", type ",
         static_cast<int>(type), "; this trivet knows version ",
         static_cast<int>(kVersion), ", types up to ",
-        std::variant_size_v<TxnRecord>));
+        static_cast<int>(kRecordTypeMax)));
   }
   const auto intern = [peers](std::string_view name) {
     return std::optional<PeerId>(peers->Intern(name));
   };
   FieldReader reader(bytes.substr(2), intern);
   TxnRecord record;
-  if (!ReadBody(type, &reader, &record)) {
+  if (!ReadRecord(type, &reader, &record)) {
     return absl::DataLossError(
         absl::StrCat("damaged transaction record of type ",
                      static_cast<int>(type), ", ", bytes.size(), " bytes"));

@@ -9,8 +9,18 @@
 //   body     varints (LEB128) and strings (varint length, bytes); every body
 //            about a transaction begins with coordinator, epoch, sequence
 //
-// Types are numbered from 1 in the order of TxnMessage and TxnRecord, so new
-// types must go at the end. A body must have no trailing bytes. Lengths are
+// Frames 1 to 7 and records 1 to 10 are in the order of TxnMessage and
+// TxnRecord. The types after them carry optional fields, and are written only
+// if those are set:
+//
+//   frame 8    txn, u8 flags (1: refusal), result   just before its VoteReply
+//   frame 9    txn, horizon, work, key              replaces a PrepareRequest
+//   record 11  txn, work, result                    replaces a Prepared
+//
+// A release that lacks them counts the vote after frame 8, never runs the work
+// of frame 9 without its key, and refuses a log with an unknown record.
+//
+// A body must have no trailing bytes. Lengths are
 // checked against the remaining input before any allocation.
 //
 // Thread safety: the functions have no shared state.
@@ -39,8 +49,9 @@ TRIVET_EXPORT void AppendFrame(const TxnMessage& message,
                                const PeerTable& peers, std::string* payload);
 
 // Returns an upper bound for the frame of a PrepareRequest with a coordinator
-// name and work of these sizes, whatever its id and horizon.
-TRIVET_EXPORT size_t PrepareFrameSizeMax(size_t name_size, size_t work_size);
+// name, work and key of these sizes, whatever its id and horizon.
+TRIVET_EXPORT size_t PrepareFrameSizeMax(size_t name_size, size_t work_size,
+                                         size_t key_size = 0);
 
 // Maps the coordinator named in a frame to its PeerId, or returns nullopt to
 // drop the frame. Called before the frame's other fields are read.

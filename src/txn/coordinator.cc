@@ -162,7 +162,8 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   void CheckDrained();
   static absl::Status CheckArguments(const std::vector<Branch>& branches,
                                      const RunOptions& options);
-  absl::Status CheckRoutes(const std::vector<Branch>& branches) const;
+  absl::Status CheckRoutes(const std::vector<Branch>& branches,
+                           size_t key_size) const;
   void Complete(RunDone done, absl::StatusOr<Outcome> outcome);
 
   const RoleIdentity self_;
@@ -177,7 +178,7 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
 
 // --- Calls ------------------------------------------------------------------
 
-// Checks names and the timeout, which the machine never sees.
+// Checks what the machine does not: names, the key and the timeout.
 absl::Status Coordinator::Impl::CheckArguments(
     const std::vector<Branch>& branches, const RunOptions& options) {
   absl::flat_hash_set<std::string_view> participants(branches.size());
@@ -196,18 +197,21 @@ absl::Status Coordinator::Impl::CheckArguments(
                        "; merge its work into one branch"));
     }
   }
-  if (!options.prepare_timeout.has_value()) return absl::OkStatus();
+  absl::Status key =
+      internal::CheckSize("key", options.key, 0, RunOptions::kKeyBytesMax);
+  if (!key.ok() || !options.prepare_timeout.has_value()) return key;
   return internal::CheckPositive("prepare_timeout", *options.prepare_timeout);
 }
 
-absl::Status Coordinator::Impl::CheckRoutes(
-    const std::vector<Branch>& branches) const {
+absl::Status Coordinator::Impl::CheckRoutes(const std::vector<Branch>& branches,
+                                            size_t key_size) const {
   for (size_t i = 0; i < branches.size() && IsOpen(); ++i) {
     const Branch& branch = branches[i];
     if (branch.work.size() > options_.max_work_bytes) continue;  // See CO-25.
     const absl::Status route = transport().CheckRoute(
         address(), branch.participant,
-        internal::PrepareFrameSizeMax(self_.name.size(), branch.work.size()));
+        internal::PrepareFrameSizeMax(self_.name.size(), branch.work.size(),
+                                      key_size));
     if (route.ok()) continue;
     return internal::WithContext(
         absl::StrCat("branches[", i, "] cannot be delivered"), route);
@@ -228,12 +232,14 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
   if (absl::Status status = CheckArguments(branches, options); !status.ok()) {
     return Complete(std::move(done), std::move(status));
   }
-  if (absl::Status status = CheckRoutes(branches); !status.ok()) {
+  if (absl::Status status = CheckRoutes(branches, options.key.size());
+      !status.ok()) {
     return Complete(std::move(done), std::move(status));
   }
   CoordinatorMachine::Begun begun;
   begun.deadline = executor()->Now() +
                    options.prepare_timeout.value_or(options_.prepare_timeout);
+  begun.key = std::move(options.key);
   begun.shares.reserve(branches.size());
   for (Branch& branch : branches) {
     begun.shares.push_back(
@@ -350,7 +356,10 @@ void Coordinator::Impl::Report(Effects& effects) {
     RunDone done = take(finished.call);
     Complete(std::move(done), Outcome{{self_.name, finished.number},
                                       finished.decision,
-                                      std::move(finished.reason)});
+                                      std::move(finished.reason),
+                                      RetryCause::kNone,
+                                      std::move(finished.results),
+                                      finished.is_refusal});
   }
 }
 
@@ -479,7 +488,7 @@ void Coordinator::RunAsync(std::vector<Branch> branches, RunDone done) {
 
 void Coordinator::RunAsync(std::vector<Branch> branches, RunOptions options,
                            RunDone done) {
-  impl_->RunAsync(std::move(branches), options, std::move(done));
+  impl_->RunAsync(std::move(branches), std::move(options), std::move(done));
 }
 
 absl::StatusOr<Outcome> Coordinator::Run(std::vector<Branch> branches) {

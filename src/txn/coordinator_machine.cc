@@ -132,13 +132,14 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     CoordinatorTxn* const txn = table_.Begin();  // CO-1
     ++in_flight_;
     txn->call = begun.call;
+    txn->key = std::move(begun.key);
     txn->deadline = begun.deadline;
     txn->missing_votes = begun.shares.size();
     txn->members.reserve(begun.shares.size());
     for (Share& share : begun.shares) {
       Member& member = txn->members.emplace_back();
       member.participant = share.participant;
-      member.work = std::move(share.work);
+      member.bytes = std::move(share.work);
       Pin(share.participant, number);
     }
     RequestVotes(number, txn);
@@ -194,7 +195,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
         if (member.vote) continue;
         Send(member.participant,
              PrepareRequest{Key(number), Horizon(member.participant),
-                            member.work});
+                            member.bytes, txn->key});  // CO-29
       }
       resend_at = NextResend(txn);
     }
@@ -231,10 +232,12 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       return OnBelowHorizon(number, txn);
     }
     if (vote.kind == Vote::kNo) {  // CO-4
-      return Abort(
-          number, txn,
-          vote.reason.empty() ? "a participant voted no" : vote.reason);
+      Abort(number, txn,
+            vote.reason.empty() ? "a participant voted no" : vote.reason);
+      out_->finished.back().is_refusal = vote.is_refusal;  // CO-32
+      return;
     }
+    member->bytes = vote.result;
     --txn->missing_votes;  // CO-2
     if (txn->missing_votes == 0) Decide(number, txn);
   }
@@ -264,6 +267,14 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     if (txn->unacked == 0) {  // CO-3: all voted read-only.
       ReportOutcome(number, txn, Decision::kCommit, "");
       return Drop(number, txn);
+    }
+    // CO-30: with a key, read-only means that the work was done before.
+    if (!txn->key.empty() && txn->unacked < txn->members.size()) {
+      Abort(number, txn,
+            "only some participants have committed this key: it was used for "
+            "other branches, or has begun to expire");
+      out_->finished.back().is_refusal = true;
+      return;
     }
     txn->state = State::kDeciding;  // CO-9
     Disarm(txn);
@@ -333,8 +344,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     txn->decided_durable = true;
     txn->committing_since = now_;
     ReportOutcome(number, txn, Decision::kCommit, "");
-    for (Member& member : txn->members) {
-      member.work = std::string();
+    for (const Member& member : txn->members) {
       if (member.vote == Vote::kReadOnly) Unpin(member.participant, number);
     }
     ResendCommit(number, txn);
@@ -555,6 +565,11 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
                      std::optional<Decision> decision, std::string reason) {
     txn->reported = true;
     out_->finished.push_back({txn->call, number, decision, std::move(reason)});
+    if (decision != Decision::kCommit) return;
+    std::vector<std::string>& results = out_->finished.back().results;  // CO-31
+    results.reserve(txn->members.size());
+    for (Member& member : txn->members)
+      results.push_back(std::move(member.bytes));
   }
 
   // Erases the transaction and retires its log records.

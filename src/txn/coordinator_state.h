@@ -38,7 +38,8 @@ namespace internal {
 // A participant's part in one transaction.
 struct Member {
   PeerId participant{};
-  std::string work;                // Until the decision.
+  // The work until the member votes. Then its result, until that is reported.
+  std::string bytes;
   std::optional<Vote::Kind> vote;  // The first one.
   bool acked = false;
 };
@@ -52,6 +53,7 @@ struct CoordinatorTxn {
   bool forgotten = false;  // The host has called Forget.
   uint32_t attempt = 0;    // Sends so far, for the backoff.
   uint64_t call = 0;
+  std::string key;
   MonotonicTime deadline;
   MonotonicTime committing_since;
   MonotonicTime due = MonotonicTime::InfiniteFuture();

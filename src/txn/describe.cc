@@ -24,7 +24,7 @@ class Describer {
 
   std::string operator()(const PrepareRequest& m) const {
     return absl::StrCat("PrepareRequest", Id(m.txn), Horizon(m.horizon),
-                        " work=", Literal(m.work));
+                        " work=", Literal(m.work), Optional("key", m.key));
   }
   std::string operator()(const VoteReply& m) const {
     return absl::StrCat("VoteReply", Id(m.txn), " ", Describe(m.vote));
@@ -63,7 +63,8 @@ class Describer {
     return absl::StrCat("Forgotten", Id(r.txn));
   }
   std::string operator()(const Prepared& r) const {
-    return absl::StrCat("Prepared", Id(r.txn), " work=", Literal(r.work));
+    return absl::StrCat("Prepared", Id(r.txn), " work=", Literal(r.work),
+                        Optional("result", r.result));
   }
   std::string operator()(const Resolved& r) const {
     return absl::StrCat("Resolved", Id(r.txn), " ", Describe(r.decision));
@@ -102,6 +103,10 @@ std::string Literal(const std::string& text) {
   return absl::StrCat("\"", absl::CEscape(text), "\"");
 }
 
+std::string Optional(const char* field, const std::string& text) {
+  return text.empty() ? "" : absl::StrCat(" ", field, "=", Literal(text));
+}
+
 std::string Describe(Decision decision) {
   return decision == Decision::kCommit ? "commit" : "abort";
 }
@@ -111,10 +116,12 @@ std::string Describe(TxnNumber number) {
 }
 
 std::string Describe(const Vote& vote) {
-  if (vote.kind == Vote::kYes) return "yes";
-  if (vote.kind == Vote::kReadOnly) return "read-only";
-  return vote.reason.empty() ? "no"
-                             : absl::StrCat("no reason=", Literal(vote.reason));
+  if (vote.kind != Vote::kNo) {
+    return (vote.kind == Vote::kYes ? "yes" : "read-only") +
+           Optional("result", vote.result);
+  }
+  return (vote.is_refusal ? "no refusal" : "no") +
+         Optional("reason", vote.reason);
 }
 
 std::string Describe(const TxnKey& txn, const PeerTable& peers) {

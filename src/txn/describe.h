@@ -37,6 +37,9 @@ TRIVET_EXPORT std::string Describe(const TxnRecord& record,
 // Returns `text` in double quotes, with C escapes.
 TRIVET_EXPORT std::string Literal(const std::string& text);
 
+// Returns ` field="text"`, or nothing if `text` is empty.
+TRIVET_EXPORT std::string Optional(const char* field, const std::string& text);
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

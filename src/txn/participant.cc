@@ -299,10 +299,16 @@ void Participant::Impl::ListPrepared() {
 }
 
 void Participant::Impl::Prepare(Machine::Prepare prepare) {
-  resource_->Prepare(IdOf(prepare.txn), std::move(prepare.work),
-                     MakeCompletion([txn = prepare.txn](Impl&, Vote vote) {
-                       return Machine::Voted{txn, std::move(vote)};
-                     }));
+  auto done = MakeCompletion([txn = prepare.txn](Impl&, Vote vote) {
+    return Machine::Voted{txn, std::move(vote)};
+  });
+  if (prepare.key.empty()) {
+    resource_->Prepare(IdOf(prepare.txn), std::move(prepare.work),
+                       std::move(done));
+  } else {
+    resource_->PrepareOnce(IdOf(prepare.txn), std::move(prepare.key),
+                           std::move(prepare.work), std::move(done));
+  }
 }
 
 void Participant::Impl::Apply(Machine::Apply apply) {

@@ -187,7 +187,7 @@ void ParticipantState::Compact() {
   for (const TxnKey& txn : SortedKeys()) {
     LocalBranch* const branch = Find(txn);
     if (branch->applied) branch->prepared_ticket = 0;
-    copy(Prepared{txn, branch->work}, &branch->prepared_ticket);
+    copy(Prepared{txn, branch->work, branch->result}, &branch->prepared_ticket);
     if (branch->verdict) {
       copy(Heuristic{txn, *branch->verdict}, &branch->heuristic_ticket);
     }

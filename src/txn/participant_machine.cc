@@ -175,7 +175,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     LocalBranch* const branch = Add(txn);  // PA-1
     branch->work = request.work;
     branch->since = now_;
-    out_->prepares.push_back({txn, std::move(request.work)});
+    out_->prepares.push_back(
+        {txn, std::move(request.work), std::move(request.key)});  // PA-37
   }
 
   void OnDuplicatePrepare(const TxnKey& txn, const LocalBranch& branch) {
@@ -190,6 +191,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     const TxnKey& txn = voted.txn;
     LocalBranch* const branch = Find(txn);
     if (branch == nullptr || branch->state != State::kVoting) return;
+    const size_t size = branch->work.size() + voted.vote.result.size();
+    if (size > options_.max_work_bytes && !branch->answer)
+      RejectResult(txn, branch, voted.vote.kind, size);
     if (voted.vote.kind != Vote::kYes) {  // PA-5
       if (voted.vote.kind == Vote::kNo) OnHostRefused(&voted.vote);
       if (!branch->answer) SendVote(txn, std::move(voted.vote));
@@ -197,8 +201,21 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     }
     if (branch->answer) return Apply(txn, branch);  // PA-6
     branch->state = State::kLogging;                // PA-3
-    Write(Durability::kForced, Prepared{txn, branch->work},
+    branch->result = std::move(voted.vote.result);  // PA-38
+    Write(Durability::kForced, Prepared{txn, branch->work, branch->result},
           {ParticipantWriteTag::kPrepared, txn}, &branch->prepared_ticket);
+  }
+
+  // PA-39: the log would reject the record, which stops the participant. A
+  // read-only vote may repeat a committed request, so that is no refusal.
+  void RejectResult(const TxnKey& txn, LocalBranch* branch, Vote::Kind vote,
+                    size_t size) {
+    Vote no(Vote::kNo, absl::StrCat("work and result have ", size,
+                                    " bytes; max_work_bytes is ",
+                                    options_.max_work_bytes));
+    no.is_refusal = vote == Vote::kYes;
+    SendVote(txn, std::move(no));
+    SetAnswer(branch, Decision::kAbort);
   }
 
   void OnHostRefused(Vote* vote) {
@@ -324,6 +341,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     branch->applied = true;
     branch->state = State::kDone;
     branch->work = std::string();
+    branch->result = std::string();
     --in_flight_;
     if (branch->verdict || branch->answer == Decision::kCommit) {
       Write(Durability::kLazy, Applied{txn}, {}, nullptr);
@@ -501,7 +519,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     const bool durable = branch.state == State::kInDoubt;
     // P1: a yes vote is sent only after Prepared is durable.
     TRIVET_INVARIANT(durable, "P1");
-    SendVote(txn, Vote::kYes);
+    Vote yes(Vote::kYes);
+    yes.result = branch.result;
+    SendVote(txn, std::move(yes));
   }
 
   void Acknowledge(const TxnKey& txn, bool resolved_is_durable) {

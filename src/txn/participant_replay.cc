@@ -32,7 +32,9 @@ std::unique_ptr<LocalBranch> RestoreBranch(const LoggedBranch& logged) {
   branch->state = !logged.IsDecided() ? LocalBranch::State::kInDoubt
                   : branch->applied   ? LocalBranch::State::kDone
                                       : LocalBranch::State::kApplying;
-  if (!branch->applied) branch->work = logged.prepared.record->work;
+  if (branch->applied) return branch;
+  branch->work = logged.prepared.record->work;
+  branch->result = logged.prepared.record->result;
   return branch;
 }
 

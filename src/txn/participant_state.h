@@ -57,6 +57,7 @@ struct LocalBranch {
   State state = State::kVoting;
   bool orphan = false;  // Known only from ListPrepared.
   std::string work;     // Until kDone.
+  std::string result;   // Until kDone.
 
   std::optional<Decision> answer;   // The coordinator's decision.
   bool answer_durable = false;      // Set only for a commit.

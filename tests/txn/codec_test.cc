@@ -84,8 +84,11 @@ class CodecTest : public testing::Test {
 };
 
 TEST_F(CodecTest, MessagesAreTheGoldenBytes) {
-  const auto golden = Golden("txn_message_v1.txt");
+  auto golden = Golden("txn_message_v1.txt");
   ASSERT_GE(golden.size(), 10u);
+  const auto keyed = Golden("txn_message_keys_v1.txt");
+  ASSERT_EQ(keyed.size(), 4u);
+  golden.insert(golden.end(), keyed.begin(), keyed.end());
   for (const auto& [text, bytes] : golden) {
     const std::optional<TxnMessage> message = Message(text);
     ASSERT_TRUE(message) << text;
@@ -99,8 +102,9 @@ TEST_F(CodecTest, MessagesAreTheGoldenBytes) {
 }
 
 TEST_F(CodecTest, RecordsAreTheGoldenBytes) {
-  const auto golden = Golden("txn_record_v1.txt");
+  auto golden = Golden("txn_record_v1.txt");
   ASSERT_GE(golden.size(), 10u);
+  golden.push_back(Golden("txn_record_result_v1.txt").at(0));
   for (const auto& [text, bytes] : golden) {
     const auto record = ParseRecord(ScriptLine(text), 0, &peers_);
     ASSERT_TRUE(record) << text;
@@ -192,6 +196,31 @@ TEST_F(CodecTest, ABodyMustBeUsedUpAndWellFormed) {
   EXPECT_EQ(Decode(FrameOf(1, 4, std::string(9, '\xFF') + '\x01')).dropped, 1u);
   const std::string name(600, 'n');
   EXPECT_EQ(Decode(FrameOf(1, 4, "\xD8\x04" + name + "\x01\x07")).dropped, 1u);
+}
+
+TEST_F(CodecTest, AResultReachesOnlyTheVoteThatFollowsIt) {
+  const std::string txn("\3b#1\1\7", 6);
+  const std::string detail = FrameOf(1, 8, txn + '\0' + "\2ok");
+  const std::string vote = Frame(*Message("VoteReply id=b#1/1.7 yes"), peers_);
+  const std::string other = Frame(*Message("VoteReply id=b#1/1.8 yes"), peers_);
+  const std::string ack = FrameOf(1, 4, txn);
+  const DecodedPayload decoded =
+      Decode(detail + other + vote + detail + ack + detail + vote + detail);
+  EXPECT_THAT(Texts(decoded),
+              ElementsAre("VoteReply id=b#1/1.8 yes",
+                          "VoteReply id=b#1/1.7 yes", "DecisionAck id=b#1/1.7",
+                          "VoteReply id=b#1/1.7 yes result=\"ok\""));
+  EXPECT_EQ(decoded.dropped, 3u);
+}
+
+TEST_F(CodecTest, ATypeWithOptionalFieldsMustUseThem) {
+  const std::string txn("\3b#1\1\7", 6);
+  const std::string vote = Frame(*Message("VoteReply id=b#1/1.7 no"), peers_);
+  EXPECT_EQ(Decode(FrameOf(1, 8, txn + '\0' + '\0') + vote).dropped, 1u);
+  EXPECT_EQ(Decode(FrameOf(1, 8, txn + "\2\1r") + vote).dropped, 1u);
+  EXPECT_EQ(Decode(FrameOf(1, 9, txn + "\1\1\1w" + '\0')).dropped, 1u);
+  EXPECT_TRUE(absl::IsDataLoss(
+      DecodeRecord("\1\13" + txn + "\1w" + '\0', &peers_).status()));
 }
 
 TEST_F(CodecTest, ACoordinatorThatIsNotMeantDropsTheFrame) {

@@ -98,9 +98,12 @@ TxnKey ParseKey(const std::string& text, PeerTable* peers) {
 }
 
 Vote ParseVote(const ScriptLine& line) {
-  if (line.Has("yes")) return Vote::kYes;
-  if (line.Has("read-only")) return Vote::kReadOnly;
-  return {Vote::kNo, line.Field("reason").value_or("")};
+  Vote vote(Vote::kNo, line.Field("reason").value_or(""));
+  if (line.Has("yes")) vote = Vote::kYes;
+  if (line.Has("read-only")) vote = Vote::kReadOnly;
+  vote.result = line.Field("result").value_or("");
+  vote.is_refusal = line.Has("refusal");
+  return vote;
 }
 
 Decision ParseDecision(const ScriptLine& line) {
@@ -112,7 +115,8 @@ std::optional<TxnMessage> ParseMessage(const ScriptLine& line, size_t at,
   const std::string name = line.Word(at);
   const std::string work = line.Field("work").value_or("");
   if (name == "PrepareRequest") {
-    return PrepareRequest{Id(line, peers), Horizon(line), work};
+    return PrepareRequest{Id(line, peers), Horizon(line), work,
+                          line.Field("key").value_or("")};
   }
   if (name == "VoteReply") return VoteReply{Id(line, peers), ParseVote(line)};
   if (name == "DecisionNotice") {
@@ -145,7 +149,9 @@ std::optional<TxnRecord> ParseRecord(const ScriptLine& line, size_t at,
   }
   if (name == "Ended") return Ended{Id(line, peers)};
   if (name == "Forgotten") return Forgotten{Id(line, peers)};
-  if (name == "Prepared") return Prepared{Id(line, peers), work};
+  if (name == "Prepared") {
+    return Prepared{Id(line, peers), work, line.Field("result").value_or("")};
+  }
   if (name == "Resolved") {
     return Resolved{Id(line, peers), ParseDecision(line)};
   }

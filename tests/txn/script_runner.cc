@@ -193,8 +193,9 @@ class Script {
       CoordinatorMachine::Begun begun;
       begun.call = ToInt(line.Word(1));
       begun.deadline = now_ + ToDuration(line.Field("timeout").value_or("5s"));
+      begun.key = line.Field("key").value_or("");
       for (const auto& [name, work] : line.fields) {
-        if (name == "timeout") continue;
+        if (name == "timeout" || name == "key") continue;
         begun.shares.push_back({peers_.Intern(name), work});
       }
       event = std::move(begun);

@@ -24,13 +24,14 @@
 //   tick [+DURATION]        the same, and is one; without it, up to the wake-up
 //   receive FROM MESSAGE
 //   appended #TICKET [index=N] [fenced] [FAILURE]
-//   begin CALL [timeout=DURATION] PARTICIPANT="WORK" ...
+//   begin CALL [timeout=DURATION] [key="KEY"] PARTICIPANT="WORK" ...
 //   abort CALL              forget ID
 //   voted ID VOTE           returned ID [FAILURE]   listed [FAILURE] [ID ...]
 //   resolve ID DECISION     forget ID
 //   show WHAT [ID]          outcome untold in-doubt verdicts in-flight
 //                           remembered
 //
+// VOTE is yes or read-only [result="TEXT"], or no [refusal] [reason="TEXT"].
 // LAG is lag=N lag_riding=N, of src/txn/log_lag.h.
 // FAILURE is failed [code=UNAVAILABLE] [reason="the disk is full"].
 //

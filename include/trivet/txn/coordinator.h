@@ -28,6 +28,7 @@
 #ifndef TRIVET_TXN_COORDINATOR_H_
 #define TRIVET_TXN_COORDINATOR_H_
 
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
@@ -53,6 +54,14 @@ TRIVET_NAMESPACE_BEGIN
 struct RunOptions {
   // Overrides CoordinatorOptions::prepare_timeout for this transaction.
   std::optional<absl::Duration> prepare_timeout;
+
+  // The request key, which makes a retry safe after any crash. Of all
+  // transactions with one key, at most one takes effect. The others abort, or
+  // commit with its results and change nothing. Repeat a key only with the same
+  // branches, and only while the resources remember it. Every resource must
+  // implement Resource::PrepareOnce. Empty means no key.
+  static constexpr size_t kKeyBytesMax = 256;
+  std::string key = {};
 };
 
 class TRIVET_EXPORT Coordinator {
@@ -94,8 +103,8 @@ class TRIVET_EXPORT Coordinator {
   // Every error except kCancelled means that the transaction never began:
   //   kInvalidArgument     There are no branches or more than max_branches; a
   //                        name is empty, repeated or longer than 512 bytes;
-  //                        work exceeds max_work_bytes; or the timeout is not
-  //                        positive and finite.
+  //                        work exceeds max_work_bytes; the key is too long; or
+  //                        the timeout is not positive and finite.
   //   kResourceExhausted   max_in_flight transactions are in flight.
   //   kFailedPrecondition  The coordinator has stopped or is draining.
   //   kCancelled           The coordinator was destroyed; see Destruction.
@@ -109,8 +118,9 @@ class TRIVET_EXPORT Coordinator {
   auto RunAsync(std::vector<Branch> branches, RunOptions options,
                 const Token& token) {
     return token.template Start<absl::StatusOr<Outcome>>(
-        [this, all = std::move(branches), options](RunDone done) mutable {
-          RunAsync(std::move(all), options, std::move(done));
+        [this, all = std::move(branches),
+         how = std::move(options)](RunDone done) mutable {
+          RunAsync(std::move(all), std::move(how), std::move(done));
         });
   }
   template <typename Token, typename = typename Token::IsCompletionToken>
@@ -127,7 +137,7 @@ class TRIVET_EXPORT Coordinator {
   // `id` belongs to another coordinator or log.
   //
   // kNotFound does not prove an abort, because finished commits are dropped
-  // too. To make retries safe, put your own request key in the work. kNotFound
+  // too. To make retries safe, set RunOptions::key. kNotFound
   // does mean abort if the transaction had two or more branches, its Outcome
   // had no decision, Forget was not called for it, and the log has since been
   // reopened.

@@ -12,7 +12,7 @@
 //                                             Ended, forgotten
 //
 // A transaction commits if and only if every participant votes yes or read-only
-// in time.
+// in time. With a request key, all must cast the same one of these votes.
 //
 // Invariants (C4 holds by construction; the others are asserted):
 //   C1  No abort is sent to a yes-voter between a durable CommitDecided and
@@ -97,6 +97,7 @@ class TRIVET_EXPORT CoordinatorMachine {
     uint64_t call = 0;  // Chosen by the caller; echoed in Finished or Refused.
     MonotonicTime deadline;
     std::vector<Share> shares;
+    std::string key = {};  // See RunOptions.
   };
   // Ignored once all votes are in. Takes time linear in the number of
   // transactions.
@@ -117,6 +118,8 @@ class TRIVET_EXPORT CoordinatorMachine {
     std::optional<Decision> decision;  // nullopt if unknown; see Outcome.
     std::string reason;
     std::vector<PeerId> silent = {};  // After a time-out: the missing voters.
+    std::vector<std::string> results = {};  // See Outcome.
+    bool is_refusal = false;
   };
   struct Refused {
     uint64_t call = 0;

@@ -74,9 +74,9 @@ struct TRIVET_EXPORT ParticipantOptions {
   // Unfinished branches, 1 to 2^24. At the limit, the participant votes no.
   size_t max_in_flight = 65536;
 
-  // Per branch; at most 2^30. Larger work gets a no vote. Open requires a
-  // RecordSizeMax of at least max_work_bytes + 1024 bytes. A log that rejects a
-  // record stops the participant.
+  // For a branch's work and result together; at most 2^30. A larger branch gets
+  // a no vote. Open requires a RecordSizeMax of at least max_work_bytes + 1024
+  // bytes. A log that rejects a record stops the participant.
   size_t max_work_bytes = 1 << 20;
 
   // Returns kInvalidArgument with the invalid field, its value and the limit.
@@ -113,6 +113,7 @@ class TRIVET_EXPORT ParticipantMachine {
   struct Prepare {
     TxnKey txn;
     std::string work;
+    std::string key = {};  // If not empty, see Resource::PrepareOnce.
   };
   struct Apply {
     TxnKey txn;

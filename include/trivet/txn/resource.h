@@ -15,6 +15,7 @@
 #define TRIVET_TXN_RESOURCE_H_
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -83,6 +84,26 @@ class TRIVET_EXPORT Resource {
                              Epoch /*epoch*/) {
     return absl::UnimplementedError("the resource does not implement Fence");
   }
+
+  // Replaces Prepare for a transaction with a RunOptions::key. Store the key,
+  // the work and the result atomically with the commit. Vote as follows:
+  //   The key has committed with this work   kReadOnly, with the stored result
+  //   The key has committed with other work  kNo, as a refusal
+  //   Another id is prepared with the key    kNo, not as a refusal
+  //   The key cannot be looked up            kNo, not as a refusal
+  //   Otherwise                              as Prepare, but never kReadOnly
+  // A wrapper around a Resource must forward this method.
+  // NOLINTBEGIN(performance-unnecessary-value-param): overrides keep them.
+  virtual void PrepareOnce(const TxnId& /*id*/, std::string /*key*/,
+                           std::string /*work*/,
+                           absl::AnyInvocable<void(Vote) &&> done) {
+    Vote vote(Vote::kNo, kNoPrepareOnce);
+    vote.is_refusal = true;
+    std::move(done)(std::move(vote));
+  }
+  // NOLINTEND(performance-unnecessary-value-param)
+  static constexpr char kNoPrepareOnce[] =
+      "the resource does not implement PrepareOnce, which a request key needs";
 };
 
 TRIVET_NAMESPACE_END

@@ -17,6 +17,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
@@ -89,6 +90,13 @@ struct Vote {
   Kind kind = kNo;
   std::string reason;  // Explains a kNo; becomes Outcome::reason.
 
+  // With kYes or kReadOnly: becomes an entry of Outcome::results. If the work
+  // and the result together exceed max_work_bytes, the transaction aborts.
+  std::string result;
+
+  // With kNo: the work itself was rejected, so a retry would not help.
+  bool is_refusal = false;
+
   Vote() = default;
   Vote(Kind k, std::string why = {}) : kind(k), reason(std::move(why)) {}
 };
@@ -115,6 +123,12 @@ struct Outcome {
   std::string reason;
   // Set by DatabaseTransaction. A Coordinator leaves it at kNone.
   RetryCause retry_cause = RetryCause::kNone;
+
+  // After a Coordinator's commit: each branch's Vote::result, in the order of
+  // the branches. The coordinator does not log them; see RunOptions::key.
+  std::vector<std::string> results = {};
+  // After an abort: whether it was a refusal; see Vote::is_refusal.
+  bool is_refusal = false;
 };
 
 TRIVET_NAMESPACE_END

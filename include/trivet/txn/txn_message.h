@@ -67,6 +67,7 @@ struct PrepareRequest {
   TxnKey txn;
   TxnNumber horizon;
   std::string work;
+  std::string key = {};  // See RunOptions.
 };
 
 // Answers a PrepareRequest. Only a participant's first vote counts.

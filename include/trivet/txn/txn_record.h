@@ -65,6 +65,7 @@ struct Forgotten {
 struct Prepared {
   TxnKey txn;
   std::string work;
+  std::string result = {};  // See Vote.
 };
 struct Resolved {  // The coordinator's decision.
   TxnKey txn;

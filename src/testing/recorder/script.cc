@@ -57,7 +57,8 @@ class CommandFormatter {
   // --- Coordinator ----------------------------------------------------------
   std::string operator()(const CoordinatorMachine::Begun& e) const {
     std::string command = absl::StrCat(
-        "begin ", e.call, " timeout=", absl::FormatDuration(e.deadline - now_));
+        "begin ", e.call, " timeout=", absl::FormatDuration(e.deadline - now_),
+        Optional("key", e.key));
     for (const CoordinatorMachine::Share& share : e.shares) {
       absl::StrAppend(&command, " ", peers_.Name(share.participant), "=",
                       Literal(share.work));
@@ -126,6 +127,18 @@ std::string FormatCommonEffects(const TxnEffects& effects,
   return text;
 }
 
+// Formats a refusal, or the results unless all are empty.
+std::string Details(const CoordinatorMachine::Finished& finished) {
+  std::string text;
+  bool has_result = false;
+  for (const std::string& result : finished.results) {
+    absl::StrAppend(&text, " result=", Literal(result));
+    has_result = has_result || !result.empty();
+  }
+  if (has_result) return text;
+  return finished.is_refusal ? " refusal" : "";
+}
+
 // Formats the current LogLag if it differs from the default.
 std::string ShortLag() {
   const LogLag lag = LogLag::Current();
@@ -164,7 +177,8 @@ std::string ScriptOf(const CoordinatorMachine::Effects& effects,
     absl::StrAppend(
         &text, "finished ", finished.call, " ", Describe(finished.number), " ",
         finished.decision ? Describe(*finished.decision) : "unknown",
-        finished.reason.empty() ? "" : " " + Literal(finished.reason), "\n");
+        finished.reason.empty() ? "" : " " + Literal(finished.reason),
+        Details(finished), "\n");
   }
   for (const CoordinatorMachine::Refused& refused : effects.refused) {
     absl::StrAppend(&text, "refused ", refused.call, " ",
@@ -178,7 +192,8 @@ std::string ScriptOf(const ParticipantMachine::Effects& effects,
   std::string text = effects.list_prepared ? "list-prepared\n" : "";
   for (const ParticipantMachine::Prepare& prepare : effects.prepares) {
     absl::StrAppend(&text, "prepare id=", Describe(prepare.txn, peers),
-                    " work=", Literal(prepare.work), "\n");
+                    " work=", Literal(prepare.work),
+                    Optional("key", prepare.key), "\n");
   }
   for (const ParticipantMachine::Apply& apply : effects.applies) {
     absl::StrAppend(&text, "apply id=", Describe(apply.txn, peers), " ",
