@@ -16,6 +16,7 @@ trivet_library(
           participant_horizon.cc
           participant_machine.cc
           participant_replay.cc
+          resource_claim.cc
           step_hook.cc
           transaction.cc
           txn_options.cc

@@ -38,7 +38,8 @@ constexpr size_t kFrameHeadSize = 10;
 constexpr uint8_t kVoteDetailFrame = 8;
 constexpr uint8_t kKeyedPrepareFrame = 9;
 constexpr uint8_t kPreparedWithResult = 11;
-constexpr uint8_t kRecordTypeMax = kPreparedWithResult;
+constexpr uint8_t kOwnerWithResource = 12;
+constexpr uint8_t kRecordTypeMax = kOwnerWithResource;
 
 // Typical sizes, to reserve memory once.
 constexpr size_t kUsualFrameSize = 50;
@@ -75,6 +76,8 @@ auto AllFieldsOf(T& s) {
   if constexpr (kIs<T, PrepareRequest>)
     return std::tie(s.txn, s.horizon, s.work, s.key);
   if constexpr (kIs<T, Prepared>) return std::tie(s.txn, s.work, s.result);
+  if constexpr (kIs<T, LogOwner>)
+    return std::tie(s.participant, s.resource, s.epoch_min, s.epoch_max);
 }
 
 // Whether a value needs such a type. Each value has exactly one encoding.
@@ -83,6 +86,7 @@ bool NeedsAllFields(const VoteReply& m) {
 }
 bool NeedsAllFields(const PrepareRequest& m) { return !m.key.empty(); }
 bool NeedsAllFields(const Prepared& r) { return !r.result.empty(); }
+bool NeedsAllFields(const LogOwner& r) { return !r.resource.empty(); }
 
 // Returns null unless `variant` holds a T that needs all of its fields.
 template <typename T, typename Variant>
@@ -104,6 +108,7 @@ class FieldWriter {
 
  private:
   void Write(bool flag) { bytes_.U8(flag ? 1 : 0); }
+  void Write(uint64_t number) { bytes_.Varint(number); }
   void Write(PeerId peer) { bytes_.Bytes(peers_.Name(peer)); }
   void Write(const std::string& text) { bytes_.Bytes(text); }
   void Write(TxnNumber number) {
@@ -151,6 +156,7 @@ class FieldReader {
     if (byte > 1) return bytes_.Fail();
     *flag = byte == 1;
   }
+  void Read(uint64_t* number) { *number = bytes_.Varint(); }
   void Read(PeerId* peer) {
     const std::string_view name = bytes_.Bytes(PeerTable::kNameBytesMax);
     if (!bytes_.ok()) return;
@@ -275,6 +281,8 @@ std::string WriteRecord(uint8_t type, const Tuple& fields,
 bool ReadRecord(uint8_t type, FieldReader* reader, TxnRecord* record) {
   if (type == kPreparedWithResult)
     return ReadAllFields<Prepared>(reader, record);
+  if (type == kOwnerWithResource)
+    return ReadAllFields<LogOwner>(reader, record);
   return ReadBody(type, reader, record);
 }
 
@@ -340,6 +348,8 @@ DecodedPayload DecodePayload(std::string_view payload,
 std::string EncodeRecord(const TxnRecord& record, const PeerTable& peers) {
   if (const auto* prepared = WithAllFields<Prepared>(record))
     return WriteRecord(kPreparedWithResult, AllFieldsOf(*prepared), peers);
+  if (const auto* owner = WithAllFields<LogOwner>(record))
+    return WriteRecord(kOwnerWithResource, AllFieldsOf(*owner), peers);
   return std::visit(
       [&](const auto& r) {
         return WriteRecord(TypeOf(record), FieldsOf(r), peers);

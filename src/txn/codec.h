@@ -16,6 +16,7 @@
 //   frame 8    txn, u8 flags (1: refusal), result   just before its VoteReply
 //   frame 9    txn, horizon, work, key              replaces a PrepareRequest
 //   record 11  txn, work, result                    replaces a Prepared
+//   record 12  participant, resource, two epochs    replaces a LogOwner
 //
 // A release that lacks them counts the vote after frame 8, never runs the work
 // of frame 9 without its key, and refuses a log with an unknown record.

@@ -80,7 +80,12 @@ class Describer {
     return absl::StrCat("Heuristic", Id(r.txn), " ", Describe(r.decision));
   }
   std::string operator()(const LogOwner& r) const {
-    return absl::StrCat("LogOwner participant=", r.participant);
+    return absl::StrCat(
+        "LogOwner participant=", r.participant,
+        Optional("resource", r.resource),
+        r.resource.empty()
+            ? ""
+            : absl::StrCat(" min=", r.epoch_min, " max=", r.epoch_max));
   }
 
  private:

@@ -22,10 +22,10 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
-#include "src/internal/status.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/resource_claim.h"
 #include "src/txn/step_hook.h"
 #include "src/txn/txn_driver.h"
 #include "trivet/host/executor.h"
@@ -350,6 +350,8 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
       !status.ok()) {
     return status;
   }
+  auto resource_claim = internal::ResourceClaim::Begin(resource, name);
+  if (!resource_claim.ok()) return resource_claim.status();
   PeerTable table;
   const std::string owner =
       absl::StrCat("participant ", internal::Quoted(name));
@@ -362,13 +364,9 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
   }
 
   const Epoch epoch = claimed->epoch;
-  const absl::Status fenced = resource->Fence(name, epoch);  // P7
-  if (!fenced.ok() && !absl::IsUnimplemented(fenced)) {
-    return internal::WithContext(
-        absl::StrCat("fencing the resource of ", owner, " at epoch ", epoch),
-        fenced);
-  }
-  const RoleIdentity self{name, table.Intern(name), epoch, fenced.ok()};
+  const absl::StatusOr<bool> has_fence = resource_claim->Finish(log, &*claimed);
+  if (!has_fence.ok()) return has_fence.status();
+  const RoleIdentity self{name, table.Intern(name), epoch, *has_fence};
   const uint64_t seed = internal::JitterSeed(name, epoch);
   Machine machine(self, options, seed, claimed->records);
   internal::StepHook<Machine> hook;

@@ -180,7 +180,7 @@ void ParticipantState::Compact() {
   const auto copy = [this](TxnRecord record, uint64_t* ticket) {
     if (*ticket != 0) Write(Durability::kForced, std::move(record), {}, ticket);
   };
-  copy(LogOwner{name_}, &owner_ticket_);  // PA-33
+  copy(owner_, &owner_ticket_);  // PA-33
   for (auto& [coordinator, peer] : peers_) {
     copy(HorizonPassed{coordinator, peer.issued}, &peer.horizon_ticket);
   }

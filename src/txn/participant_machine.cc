@@ -127,7 +127,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   // PA-25
   void Start() {
     if (owner_ticket_ == 0) {  // PA-33
-      Write(Durability::kLazy, LogOwner{name_}, {}, &owner_ticket_);
+      Write(Durability::kLazy, owner_, {}, &owner_ticket_);
     }
     Scan();
     for (const TxnKey& key : SortedKeys()) {
@@ -298,8 +298,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         "transaction ", txn.number.epoch, ".", txn.number.sequence,
         " was committed with this participant's vote, but its log has no "
         "record of it; the log was lost or replaced"));
-    Write(Durability::kForced, LogOwner{name_},
-          {ParticipantWriteTag::kProbe, txn}, nullptr);
+    Write(Durability::kForced, owner_, {ParticipantWriteTag::kProbe, txn},
+          nullptr);
   }
 
   void AwaitProbe(const Event& event) {  // PA-34

@@ -44,7 +44,7 @@ ParticipantState::ParticipantState(std::string name,
                                    const ParticipantOptions& options,
                                    uint64_t jitter_seed,
                                    absl::Span<const LoggedRecord> recovered)
-    : name_(std::move(name)), options_(options), random_(jitter_seed) {
+    : owner_{std::move(name)}, options_(options), random_(jitter_seed) {
   Replay(recovered);
 }
 
@@ -56,6 +56,7 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
     if (last.record != nullptr) live.push_back({last.index, ticket});
   };
   keep(facts.owner, &owner_ticket_);
+  if (facts.owner.record != nullptr) owner_ = *facts.owner.record;  // PA-40
   for (const auto& [coordinator, last] : facts.horizons) {
     Peer& peer = peers_[coordinator];
     peer.received = peer.issued = peer.durable = last.record->horizon;

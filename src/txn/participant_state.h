@@ -192,7 +192,7 @@ class ParticipantState {
     return now_ + BackoffDelay(delay_min, delay_max, attempt, random_.Next());
   }
 
-  const std::string name_;
+  LogOwner owner_;
   const ParticipantOptions options_;
   absl::flat_hash_map<TxnKey, std::unique_ptr<LocalBranch>> branches_;
   Recycler<LocalBranch> recycler_;

@@ -105,6 +105,7 @@ TEST_F(CodecTest, RecordsAreTheGoldenBytes) {
   auto golden = Golden("txn_record_v1.txt");
   ASSERT_GE(golden.size(), 10u);
   golden.push_back(Golden("txn_record_result_v1.txt").at(0));
+  golden.push_back(Golden("txn_record_owner_v1.txt").at(0));
   for (const auto& [text, bytes] : golden) {
     const auto record = ParseRecord(ScriptLine(text), 0, &peers_);
     ASSERT_TRUE(record) << text;

@@ -302,6 +302,19 @@ TEST(PrepareFrameTest, NeverExceedsTheSizeThatRoutesAreCheckedWith) {
             internal::PrepareFrameSizeMax(name.size(), work.size()));
 }
 
+TEST(RequestKeyTest, NeedsAResourceThatImplementsItAndHasALimit) {
+  DriverWorld world({"east"});
+  const Answer keyed =
+      world.Begin({{"east", "w"}}, {{}, std::string(256, 'k')});
+  const Answer too_long =
+      world.Begin({{"east", "w"}}, {{}, std::string(257, 'k')});
+  world.executor.RunUntilIdle();
+  EXPECT_EQ(keyed.reason(), Resource::kNoPrepareOnce);
+  EXPECT_TRUE(world.shards["east"].resource.committed.empty());
+  EXPECT_EQ(too_long.reason(),
+            "INVALID_ARGUMENT: key has 257 bytes; it must have 0 to 256");
+}
+
 }  // namespace
 }  // namespace driver_status_test
 }  // namespace trivet

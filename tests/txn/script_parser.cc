@@ -137,7 +137,10 @@ std::optional<TxnRecord> ParseRecord(const ScriptLine& line, size_t at,
   const std::string work = line.Field("work").value_or("");
   if (name == "LogIdentity") return LogIdentity{line.Field("log").value_or("")};
   if (name == "LogOwner") {
-    return LogOwner{line.Field("participant").value_or("")};
+    return LogOwner{line.Field("participant").value_or(""),
+                    line.Field("resource").value_or(""),
+                    std::stoull(line.Field("min").value_or("0")),
+                    std::stoull(line.Field("max").value_or("0"))};
   }
   if (name == "CommitDecided") {
     CommitDecided record{Id(line, peers), {}};

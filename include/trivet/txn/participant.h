@@ -57,12 +57,12 @@ class TRIVET_EXPORT Participant {
   // one: the participant would forget its yes votes, and it stops if it
   // receives a commit for one of them.
   //
-  // Returns any error of LogStore::Claim or Resource::Fence, or:
+  // Returns any error of the log, Resource::Identify or Resource::Fence, or:
   //   kInvalidArgument  `name` or `options` is invalid, or `options` needs
   //                     records larger than the log's RecordSizeMax.
   //   kAborted          A later epoch has claimed the log or the resource.
-  //   kDataLoss         The log is damaged, or belongs to a coordinator or
-  //                     another participant.
+  //   kDataLoss         The log is damaged, belongs to a coordinator or another
+  //                     participant, or does not match Resource::Identify.
   //   kUnimplemented    A newer version of trivet wrote the log.
   static absl::StatusOr<std::unique_ptr<Participant>> Open(
       Executor* executor, Transport* transport, LogStore* log,

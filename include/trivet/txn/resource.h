@@ -69,10 +69,10 @@ class TRIVET_EXPORT Resource {
   // running rolls back the branches of its successor.
   //
   // Participant::Open calls it after claiming the log at `epoch`, and before
-  // any other method. It may block. Store `epoch` durably, unless the stored
-  // one is as large. Each later call belongs to the epoch that this object had
-  // when the call was made, and must compare that with the stored one
-  // atomically with its own change.
+  // any method with a `done`. It may block. Store `epoch` durably, unless the
+  // stored one is as large. Each later call belongs to the epoch that this
+  // object had when the call was made, and must compare that with the stored
+  // one atomically with its own change.
   //
   // After OK, no call of a smaller epoch changes anything, in any process:
   // Prepare votes no, and Apply and ListPrepared fail with kAborted. That code
@@ -104,6 +104,21 @@ class TRIVET_EXPORT Resource {
   // NOLINTEND(performance-unnecessary-value-param)
   static constexpr char kNoPrepareOnce[] =
       "the resource does not implement PrepareOnce, which a request key needs";
+
+  // Ties the resource to one log. Participant::Open stores the id in the log.
+  // It fails with kDataLoss, and rolls nothing back, if the log or the data was
+  // lost or belongs to another installation, or if one of them is older than
+  // the other's last Open. It calls this before Fence. It may block. Implement
+  // it only together with Fence. A wrapper must forward this method.
+  //   kUnimplemented  The resource has no identity. Open checks nothing.
+  struct Identity {
+    std::string id;   // 1 to 256 random bytes, stored when the data was new.
+    Epoch epoch = 0;  // The last one that Fence stored, or 0.
+  };
+  virtual absl::StatusOr<Identity> Identify(
+      const std::string& /*participant*/) {
+    return absl::UnimplementedError("the resource does not implement Identify");
+  }
 };
 
 TRIVET_NAMESPACE_END

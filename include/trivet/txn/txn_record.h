@@ -35,6 +35,7 @@
 #ifndef TRIVET_TXN_TXN_RECORD_H_
 #define TRIVET_TXN_TXN_RECORD_H_
 
+#include <cstdint>
 #include <string>
 #include <variant>
 #include <vector>
@@ -87,6 +88,13 @@ struct Heuristic {  // An operator's decision.
 // write suffices, because no later record can be durable without it.
 struct LogOwner {
   std::string participant;
+
+  // For a resource with an identity: its id, and the bounds of the epoch that
+  // it has stored. Participant::Open forces these records, and the last one
+  // counts.
+  std::string resource = {};
+  uint64_t epoch_min = 0;
+  uint64_t epoch_max = 0;
 };
 
 using TxnRecord =

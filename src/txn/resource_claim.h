@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ResourceClaim: the steps of Participant::Open that concern the resource. It
+// checks that the resource and the log belong together, and fences the
+// resource. DESIGN.md has the rules, under "One log for one resource".
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_TXN_RESOURCE_CLAIM_H_
+#define TRIVET_SRC_TXN_RESOURCE_CLAIM_H_
+
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/txn/log_writer.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/txn_record.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class ResourceClaim {
+ public:
+  // Reads the resource's identity. Call it before claiming the log: the claim
+  // then finds the record of any epoch that it sees. Does not own `resource`.
+  static absl::StatusOr<ResourceClaim> Begin(Resource* resource,
+                                             const std::string& participant);
+
+  // Returns whether the resource has a fence. Adds the records that it appends
+  // to `claimed`.
+  absl::StatusOr<bool> Finish(LogStore* log, ClaimedLog* claimed);
+
+ private:
+  ResourceClaim(Resource* resource, std::string participant)
+      : resource_(resource), participant_(std::move(participant)) {}
+
+  absl::Status Identify();
+  absl::Status Compare(const LogOwner& owner);
+  absl::Status Record(Epoch epoch_min, LogStore* log,
+                      ClaimedLog* claimed) const;
+  absl::Status Mismatch(const std::string& what) const;
+
+  Resource* resource_;
+  std::string participant_;
+  Resource::Identity identity_;  // Without an id if the resource has none.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_TXN_RESOURCE_CLAIM_H_
