@@ -35,6 +35,13 @@ class ABSL_SCOPED_LOCKABLE PlainLock {
     changed->wait(lock_);  // NOLINT(bugprone-spuriously-wake-up-functions)
   }
 
+  // Releases the mutex until `is_done` holds, but for at most `timeout`.
+  template <typename Duration, typename Predicate>
+  void WaitUpTo(std::condition_variable* changed, Duration timeout,
+                Predicate is_done) const {
+    changed->wait_for(lock_, timeout, is_done);
+  }
+
  private:
   mutable std::unique_lock<std::mutex> lock_;
 };

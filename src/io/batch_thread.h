@@ -10,6 +10,8 @@
 #ifndef TRIVET_SRC_IO_BATCH_THREAD_H_
 #define TRIVET_SRC_IO_BATCH_THREAD_H_
 
+#include <algorithm>
+#include <chrono>
 #include <condition_variable>
 #include <cstddef>
 #include <iterator>
@@ -28,6 +30,13 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// When an item's batch starts, if the thread is idle.
+enum class Haste {
+  kIndifferent,  // At once, unless a patient item is waiting.
+  kPatient,      // With the next urgent item, or after the thread's patience.
+  kUrgent,       // At once.
+};
+
 template <typename Item>
 class BatchThread {
  public:
@@ -35,8 +44,9 @@ class BatchThread {
   using Handler = absl::AnyInvocable<void(std::vector<Item>* batch)>;
 
   explicit BatchThread(
-      size_t batch_size_max = std::numeric_limits<size_t>::max())
-      : batch_size_max_(batch_size_max) {}
+      size_t batch_size_max = std::numeric_limits<size_t>::max(),
+      std::chrono::milliseconds patience = std::chrono::milliseconds(2))
+      : batch_size_max_(batch_size_max), patience_(patience) {}
   ~BatchThread() { Stop(); }
 
   // kResourceExhausted: the system has no thread left. REQUIRES: called once.
@@ -48,19 +58,17 @@ class BatchThread {
   }
 
   // An item that is pushed after the thread has ended is never handled.
-  void Push(Item item) {
+  void Push(Item item, Haste haste = Haste::kUrgent) {
     const PlainLock lock(&mu_);
-    queue_.push_back(std::move(item));
-    wake_.notify_one();
+    Add(std::move(item), haste);
   }
 
   // Drops `item` if Stop was called. Use this where a callback may push the
   // next item for ever, which would keep Stop from returning.
-  void PushUnlessStopping(Item item) {
+  void PushUnlessStopping(Item item, Haste haste = Haste::kUrgent) {
     const PlainLock lock(&mu_);
     if (stopping_) return;  // The caller's frame destroys `item`, unlocked.
-    queue_.push_back(std::move(item));
-    wake_.notify_one();
+    Add(std::move(item), haste);
   }
 
   // Handles items until the queue is empty, then joins the thread. Idempotent.
@@ -69,6 +77,7 @@ class BatchThread {
     {
       const PlainLock lock(&mu_);
       stopping_ = true;
+      haste_ = Haste::kUrgent;
       wake_.notify_one();
     }
     thread_.Join();
@@ -78,10 +87,24 @@ class BatchThread {
   bool IsCurrent() const { return thread_.IsCurrent(); }
 
  private:
+  void Add(Item item, Haste haste) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    const bool wakes = queue_.empty() || haste == Haste::kUrgent;
+    queue_.push_back(std::move(item));
+    haste_ = std::max(haste_, haste);
+    if (wakes) wake_.notify_one();
+  }
+
   // Waits for items. Returns false once Stop was called and none is left.
   bool Take(std::vector<Item>* batch) {
     const PlainLock lock(&mu_);
     while (queue_.empty() && !stopping_) lock.Wait(&wake_);
+    if (haste_ == Haste::kPatient && !stopping_) {
+      lock.WaitUpTo(&wake_, patience_,
+                    [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+                      return haste_ == Haste::kUrgent;
+                    });
+    }
+    haste_ = Haste::kIndifferent;
     if (queue_.size() <= batch_size_max_) {
       batch->swap(queue_);
     } else {
@@ -94,9 +117,11 @@ class BatchThread {
   }
 
   const size_t batch_size_max_;
+  const std::chrono::milliseconds patience_;
   PlainMutex mu_;
   std::condition_variable wake_;
   std::vector<Item> queue_ ABSL_GUARDED_BY(mu_);
+  Haste haste_ ABSL_GUARDED_BY(mu_) = Haste::kIndifferent;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   BackgroundThread thread_;
 };

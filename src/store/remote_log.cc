@@ -187,15 +187,20 @@ class RemoteLog final : public LogStore, ForkGuard {
     return log->head.epoch;
   }
 
-  void Append(Epoch epoch, std::vector<std::string> records, Durability,
-              AppendDone done) override {
-    if (IsForked()) return std::move(done)(CheckNotForked());
-    state_->thread.PushUnlessStopping(
-        QueuedAppend{epoch, std::move(records), std::move(done)});
+  // Every append costs a durable write, so a lazy one waits for company too.
+  void Append(Epoch epoch, std::vector<std::string> records,
+              Durability durability, AppendDone done) override {
+    Push({epoch, std::move(records), std::move(done)},
+         durability == Durability::kForced ? Haste::kUrgent : Haste::kPatient);
+  }
+  void AppendWithNextSync(Epoch epoch, std::vector<std::string> records,
+                          AppendDone done) override {
+    Push({epoch, std::move(records), std::move(done)}, Haste::kPatient);
   }
 
   void Trim(Epoch epoch, LogIndex first_needed) override {
-    if (!IsForked()) state_->thread.Push(TrimHint{epoch, first_needed});
+    if (!IsForked())
+      state_->thread.Push(TrimHint{epoch, first_needed}, Haste::kIndifferent);
   }
 
   size_t RecordSizeMax() const override { return kLogBatchSizeMax; }
@@ -204,6 +209,11 @@ class RemoteLog final : public LogStore, ForkGuard {
  private:
   using TrimHint = std::pair<Epoch, LogIndex>;
   using Operation = std::variant<QueuedAppend, TrimHint>;
+
+  void Push(QueuedAppend append, Haste haste) {
+    if (IsForked()) return std::move(append.done)(CheckNotForked());
+    state_->thread.PushUnlessStopping(std::move(append), haste);
+  }
 
   struct State {
     void Execute(std::vector<Operation>* operations) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -24,6 +25,15 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+namespace {
+
+// These delay only an ack or garbage collection, and no caller.
+bool CanWait(const TxnRecord& record) {
+  return std::holds_alternative<Resolved>(record) ||
+         std::holds_alternative<HorizonPassed>(record);
+}
+
+}  // namespace
 
 absl::Status CheckRecordSize(const LogStore& log, std::string_view field,
                              size_t value, size_t record_size) {
@@ -73,31 +83,37 @@ void LogWriter::Write(const std::vector<LogWrite>& writes,
   records.reserve(writes.size());
   tickets.reserve(writes.size());
   Durability durability = Durability::kLazy;
+  bool is_awaited = false;
   peers.Read([&](const PeerTable& table) {
     for (const LogWrite& write : writes) {
       records.push_back(EncodeRecord(write.record, table));
       tickets.push_back(write.ticket);
       if (write.durability == Durability::kForced) {
         durability = Durability::kForced;
+        is_awaited = is_awaited || !CanWait(write.record);
       }
     }
   });
-  log_->Append(epoch_, std::move(records), durability,
-               [tickets = std::move(tickets), completed = std::move(completed)](
-                   const absl::StatusOr<LogIndex>& last) mutable {
-                 std::vector<Appended> appended;
-                 appended.reserve(tickets.size());
-                 size_t after = tickets.size();
-                 for (const uint64_t ticket : tickets) {
-                   --after;
-                   if (last.ok()) {
-                     appended.push_back({ticket, *last - after});
-                   } else {
-                     appended.push_back({ticket, last.status()});
-                   }
-                 }
-                 std::move(completed)(std::move(appended));
-               });
+  auto done = [tickets = std::move(tickets), completed = std::move(completed)](
+                  const absl::StatusOr<LogIndex>& last) mutable {
+    std::vector<Appended> appended;
+    appended.reserve(tickets.size());
+    size_t after = tickets.size();
+    for (const uint64_t ticket : tickets) {
+      --after;
+      if (last.ok()) {
+        appended.push_back({ticket, *last - after});
+      } else {
+        appended.push_back({ticket, last.status()});
+      }
+    }
+    std::move(completed)(std::move(appended));
+  };
+  if (durability == Durability::kForced && !is_awaited) {
+    log_->AppendWithNextSync(epoch_, std::move(records), std::move(done));
+  } else {
+    log_->Append(epoch_, std::move(records), durability, std::move(done));
+  }
 }
 
 }  // namespace internal

@@ -5,10 +5,12 @@
 #include <pthread.h>
 #include <signal.h>
 
+#include <chrono>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/synchronization/notification.h"
+#include "absl/time/time.h"
 #include "gtest/gtest.h"
 
 namespace trivet {
@@ -26,6 +28,33 @@ TEST(BatchThread, BatchesKeepTheOrderAndTheSizeLimit) {
   ASSERT_TRUE(started.ok());
   thread.Stop();
   EXPECT_EQ(batches, (Batches{{1, 2}, {3, 4}, {5}}));
+}
+
+TEST(BatchThread, APatientItemWaitsForAnUrgentOneOrForStop) {
+  Batches batches;
+  absl::Notification handled;
+  BatchThread<int> thread(10, /*patience=*/std::chrono::hours(1));
+  const absl::Status started = thread.Start([&](const std::vector<int>* batch) {
+    batches.push_back(*batch);
+    if (batches.size() == 1) handled.Notify();
+  });
+  ASSERT_TRUE(started.ok());
+  thread.Push(1, Haste::kPatient);
+  thread.Push(2, Haste::kIndifferent);
+  EXPECT_FALSE(handled.WaitForNotificationWithTimeout(absl::Milliseconds(20)));
+  thread.Push(3);
+  handled.WaitForNotification();
+  thread.Push(4, Haste::kPatient);
+  thread.Stop();
+  EXPECT_EQ(batches, (Batches{{1, 2, 3}, {4}}));
+}
+
+TEST(BatchThread, APatientItemGoesAloneInTheEnd) {
+  absl::Notification handled;
+  BatchThread<int> thread;
+  ASSERT_TRUE(thread.Start([&](std::vector<int>*) { handled.Notify(); }).ok());
+  thread.Push(1, Haste::kPatient);
+  EXPECT_TRUE(handled.WaitForNotificationWithTimeout(absl::Minutes(1)));
 }
 
 TEST(BatchThread, StopHandlesWhatTheHandlerPushes) {

@@ -302,6 +302,26 @@ TEST(PrepareFrameTest, NeverExceedsTheSizeThatRoutesAreCheckedWith) {
             internal::PrepareFrameSizeMax(name.size(), work.size()));
 }
 
+TEST(SharedSyncTest, OnlyResolvedWaitsForTheNextSync) {
+  struct Log : MemoryLogStore {
+    void AppendWithNextSync(Epoch epoch, std::vector<std::string> records,
+                            AppendDone done) override {
+      ++patient;
+      LogStore::AppendWithNextSync(epoch, std::move(records), std::move(done));
+    }
+    int patient = 0;
+  } log;
+  DriverWorld world({});
+  TestResource resource;
+  const auto east = Participant::Open(&world.executor, &world.net, &log,
+                                      &resource, "east", {})
+                        .value();
+  world.net.Connect("east", [&](Envelope e) { east->Receive(std::move(e)); });
+  EXPECT_EQ(world.Run({{"east", "w"}}).decision(), Decision::kCommit);
+  EXPECT_EQ(log.forced_appends(), 2U);
+  EXPECT_EQ(log.patient, 1);
+}
+
 TEST(RequestKeyTest, NeedsAResourceThatImplementsItAndHasALimit) {
   DriverWorld world({"east"});
   const Answer keyed =

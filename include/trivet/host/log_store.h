@@ -36,6 +36,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -102,6 +103,14 @@ class TRIVET_EXPORT LogStore {
   // with a log on a server. A participant then warns if its resource has no
   // fence. A wrapper around a LogStore must forward this method.
   virtual bool IsShared() const { return false; }
+
+  // Like Append with kForced, for records that no caller is waiting for. The
+  // store may hold them back for a few milliseconds, so that they share the
+  // sync of the next forced append instead of delaying it.
+  virtual void AppendWithNextSync(Epoch epoch, std::vector<std::string> records,
+                                  AppendDone done) {
+    Append(epoch, std::move(records), Durability::kForced, std::move(done));
+  }
 };
 
 TRIVET_NAMESPACE_END

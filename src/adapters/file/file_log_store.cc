@@ -32,6 +32,7 @@ namespace {
 
 using internal::FileLogWriter;
 using internal::FileOps;
+using internal::Haste;
 using internal::LogFiles;
 
 constexpr size_t kSegmentSizeStep = 4096;
@@ -72,12 +73,13 @@ class FileLogStore::Impl {
 
   absl::StatusOr<Epoch> Claim(Epoch wanted, Visitor visit);
   void Append(Epoch epoch, std::vector<std::string> records,
-              Durability durability, AppendDone done) {
+              Durability durability, Haste haste, AppendDone done) {
     writer_.PushUnlessStopping(
-        AppendCall{epoch, std::move(records), durability, std::move(done)});
+        AppendCall{epoch, std::move(records), durability, std::move(done)},
+        haste);
   }
   void Trim(Epoch epoch, LogIndex first_needed) {
-    writer_.Push(TrimHint{epoch, first_needed});
+    writer_.Push(TrimHint{epoch, first_needed}, Haste::kIndifferent);
   }
 
   std::string_view id() const { return id_; }
@@ -244,7 +246,17 @@ absl::StatusOr<Epoch> FileLogStore::Claim(Epoch wanted, Visitor visit) {
 
 void FileLogStore::Append(Epoch epoch, std::vector<std::string> records,
                           Durability durability, AppendDone done) {
-  impl_->Append(epoch, std::move(records), durability, std::move(done));
+  impl_->Append(
+      epoch, std::move(records), durability,
+      durability == Durability::kForced ? Haste::kUrgent : Haste::kIndifferent,
+      std::move(done));
+}
+
+void FileLogStore::AppendWithNextSync(Epoch epoch,
+                                      std::vector<std::string> records,
+                                      AppendDone done) {
+  impl_->Append(epoch, std::move(records), Durability::kForced, Haste::kPatient,
+                std::move(done));
 }
 
 void FileLogStore::Trim(Epoch epoch, LogIndex first_needed) {

@@ -108,6 +108,9 @@ class TRIVET_EXPORT FileLogStore : public LogStore {
               Durability durability, AppendDone done) override;
   void Trim(Epoch epoch, LogIndex first_needed) override;
   size_t RecordSizeMax() const override;
+  // Waits up to 2 ms for a forced append.
+  void AppendWithNextSync(Epoch epoch, std::vector<std::string> records,
+                          AppendDone done) override;
 
  private:
   friend class internal::FileLogFactory;
