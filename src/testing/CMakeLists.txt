@@ -56,7 +56,7 @@ if(TARGET trivet_txn)
        checkers/atomicity_checker.cc
        checkers/isolation_checker.cc
        checkers/told_checker.cc
-       conformance/resource_suite.cc
+       conformance/resource_keys.cc conformance/resource_suite.cc
        faults/faulty_resource.cc
        recorder/script.cc
        recorder/txn_recorder.cc)

@@ -11,7 +11,9 @@
 // With probability `error`, Prepare votes no, and ListPrepared and Apply fail
 // with kUnavailable. A failed Apply may or may not have taken effect. The
 // Resource contract allows all of this, so a participant must tolerate it.
-// Fence is forwarded without faults.
+// PrepareOnce fails like Prepare, and Fence is forwarded without faults.
+// Identify is not forwarded, because Participant::Open would then wait for an
+// append, and a simulated process cannot wait.
 //
 // The process may crash before and after your resource handles each call. Each
 // completion is delayed by up to FaultOptions::sync_max.
@@ -52,6 +54,8 @@ class TRIVET_EXPORT FaultyResource : public Resource {
       override;
   void Prepare(const TxnId& id, std::string work,
                absl::AnyInvocable<void(Vote) &&> done) override;
+  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+                   absl::AnyInvocable<void(Vote) &&> done) override;
   void Apply(const TxnId& id, Decision decision, std::string work,
              absl::AnyInvocable<void(absl::Status) &&> done) override;
   absl::Status Fence(const std::string& participant, Epoch epoch) override {

@@ -108,8 +108,9 @@ class TRIVET_EXPORT Resource {
   // Ties the resource to one log. Participant::Open stores the id in the log.
   // It fails with kDataLoss, and rolls nothing back, if the log or the data was
   // lost or belongs to another installation, or if one of them is older than
-  // the other's last Open. It calls this before Fence. It may block. Implement
-  // it only together with Fence. A wrapper must forward this method.
+  // the other's last Open. It calls this before Fence, and then waits for two
+  // appends. It may block. Implement it only together with Fence. A wrapper
+  // must forward this method.
   //   kUnimplemented  The resource has no identity. Open checks nothing.
   struct Identity {
     std::string id;   // 1 to 256 random bytes, stored when the data was new.

@@ -2,21 +2,17 @@
 
 #include "trivet/testing/conformance/resource_suite.h"
 
-#include <algorithm>
-#include <atomic>
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <thread>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/internal/random.h"
+#include "src/testing/conformance/resource_client.h"
+#include "src/testing/conformance/resource_keys.h"
 #include "src/testing/conformance/trial.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/conformance/pace.h"
@@ -29,185 +25,13 @@ TRIVET_NAMESPACE_BEGIN
 namespace testing {
 namespace {
 
-using internal::Trial;
+using internal::Ids;
+using internal::kNoFence;
+using internal::kNoRestart;
+using internal::Part;
+using internal::Pending;
+using internal::ResourceClient;
 using internal::TrialCall;
-using Ids = std::vector<TxnId>;
-
-constexpr char kNoRestart[] = "the subject does not support Restart()";
-constexpr char kNoFence[] = "the resource does not implement Fence";
-
-template <typename T>
-using Pending = std::shared_ptr<TrialCall<T>>;
-
-// One participant's part in a transaction.
-struct Part {
-  TxnId id;
-  std::string work;
-};
-
-// Calls the resource as a participant would. The Start methods return at once.
-// The methods that retry until success make no calls after the trial has
-// failed.
-class ResourceClient {
- public:
-  explicit ResourceClient(ResourceSubject* subject)
-      : subject_(subject), trial_(subject->pace()) {
-    FenceNextEpoch();
-  }
-
-  bool Restart() {
-    if (!subject_->Restart()) return false;
-    FenceNextEpoch();
-    return true;
-  }
-
-  // Directs later calls to `standby`, or to the subject's resource if null.
-  void Use(Resource* standby) { standby_ = standby; }
-
-  // Retries other errors than those of Fence's contract.
-  absl::Status Fence(Epoch epoch) {
-    absl::Status status;
-    Retry([&] {
-      status = resource()->Fence(participant_, epoch);
-      return status.ok() || absl::IsAborted(status) ||
-             absl::IsUnimplemented(status);
-    });
-    return status;
-  }
-
-  void FenceNextEpoch() {
-    const absl::Status status = Fence(++epoch_);
-    has_fence_ = !absl::IsUnimplemented(status);
-    trial_.Expect(status.ok() || !has_fence_,
-                  "Fence refused a new epoch: " + status.ToString());
-  }
-
-  // Expects that `call` fails with kAborted, possibly after other errors.
-  void ExpectDeposed(absl::FunctionRef<absl::Status()> call,
-                     const std::string& method) {
-    absl::Status status;
-    Retry([&] {
-      status = call();
-      return status.ok() || absl::IsAborted(status);
-    });
-    trial_.Expect(absl::IsAborted(status),
-                  method + " of an older epoch returned " + status.ToString() +
-                      ", not kAborted");
-  }
-
-  bool has_fence() const { return has_fence_; }
-  Epoch epoch() const { return epoch_; }
-
-  Part NewPart() { return {NewId(), subject_->NewWork()}; }
-  Part Unknown() { return {NewId(), ""}; }
-
-  Pending<Vote> StartPrepare(const Part& part) {
-    auto call = std::make_shared<TrialCall<Vote>>();
-    resource()->Prepare(part.id, part.work, trial_.CallbackOf(call));
-    return call;
-  }
-  Pending<absl::Status> StartApply(const Part& part, Decision decision) {
-    auto call = std::make_shared<TrialCall<absl::Status>>();
-    resource()->Apply(part.id, decision, part.work, trial_.CallbackOf(call));
-    return call;
-  }
-  Pending<absl::StatusOr<Ids>> StartList() {
-    auto call = std::make_shared<TrialCall<absl::StatusOr<Ids>>>();
-    resource()->ListPrepared(trial_.CallbackOf(call));
-    return call;
-  }
-
-  template <typename T>
-  T Wait(const Pending<T>& call) {
-    return trial_.ResultOf(*call, T());
-  }
-
-  // Prepares a new transaction, retrying until the vote is yes.
-  Part Prepare() {
-    Part part;
-    const bool prepared = Retry([&] {
-      part = NewPart();
-      return Wait(StartPrepare(part)).kind == Vote::kYes;
-    });
-    trial_.Expect(prepared, "Prepare never voted yes despite free capacity");
-    return part;
-  }
-
-  void Apply(const Part& part, Decision decision) {
-    absl::Status status;
-    Retry([&] {
-      status = Wait(StartApply(part, decision));
-      return status.ok();
-    });
-    trial_.Expect(status.ok(),
-                  "Apply failed on every retry: " + status.ToString());
-  }
-
-  void ExpectPrepared(const std::vector<Part>& parts) {
-    absl::StatusOr<Ids> listed;
-    Retry([&] {
-      listed = Wait(StartList());
-      return listed.ok();
-    });
-    if (!trial_.Expect(listed.ok(), "ListPrepared failed on every retry"))
-      return;
-    Ids expected;
-    expected.reserve(parts.size());
-    for (const Part& part : parts) expected.push_back(part.id);
-    std::sort(listed->begin(), listed->end());
-    trial_.Expect(*listed == expected,
-                  "ListPrepared returned the wrong ids: " +
-                      std::to_string(listed->size()) + " listed, " +
-                      std::to_string(expected.size()) + " prepared");
-  }
-
-  // Also expects that no transaction is prepared.
-  void ExpectDone(int times, std::string_view after) {
-    ExpectPrepared({});
-    if (!trial_.ok()) return;
-    const int done = subject_->CountDone();
-    trial_.Expect(done == times, "work was done " + std::to_string(done) +
-                                     " times, not " + std::to_string(times) +
-                                     ", after " + std::string(after));
-  }
-
-  // Commits `parts`, which must be exactly the prepared transactions.
-  void Commit(const std::vector<Part>& parts) {
-    ExpectPrepared(parts);
-    for (const Part& part : parts) Apply(part, Decision::kCommit);
-    ExpectDone(static_cast<int>(parts.size()),
-               "committing all prepared transactions");
-  }
-
-  Trial& trial() { return trial_; }
-
- private:
-  Resource* resource() const {
-    return standby_ != nullptr ? standby_ : subject_->resource();
-  }
-  TxnId NewId() { return {coordinator_, {1, ++last_}}; }
-
-  // Retries because the resource may need time to connect.
-  bool Retry(absl::FunctionRef<bool()> succeeds) {
-    constexpr absl::Duration kPause = absl::Milliseconds(100);
-    for (absl::Duration paused;
-         trial_.ok() && paused < trial_.pace().patience(); paused += kPause) {
-      if (succeeds()) return true;
-      trial_.pace().Pass(kPause);
-    }
-    return false;
-  }
-
-  ResourceSubject* const subject_;
-  // Unique, because earlier or concurrent test runs may use the same server.
-  const std::string coordinator_ = "coordinator#" + internal::UniqueId();
-  const std::string participant_ = "participant-" + internal::UniqueId();
-  Resource* standby_ = nullptr;
-  Epoch epoch_ = 0;
-  bool has_fence_ = false;
-  std::atomic<uint64_t> last_ = 0;
-  Trial trial_;
-};
 
 Finding EveryCallIsAnsweredOnce(ResourceSubject& subject) {
   ResourceClient client(&subject);
@@ -470,6 +294,12 @@ const std::vector<Promise<ResourceSubject>>& ResourceSuite::Promises() {
       {"AFenceOnlyMovesForward", AFenceOnlyMovesForward},
       {"AFenceOutlivesARestart", AFenceOutlivesARestart},
       {"AFenceShutsOutOlderEpochs", AFenceShutsOutOlderEpochs},
+      {"ARepeatedKeyGetsItsResult", internal::ARepeatedKeyGetsItsResult},
+      {"APreparedKeyMustWait", internal::APreparedKeyMustWait},
+      {"AKeyIsForOneWork", internal::AKeyIsForOneWork},
+      {"AKeyOutlivesARestart", internal::AKeyOutlivesARestart},
+      {"AFenceCoversKeys", internal::AFenceCoversKeys},
+      {"AnIdentityStays", internal::AnIdentityStays},
   };
   return *promises;
 }

@@ -27,6 +27,13 @@ absl::Status Failed() {
   return absl::UnavailableError("the resource has failed");
 }
 
+void PrepareIn(Resource* resource, const TxnId& id, std::string key,
+               std::string work, absl::AnyInvocable<void(Vote) &&> done) {
+  if (key.empty())
+    return resource->Prepare(id, std::move(work), std::move(done));
+  resource->PrepareOnce(id, std::move(key), std::move(work), std::move(done));
+}
+
 }  // namespace
 
 FaultyResource::FaultyResource(SimHost* host, std::string name,
@@ -69,10 +76,16 @@ void FaultyResource::ListPrepared(
 
 void FaultyResource::Prepare(const TxnId& id, std::string work,
                              absl::AnyInvocable<void(Vote) &&> done) {
+  FaultyResource::PrepareOnce(id, "", std::move(work), std::move(done));
+}
+
+void FaultyResource::PrepareOnce(const TxnId& id, std::string key,
+                                 std::string work,
+                                 absl::AnyInvocable<void(Vote) &&> done) {
   if (!host_->PassCrashPoint()) return;
   auto reply = Delayed(std::move(done));
   if (!host_->Strikes("resource refusal", error_, name_)) {
-    resource_->Prepare(id, std::move(work), std::move(reply));
+    PrepareIn(resource_, id, std::move(key), std::move(work), std::move(reply));
     return;
   }
   // A no vote means that nothing stays prepared, even from before a crash, so
@@ -81,17 +94,19 @@ void FaultyResource::Prepare(const TxnId& id, std::string work,
   resource_->Apply(
       id, Decision::kAbort, /*work=*/"",
       [resource = resource_, executor = executor_, id = id,
-       work = std::move(work),
+       key = std::move(key), work = std::move(work),
        reply = std::move(reply)](const absl::Status& aborted) mutable {
         if (aborted.ok()) {
           std::move(reply)(Vote{Vote::kNo, "the resource has failed"});
           return;
         }
-        executor->PostAt(executor->Now(), [resource, id = std::move(id),
-                                           work = std::move(work),
-                                           reply = std::move(reply)]() mutable {
-          resource->Prepare(id, std::move(work), std::move(reply));
-        });
+        executor->PostAt(
+            executor->Now(),
+            [resource, id = std::move(id), key = std::move(key),
+             work = std::move(work), reply = std::move(reply)]() mutable {
+              PrepareIn(resource, id, std::move(key), std::move(work),
+                        std::move(reply));
+            });
       });
 }
 

@@ -13,10 +13,14 @@
 //                 ACommitOutlivesARestart*, AnAbortOutlivesARestart*
 //   Fence         AFenceOnlyMovesForward, AFenceOutlivesARestart*,
 //                 AFenceShutsOutOlderEpochs (standby_resource)
+//   PrepareOnce   ARepeatedKeyGetsItsResult, APreparedKeyMustWait,
+//                 AKeyIsForOneWork, AKeyOutlivesARestart*,
+//                 AFenceCoversKeys (standby_resource)
+//   Identify      AnIdentityStays
 //
 // Parentheses name the hook or condition that a promise needs, and * means that
-// it needs Restart. Without it, the promise is not checked. The promises of
-// Fence are not checked for a resource without one. Like a participant, the
+// it needs Restart. Without it, the promise is not checked. Neither are those
+// of a method that the resource does not implement. Like a participant, the
 // suite calls Fence before any other method, also after each Restart.
 //
 // A resource may vote no at any time, and Apply may fail temporarily, so the

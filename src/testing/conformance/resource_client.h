@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ResourceClient: the participant that the promises of ResourceSuite share.
+
+#ifndef TRIVET_SRC_TESTING_CONFORMANCE_RESOURCE_CLIENT_H_
+#define TRIVET_SRC_TESTING_CONFORMANCE_RESOURCE_CLIENT_H_
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/internal/random.h"
+#include "src/testing/conformance/trial.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+#include "trivet/testing/conformance/resource_suite.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+using Ids = std::vector<TxnId>;
+
+inline constexpr char kNoRestart[] = "the subject does not support Restart()";
+inline constexpr char kNoFence[] = "the resource does not implement Fence";
+
+template <typename T>
+using Pending = std::shared_ptr<TrialCall<T>>;
+
+// One participant's part in a transaction.
+struct Part {
+  TxnId id;
+  std::string work;
+  std::string key = {};
+};
+
+// Calls the resource as a participant would. The Start methods return at once.
+// The methods that retry until success make no calls after the trial has
+// failed.
+class ResourceClient {
+ public:
+  explicit ResourceClient(testing::ResourceSubject* subject)
+      : subject_(subject), trial_(subject->pace()) {
+    FenceNextEpoch();
+  }
+
+  bool Restart() {
+    if (!subject_->Restart()) return false;
+    FenceNextEpoch();
+    return true;
+  }
+
+  // Directs later calls to `standby`, or to the subject's resource if null.
+  void Use(Resource* standby) { standby_ = standby; }
+
+  // Retries other errors than those of Fence's contract.
+  absl::Status Fence(Epoch epoch) {
+    absl::Status status;
+    Retry([&] {
+      status = resource()->Fence(participant_, epoch);
+      return status.ok() || absl::IsAborted(status) ||
+             absl::IsUnimplemented(status);
+    });
+    return status;
+  }
+
+  void FenceNextEpoch() {
+    const absl::Status status = Fence(++epoch_);
+    has_fence_ = !absl::IsUnimplemented(status);
+    trial_.Expect(status.ok() || !has_fence_,
+                  "Fence refused a new epoch: " + status.ToString());
+  }
+
+  // Expects that `call` fails with kAborted, possibly after other errors.
+  void ExpectDeposed(absl::FunctionRef<absl::Status()> call,
+                     const std::string& method) {
+    absl::Status status;
+    Retry([&] {
+      status = call();
+      return status.ok() || absl::IsAborted(status);
+    });
+    trial_.Expect(absl::IsAborted(status),
+                  method + " of an older epoch returned " + status.ToString() +
+                      ", not kAborted");
+  }
+
+  bool has_fence() const { return has_fence_; }
+  Epoch epoch() const { return epoch_; }
+
+  Part NewPart() { return {NewId(), subject_->NewWork()}; }
+  Part Repeat(const Part& part) { return {NewId(), part.work, part.key}; }
+  Part Unknown() { return {NewId(), ""}; }
+
+  Pending<Vote> StartPrepare(const Part& part) {
+    auto call = std::make_shared<TrialCall<Vote>>();
+    if (part.key.empty()) {
+      resource()->Prepare(part.id, part.work, trial_.CallbackOf(call));
+    } else {
+      resource()->PrepareOnce(part.id, part.key, part.work,
+                              trial_.CallbackOf(call));
+    }
+    return call;
+  }
+  Pending<absl::Status> StartApply(const Part& part, Decision decision) {
+    auto call = std::make_shared<TrialCall<absl::Status>>();
+    resource()->Apply(part.id, decision, part.work, trial_.CallbackOf(call));
+    return call;
+  }
+  Pending<absl::StatusOr<Ids>> StartList() {
+    auto call = std::make_shared<TrialCall<absl::StatusOr<Ids>>>();
+    resource()->ListPrepared(trial_.CallbackOf(call));
+    return call;
+  }
+
+  template <typename T>
+  T Wait(const Pending<T>& call) {
+    return trial_.ResultOf(*call, T());
+  }
+
+  // Prepares a new transaction, retrying until the vote is yes.
+  Part Prepare() {
+    Part part;
+    const bool prepared = Retry([&] {
+      part = NewPart();
+      return Wait(StartPrepare(part)).kind == Vote::kYes;
+    });
+    trial_.Expect(prepared, "Prepare never voted yes despite free capacity");
+    return part;
+  }
+
+  // Sends `part` under new ids until the vote is more than a passing no.
+  Vote Request(Part* part) {
+    Vote vote;
+    Retry([&] {
+      part->id = NewId();
+      vote = Wait(StartPrepare(*part));
+      return vote.kind != Vote::kNo || vote.is_refusal;
+    });
+    return vote;
+  }
+
+  absl::StatusOr<Resource::Identity> Identify() {
+    absl::StatusOr<Resource::Identity> identity;
+    Retry([&] {
+      identity = resource()->Identify(participant_);
+      return identity.ok() || absl::IsUnimplemented(identity.status());
+    });
+    return identity;
+  }
+
+  void Apply(const Part& part, Decision decision) {
+    absl::Status status;
+    Retry([&] {
+      status = Wait(StartApply(part, decision));
+      return status.ok();
+    });
+    trial_.Expect(status.ok(),
+                  "Apply failed on every retry: " + status.ToString());
+  }
+
+  void ExpectPrepared(const std::vector<Part>& parts) {
+    absl::StatusOr<Ids> listed;
+    Retry([&] {
+      listed = Wait(StartList());
+      return listed.ok();
+    });
+    if (!trial_.Expect(listed.ok(), "ListPrepared failed on every retry"))
+      return;
+    Ids expected;
+    expected.reserve(parts.size());
+    for (const Part& part : parts) expected.push_back(part.id);
+    std::sort(listed->begin(), listed->end());
+    trial_.Expect(*listed == expected,
+                  "ListPrepared returned the wrong ids: " +
+                      std::to_string(listed->size()) + " listed, " +
+                      std::to_string(expected.size()) + " prepared");
+  }
+
+  // Also expects that no transaction is prepared.
+  void ExpectDone(int times, std::string_view after) {
+    ExpectPrepared({});
+    if (!trial_.ok()) return;
+    const int done = subject_->CountDone();
+    trial_.Expect(done == times, "work was done " + std::to_string(done) +
+                                     " times, not " + std::to_string(times) +
+                                     ", after " + std::string(after));
+  }
+
+  // Commits `parts`, which must be exactly the prepared transactions.
+  void Commit(const std::vector<Part>& parts) {
+    ExpectPrepared(parts);
+    for (const Part& part : parts) Apply(part, Decision::kCommit);
+    ExpectDone(static_cast<int>(parts.size()),
+               "committing all prepared transactions");
+  }
+
+  Trial& trial() { return trial_; }
+
+ private:
+  Resource* resource() const {
+    return standby_ != nullptr ? standby_ : subject_->resource();
+  }
+  TxnId NewId() { return {coordinator_, {1, ++last_}}; }
+
+  // Retries because the resource may need time to connect.
+  bool Retry(absl::FunctionRef<bool()> succeeds) {
+    constexpr absl::Duration kPause = absl::Milliseconds(100);
+    for (absl::Duration paused;
+         trial_.ok() && paused < trial_.pace().patience(); paused += kPause) {
+      if (succeeds()) return true;
+      trial_.pace().Pass(kPause);
+    }
+    return false;
+  }
+
+  testing::ResourceSubject* const subject_;
+  // Unique, because earlier or concurrent test runs may use the same server.
+  const std::string coordinator_ = "coordinator#" + UniqueId();
+  const std::string participant_ = "participant-" + UniqueId();
+  Resource* standby_ = nullptr;
+  Epoch epoch_ = 0;
+  bool has_fence_ = false;
+  std::atomic<uint64_t> last_ = 0;
+  Trial trial_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_TESTING_CONFORMANCE_RESOURCE_CLIENT_H_
