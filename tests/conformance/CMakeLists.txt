@@ -7,7 +7,8 @@ set(sources adapters_test.cc executor_test.cc file_test.cc log_liars_test.cc
             versioned_store_test.cc ${example}/stream_transport.cc)
 set(modules "")
 if(TARGET trivet_txn)
-  list(APPEND sources resource_test.cc ../sim/sim_database.cc)
+  list(APPEND sources resource_keys_test.cc resource_test.cc ../sim/sim_database.cc
+       ../sim/sim_requests.cc)
   list(APPEND modules trivet::txn)
 endif()
 if(TARGET trivet_lock)

@@ -71,13 +71,25 @@ trivet_model_bugs(
   two_phase_commit append_retried deposed_answers_newer
   no_memory_votes_read_only FLAGS -DONLY_T0 -DNODES=2 -DCRASHES=1)
 
+trivet_model(as_it_is request_keys)
+trivet_model_bugs(
+  request_keys every_no_is_a_refusal key_not_passed_on large_result_accepted
+  mixed_key_votes_commit prepared_key_is_a_refusal repeat_has_no_result
+  result_not_logged)
+
+trivet_model(as_it_is standby_participant)
+trivet_model_bugs(
+  standby_participant backup_judged_by_claim copy_lacks_the_id empty_log_accepted
+  fenced_before_recorded foreign_log_accepted old_data_judged_before_claim
+  resource_not_fenced)
+
 trivet_model(as_it_is shared_ring)
 trivet_model_bugs(
   shared_ring arrivals_not_added arrivals_read_before_exchange
   free_before_reset settled_before_copied slot_read_before_arrival)
 
 # None is forgotten.
-foreach(model two_phase_commit shared_ring)
+foreach(model two_phase_commit request_keys standby_participant shared_ring)
   file(STRINGS ${model}.pml lines REGEX "^#if(n)?def BUG_")
   foreach(line IN LISTS lines)
     string(REGEX REPLACE "^#if(n)?def BUG_([a-z_]+).*" "\\2" bug "${line}")

@@ -4,8 +4,8 @@ set(worlds "")
 set(definitions "")
 set(modules "")
 if(TARGET trivet_txn)
-  list(APPEND worlds file_disk.cc sim_database.cc txn_plan.cc txn_process.cc
-       txn_reasons.cc txn_world.cc
+  list(APPEND worlds file_disk.cc sim_database.cc sim_requests.cc txn_plan.cc
+       txn_process.cc txn_reasons.cc txn_world.cc
        ${PROJECT_SOURCE_DIR}/tests/adapters/file/memory_disk.cc)
   list(APPEND definitions TRIVET_SIM_TXN)
   list(APPEND modules txn file)
@@ -72,6 +72,7 @@ function(trivet_sim_sample scenario module histories)
 endfunction()
 trivet_sim_sample(txn txn 400)
 trivet_sim_sample(txn_on_files txn 400)
+trivet_sim_sample(keyed_txn txn 200)
 trivet_sim_sample(lock lock 400)
 trivet_sim_sample(ring ring 100)
 

@@ -63,6 +63,14 @@ constexpr Line kBugs[] = {
     {"append_not_fenced", "txn", 5000},
     {"fenced_append_retried", "txn", 5000},
     {"late_abort_taken", "txn", 5000},
+    {"key_lost_on_resend", "keyed_txn", 5000},
+    {"mixed_key_votes_commit", "keyed_txn", 5000},
+    {"results_in_reverse", "keyed_txn", 5000},
+    {"refusal_not_reported", "keyed_txn", 5000},
+    {"key_not_passed_on", "keyed_txn", 5000},
+    {"result_not_replayed", "keyed_txn", 5000},
+    {"result_not_copied", "keyed_txn", 5000},
+    {"large_result_accepted", "keyed_txn", 5000},
     {"file_log_acknowledges_early", "txn_on_files", 5000},
     {"file_log_no_sync_of_new_segment", "txn_on_files", 5000},
     {"file_log_no_directory_sync", "txn_on_files", 5000},
@@ -113,7 +121,7 @@ constexpr Line kBugs[] = {
 bool IsThere(std::string_view scenario) {
 #ifdef TRIVET_SIM_TXN
   if (scenario == "txn" || scenario == "long_txn" || scenario == "torn_txn" ||
-      scenario == "txn_on_files") {
+      scenario == "txn_on_files" || scenario == "keyed_txn") {
     return true;
   }
 #endif

@@ -25,6 +25,9 @@ History RunLongTxnHistory(const HistoryOptions& options);
 // With crashes that tear compactions.
 History RunTornTxnHistory(const HistoryOptions& options);
 
+// With request keys, results and refusals.
+History RunKeyedTxnHistory(const HistoryOptions& options);
+
 // With some of the logs on real files, on simulated disks.
 History RunTxnOnFilesHistory(const HistoryOptions& options);
 

@@ -23,8 +23,11 @@ namespace {
 std::vector<testing::Scenario> Scenarios() {
   return {
 #ifdef TRIVET_SIM_TXN
-      {"txn", RunTxnHistory},          {"long_txn", RunLongTxnHistory},
-      {"torn_txn", RunTornTxnHistory}, {"txn_on_files", RunTxnOnFilesHistory},
+      {"txn", RunTxnHistory},
+      {"long_txn", RunLongTxnHistory},
+      {"torn_txn", RunTornTxnHistory},
+      {"txn_on_files", RunTxnOnFilesHistory},
+      {"keyed_txn", RunKeyedTxnHistory},
 #endif
 #ifdef TRIVET_SIM_LOCK
       {"lock", RunLockHistory},

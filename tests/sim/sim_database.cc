@@ -101,8 +101,23 @@ Vote::Kind SimDatabase::Choose(const std::string& work, uint64_t asked) const {
   return drawn % 100 < no_ + read_only_ ? Vote::kReadOnly : Vote::kYes;
 }
 
+Vote SimDatabase::VoteOn(const TxnId& id, const std::string& work,
+                         const std::string& key, uint64_t asked) {
+  if (SimRequests::KeyOf(work).empty()) {
+    const Vote::Kind vote = Choose(work, asked);
+    return {vote, vote == Vote::kNo ? "no" : ""};
+  }
+  const std::string attempt = work + " as " + id.ToString();
+  const uint64_t drawn =
+      sim_->Draw(participant_ + " looks up " + attempt, asked);
+  SimRequests& requests = checkers_->requests;
+  if (auto known = requests.Known(participant_, key, drawn)) return *known;
+  return requests.Voted(participant_, id, key, Choose(attempt, asked), drawn);
+}
+
 std::optional<Vote> SimDatabase::Prepare(const TxnId& id,
-                                         const std::string& work, Order order) {
+                                         const std::string& work, Order order,
+                                         const std::string& key) {
   Entry& entry = entries_[id];
   if (order < entry.order || entry.state == State::kCommitted) {
     return std::nullopt;
@@ -110,17 +125,20 @@ std::optional<Vote> SimDatabase::Prepare(const TxnId& id,
   entry.order = order;
   if (entry.state == State::kPrepared) {
     Compare(id, entry, work);
-    return Vote(Vote::kYes);
+    Vote again(Vote::kYes);
+    again.result = entry.result;
+    return again;
   }
   const std::vector<std::string> participants = ParticipantsIn(work);
   checkers_->Knows(id, participants);
-  const Vote::Kind vote = Choose(work, entry.asked++);
-  if (vote == Vote::kYes) {
+  Vote vote = VoteOn(id, work, key, entry.asked++);
+  if (vote.kind == Vote::kYes) {
     entry.state = State::kPrepared;
     entry.work = work;
+    entry.result = vote.result;
   }
-  checkers_->Voted(id, participant_, vote);
-  return Vote(vote, vote == Vote::kNo ? "no" : "");
+  checkers_->Voted(id, participant_, vote.kind);
+  return vote;
 }
 
 // A branch's work is the same from the message to the last Apply.
@@ -137,6 +155,10 @@ void SimDatabase::Apply(const TxnId& id, Decision decision,
   Entry& entry = entries_[id];
   if (order < entry.order) return;
   entry.order = order;
+  if (entry.state == State::kPrepared) {
+    checkers_->requests.Finished(participant_, entry.work, entry.result,
+                                 decision);
+  }
   if (decision == Decision::kCommit) {
     if (entry.state != State::kNothing) Compare(id, entry, work);
     if (entry.state == State::kCommitted) return;
@@ -197,17 +219,17 @@ class SimResource::Session : public std::enable_shared_from_this<Session> {
   }
 
   // Asks until there is an answer: without one it cannot know what it holds.
-  void Prepare(const TxnId& id, const std::string& work,
+  void Prepare(const TxnId& id, const std::string& key, const std::string& work,
                absl::AnyInvocable<void(Vote) &&> done) {
     const auto vote = std::make_shared<std::optional<Vote>>();
-    Ask([database = database_, id, work, order = NextOrder(),
-         vote] { *vote = database->Prepare(id, work, order); },
-        [this, id, work, vote,
+    Ask([database = database_, id, key, work, order = NextOrder(),
+         vote] { *vote = database->Prepare(id, work, order, key); },
+        [this, id, key, work, vote,
          done = std::move(done)](absl::Status status) mutable {
           if (status.ok()) {
             std::move(done)(vote->value_or(Vote(Vote::kNo, "refused")));
           } else {
-            Prepare(id, work, std::move(done));
+            Prepare(id, key, work, std::move(done));
           }
         });
   }
@@ -253,7 +275,17 @@ void SimResource::ListPrepared(
 void SimResource::Prepare(const TxnId& id, std::string work,
                           absl::AnyInvocable<void(Vote) &&> done) {
   session_->database()->Asked(id);
-  session_->Prepare(id, work, std::move(done));
+  session_->Prepare(id, "", work, std::move(done));
+}
+
+void SimResource::PrepareOnce(const TxnId& id, std::string key,
+                              std::string work,
+                              absl::AnyInvocable<void(Vote) &&> done) {
+  // Only the work of a request has a key here.
+  if (SimRequests::KeyOf(work).empty())
+    return Resource::PrepareOnce(id, key, work, std::move(done));
+  session_->database()->Asked(id);
+  session_->Prepare(id, key, work, std::move(done));
 }
 
 void SimResource::Apply(const TxnId& id, Decision decision, std::string work,

@@ -24,6 +24,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "tests/sim/sim_requests.h"
 #include "trivet/testing/atomicity_checker.h"
 #include "trivet/testing/isolation_checker.h"
 #include "trivet/testing/sim_host.h"
@@ -45,7 +46,11 @@ std::vector<std::string> ParticipantsIn(std::string_view work);
 // What the databases of one world tell of.
 struct TxnCheckers {
   explicit TxnCheckers(testing::Violations* all)
-      : violations(all), atomicity(all), told(all), isolation(all) {}
+      : violations(all),
+        atomicity(all),
+        told(all),
+        isolation(all),
+        requests(all) {}
 
   void Knows(const TxnId& id, const std::vector<std::string>& participants);
   void Voted(const TxnId& id, const std::string& participant, Vote::Kind vote);
@@ -68,6 +73,7 @@ struct TxnCheckers {
   testing::AtomicityChecker atomicity;
   testing::ToldChecker told;
   testing::IsolationChecker isolation;
+  SimRequests requests;
   std::set<TxnId> changed;  // Since somebody has last read.
   std::map<TxnId, std::map<std::string, Decision>> ruled;  // The latest.
 };
@@ -86,7 +92,7 @@ class SimDatabase {
 
   uint64_t NewSession() { return ++sessions_; }
   std::optional<Vote> Prepare(const TxnId& id, const std::string& work,
-                              Order order);
+                              Order order, const std::string& key = "");
   void Apply(const TxnId& id, Decision decision, const std::string& work,
              Order order);
   std::vector<TxnId> Prepared() const;
@@ -104,8 +110,11 @@ class SimDatabase {
     Order order;
     uint64_t asked = 0;
     std::string work;  // That it has prepared or committed.
+    std::string result;
   };
   void Compare(const TxnId& id, const Entry& entry, const std::string& work);
+  Vote VoteOn(const TxnId& id, const std::string& work, const std::string& key,
+              uint64_t asked);
   Vote::Kind Choose(const std::string& work, uint64_t asked) const;
 
   const std::string participant_;
@@ -128,6 +137,8 @@ class SimResource : public Resource {
       override;
   void Prepare(const TxnId& id, std::string work,
                absl::AnyInvocable<void(Vote) &&> done) override;
+  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+                   absl::AnyInvocable<void(Vote) &&> done) override;
   void Apply(const TxnId& id, Decision decision, std::string work,
              absl::AnyInvocable<void(absl::Status) &&> done) override;
 

@@ -57,6 +57,13 @@ TxnPlan::TxnPlan(uint64_t seed, TxnKind kind)
   }
   has_operator = !is_long && !faultless && Choose(seed, 11, 4) == 0;
   drains = Choose(seed, 12, 4) == 0;
+  keyed = kind == TxnKind::kKeyed;
+  if (keyed) {  // An operator's wrong decision may apply a request twice.
+    faultless = has_operator = false;
+    read_only_percent = 0;
+    transactions *= 2;
+    if (Choose(seed, 13, 4) == 0) TearCompactions();
+  }
   if (faultless) {
     faults = FaultOptions();
     no_percent = 0;

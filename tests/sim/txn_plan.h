@@ -21,6 +21,7 @@ enum class TxnKind {
   kLong,     // So many transactions that logs are compacted.
   kOnFiles,  // Some logs are real file logs, on simulated disks.
   kTorn,     // Frequent compactions, and frequent crashes inside appends.
+  kKeyed,    // Requests with keys and results, each sent several times.
 };
 
 struct TxnPlan {
@@ -49,6 +50,7 @@ struct TxnPlan {
   internal::LogLag log_lag;
   bool has_operator = false;  // Who decides what is in doubt, now and then.
   bool drains = false;        // Coordinators do, before they are opened anew.
+  bool keyed = false;
   uint64_t no_percent = 0;
   uint64_t read_only_percent = 0;
   testing::FaultOptions faults;

@@ -45,7 +45,7 @@ CoordinatorOptions QuickCoordinator() {
   return options;
 }
 
-ParticipantOptions QuickParticipant() {
+ParticipantOptions QuickParticipant(const TxnPlan& plan) {
   ParticipantOptions options;
   options.inquire_min = absl::Milliseconds(100);
   options.inquire_max = absl::Milliseconds(800);
@@ -53,6 +53,7 @@ ParticipantOptions QuickParticipant() {
   options.apply_retry_max = absl::Milliseconds(400);
   options.horizon_delay = absl::Milliseconds(200);
   options.orphan_scan = absl::Seconds(1);
+  if (plan.keyed) options.max_work_bytes = SimRequests::kWorkBytesMax;
   return options;
 }
 
@@ -176,7 +177,9 @@ void CoordinatorRole::Begin() {
     const std::vector<Branch> branches =
         world_->NextTransaction(plan_.coordinator);
     if (branches.empty()) return;
-    coordinator_->RunAsync(branches, world_->Answer(this, branches));
+    coordinator_->RunAsync(branches,
+                           {std::nullopt, SimRequests::KeyOf(branches[0].work)},
+                           world_->Answer(this, branches));
     if (!host_->IsUp()) return;
   }
 }
@@ -236,9 +239,9 @@ absl::Status ParticipantRole::Open() {
   participant_.reset();
   resource_ =
       std::make_unique<SimResource>(host_, world_->database(plan_.participant));
-  absl::StatusOr<std::unique_ptr<Participant>> opened =
-      Participant::Open(host_->executor(), host_->transport(), &log_,
-                        resource_.get(), plan_.participant, QuickParticipant());
+  absl::StatusOr<std::unique_ptr<Participant>> opened = Participant::Open(
+      host_->executor(), host_->transport(), &log_, resource_.get(),
+      plan_.participant, QuickParticipant(world_->plan()));
   if (!opened.ok()) {
     world_->Stopped(*host_, plan_.participant, std::nullopt, opened.status());
     return opened.status();

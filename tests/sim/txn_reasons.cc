@@ -101,6 +101,7 @@ void TxnWorld::Told(const absl::StatusOr<Outcome>& outcome,
     return;
   }
   checkers_.told.Knows(outcome->id, ParticipantsIn(branches.front().work));
+  checkers_.requests.Told(branches, *outcome);
   if (!outcome->decision.has_value()) {
     if (!has_stopped) {
       violations_.Add("Answer", absl::StrCat(outcome->id.ToString(),

@@ -145,14 +145,20 @@ std::vector<Branch> TxnWorld::NextTransaction(const std::string& coordinator) {
     return {};
   }
   ++begun_;
+  // The tries of a request go on for a while, among those of the next ones.
+  const uint64_t request =
+      plan_.keyed ? number / 3 + sim_.Draw("request", number) % 3 : number;
   std::vector<std::string> chosen;
   for (const std::string& participant : plan_.participants) {
-    if (sim_.Draw("takes part " + participant, number) % 4 != 0) {
+    // A key that expires at the first shard is still known at the second.
+    if ((plan_.keyed && chosen.size() < 2) ||
+        sim_.Draw("takes part " + participant, request) % 4 != 0) {
       chosen.push_back(participant);
     }
   }
   if (chosen.empty()) chosen = plan_.participants;
-  const std::string work = WorkFor(absl::StrCat(number), chosen);
+  const std::string work =
+      WorkFor(absl::StrCat(plan_.keyed ? "request-" : "", request), chosen);
   std::vector<Branch> branches;
   for (const std::string& participant : chosen) {
     branches.push_back({participant, work});
@@ -427,6 +433,10 @@ History RunLongTxnHistory(const HistoryOptions& options) {
 
 History RunTornTxnHistory(const HistoryOptions& options) {
   return RunHistory(options, TxnKind::kTorn);
+}
+
+History RunKeyedTxnHistory(const HistoryOptions& options) {
+  return RunHistory(options, TxnKind::kKeyed);
 }
 
 History RunTxnOnFilesHistory(const HistoryOptions& options) {
