@@ -17,7 +17,7 @@ trivet_library(
           wait_file.cc
           waiter_table.cc
           worker.cc
-  TXN_SOURCES sqlite_database.cc
+  TXN_SOURCES sqlite_database.cc sqlite_resource.cc sqlite_session.cc
   HEADERS adapters/sqlite
   PUBLIC_DEPS trivet::lock
-  PRIVATE_DEPS absl::cord absl::strings SQLite3::SQLite3)
+  PRIVATE_DEPS absl::cleanup absl::cord absl::strings SQLite3::SQLite3)

@@ -100,9 +100,9 @@ absl::StatusOr<SqlStatement> SqlStatement::Prepare(sqlite3* connection,
 }
 
 // Blobs are not copied. Run clears the bindings before it returns.
-int SqlStatement::Bind(std::initializer_list<SqlValue> values) {
+int SqlStatement::Bind(std::initializer_list<SqlArgument> values) {
   int index = 0;
-  for (const SqlValue& value : values) {
+  for (const SqlArgument& value : values) {
     ++index;
     int code = SQLITE_OK;
     if (const auto* const number = std::get_if<int64_t>(&value)) {
@@ -148,7 +148,7 @@ SqlRow SqlStatement::ReadRow() {
 }
 
 absl::StatusOr<SqlRow> SqlStatement::Run(
-    std::initializer_list<SqlValue> values) {
+    std::initializer_list<SqlArgument> values) {
   SqlRow first;
   int code = Bind(values);
   while (code == SQLITE_OK || code == SQLITE_ROW) {
@@ -245,7 +245,7 @@ absl::Status SqliteConnection::Named(const absl::Status& status) const {
 }
 
 absl::StatusOr<SqlRow> SqliteConnection::Run(
-    std::string_view sql, std::initializer_list<SqlValue> values) {
+    std::string_view sql, std::initializer_list<SqlArgument> values) {
   const auto fail = [this](const absl::Status& cause) {
     absl::Status status = Named(cause);
     error_.Update(status);

@@ -42,7 +42,7 @@ absl::Status SqliteError(std::string_view what, int code,
                          const char* explanation);
 
 // NULL, INTEGER or BLOB.
-using SqlValue = std::variant<std::monostate, int64_t, std::string_view>;
+using SqlArgument = std::variant<std::monostate, int64_t, std::string_view>;
 
 // The first row of a statement's result. Reading a column of the wrong type,
 // such as a text in place of a blob, sets damaged(). Check it after reading all
@@ -69,7 +69,7 @@ class SqlStatement {
                                               std::string_view sql);
 
   // Runs the statement to completion and returns its first row.
-  absl::StatusOr<SqlRow> Run(std::initializer_list<SqlValue> values);
+  absl::StatusOr<SqlRow> Run(std::initializer_list<SqlArgument> values);
 
  private:
   struct Finalize {
@@ -78,7 +78,7 @@ class SqlStatement {
     }
   };
   explicit SqlStatement(sqlite3_stmt* statement) : statement_(statement) {}
-  int Bind(std::initializer_list<SqlValue> values);
+  int Bind(std::initializer_list<SqlArgument> values);
   SqlRow ReadRow();
 
   std::unique_ptr<sqlite3_stmt, Finalize> statement_;
@@ -99,11 +99,11 @@ class TRIVET_EXPORT SqliteConnection {
 
   // Runs `sql` and caches the prepared statement.
   absl::StatusOr<SqlRow> Run(std::string_view sql,
-                             std::initializer_list<SqlValue> values = {});
+                             std::initializer_list<SqlArgument> values = {});
 
   // Like Run, for a statement whose rows do not matter.
   absl::Status Execute(std::string_view sql,
-                       std::initializer_list<SqlValue> values = {}) {
+                       std::initializer_list<SqlArgument> values = {}) {
     return Run(sql, values).status();
   }
 
@@ -117,6 +117,8 @@ class TRIVET_EXPORT SqliteConnection {
   std::string real_path() const {
     return sqlite3_db_filename(connection_, "main");
   }
+
+  sqlite3* handle() const { return connection_; }
 
   // The first error from running a statement since Begin.
   const absl::Status& error() const { return error_; }

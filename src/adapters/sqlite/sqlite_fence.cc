@@ -19,12 +19,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace {
 
+using internal::SqlArgument;
 using internal::SqlRow;
 using internal::SqlStatement;
-using internal::SqlValue;
 
 absl::StatusOr<SqlRow> Run(sqlite3* db, std::string_view sql,
-                           std::initializer_list<SqlValue> values) {
+                           std::initializer_list<SqlArgument> values) {
   absl::StatusOr<SqlStatement> statement = SqlStatement::Prepare(db, sql);
   if (!statement.ok()) return statement.status();
   return statement->Run(values);

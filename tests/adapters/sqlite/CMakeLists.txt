@@ -15,6 +15,11 @@ foreach(call faccessat fcntl ftruncate mmap pwrite statfs)
   target_link_options(sqlite_system_test PRIVATE LINKER:--wrap=${call})
 endforeach()
 
+if(TARGET trivet_txn AND TARGET trivet_testkit)
+  trivet_test(NAME sqlite_resource_test SOURCES sqlite_resource_test.cc
+              DEPS trivet::sqlite trivet::testkit SQLite3::SQLite3)
+endif()
+
 # The nemesis, without servers.
 if(TARGET trivet_testkit AND TARGET trivet_thread)
   set(nemesis ${PROJECT_SOURCE_DIR}/tests/servers)

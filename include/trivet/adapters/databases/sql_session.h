@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// SqlSession: the open transaction in which PostgresResource and SqliteResource
+// run your functions. See src/txn/README.md.
+//
+//   const SqlWork withdraw = [](SqlSession& sql, const std::string& cents)
+//       -> absl::StatusOr<std::string> {
+//     const auto rows = sql.Run(
+//         "UPDATE account SET cents = cents - $1 WHERE cents >= $1 "
+//         "RETURNING cents", {cents});
+//     if (rows.empty()) return absl::FailedPreconditionError("no funds");
+//     return rows[0][0].text;
+//   };
+//
+// Thread safety: a session is for the thread that runs your function.
+
+#ifndef TRIVET_ADAPTERS_DATABASES_SQL_SESSION_H_
+#define TRIVET_ADAPTERS_DATABASES_SQL_SESSION_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+// A parameter of a statement, or a column of a row. It is passed apart from the
+// SQL, so it needs no quoting.
+struct TRIVET_EXPORT SqlValue {
+  enum Type { kNull, kInteger, kReal, kText, kBlob };
+
+  SqlValue() = default;
+  SqlValue(std::nullptr_t) {}
+  SqlValue(std::string value) : type(kText), text(std::move(value)) {}
+  SqlValue(std::string_view value) : SqlValue(std::string(value)) {}
+  SqlValue(const char* value)
+      : type(value == nullptr ? kNull : kText),
+        text(value == nullptr ? "" : value) {}
+  SqlValue(double value);
+  // An unsigned value above INT64_MAX becomes text.
+  template <typename T, std::enable_if_t<std::is_integral_v<T>, int> = 0>
+  SqlValue(T value) : SqlValue(Numeric(std::to_string(value))) {}
+  template <typename T>
+  SqlValue(const std::optional<T>& value)
+      : SqlValue(value.has_value() ? SqlValue(*value) : SqlValue()) {}
+
+  // Any bytes: a BLOB in SQLite, a bytea in PostgreSQL. Text cannot have NUL.
+  static SqlValue Blob(std::string bytes);
+
+  // Returns kInteger if `digits` fit into `number`, and kText otherwise.
+  static SqlValue Numeric(std::string digits);
+
+  bool is_null() const { return type == kNull; }
+
+  // PostgreSQL's booleans read as the integers 0 and 1, and its numerics as by
+  // Numeric. Its dates, arrays and other types read as kText.
+  Type type = kNull;
+  std::string text;    // The bytes, or the number as text. Empty for kNull.
+  int64_t number = 0;  // For kInteger.
+  double real = 0;     // For kInteger and kReal.
+};
+
+// Valid until your function returns.
+class TRIVET_EXPORT SqlSession {
+ public:
+  using Row = std::vector<SqlValue>;
+
+  SqlSession(const SqlSession&) = delete;
+  SqlSession& operator=(const SqlSession&) = delete;
+
+  // Runs one statement with the parameters $1, $2 and so on, and returns all of
+  // its rows. Statements that begin or end a transaction fail.
+  //
+  // After an error, this and all later calls return no rows, and the resource
+  // reports that error in place of whatever your function returns. So check for
+  // rows before you index them, but do not tell errors from empty results.
+  std::vector<Row> Run(const std::string& sql, const Row& parameters = {});
+
+  // OK, or the first error:
+  //   kFailedPrecondition  The data is at fault: it violates a constraint, a
+  //                        column cannot hold it, or a trigger raised an error.
+  //   kInternal            The statement is wrong, or does not fit the schema
+  //                        or the role's rights.
+  //   kUnavailable         Any other failure.
+  const absl::Status& status() const { return status_; }
+
+ protected:
+  SqlSession() = default;
+  ~SqlSession() = default;
+
+ private:
+  virtual absl::StatusOr<std::vector<Row>> Execute(const std::string& sql,
+                                                   const Row& parameters) = 0;
+
+  absl::Status status_;
+};
+
+// Does the work of one branch, and returns its result. An error undoes its
+// statements and votes no. kUnavailable, kAborted, kDeadlineExceeded,
+// kResourceExhausted and kInternal mean that a retry may succeed. Any other
+// error is a refusal, and its message becomes Outcome::reason.
+//
+// It may block, and must not throw. It may run again for the same work, so it
+// must change nothing but the database.
+using SqlWork = std::function<absl::StatusOr<std::string>(
+    SqlSession& sql, const std::string& work)>;
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_DATABASES_SQL_SESSION_H_

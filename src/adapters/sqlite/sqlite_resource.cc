@@ -1,0 +1,340 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Each call runs under a savepoint in a transaction of the worker. It compares
+// its epoch there, so the fence is atomic with the change. README.md
+// describes the tables.
+
+#include "trivet/adapters/sqlite/sqlite_resource.h"
+
+#include <sqlite3.h>
+
+#include <atomic>
+#include <climits>
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/adapters/sqlite/connection.h"
+#include "src/adapters/sqlite/sqlite_session.h"
+#include "src/adapters/sqlite/tables.h"
+#include "src/adapters/sqlite/worker.h"
+#include "src/databases/sql_votes.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/quoted.h"
+#include "src/internal/random.h"
+#include "src/internal/status.h"
+#include "src/internal/wait.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+absl::Status MakeResourceTables(SqliteConnection* database) {
+  absl::Status status = MakeTable(
+      database, "trivet_participant",
+      "name BLOB PRIMARY KEY, id TEXT NOT NULL, epoch INTEGER NOT NULL", 1);
+  if (!status.ok()) return status;
+  status = MakeTable(database, "trivet_branch",
+                     "txn BLOB PRIMARY KEY, key BLOB UNIQUE, "
+                     "work BLOB NOT NULL, result BLOB NOT NULL",
+                     1);
+  if (!status.ok()) return status;
+  status = MakeTable(database, "trivet_request",
+                     "key BLOB PRIMARY KEY, work BLOB NOT NULL, "
+                     "result BLOB NOT NULL, committed INTEGER NOT NULL",
+                     1);
+  if (!status.ok()) return status;
+  return database->Execute(
+      "CREATE INDEX IF NOT EXISTS trivet_request_by_age "
+      "ON trivet_request (committed)");
+}
+
+// Adds the participant's row if the file has none.
+absl::StatusOr<Resource::Identity> IdentityIn(SqlSession& sql,
+                                              const std::string& participant) {
+  for (const auto& row :
+       sql.Run("SELECT name, id, epoch FROM trivet_participant")) {
+    if (row[0].text == participant)
+      return Resource::Identity{row[1].text, static_cast<Epoch>(row[2].number)};
+    return absl::DataLossError(
+        absl::StrCat("the file belongs to participant ", Quoted(row[0].text),
+                     "; give each participant a file of its own"));
+  }
+  const Resource::Identity identity = {UniqueId(), 0};
+  sql.Run("INSERT INTO trivet_participant VALUES ($1, $2, 0)",
+          {SqlValue::Blob(participant), identity.id});
+  return identity;
+}
+
+absl::Status CheckEpochIn(SqlSession& sql, Epoch epoch) {
+  const auto rows = sql.Run("SELECT epoch FROM trivet_participant");
+  const bool is_current = epoch != 0 && !rows.empty() &&
+                          static_cast<Epoch>(rows[0][0].number) == epoch;
+  return is_current ? absl::OkStatus() : Deposed();
+}
+
+class SqliteResourceImpl final : public SqliteResource {
+ public:
+  explicit SqliteResourceImpl(SqliteResourceOptions options)
+      : options_(std::move(options)) {}
+  ~SqliteResourceImpl() override {
+    if (worker_ != nullptr && !worker_->IsForked()) worker_->Stop();
+  }
+
+  absl::Status Start(const std::string& path) {
+    auto worker = SqliteWorker::Open(
+        path, options_.file, [&](SqliteConnection* database) {
+          absl::Status status = MakeResourceTables(database);
+          if (!status.ok()) return status;
+          status =
+              SqliteStatements(database->handle()).RunScript(options_.schema);
+          if (status.ok() || absl::IsUnavailable(status)) return status;
+          return absl::InvalidArgumentError(
+              absl::StrCat("SqliteResourceOptions.schema: ", status.message()));
+        });
+    if (worker.ok()) worker_ = *std::move(worker);
+    return worker.status();
+  }
+
+  absl::StatusOr<Identity> Identify(const std::string& participant) override {
+    return Await<Identity>(
+        [&](SqlSession& sql) { return IdentityIn(sql, participant); });
+  }
+
+  absl::Status Fence(const std::string& participant, Epoch epoch) override {
+    const auto fenced =
+        Await<bool>([&](SqlSession& sql) -> absl::StatusOr<bool> {
+          const absl::StatusOr<Identity> stored = IdentityIn(sql, participant);
+          if (!stored.ok()) return stored.status();
+          if (stored->epoch >= epoch) return Deposed();
+          sql.Run("UPDATE trivet_participant SET epoch = $1",
+                  {static_cast<int64_t>(epoch)});
+          return true;
+        });
+    if (fenced.ok()) epoch_ = epoch;
+    return fenced.status();
+  }
+
+  absl::Status Transact(std::function<void(SqlSession&)> function) override {
+    return Await<bool>([&](SqlSession& sql) {
+             function(sql);
+             return true;
+           })
+        .status();
+  }
+
+  void Prepare(const TxnId& id, std::string work,
+               ResourceDone<Vote> done) override {
+    PrepareOnce(id, "", std::move(work), std::move(done));
+  }
+
+  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+                   ResourceDone<Vote> done) override {
+    Add<Vote>(
+        epoch_,
+        [this, txn = SqlValue::Blob(id.ToString()),
+         request = key.empty() ? SqlValue() : SqlValue::Blob(std::move(key)),
+         bytes = SqlValue::Blob(std::move(work))](SqlSession& sql) {
+          return Reserve(sql, txn, request, bytes);
+        },
+        [reply = std::move(done)](absl::StatusOr<Vote> vote) mutable {
+          std::move(reply)(vote.ok() ? *std::move(vote)
+                                     : VoteNo(vote.status()));
+        });
+  }
+
+  // The work comes from the file, because a participant has none for an orphan.
+  void Apply(const TxnId& id, Decision decision, std::string /*work*/,
+             ResourceDone<absl::Status> done) override {
+    Add<bool>(
+        epoch_,
+        [this, txn = SqlValue::Blob(id.ToString()), decision](SqlSession& sql) {
+          Finish(sql, txn, decision);
+          return true;
+        },
+        [reply = std::move(done)](const absl::StatusOr<bool>& applied) mutable {
+          std::move(reply)(applied.status());
+        });
+  }
+
+  void ListPrepared(
+      ResourceDone<absl::StatusOr<std::vector<TxnId>>> done) override {
+    Add<std::vector<TxnId>>(
+        epoch_,
+        [this](SqlSession& sql) -> absl::StatusOr<std::vector<TxnId>> {
+          DeleteExpiredKeys(sql);
+          std::vector<TxnId> ids;
+          for (const auto& row : sql.Run("SELECT txn FROM trivet_branch")) {
+            absl::StatusOr<TxnId> id = TxnId::Parse(row[0].text);
+            if (!id.ok()) return WithContext("trivet_branch", id.status());
+            ids.push_back(*std::move(id));
+          }
+          return ids;
+        },
+        std::move(done));
+  }
+
+ private:
+  template <typename T>
+  using Operation = std::function<absl::StatusOr<T>(SqlSession&)>;
+
+  // An error undoes `operation`. `done` runs after the batch is durable. Local
+  // work has no epoch.
+  template <typename T>
+  void Add(std::optional<Epoch> epoch, Operation<T> operation,
+           ResourceDone<absl::StatusOr<T>> done) {
+    // Set if the operation's own error made SQLite roll everything back.
+    const auto cause = std::make_shared<absl::Status>();
+    worker_->Add<absl::StatusOr<T>>(
+        /*durable=*/true,
+        [this, epoch, cause,
+         run = std::move(operation)](SqliteConnection* database) {
+          absl::StatusOr<T> result = Isolated(database, epoch, run);
+          const bool is_lost = sqlite3_get_autocommit(database->handle()) != 0;
+          *cause = is_lost ? result.status() : absl::OkStatus();
+          return absl::StatusOr<absl::StatusOr<T>>(absl::in_place,
+                                                   std::move(result));
+        },
+        [cause, reply = std::move(done)](
+            absl::StatusOr<absl::StatusOr<T>> batch) mutable {
+          if (batch.ok()) return std::move(reply)(*std::move(batch));
+          cause->Update(absl::UnavailableError(batch.status().message()));
+          std::move(reply)(*cause);
+        });
+  }
+
+  template <typename T>
+  absl::StatusOr<T> Await(Operation<T> operation) {
+    return Block<absl::StatusOr<T>>([&](auto done) {
+      Add<T>(std::nullopt, std::move(operation), std::move(done));
+    });
+  }
+
+  // The connection keeps the errors of the savepoint, and the worker then fails
+  // the batch.
+  template <typename T>
+  absl::StatusOr<T> Isolated(SqliteConnection* database,
+                             std::optional<Epoch> epoch,
+                             const Operation<T>& operation) {
+    if (statements_ == nullptr)
+      statements_ = MakeForkSafe<SqliteStatements>(database->handle());
+    if (absl::Status begun = database->Execute("SAVEPOINT trivet"); !begun.ok())
+      return absl::UnavailableError(begun.message());
+    SqliteSession sql(statements_.get());
+    const absl::Status current =
+        epoch.has_value() ? CheckEpochIn(sql, *epoch) : absl::OkStatus();
+    absl::StatusOr<T> result = current.ok() ? operation(sql) : current;
+    if (!sql.status().ok()) result = sql.status();
+    if (!result.ok()) database->Execute("ROLLBACK TO trivet").IgnoreError();
+    database->Execute("RELEASE trivet").IgnoreError();
+    return result;
+  }
+
+  absl::StatusOr<Vote> Reserve(SqlSession& sql, const SqlValue& txn,
+                               const SqlValue& key,
+                               const SqlValue& work) const {
+    auto rows = sql.Run(
+        "SELECT txn, result FROM trivet_branch WHERE txn = $1 OR key = $2",
+        {txn, key});
+    if (!rows.empty()) {
+      return rows[0][0].text == txn.text ? VoteWith(Vote::kYes, rows[0][1].text)
+                                         : VoteInProgress();
+    }
+    rows = sql.Run("SELECT work, result FROM trivet_request WHERE key = $1",
+                   {key});
+    if (!rows.empty())
+      return VoteRepeated(rows[0][0].text == work.text, rows[0][1].text);
+    if (!sql.status().ok()) return sql.status();
+    absl::StatusOr<std::string> result = options_.reserve(sql, work.text);
+    if (!result.ok()) return result.status();
+    sql.Run("INSERT INTO trivet_branch VALUES ($1, $2, $3, $4)",
+            {txn, key, work, SqlValue::Blob(*result)});
+    return VoteWith(Vote::kYes, *std::move(result));
+  }
+
+  void Finish(SqlSession& sql, const SqlValue& txn, Decision decision) const {
+    const auto rows = sql.Run(
+        "SELECT key, work, result FROM trivet_branch WHERE txn = $1", {txn});
+    if (rows.empty()) return;  // It was applied before, or never prepared.
+    sql.Run("DELETE FROM trivet_branch WHERE txn = $1", {txn});
+    const SqlSession::Row& branch = rows[0];
+    if (decision == Decision::kAbort)
+      return options_.cancel(sql, branch[1].text);
+    options_.confirm(sql, branch[1].text);
+    if (branch[0].is_null()) return;
+    sql.Run(
+        "INSERT INTO trivet_request VALUES ($1, $2, $3, strftime('%s', 'now'))",
+        branch);
+  }
+
+  void DeleteExpiredKeys(SqlSession& sql) {
+    sql.Run(
+        "DELETE FROM trivet_request WHERE key IN (SELECT key FROM "
+        "trivet_request "
+        "WHERE committed < strftime('%s', 'now') - $1 LIMIT $2)",
+        {absl::ToInt64Seconds(
+             absl::Ceil(options_.key_retention, absl::Seconds(1))),
+         kKeysPerSweep});
+    const auto deleted = sql.Run("SELECT changes()");
+    if (deleted.empty() || deleted[0][0].number < kKeysPerSweep) return;
+    // If the rest fails, the next scan fails too and reports it.
+    Add<bool>(
+        std::nullopt,
+        [this](SqlSession& next) {
+          DeleteExpiredKeys(next);
+          return true;
+        },
+        [](const absl::StatusOr<bool>&) {});
+  }
+
+  const SqliteResourceOptions options_;
+  std::atomic<Epoch> epoch_{0};
+  std::shared_ptr<SqliteWorker> worker_;
+  std::shared_ptr<SqliteStatements> statements_;  // For the worker's thread.
+};
+
+}  // namespace
+}  // namespace internal
+
+absl::StatusOr<std::unique_ptr<SqliteResource>> SqliteResource::Open(
+    const std::string& path, SqliteResourceOptions options) {
+  if (!options.reserve || !options.confirm || !options.cancel) {
+    return absl::InvalidArgumentError(
+        "SqliteResourceOptions needs reserve, confirm and cancel");
+  }
+  absl::Status status = internal::CheckFields(
+      "SqliteResourceOptions",
+      {internal::CheckKeyRetention(options.key_retention)});
+  if (!status.ok()) return status;
+  std::error_code error;  // Opening reports any other cause.
+  if (!options.create && !std::filesystem::exists(path, error) && !error) {
+    return absl::NotFoundError(
+        absl::StrCat("there is no database ", internal::Quoted(path, PATH_MAX),
+                     "; check that its disk is mounted, or set create to set "
+                     "up a new service"));
+  }
+  auto resource =
+      std::make_unique<internal::SqliteResourceImpl>(std::move(options));
+  status = resource->Start(path);
+  if (!status.ok()) return status;
+  return resource;
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// SqliteSession: runs a user's statements inside a transaction of the worker.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_SESSION_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_SESSION_H_
+
+#include <sqlite3.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// The savepoint around each call. A user's statement cannot name it.
+inline constexpr char kSavepointName[] = "trivet";
+
+// Caches the statements of all sessions of a connection, and keeps them from
+// ending its transaction. A user's COMMIT would store a reservation without its
+// row in trivet_branch, and it would never be cancelled.
+class SqliteStatements {
+ public:
+  using Rows = std::vector<SqlSession::Row>;
+
+  // Does not own `connection`, which must outlive it.
+  explicit SqliteStatements(sqlite3* connection);
+  ~SqliteStatements();
+  SqliteStatements(const SqliteStatements&) = delete;
+  SqliteStatements& operator=(const SqliteStatements&) = delete;
+
+  absl::StatusOr<Rows> Run(const std::string& sql,
+                           const SqlSession::Row& parameters);
+  absl::Status RunScript(const std::string& sql);
+
+ private:
+  using Statement = std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)>;
+
+  absl::StatusOr<sqlite3_stmt*> Prepare(const std::string& sql);
+  absl::Status Bind(sqlite3_stmt* statement,
+                    const SqlSession::Row& parameters) const;
+  absl::Status LastError() const;
+
+  sqlite3* const connection_;
+  bool is_guarded_ = false;
+  absl::flat_hash_map<std::string, Statement> cache_;
+};
+
+class SqliteSession final : public SqlSession {
+ public:
+  explicit SqliteSession(SqliteStatements* statements)
+      : statements_(statements) {}
+
+ private:
+  absl::StatusOr<std::vector<Row>> Execute(const std::string& sql,
+                                           const Row& parameters) override {
+    return statements_->Run(sql, parameters);
+  }
+
+  SqliteStatements* const statements_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_SESSION_H_

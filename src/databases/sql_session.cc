@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/databases/sql_session.h"
+
+#include <array>
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+// The shortest text that reads back as `value`, in any locale.
+SqlValue::SqlValue(double value) : type(kReal), real(value) {
+  std::array<char, 32> digits{};
+  const auto end =
+      std::to_chars(digits.data(), digits.data() + digits.size(), value);
+  text.assign(digits.data(), end.ptr);
+}
+
+SqlValue SqlValue::Blob(std::string bytes) {
+  SqlValue value(std::move(bytes));
+  value.type = kBlob;
+  return value;
+}
+
+SqlValue SqlValue::Numeric(std::string digits) {
+  SqlValue value(std::move(digits));
+  if (int64_t parsed = 0; absl::SimpleAtoi(value.text, &parsed)) {
+    value.type = kInteger;
+    value.number = parsed;
+    value.real = static_cast<double>(parsed);
+  }
+  return value;
+}
+
+std::vector<SqlSession::Row> SqlSession::Run(const std::string& sql,
+                                             const Row& parameters) {
+  // Either database would cut such a text short.
+  for (size_t i = 0; i < parameters.size(); ++i) {
+    if (parameters[i].type == SqlValue::kText &&
+        absl::StrContains(parameters[i].text, '\0')) {
+      status_.Update(absl::FailedPreconditionError(absl::StrCat(
+          "parameter $", i + 1, " is text with a NUL; use SqlValue::Blob")));
+    }
+  }
+  if (absl::StrContains(sql, '\0'))
+    status_.Update(absl::InternalError("a statement contains a NUL"));
+  if (!status_.ok()) return {};
+  absl::StatusOr<std::vector<Row>> rows = Execute(sql, parameters);
+  status_ = rows.status();
+  return rows.ok() ? *std::move(rows) : std::vector<Row>();
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

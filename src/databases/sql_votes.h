@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The votes and errors that PostgresResource and SqliteResource share.
+
+#ifndef TRIVET_SRC_DATABASES_SQL_VOTES_H_
+#define TRIVET_SRC_DATABASES_SQL_VOTES_H_
+
+#include <string>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+template <typename T>
+using ResourceDone = absl::AnyInvocable<void(T) &&>;
+
+// Expired keys are deleted in batches of this size, so that branches can run in
+// between.
+inline constexpr int kKeysPerSweep = 1000;
+
+inline absl::Status CheckKeyRetention(absl::Duration retention) {
+  return CheckDuration("key_retention", retention, absl::Seconds(1),
+                       absl::InfiniteDuration());
+}
+
+inline Vote VoteWith(Vote::Kind kind, std::string result) {
+  Vote vote(kind);
+  vote.result = std::move(result);
+  return vote;
+}
+
+// For a failure of trivet's own statements. The key may have committed.
+inline Vote VoteRetry(const absl::Status& why) {
+  return {Vote::kNo, std::string(why.message())};
+}
+
+// For a failure of the user's function; see SqlWork.
+inline Vote VoteNo(const absl::Status& why) {
+  Vote vote = VoteRetry(why);
+  vote.is_refusal = !absl::IsUnavailable(why) && !absl::IsAborted(why) &&
+                    !absl::IsDeadlineExceeded(why) &&
+                    !absl::IsResourceExhausted(why) && !absl::IsInternal(why);
+  return vote;
+}
+
+inline Vote VoteInProgress() {
+  return {Vote::kNo, "another transaction with this key is in progress"};
+}
+
+// For a key that has committed.
+inline Vote VoteRepeated(bool is_same_work, std::string result) {
+  if (is_same_work) return VoteWith(Vote::kReadOnly, std::move(result));
+  return VoteNo(absl::AlreadyExistsError("the key was used for other work"));
+}
+
+inline absl::Status Deposed() {
+  return absl::AbortedError("the resource is fenced at another epoch");
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_DATABASES_SQL_VOTES_H_
