@@ -17,11 +17,15 @@ trivet_library(
           postgres_versioned_store.cc
           postgres_waits.cc
   TXN_SOURCES postgres_branch.cc
+              postgres_branches.cc
               postgres_database.cc
               postgres_decision_table.cc
+              postgres_fenced_connection.cc
               postgres_inventory.cc
               postgres_own_connection.cc
               postgres_receipt.cc
+              postgres_resource.cc
+              postgres_session.cc
   HEADERS adapters/postgres
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::cord absl::strings PostgreSQL::PostgreSQL ${tls_deps})

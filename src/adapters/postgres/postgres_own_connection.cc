@@ -44,12 +44,6 @@ SELECT concat_ws('.', 'pg', system_identifier, d.oid,
        current_setting('max_prepared_transactions') <> '0', pg_backend_pid()
 FROM pg_control_system(), pg_database d WHERE datname = current_database())sql";
 
-// A commit waits for the synchronous standbys only if it has written to the
-// WAL.
-constexpr char kAwaitStandbys[] = R"sql(
-SELECT pg_logical_emit_message(true, 'trivet', '')
-WHERE current_setting('synchronous_standby_names') <> '')sql";
-
 constexpr char kSchemasWith[] = R"sql(
 SELECT nspname FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
 WHERE relname = '$0' AND relkind IN ('r', 'p') AND relpersistence <> 't'

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -81,6 +82,17 @@ void PostgresQuery::Send(const std::string& sql) {
   sent_ = PQsendQuery(connection_, sql.c_str()) != 0;
 }
 
+QueryReply PostgresQuery::RunWith(
+    absl::FunctionRef<int(PGconn*)> send,
+    absl::FunctionRef<void(const PGresult*)> read) {
+  deadline_ = PollLoop::Now() + timeout_;
+  sent_ = send(connection_) != 0;
+  read_ = &read;
+  QueryReply reply = Await();
+  read_ = nullptr;
+  return reply;
+}
+
 // Returns false at the deadline.
 bool PostgresQuery::AwaitResult() {
   while (PQisBusy(connection_) != 0) {
@@ -102,7 +114,11 @@ void PostgresQuery::ReadResults(QueryReply* reply) {
     }
     const PostgresResult result(PQgetResult(connection_));
     if (result.get() == nullptr) break;
-    AddResult(result.get(), reply);
+    if (read_ != nullptr && PQresultStatus(result.get()) == PGRES_TUPLES_OK) {
+      (*read_)(result.get());
+    } else {
+      AddResult(result.get(), reply);
+    }
   }
 }
 

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
@@ -73,6 +74,11 @@ class PostgresQuery {
     return Await();
   }
 
+  // Runs the one statement that `send` gives to libpq. Passes its rows to
+  // `read`, and not to the reply.
+  QueryReply RunWith(absl::FunctionRef<int(PGconn*)> send,
+                     absl::FunctionRef<void(const PGresult*)> read);
+
   // Ends the connection's transaction, if it has one.
   void Rollback();
 
@@ -87,6 +93,7 @@ class PostgresQuery {
   PGconn* const connection_;
   const absl::Duration timeout_;
   bool sent_ = false;
+  const absl::FunctionRef<void(const PGresult*)>* read_ = nullptr;
   MonotonicTime deadline_;
 };
 

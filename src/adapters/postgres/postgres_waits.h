@@ -27,6 +27,12 @@ std::string LimitLockWaitsSql(absl::Duration answer_timeout);
 // process. Cancelling those instead would make unreplicated writes visible.
 std::string CheckStandbysSql(absl::Duration answer_timeout);
 
+// Makes a commit wait until the synchronous standbys have every earlier one. It
+// waits only if it has written to the WAL.
+inline constexpr char kAwaitStandbys[] = R"sql(
+SELECT pg_logical_emit_message(true, 'trivet', '')
+WHERE current_setting('synchronous_standby_names') <> '')sql";
+
 // If the wait for a standby is cancelled, PostgreSQL commits locally, reports
 // success, and sends only this warning.
 bool IsCancelledStandbyWait(const PGresult* notice);

@@ -6,10 +6,18 @@ target_compile_definitions(two_databases_main PRIVATE main=ExampleMain)
 trivet_test(NAME database_servers_test
             SOURCES database_crash_test.cc database_evidence_test.cc
                     database_operations_test.cc database_rules_test.cc
-                    database_tool_test.cc two_servers.cc
+                    database_tool_test.cc postgres_resource_test.cc two_servers.cc
             DEPS two_databases_main trivet_cli_txn
                  trivet_test_servers ${CMAKE_DL_LIBS}
             LABELS servers TIMEOUT 300)
+
+if(TARGET trivet_testkit)
+  trivet_test(NAME postgres_resource_conformance_test
+              SOURCES postgres_resource_conformance_test.cc
+              DEPS ${deps} trivet::testkit trivet_test_servers
+              LABELS servers TIMEOUT 300)
+  add_dependencies(servers postgres_resource_conformance_test)
+endif()
 
 add_executable(two_databases ${example}/main.cc)
 target_link_libraries(two_databases PRIVATE ${deps})
@@ -26,7 +34,8 @@ if(NOT TARGET trivet_database_mutants)
   return()
 endif()
 add_executable(database_mutants database_evidence_test.cc database_operations_test.cc
-                                database_rules_test.cc planted_main.cc two_servers.cc)
+                                database_rules_test.cc planted_main.cc
+                                postgres_resource_test.cc two_servers.cc)
 target_include_directories(database_mutants PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(database_mutants PRIVATE trivet_database_mutants GTest::gmock
                                                trivet_test_servers ${CMAKE_DL_LIBS})
@@ -52,3 +61,7 @@ trivet_database_bug(db_recovery_starves RetriesDoNotStarveRecoveryOfSqlitesLock)
 trivet_database_bug(db_any_table_decides AnotherSchemasServiceLeavesTheCommitAlone)
 trivet_database_bug(db_old_id_in_own_table BranchesOfVersion1AreFinishedWhateverTheSchema)
 trivet_database_bug(db_history_not_checked FindsABranchThatARestoredCopyLacks)
+trivet_database_bug(db_old_sessions_stay AFenceEndsTheSessionsOfAPausedProcess)
+trivet_database_bug(db_lost_session_stays APrepareWithoutAnAnswerCannotLandLater)
+trivet_database_bug(db_gid_lacks_schema ASecondServiceWithTheSameNameIsLeftAlone)
+trivet_database_bug(db_missing_branch_is_done ACancelledWaitForTheStandbyIsNoSuccess)

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// PostgresResource: a Resource made of one function that runs ordinary SQL.
+//
+// Each branch is a prepared transaction at READ COMMITTED, which keeps its row
+// locks until the decision. The resource has a fence, an identity and request
+// keys. See src/txn/README.md.
+//
+// The server needs max_prepared_transactions > 0. The connection must be
+// direct, not through a pooler, because the fence belongs to a session. All
+// standbys must log in as the same role. Your function must not release
+// advisory locks that it has not taken, and should use SET LOCAL, not SET.
+//
+// Thread safety: thread-safe. Each connection has a thread, which also runs the
+// callbacks. In a forked child, every call fails.
+
+#ifndef TRIVET_ADAPTERS_POSTGRES_POSTGRES_RESOURCE_H_
+#define TRIVET_ADAPTERS_POSTGRES_POSTGRES_RESOURCE_H_
+
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/adapters/postgres/postgres_options.h"
+#include "trivet/config.h"
+#include "trivet/txn/resource.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+struct PostgresResourceOptions {
+  // How many branches run your function at once, 1 to 256. With 1, all
+  // participants lock rows in the coordinator's order, which avoids deadlocks
+  // between them. Raise it if branches rarely share rows. As many connections,
+  // and one more, finish branches and never wait for a row.
+  int connections = 1;
+
+  // A wait for a row fails after half to all of this time. That ends a deadlock
+  // between two servers, which neither of them can detect. 2 ms to 1 h.
+  absl::Duration lock_timeout = absl::Seconds(1);
+
+  // Limits each of your statements, and a branch's wait for a free connection.
+  // 1 ms to 1 h.
+  absl::Duration statement_timeout = absl::Seconds(5);
+
+  // A request key is remembered for at least this long after its branch ran, by
+  // the server's clock. Orphan scans delete older ones. 1 s to infinite.
+  absl::Duration key_retention = absl::Hours(24);
+};
+
+class TRIVET_EXPORT PostgresResource : public Resource {
+ public:
+  // Connects, and creates trivet's tables in `server.schema` if they are
+  // missing. Blocks. Returns the error of connecting, or:
+  //   kInvalidArgument     `work` is empty, or an option is invalid.
+  //   kFailedPrecondition  The server cannot prepare, or is behind a pooler.
+  // The destructor waits for running calls, drops the queued ones, and must not
+  // run in a callback.
+  static absl::StatusOr<std::unique_ptr<PostgresResource>> Open(
+      const PostgresOptions& server, SqlWork work,
+      PostgresResourceOptions options = {});
+};
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_POSTGRES_POSTGRES_RESOURCE_H_

@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/postgres/postgres_fenced_connection.h"
+
+#include <libpq-fe.h>
+
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/postgres_waits.h"
+#include "src/databases/sql_votes.h"
+#include "src/internal/plain_mutex.h"
+#include "src/internal/random.h"
+#include "src/internal/status.h"
+#include "src/io/poll_loop.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/resource.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// The last setting lets a cancelled wait for a standby be noticed.
+constexpr char kSessionSettings[] = R"sql(
+SELECT set_config('synchronous_commit', 'on', false)
+WHERE current_setting('synchronous_commit') IN ('off', 'local');
+SET default_transaction_isolation = 'read committed';
+SET client_min_messages = warning;
+SELECT pg_backend_pid(), current_setting('max_prepared_transactions'))sql";
+
+constexpr char kHasResourceTables[] =
+    "SELECT to_regclass('$0.trivet_participant') IS NOT NULL "
+    "AND to_regclass('$0.trivet_request') IS NOT NULL";
+
+constexpr char kCreateResourceTables[] = R"sql(
+SELECT pg_advisory_xact_lock(hashtext('trivet_request'));
+CREATE TABLE IF NOT EXISTS $0.trivet_participant (
+  name text PRIMARY KEY, id text NOT NULL, epoch integer NOT NULL);
+CREATE TABLE IF NOT EXISTS $0.trivet_request (
+  participant text, key bytea, work bytea NOT NULL, result bytea NOT NULL,
+  committed timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (participant, key));
+CREATE INDEX IF NOT EXISTS trivet_request_by_age
+  ON $0.trivet_request (participant, committed))sql";
+
+constexpr char kReadIdentity[] =
+    "SELECT id, epoch FROM $0.trivet_participant WHERE name = $1";
+
+constexpr char kAddParticipant[] =
+    "INSERT INTO $0.trivet_participant VALUES ($1, '$2', 0) ON CONFLICT DO "
+    "NOTHING; ";
+
+constexpr char kRaiseEpoch[] = R"sql(
+UPDATE $0.trivet_participant SET epoch = $2 WHERE name = $1 AND epoch < $2
+RETURNING id)sql";
+
+// The schema is part of the lock, because another service may use the same
+// name.
+constexpr char kTakeEpochLock[] =
+    "SELECT pg_advisory_lock_shared(hashtext('$0' || $1) & 2147483647, $2); ";
+
+constexpr char kEndSessions[] = R"sql(
+SELECT pg_terminate_backend(pid), pg_sleep(0.005) FROM pg_locks
+WHERE locktype = 'advisory' AND objsubid = 2 AND pid <> pg_backend_pid()
+  AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+  AND classid = (hashtext('$0' || $1) & 2147483647)::oid AND $2)sql";
+
+}  // namespace
+
+absl::Status PostgresFencedConnection::CreateTables() {
+  absl::Status status = Connect();
+  if (!status.ok()) return status;
+  const QueryReply found = Continue(Sql(kHasResourceTables, ""));
+  if (!found.status.ok() || found.Value(0) == "t") return found.status;
+  return Continue(Sql(kCreateResourceTables, "")).status;
+}
+
+absl::StatusOr<Resource::Identity> PostgresFencedConnection::Identify(
+    const std::string& participant) {
+  absl::Status status = Connect();
+  if (!status.ok()) return status;
+  const QueryReply reply =
+      Continue(LimitLockWaitsSql(server_->target.answer_timeout) +
+               Sql(kAddParticipant, participant, UniqueId()) +
+               Sql(kReadIdentity, participant));
+  Resource::Identity identity = {reply.Value(0), 0};
+  if (reply.status.ok() && absl::SimpleAtoi(reply.Value(1), &identity.epoch))
+    return identity;
+  // With its own code, a missing table would read as "has no identity".
+  return absl::UnavailableError(reply.status.message());
+}
+
+absl::StatusOr<PostgresTerm> PostgresFencedConnection::Fence(
+    const std::string& participant, Epoch epoch) {
+  absl::Status status = Identify(participant).status();
+  if (!status.ok()) return status;
+  const QueryReply raised =
+      Continue(LimitLockWaitsSql(server_->target.answer_timeout) +
+               Sql(kRaiseEpoch, participant, epoch));
+  if (raised.status.ok() && raised.rows.empty()) return Deposed();
+  status = raised.status.ok()
+               ? EndSessions(participant, absl::StrCat("objid < ", epoch))
+               : raised.status;
+  if (!status.ok()) return absl::UnavailableError(status.message());
+  return PostgresTerm{participant, {raised.Value(0), epoch}};
+}
+
+QueryReply PostgresFencedConnection::Begin(const PostgresTerm& term,
+                                           const std::string& sql) {
+  while (true) {
+    const bool is_new = term_.identity.epoch == 0 ||
+                        term_.identity.epoch != term.identity.epoch ||
+                        term_.participant != term.participant;
+    QueryReply reply;
+    if (is_new) reply.status = Join(term);
+    if (reply.status.ok()) reply.status = EndAbandoned();
+    if (reply.status.ok()) reply = Continue(sql);
+    if (is_new || connection_ != nullptr) return reply;
+  }
+}
+
+QueryReply PostgresFencedConnection::Continue(const std::string& sql) {
+  QueryReply reply =
+      PostgresQuery(handle(), server_->target.answer_timeout).Run(sql);
+  reply.status = WithContext(server_->target.name, reply.status);
+  // The server has become a standby.
+  if (reply.sqlstate == "25006") reply.lost = true;
+  if (reply.lost) Abandon();
+  return reply;
+}
+
+void PostgresFencedConnection::End() {
+  if (connection_ == nullptr) return;
+  PostgresQuery(handle(), server_->target.answer_timeout).Rollback();
+  if (PQtransactionStatus(handle()) != PQTRANS_IDLE) Abandon();
+}
+
+void PostgresFencedConnection::Abandon() {
+  connection_ = nullptr;
+  if (std::exchange(term_.identity.epoch, 0) == 0) return;
+  const PlainLock lock(&server_->mu);
+  server_->abandoned.insert(pid_);
+}
+
+absl::Status PostgresFencedConnection::Connect() {
+  term_ = {};
+  connection_ = nullptr;
+  const PostgresTarget& target = server_->target;
+  auto connection = target.ConnectAndWait();
+  if (!connection.ok()) return connection.status();
+  connection_ = *std::move(connection);
+  pid_ = PQbackendPID(handle());
+  const QueryReply reply = Continue(kSessionSettings);
+  if (!reply.status.ok()) return reply.status;
+  if (reply.Value(0) != absl::StrCat(pid_)) {
+    return absl::FailedPreconditionError(
+        target.name +
+        " is a pooler; PostgresResource needs a direct connection");
+  }
+  if (reply.Value(1) != "0") return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      target.name +
+      ": max_prepared_transactions is 0; raise it and restart the server");
+}
+
+absl::Status PostgresFencedConnection::Join(const PostgresTerm& term) {
+  const Epoch epoch = term.identity.epoch;
+  if (epoch == 0) return Deposed();
+  absl::Status status = Connect();
+  if (!status.ok()) return absl::UnavailableError(status.message());
+  const QueryReply stored =
+      Continue(Sql(kTakeEpochLock, term.participant, epoch) +
+               Sql(kReadIdentity, term.participant));
+  if (!stored.status.ok()) return stored.status;
+  // The id differs if the address now leads to another database.
+  if (stored.Value(0) != term.identity.id ||
+      stored.Value(1) != absl::StrCat(epoch)) {
+    connection_ = nullptr;
+    return Deposed();
+  }
+  term_ = term;
+  return absl::OkStatus();
+}
+
+absl::Status PostgresFencedConnection::EndAbandoned() {
+  std::set<int> pids;
+  {
+    const PlainLock lock(&server_->mu);
+    pids = server_->abandoned;
+  }
+  if (pids.empty()) return absl::OkStatus();
+  absl::Status status = EndSessions(
+      term_.participant, "pid IN (" + absl::StrJoin(pids, ", ") + ")");
+  if (!status.ok()) return status;
+  const PlainLock lock(&server_->mu);
+  for (const int pid : pids) server_->abandoned.erase(pid);
+  return status;
+}
+
+// Returns once the participant's sessions that match `which` are gone.
+absl::Status PostgresFencedConnection::EndSessions(
+    const std::string& participant, const std::string& which) {
+  const MonotonicTime end = PollLoop::Now() + server_->target.answer_timeout;
+  do {
+    const QueryReply reply = Continue(Sql(kEndSessions, participant, which));
+    if (!reply.status.ok() || reply.rows.empty())
+      return WithContext("ending an earlier session", reply.status);
+  } while (PollLoop::Now() < end);
+  return absl::UnavailableError(
+      server_->target.name +
+      ": an earlier session of the participant does not end");
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
