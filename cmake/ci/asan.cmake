@@ -12,9 +12,9 @@ set(CMAKE_CXX_FLAGS
 set(CMAKE_CXX_FLAGS_DEBUG "-O1" CACHE STRING "")
 set(CMAKE_EXE_LINKER_FLAGS -fuse-ld=lld CACHE STRING "")
 # Optimizing these takes longer than it saves.
-set(TRIVET_UNOPTIMIZED shop_sources trivet_backends trivet_cli trivet_cli_lock
-    trivet_cli_ring trivet_cli_shards trivet_cli_txn trivet_databases trivet_etcd
-    trivet_grpc trivet_io trivet_node trivet_postgres trivet_prometheus
+set(TRIVET_UNOPTIMIZED trivet_backends trivet_cli trivet_cli_lock
+    trivet_cli_ring trivet_cli_shards trivet_cli_txn trivet_databases trivet_elected
+    trivet_etcd trivet_grpc trivet_io trivet_node trivet_postgres trivet_prometheus
     trivet_redis trivet_remote_log trivet_shards trivet_sqlite trivet_store
     trivet_stream trivet_test_servers trivet_zookeeper CACHE STRING "")
 # In the tests' own code, these checks cost a third of the compile time.

@@ -1,16 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the three processes share: their addresses and their error handling.
+// What the processes share: their addresses, their store and their error
+// handling.
 
 #ifndef TRIVET_EXAMPLES_10_THREE_PROCESSES_CLUSTER_H_
 #define TRIVET_EXAMPLES_10_THREE_PROCESSES_CLUSTER_H_
 
 #include <cstdlib>
+#include <filesystem>
 #include <iostream>
+#include <memory>
 #include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "trivet/adapters/elected/elected.h"
 #include "trivet/adapters/node/node.h"
 
 template <typename T>
@@ -20,17 +26,25 @@ T OrExit(absl::StatusOr<T> result) {
   std::_Exit(1);
 }
 
-// Across machines, use HOST:PORT and set options.net.tls.
-inline trivet::NodeOptions OptionsFor(const std::string& role,
-                                      const std::string& folder,
-                                      const std::string& mode) {
+// Each role has two addresses: its own and its standby's. Across machines, use
+// HOST:PORT and set options.net.tls.
+inline std::unique_ptr<trivet::Node> OpenNode(const std::string& folder,
+                                              const std::string& role,
+                                              bool is_standby) {
+  const std::string at = "unix:" + folder + "/";
   trivet::NodeOptions options;
-  options.directory = folder;
-  options.create_logs = mode == "create";
   for (const char* const name : {"bank", "east", "west"})
-    options.net.peers[name] = "unix:" + folder + "/" + name + ".sock";
-  options.net.listen = options.net.peers[role];
-  return options;
+    options.net.peers[name] = absl::StrCat(at, name, ".1,", at, name, ".2");
+  options.net.listen = at + role + (is_standby ? ".2" : ".1");
+  return OrExit(trivet::Node::Open(options));
+}
+
+// Across machines, use a postgres:// or etcd:// URL.
+inline trivet::ElectedOptions ElectionIn(const std::string& folder,
+                                         const std::string& mode) {
+  const std::string logs = std::filesystem::absolute(folder + "/logs");
+  return {"file://" + absl::StrReplaceAll(logs, {{"%", "%25"}, {"?", "%3F"}}),
+          mode == "create"};
 }
 
 #endif  // TRIVET_EXAMPLES_10_THREE_PROCESSES_CLUSTER_H_

@@ -1,35 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The coordinator. Moves each amount on standard input from east to west.
+// The coordinator. Each line of its input is a request's id and an amount,
+// which it moves from east to west.
 
 #include <iostream>
+#include <sstream>
 #include <string>
 
 #include "absl/time/time.h"
 #include "cluster.h"
-#include "trivet/adapters/node/node.h"
-#include "trivet/txn/coordinator.h"
+#include "trivet/adapters/elected/elected.h"
 #include "trivet/txn/transaction.h"
 
 // NOLINTNEXTLINE(bugprone-exception-escape): bad_alloc may end the process.
 int main(int argc, char** argv) {
   if (argc != 3) {
-    std::cerr << "usage: bank FOLDER create|open <AMOUNTS\n";
+    std::cerr << "usage: bank FOLDER create|open|standby <REQUESTS\n";
     return 2;
   }
-  const auto node =
-      OrExit(trivet::Node::Open(OptionsFor("bank", argv[1], argv[2])));
-  trivet::Coordinator* const bank = OrExit(node->AddCoordinator("bank"));
+  const std::string mode = argv[2];
+  const auto node = OpenNode(argv[1], "bank", mode == "standby");
+  const auto bank = OrExit(
+      trivet::ElectedCoordinator::Start({node->executor(), node->transport()},
+                                        "bank", ElectionIn(argv[1], mode)));
 
-  for (std::string amount; std::cin >> amount;) {
-    const trivet::Outcome outcome =
-        OrExit(bank->Run({{"east", "-" + amount}, {"west", amount}}));
-    if (outcome.decision == trivet::Decision::kCommit) {
-      std::cout << "commit\n";
+  for (std::string line; std::getline(std::cin, line);) {
+    std::string id;
+    std::string amount;
+    if (!(std::istringstream(line) >> id >> amount)) {
+      std::cerr << "expected a request's id and an amount, not: " << line
+                << "\n";
+      continue;
+    }
+    // The id is the request key: a repeat moves nothing, and gets the same
+    // answer.
+    const trivet::Outcome outcome = OrExit(bank->RunOnce(
+        id, {{"east", "-" + amount}, {"west", amount}}, absl::Seconds(30)));
+    if (outcome.is_refusal) {
+      std::cout << id << ": refused: " << outcome.reason << "\n";
     } else {
-      std::cout << (outcome.decision ? "abort: " : "unknown: ")
-                << outcome.reason << "\n";
+      std::cout << id << ": east has " << outcome.results[0] << ", west has "
+                << outcome.results[1] << "\n";
     }
   }
-  return node->Drain(absl::Seconds(30)) ? 0 : 1;
+  return bank->Stop() ? 0 : 1;
 }

@@ -15,6 +15,8 @@
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/databases/resource_database.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/adapters/elected/elected.h"
 #include "trivet/adapters/etcd/etcd_fence.h"
 #include "trivet/adapters/etcd/etcd_lock_backend.h"
 #include "trivet/adapters/etcd/etcd_log_store.h"
@@ -29,6 +31,7 @@
 #include "trivet/adapters/postgres/postgres_fence.h"
 #include "trivet/adapters/postgres/postgres_lock_backend.h"
 #include "trivet/adapters/postgres/postgres_log_store.h"
+#include "trivet/adapters/postgres/postgres_resource.h"
 #include "trivet/adapters/postgres/postgres_versioned_store.h"
 #include "trivet/adapters/prometheus/lock_metrics.h"
 #include "trivet/adapters/prometheus/shard_metrics.h"
@@ -39,6 +42,7 @@
 #include "trivet/adapters/sqlite/sqlite_database.h"
 #include "trivet/adapters/sqlite/sqlite_fence.h"
 #include "trivet/adapters/sqlite/sqlite_lock_backend.h"
+#include "trivet/adapters/sqlite/sqlite_resource.h"
 #include "trivet/adapters/sqlite/sqlite_versioned_store.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/adapters/zookeeper/zookeeper_fence.h"
@@ -115,6 +119,7 @@ ADDRESS(Executor::Post);
 ADDRESS(Executor::PostAt);
 ADDRESS(FutureToken::Start<int, int>);
 ADDRESS(LogStore::Append);
+ADDRESS(LogStore::AppendWithNextSync);
 ADDRESS(LogStore::Claim);
 ADDRESS(LogStore::IsShared);
 ADDRESS(LogStore::RecordSizeMax);
@@ -264,8 +269,10 @@ ADDRESS(ParticipantMachine::scan_error);
 ADDRESS(ParticipantOptions::Validate);
 ADDRESS(Resource::Apply);
 ADDRESS(Resource::Fence);
+ADDRESS(Resource::Identify);
 ADDRESS(Resource::ListPrepared);
 ADDRESS(Resource::Prepare);
+ADDRESS(Resource::PrepareOnce);
 ADDRESS(TxnEffects::Clear);
 ADDRESS(TxnId::Parse);
 ADDRESS(TxnId::ToString);
@@ -360,6 +367,11 @@ ADDRESS(Databases::OutcomeOf);
 ADDRESS(Databases::Recover);
 ADDRESS(Databases::Status);
 ADDRESS(Databases::Stuck);
+ADDRESS(SqlSession::Run);
+ADDRESS(SqlSession::status);
+ADDRESS(SqlValue::Blob);
+ADDRESS(SqlValue::Numeric);
+ADDRESS(SqlValue::is_null);
 ADDRESS(ResourceDatabase::Add);
 ADDRESS(ResourceDatabase::Finish);
 ADDRESS(ResourceDatabase::ListPrepared);
@@ -386,6 +398,7 @@ ADDRESS(ReadEtcdLog);
 
 // trivet::file
 ADDRESS(FileLogStore::Append);
+ADDRESS(FileLogStore::AppendWithNextSync);
 ADDRESS(FileLogStore::Claim);
 ADDRESS(FileLogStore::Create);
 ADDRESS(FileLogStore::Open);
@@ -428,6 +441,18 @@ ADDRESS(MemoryLockBackend::Release);
 ADDRESS(MemoryLockBackend::Renew);
 ADDRESS(MemoryLockBackend::Traits);
 
+// trivet::elected
+ADDRESS(ElectedCoordinator::RunOnce);
+ADDRESS(ElectedCoordinator::Start);
+ADDRESS(ElectedCoordinator::With);
+ADDRESS(ElectedParticipant::Start);
+ADDRESS(ElectedParticipant::With);
+ADDRESS(ElectedRole::AwaitServing);
+ADDRESS(ElectedRole::Health);
+ADDRESS(ElectedRole::IsStandby);
+ADDRESS(ElectedRole::Status);
+ADDRESS(ElectedRole::Stop);
+
 // trivet::node
 ADDRESS(Node::Drain);
 ADDRESS(Node::Health);
@@ -451,6 +476,7 @@ ADDRESS(PostgresLockBackend::Open);
 ADDRESS(PostgresLockBackend::Release);
 ADDRESS(PostgresLockBackend::Renew);
 ADDRESS(PostgresLockBackend::Traits);
+ADDRESS(PostgresResource::Open);
 ADDRESS(PostgresVersionedStore::CompareAndSet);
 ADDRESS(PostgresVersionedStore::Get);
 ADDRESS(PostgresVersionedStore::Open);
@@ -493,6 +519,8 @@ ADDRESS(SqliteLockBackend::Release);
 ADDRESS(SqliteLockBackend::Renew);
 ADDRESS(SqliteLockBackend::SafetyWarnings);
 ADDRESS(SqliteLockBackend::Traits);
+ADDRESS(SqliteResource::Open);
+ADDRESS(SqliteResource::Transact);
 ADDRESS(SqliteVersionedStore::CompareAndSet);
 ADDRESS(SqliteVersionedStore::Get);
 ADDRESS(SqliteVersionedStore::Open);
@@ -563,6 +591,7 @@ ADDRESS(testing::FaultyResource::Apply);
 ADDRESS(testing::FaultyResource::Fence);
 ADDRESS(testing::FaultyResource::ListPrepared);
 ADDRESS(testing::FaultyResource::Prepare);
+ADDRESS(testing::FaultyResource::PrepareOnce);
 ADDRESS(testing::FaultyTransport::CheckRoute);
 ADDRESS(testing::FaultyTransport::Diagnose);
 ADDRESS(testing::FaultyTransport::Send);

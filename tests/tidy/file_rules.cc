@@ -30,7 +30,8 @@ std::string RoomOf(std::string path) {
   if (!std::regex_match(path, match, in_room)) return "";
   // These layers have their public headers below trivet/adapters.
   if (match[3] == "adapters/databases") return "databases";
-  if (match[3] == "adapters/backends" || match[3] == "adapters/node") {
+  if (match[3] == "adapters/backends" || match[3] == "adapters/node" ||
+      match[3] == "adapters/elected") {
     return "facades";
   }
   return match[3];

@@ -103,6 +103,9 @@ Store EtcdRow() {
   row.read_log = [](Url url, const std::string& name, LogStore::Visitor visit) {
     return ReadEtcdLog(*EtcdOptionsOf(url), name, visit);
   };
+  row.open_log = [](Url url, const std::string& name, bool create) {
+    return (create ? CreateEtcdLog : OpenEtcdLog)(*EtcdOptionsOf(url), name);
+  };
   row.txn_syntax = "etcd://...?log=NAME";
 #endif
   return row;
@@ -125,6 +128,10 @@ Store PostgresRow() {
   };
   row.read_log = [](Url url, const std::string& name, LogStore::Visitor visit) {
     return ReadPostgresLog(*kOptionsOf(url), name, visit);
+  };
+  row.open_log = [](Url url, const std::string& name, bool create) {
+    return (create ? CreatePostgresLog : OpenPostgresLog)(*kOptionsOf(url),
+                                                          name);
   };
 #ifdef TRIVET_HAS_TXN
   row.open_databases = [](Url url) {

@@ -6,6 +6,7 @@
 #define TRIVET_SRC_FACADES_BACKENDS_STORES_H_
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -41,6 +42,11 @@ struct Store {
       read_log = {};
   std::function<absl::StatusOr<Inventory>(const StoreUrl&)> open_databases = {};
   const char* txn_syntax = nullptr;
+
+  // For elected roles. With `create`, it fails if the log exists.
+  std::function<absl::StatusOr<std::unique_ptr<LogStore>>(
+      const StoreUrl&, const std::string& name, bool create)>
+      open_log = {};
 };
 
 // trivet's own rows.

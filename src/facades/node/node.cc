@@ -13,12 +13,9 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/adapters/file/directory.h"
-#include "src/adapters/file/file_ops.h"
+#include "src/facades/log_folder.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
@@ -52,24 +49,8 @@ absl::StatusOr<std::unique_ptr<FileLogStore>> OpenRoleLog(
   if (options.directory.empty())
     return absl::InvalidArgumentError(
         "NodeOptions::directory is empty; set it, or pass a log");
-  if (name.empty() || name.size() > 255 || name.front() == '.' ||
-      absl::StrContains(name, '/') || absl::StrContains(name, '\0')) {
-    return absl::InvalidArgumentError(
-        "the name is also that of its log's directory, so it must have 1 to "
-        "255 bytes, no '/' or NUL, and no leading '.'");
-  }
-  const std::string path = absl::StrCat(options.directory, "/", name);
-  auto log = FileLogStore::Open(path, options.logs);
-  if (!absl::IsNotFound(log.status())) return log;
-  if (!options.create_logs) {
-    return absl::NotFoundError("there is no log in '" + path +
-                               "'; check that its disk is mounted, or set "
-                               "create_logs for the first start");
-  }
-  const auto parent = internal::Directory::OpenOrMake(
-      internal::FileOps::Posix(), options.directory);
-  if (!parent.ok()) return parent.status();
-  return FileLogStore::Create(path, options.logs);
+  return internal::OpenLogInFolder(options.directory, name, options.create_logs,
+                                   "create_logs", options.logs);
 }
 
 // A coordinator or a participant. Other threads may keep this object after

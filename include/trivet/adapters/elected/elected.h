@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ElectedCoordinator and ElectedParticipant: a role that keeps itself running.
+//
+// Start one in each candidate process, with the same name and store. The
+// candidate that gets the lease claims the log and serves; that is a *term*. If
+// it loses the lease or a write fails, it closes the role, releases the lease
+// and competes again. After kDataLoss it stops for good. Safety rests on the
+// log's epochs and the resource's fence, never on the lease. See
+// src/txn/README.md.
+//
+// Thread safety: thread-safe. Start, Stop, AwaitServing, RunOnce and the
+// destructor block, so do not call them on the network's executor. In a forked
+// child, every call fails or does nothing.
+
+#ifndef TRIVET_ADAPTERS_ELECTED_ELECTED_H_
+#define TRIVET_ADAPTERS_ELECTED_ELECTED_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/transport.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/participant.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/role_status.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+// An executor, and a transport that has Register and Unregister: an
+// InProcessTransport, a GrpcTransport or your own. Both must outlive the role.
+// With a Node, pass node->executor() and node->transport().
+struct RoleNetwork {
+  using Receiver = absl::AnyInvocable<void(Envelope) const>;
+
+  template <typename Net>
+  RoleNetwork(Executor* threads, Net* net)
+      : executor(threads),
+        transport(net),
+        route([net](const std::string& role, Receiver receiver) {
+          if (receiver == nullptr) return net->Unregister(role);
+          net->Register(role, std::move(receiver));
+        }),
+        check([net](const std::string& role) { return Check(net, role, 0); }) {}
+
+  Executor* executor;
+  Transport* transport;
+  std::function<void(const std::string& role, Receiver receiver)> route;
+  // Returns an error if this process may not speak for `role`.
+  std::function<absl::Status(const std::string& role)> check;
+
+ private:
+  template <typename Net>
+  static auto Check(Net* net, const std::string& role, int /*preferred*/)
+      -> decltype(net->CheckCertificate(role)) {
+    return net->CheckCertificate(role);
+  }
+  static absl::Status Check(Transport*, const std::string&, char) {
+    return absl::OkStatus();
+  }
+};
+
+struct ElectedOptions {
+  // Where the lease and the log are:
+  //   postgres://..., etcd://...  both; for candidates on any machines
+  //   sqlite:///FILE              the lease; the log is in FILE.logs/NAME
+  //   file:///FOLDER              the log, FOLDER/NAME; its file lock elects
+  // With a log in files, a standby takes over from a dead process, but not from
+  // a paused one. open_lock_backend.h has the syntax.
+  std::string store;
+
+  // Lets Start create a missing log, and FOLDER but not its parents. Set it
+  // only to set up a new service: otherwise a wrong URL looks like a new one.
+  bool create = false;
+
+  // Elects in place of `store`, for example with Redis. Any backend is safe. It
+  // must outlive the role. Its RequestStop, which a signal handler may call,
+  // stops the role.
+  Locks* locks = nullptr;
+
+  absl::Duration pause =
+      absl::Milliseconds(200);  // Between terms; 1 ms to 1 h.
+
+  // How long a standby waits for a dead or paused leader. Ignored with `locks`.
+  absl::Duration lease_ttl = absl::Seconds(15);
+
+  // How long a term that is told to end may go on finishing its transactions.
+  // The next term finishes the rest. 0 to infinite.
+  absl::Duration drain_timeout = absl::Seconds(5);
+};
+
+class TRIVET_EXPORT ElectedRole {
+ public:
+  // Calls Stop, and waits for calls on other threads.
+  virtual ~ElectedRole();
+  ElectedRole(const ElectedRole&) = delete;
+  ElectedRole& operator=(const ElectedRole&) = delete;
+
+  // OK while this candidate serves. Otherwise the reason why it does not:
+  //   kUnavailable  It stands by, or is about to open the role.
+  //   kCancelled    It was stopped.
+  //   kDataLoss     The log or the resource needs an operator. This is final.
+  //   Any error that ended its latest try. It tries again.
+  absl::Status Health() const;
+
+  // Whether it waits for another candidate, and knows of nothing wrong. A
+  // process is healthy if this holds or Health() is OK.
+  bool IsStandby() const;
+
+  // Waits up to `timeout` until Health() is OK or final, and returns it.
+  absl::Status AwaitServing(absl::Duration timeout) const;
+
+  // The serving role's unfinished work and warnings, with Health().
+  RoleStatus Status() const;
+
+  // Drains the role, closes it for good, and releases the lease, so that a
+  // standby takes over at once. Returns false if a term ended with work left.
+  // Stop coordinators before their participants. Idempotent.
+  bool Stop();
+
+ protected:
+  class Impl;
+  explicit ElectedRole(std::shared_ptr<Impl> impl);
+  const std::shared_ptr<Impl> impl_;
+};
+
+class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
+ public:
+  // Does not wait for the election. `name` has 1 to 200 bytes. Leave
+  // options.epoch unset. Each term passes its Untold() commits to `on_untold`,
+  // if set, and then forgets them. Fails like Locks::Open, or with:
+  //   kInvalidArgument  An argument is invalid, or the store cannot keep a log.
+  //   kNotFound         There is no log, and `create` is not set.
+  // An unreachable store fails it only with `create`.
+  static absl::StatusOr<std::unique_ptr<ElectedCoordinator>> Start(
+      RoleNetwork network, std::string name, ElectedOptions elected,
+      CoordinatorOptions options = {},
+      std::function<void(const TxnId&)> on_untold = nullptr);
+
+  // Runs `branches` with the request key `key` (see RunOptions) until they
+  // commit or are refused, through time-outs and new terms. On a standby it
+  // waits to be elected. The Outcome is a commit with its results, or a
+  // refusal.
+  //   kDeadlineExceeded, kCancelled, kDataLoss
+  //       The request may have committed. Repeat it, on any candidate. The
+  //       message has the last cause.
+  //   kInvalidArgument, kNotFound
+  //       As from Coordinator::RunAsync, or `key` is empty.
+  absl::StatusOr<Outcome> RunOnce(const std::string& key,
+                                  const std::vector<Branch>& branches,
+                                  absl::Duration timeout);
+
+  // Calls `use` if the role is open here, and returns whether it did. The term
+  // cannot end meanwhile, so `use` must not block, call this object or keep the
+  // reference.
+  bool With(absl::FunctionRef<void(Coordinator&)> use) const;
+
+ private:
+  explicit ElectedCoordinator(std::shared_ptr<Impl> impl)
+      : ElectedRole(std::move(impl)) {}
+};
+
+class TRIVET_EXPORT ElectedParticipant final : public ElectedRole {
+ public:
+  // Like ElectedCoordinator::Start. `resource` must outlive the role, and each
+  // candidate needs an object of its own. With a log in PostgreSQL or etcd,
+  // this calls Resource::Fence with epoch 0, and fails with kFailedPrecondition
+  // if that is not implemented.
+  static absl::StatusOr<std::unique_ptr<ElectedParticipant>> Start(
+      RoleNetwork network, std::string name, Resource* resource,
+      ElectedOptions elected, ParticipantOptions options = {});
+
+  // As in ElectedCoordinator.
+  bool With(absl::FunctionRef<void(Participant&)> use) const;
+
+ private:
+  explicit ElectedParticipant(std::shared_ptr<Impl> impl)
+      : ElectedRole(std::move(impl)) {}
+};
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_ELECTED_ELECTED_H_

@@ -1,0 +1,373 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/elected/elected.h"
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/cleanup/cleanup.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/facades/elected/election.h"
+#include "src/facades/elected/role_log.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/backoff.h"
+#include "src/internal/call_gate.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/invariant.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/quoted.h"
+#include "src/internal/random.h"
+#include "src/internal/status.h"
+#include "src/internal/wait.h"
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/transport.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/participant.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/role_status.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace {
+
+// How often a term checks its role and its lease.
+constexpr absl::Duration kWatchInterval = absl::Milliseconds(50);
+
+// Whether trying again would give the same answer.
+bool IsFinal(const absl::StatusOr<Outcome>& outcome) {
+  if (outcome.ok())
+    return outcome->decision == Decision::kCommit || outcome->is_refusal;
+  return absl::IsInvalidArgument(outcome.status()) ||
+         absl::IsNotFound(outcome.status());
+}
+
+}  // namespace
+
+class ElectedRole::Impl : public internal::ForkGuard {
+ public:
+  static absl::StatusOr<std::shared_ptr<Impl>> Create(RoleNetwork network,
+                                                      std::string name,
+                                                      ElectedOptions options) {
+    absl::Status status = internal::CheckSize("name", name, 1, 200);
+    status.Update(internal::CheckFields(
+        "ElectedOptions",
+        {internal::CheckDuration("pause", options.pause, absl::Milliseconds(1),
+                                 absl::Hours(1)),
+         internal::CheckDuration("drain_timeout", options.drain_timeout,
+                                 absl::ZeroDuration(),
+                                 absl::InfiniteDuration())}));
+    if (status.ok()) status = network.check(name);
+    if (!status.ok()) return status;
+    auto log = internal::RoleLog::At(options.store, name);
+    if (!log.ok()) return log.status();
+    return internal::MakeForkSafe<Impl>(std::move(network), std::move(name),
+                                        std::move(options), *std::move(log));
+  }
+
+  Impl(RoleNetwork network, std::string name, ElectedOptions options,
+       internal::RoleLog log)
+      : network_(std::move(network)),
+        name_(std::move(name)),
+        election_(name_, std::move(options), std::move(log)) {}
+
+  // `open` makes a Coordinator or Participant from the log.
+  template <typename Open>
+  absl::Status Start(Open open) {
+    // Only here, so that a log that is lost later is not replaced.
+    absl::Status status = election_.log().SetUp(election_.options().create);
+    if (!status.ok()) return Named(status);
+    return Named(
+        election_.Start([this, open](LogStore* log, const HeldLock* lease) {
+          const auto role = open(log);
+          return role.ok() ? Serve(role->get(), lease) : role.status();
+        }));
+  }
+
+  template <typename Role>
+  bool With(absl::FunctionRef<void(Role&)> use) const {
+    if (IsForked()) return false;
+    const internal::ReaderMutexLock lock(&role_mu_);
+    Role* const role = std::get<Role*>(role_);
+    if (role != nullptr) use(*role);
+    return role != nullptr;
+  }
+
+  // Runs a call for whose end the destructor waits.
+  template <typename Call>
+  auto Guarded(Call call) -> decltype(call()) {
+    if (IsForked()) return Named(CheckNotForked());
+    if (!calls_.Enter()) return Named(absl::CancelledError("it was stopped"));
+    const absl::Cleanup leave = [this] { calls_.Leave(); };
+    return call();
+  }
+
+  absl::Status AwaitServing(absl::Duration timeout) {
+    return Guarded([&] { return Named(election_.AwaitServing(timeout)); });
+  }
+
+  absl::StatusOr<Outcome> RunOnce(const std::string& key,
+                                  const std::vector<Branch>& branches,
+                                  absl::Duration timeout);
+
+  bool Stop() {
+    if (IsForked()) return false;
+    election_.Stop();
+    calls_.Close();
+    return is_drained_;
+  }
+
+  const RoleNetwork& network() const { return network_; }
+  const std::string& name() const { return name_; }
+  const internal::Election& election() const { return election_; }
+
+  absl::Duration prepare_timeout;  // A coordinator's; set before Start.
+
+ private:
+  template <typename Role>
+  absl::Status Serve(Role* role, const HeldLock* lease) {
+    const auto is_elected = [lease] {
+      return lease == nullptr || !lease->StopRequested();
+    };
+    absl::Status deposed =
+        absl::UnavailableError("it could not renew its lease");
+    // Checked after the claim, so that the next holder's claim is a later one.
+    if (!is_elected()) return deposed;
+    Publish(role);
+    std::weak_ptr<const void> route = Route(role);
+    election_.SetServing(true);
+    while (election_.Sleep(kWatchInterval) && is_elected() &&
+           role->Health().ok()) {
+      // A deposed candidate on the same transport has removed the route.
+      if (route.expired()) route = Route(role);
+    }
+    election_.SetServing(false);
+    is_drained_ = Drain(role, lease);
+    network_.route(name_, nullptr);
+    Publish<Role>(nullptr);
+    absl::Status end = role->Health();
+    end.Update(deposed);
+    return end;
+  }
+
+  // The result expires when the transport drops the route.
+  template <typename Role>
+  std::weak_ptr<const void> Route(Role* role) {
+    const auto target = std::make_shared<Role*>(role);
+    network_.route(name_, [target](Envelope envelope) {
+      (*target)->Receive(std::move(envelope));
+    });
+    return target;
+  }
+
+  template <typename Role>
+  bool Drain(Role* role, const HeldLock* lease) {
+    const internal::PendingResult<bool> drained;
+    role->Drain([done = drained.Callback()] { done(true); });
+    const MonotonicTime end = Now() + election_.options().drain_timeout;
+    do {
+      if (drained.Wait(std::min(kWatchInterval, end - Now())).has_value())
+        return role->Health().ok();
+    } while (Now() < end && (lease == nullptr || lease->CheckHeld().ok()));
+    return false;
+  }
+
+  template <typename Role>
+  void Publish(Role* role) {
+    const internal::MutexLock lock(&role_mu_);
+    std::get<Role*>(role_) = role;
+  }
+
+  MonotonicTime Now() const { return network_.executor->Now(); }
+  absl::Status Named(const absl::Status& status) const {
+    return status.ok() ? status
+                       : internal::WithContext(
+                             "role " + internal::Quoted(name_), status);
+  }
+
+  const RoleNetwork network_;
+  const std::string name_;
+  internal::CallGate calls_;
+  std::atomic<bool> is_drained_{true};  // The last term was.
+
+  mutable absl::Mutex role_mu_;
+  std::tuple<Coordinator*, Participant*> role_ ABSL_GUARDED_BY(role_mu_);
+
+  internal::Election election_;
+};
+
+absl::StatusOr<Outcome> ElectedRole::Impl::RunOnce(
+    const std::string& key, const std::vector<Branch>& branches,
+    absl::Duration timeout) {
+  // Lets the coordinator's own time-out arrive, which names the missing voters.
+  constexpr absl::Duration kGrace = absl::Milliseconds(100);
+  const MonotonicTime end = Now() + timeout;
+  std::string cause;
+  for (uint32_t attempt = 0; Now() < end; ++attempt) {
+    const absl::Status health = election_.AwaitServing(end - Now());
+    if (!election_.Sleep(absl::ZeroDuration()))
+      return Named(election_.Health());
+    const absl::Duration left = end - Now();
+    if (!health.ok()) cause = std::string(health.message());
+    if (!health.ok() || left <= absl::ZeroDuration()) break;
+    // A try that outlived this call could commit after the next call's refusal.
+    const RunOptions options = {std::min(prepare_timeout, left), key};
+    const internal::PendingResult<absl::StatusOr<Outcome>> pending;
+    if (!With<Coordinator>([&](Coordinator& role) {
+          role.RunAsync(branches, options, pending.Callback());
+        }))
+      continue;
+    std::optional<absl::StatusOr<Outcome>> outcome =
+        pending.Wait(left + kGrace);
+    if (!outcome.has_value()) break;
+    if (IsFinal(*outcome)) return *std::move(outcome);
+    // A try that the deadline cut short says less than the one before it.
+    if (cause.empty() || Now() < end)
+      cause = outcome->ok() ? (*outcome)->reason
+                            : std::string(outcome->status().message());
+    election_.Sleep(std::min(
+        end - Now(),
+        internal::BackoffDelay(absl::Milliseconds(2), absl::Milliseconds(250),
+                               attempt, internal::RandomSeed())));
+  }
+  return Named(absl::DeadlineExceededError(absl::StrCat(
+      "request ", internal::Quoted(key), " has no outcome after ",
+      absl::FormatDuration(timeout), "; repeat it with the same key",
+      cause.empty() ? "" : "; last cause: ", cause)));
+}
+
+// --- ElectedRole
+// ---------------------------------------------------------------
+
+ElectedRole::ElectedRole(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+ElectedRole::~ElectedRole() { impl_->Stop(); }
+bool ElectedRole::Stop() { return impl_->Stop(); }
+
+absl::Status ElectedRole::Health() const {
+  return impl_->AwaitServing(absl::ZeroDuration());
+}
+
+absl::Status ElectedRole::AwaitServing(absl::Duration timeout) const {
+  return impl_->AwaitServing(timeout);
+}
+
+bool ElectedRole::IsStandby() const {
+  return !impl_->IsForked() && impl_->election().IsStandby();
+}
+
+RoleStatus ElectedRole::Status() const {
+  RoleStatus status;
+  impl_->With<Coordinator>([&](Coordinator& role) { status = role.Status(); });
+  impl_->With<Participant>([&](Participant& role) { status = role.Status(); });
+  status.health = Health();
+  return status;
+}
+
+// --- ElectedCoordinator
+// --------------------------------------------------------
+
+absl::StatusOr<std::unique_ptr<ElectedCoordinator>> ElectedCoordinator::Start(
+    RoleNetwork network, std::string name, ElectedOptions elected,
+    CoordinatorOptions options, std::function<void(const TxnId&)> on_untold) {
+  absl::Status status = options.Validate();
+  if (options.epoch.has_value()) {
+    status.Update(absl::InvalidArgumentError(
+        "CoordinatorOptions.epoch is set; leave it unset, since each term "
+        "claims the next one"));
+  }
+  if (!status.ok()) return status;
+  auto created =
+      Impl::Create(std::move(network), std::move(name), std::move(elected));
+  if (!created.ok()) return created.status();
+  Impl* const impl = created->get();
+  impl->prepare_timeout = options.prepare_timeout;
+  status =
+      impl->Start([impl, options, tell = std::move(on_untold)](LogStore* log) {
+        const RoleNetwork& net = impl->network();
+        auto role = Coordinator::Open(net.executor, net.transport, log,
+                                      impl->name(), options);
+        for (const TxnId& id :
+             role.ok() ? (*role)->Untold() : std::vector<TxnId>()) {
+          if (tell != nullptr) tell(id);
+          (*role)->Forget(id);
+        }
+        return role;
+      });
+  if (!status.ok()) return status;
+  return std::unique_ptr<ElectedCoordinator>(
+      new ElectedCoordinator(*std::move(created)));
+}
+
+absl::StatusOr<Outcome> ElectedCoordinator::RunOnce(
+    const std::string& key, const std::vector<Branch>& branches,
+    absl::Duration timeout) {
+  absl::Status valid =
+      internal::CheckSize("key", key, 1, RunOptions::kKeyBytesMax);
+  if (!valid.ok()) return valid;
+  Impl* const impl = impl_.get();
+  return impl->Guarded([&] {
+    TRIVET_INVARIANT(impl->network().executor->MayBlock(),
+                     "RunOnce on a thread that must not block");
+    return impl->RunOnce(key, branches, timeout);
+  });
+}
+
+bool ElectedCoordinator::With(absl::FunctionRef<void(Coordinator&)> use) const {
+  return impl_->With(use);
+}
+
+// --- ElectedParticipant
+// --------------------------------------------------------
+
+absl::StatusOr<std::unique_ptr<ElectedParticipant>> ElectedParticipant::Start(
+    RoleNetwork network, std::string name, Resource* resource,
+    ElectedOptions elected, ParticipantOptions options) {
+  if (resource == nullptr)
+    return absl::InvalidArgumentError("resource is null");
+  absl::Status status = options.Validate();
+  if (!status.ok()) return status;
+  auto created =
+      Impl::Create(std::move(network), std::move(name), std::move(elected));
+  if (!created.ok()) return created.status();
+  Impl* const impl = created->get();
+  // No epoch is below 0, so this changes nothing.
+  if (impl->election().log().is_shared() &&
+      absl::IsUnimplemented(resource->Fence(impl->name(), 0))) {
+    return absl::FailedPreconditionError(
+        "with a log in PostgreSQL or etcd, the resource must implement "
+        "Resource::Fence; a "
+        "deposed process could otherwise roll back its successor's branches");
+  }
+  status = impl->Start([impl, resource, options](LogStore* log) {
+    const RoleNetwork& net = impl->network();
+    return Participant::Open(net.executor, net.transport, log, resource,
+                             impl->name(), options);
+  });
+  if (!status.ok()) return status;
+  return std::unique_ptr<ElectedParticipant>(
+      new ElectedParticipant(*std::move(created)));
+}
+
+bool ElectedParticipant::With(absl::FunctionRef<void(Participant&)> use) const {
+  return impl_->With(use);
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/facades/elected/election.h"
+
+#include <memory>
+#include <mutex>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/status.h"
+#include "trivet/adapters/backends/locks.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+absl::Status Stopped() { return absl::CancelledError("it was stopped"); }
+absl::Status Opening() {
+  return absl::UnavailableError("it is opening its log");
+}
+
+}  // namespace
+
+absl::Status Election::Start(Term term) {
+  term_ = std::move(term);
+  Locks* locks = options_.locks;
+  if (locks == nullptr && log_.has_leases()) {
+    LocksOptions timing;
+    timing.client.lease.ttl = options_.lease_ttl;
+    const absl::Status valid = timing.client.lease.Validate();
+    if (!valid.ok()) return WithContext("ElectedOptions.lease_ttl", valid);
+    auto opened = Locks::Open(options_.store, timing);
+    if (!opened.ok()) return opened.status();
+    own_locks_ = *std::move(opened);
+    locks = own_locks_.get();
+  }
+  {
+    const MutexLock lock(&mu_);
+    last_error_ = Opening();
+  }
+  return thread_.Start([this, locks] {
+    if (locks != nullptr) return CompeteForLease(locks);
+    do {
+      Attempt(nullptr).IgnoreError();  // Health has it.
+    } while (Sleep(options_.pause));
+  });
+}
+
+void Election::CompeteForLease(Locks* locks) {
+  const LockedWorker worker(
+      locks, "trivet-role-" + name_,
+      [this](const HeldLock& lease) { return Attempt(&lease); },
+      options_.pause);
+  {
+    const MutexLock lock(&mu_);
+    worker_ = &worker;
+  }
+  // A signal handler can only set a flag, so that is polled.
+  while (Sleep(absl::Milliseconds(100))) {
+    if (locks->StopRequested()) End(Stopped());
+  }
+  const MutexLock lock(&mu_);
+  worker_ = nullptr;
+}
+
+absl::Status Election::Attempt(const HeldLock* lease) {
+  {
+    const MutexLock lock(&mu_);
+    if (IsOver()) return end_;
+    is_elected_ = lease != nullptr;
+  }
+  const auto log = log_.Open();
+  absl::Status status = log.ok() ? term_(log->get(), lease) : log.status();
+  // Trying again could only disturb the candidates that have the right data.
+  if (absl::IsDataLoss(status)) End(status);
+  const MutexLock lock(&mu_);
+  is_elected_ = false;
+  const bool lost_election = lease == nullptr && log_.IsInUse(log.status());
+  last_error_ = lost_election ? absl::OkStatus() : status;
+  return status;
+}
+
+void Election::End(const absl::Status& why) {
+  const MutexLock lock(&mu_);
+  end_.Update(why);
+}
+
+void Election::Stop() {
+  End(Stopped());
+  std::call_once(joined_, [this] { thread_.Join(); });
+}
+
+void Election::SetServing(bool is_serving) {
+  const MutexLock lock(&mu_);
+  is_serving_ = is_serving;
+  last_error_ = absl::UnavailableError("its term is ending");
+}
+
+bool Election::Sleep(absl::Duration duration) const {
+  const MutexLock lock(&mu_);
+  return !mu_.AwaitWithTimeout(absl::Condition(this, &Election::IsOver),
+                               duration);
+}
+
+// The worker's status is OK while an attempt runs, and has its error
+// afterwards.
+absl::Status Election::Obstacle() const {
+  if (worker_ != nullptr && !is_elected_) return worker_->status();
+  return last_error_;
+}
+
+absl::Status Election::Health() const {
+  return AwaitServing(absl::ZeroDuration());
+}
+
+bool Election::IsStandby() const {
+  const MutexLock lock(&mu_);
+  return !IsSettled() && Obstacle().ok();
+}
+
+absl::Status Election::AwaitServing(absl::Duration timeout) const {
+  const MutexLock lock(&mu_);
+  if (mu_.AwaitWithTimeout(absl::Condition(this, &Election::IsSettled),
+                           timeout))
+    return end_;
+  absl::Status obstacle = Obstacle();
+  obstacle.Update(absl::UnavailableError("it stands by for another candidate"));
+  return obstacle;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Election: the thread that competes for a role, and runs a term whenever it
+// wins. It keeps the candidate's health.
+//
+// Thread safety: thread-safe, after Start.
+
+#ifndef TRIVET_SRC_FACADES_ELECTED_ELECTION_H_
+#define TRIVET_SRC_FACADES_ELECTED_ELECTION_H_
+
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/facades/elected/role_log.h"
+#include "src/io/background_thread.h"
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/adapters/elected/elected.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class Election {
+ public:
+  // Serves until the term is over, and returns why it is. `lease` is null if
+  // the log's file lock elects.
+  using Term =
+      std::function<absl::Status(LogStore* log, const HeldLock* lease)>;
+
+  Election(std::string name, ElectedOptions options, RoleLog log)
+      : name_(std::move(name)),
+        options_(std::move(options)),
+        log_(std::move(log)) {}
+
+  absl::Status Start(Term term);
+
+  // Returns when the last term has ended and the lease is released.
+  void Stop();
+
+  // For the term.
+  void SetServing(bool is_serving);
+
+  // Sleeps. Returns false as soon as the election is over.
+  bool Sleep(absl::Duration duration) const;
+
+  // As in ElectedRole, but without the role's name.
+  absl::Status Health() const;
+  bool IsStandby() const;
+  absl::Status AwaitServing(absl::Duration timeout) const;
+
+  const RoleLog& log() const { return log_; }
+  const ElectedOptions& options() const { return options_; }
+
+ private:
+  void CompeteForLease(Locks* locks);
+  absl::Status Attempt(const HeldLock* lease);
+  void End(const absl::Status& why);
+
+  // OK for a standby.
+  absl::Status Obstacle() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool IsOver() const ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !end_.ok(); }
+  bool IsSettled() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return is_serving_ || IsOver();
+  }
+
+  const std::string name_;
+  const ElectedOptions options_;
+  const RoleLog log_;
+  Term term_;
+  std::unique_ptr<Locks> own_locks_;
+
+  mutable absl::Mutex mu_;
+  absl::Status end_ ABSL_GUARDED_BY(mu_);  // Why the election is over.
+  bool is_serving_ ABSL_GUARDED_BY(mu_) = false;
+  bool is_elected_ ABSL_GUARDED_BY(mu_) = false;  // By a lease.
+  absl::Status last_error_ ABSL_GUARDED_BY(mu_);  // Of the latest attempt.
+  const LockedWorker* worker_ ABSL_GUARDED_BY(mu_) = nullptr;
+
+  std::once_flag joined_;
+  BackgroundThread thread_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_FACADES_ELECTED_ELECTION_H_

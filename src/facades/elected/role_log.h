@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RoleLog: where ElectedOptions::store keeps the log of one role.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_FACADES_ELECTED_ROLE_LOG_H_
+#define TRIVET_SRC_FACADES_ELECTED_ROLE_LOG_H_
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "trivet/adapters/backends/register_store.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class RoleLog {
+ public:
+  // kInvalidArgument: `store` is malformed, or cannot keep a log.
+  static absl::StatusOr<RoleLog> At(const std::string& store, std::string name);
+
+  // Creates a missing log if `create`. Otherwise reports it, and any other
+  // error that waiting cannot cure.
+  absl::Status SetUp(bool create) const;
+
+  absl::StatusOr<std::unique_ptr<LogStore>> Open() const { return Open(false); }
+
+  // Whether an error of Open means that another process has the log open.
+  bool IsInUse(const absl::Status& error) const {
+    return !is_shared() && absl::IsFailedPrecondition(error);
+  }
+
+  bool is_shared() const { return folder_.empty(); }
+  bool has_leases() const { return url_.scheme != "file"; }
+
+ private:
+  RoleLog(StoreUrl url, std::string folder, std::string name)
+      : url_(std::move(url)),
+        folder_(std::move(folder)),
+        name_(std::move(name)) {}
+
+  absl::StatusOr<std::unique_ptr<LogStore>> Open(bool create) const;
+
+  StoreUrl url_;
+  std::string folder_;  // Of a log in files.
+  std::string name_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_FACADES_ELECTED_ROLE_LOG_H_

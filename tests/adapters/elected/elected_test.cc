@@ -1,0 +1,298 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Elected roles without a server: on files, and with leases in SQLite.
+
+#include "trivet/adapters/elected/elected.h"
+
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/elected/account.h"
+#include "tests/support/fork.h"
+#include "tests/support/real_time.h"
+#include "tests/support/sqlite_file.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/adapters/inprocess/inprocess_transport.h"
+#include "trivet/adapters/sqlite/sqlite_resource.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/transport.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/role_status.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace elected_test {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+struct Account {
+  std::unique_ptr<SqliteResource> data;
+  std::unique_ptr<ElectedParticipant> role;
+};
+
+struct ElectedTest : ::testing::Test {
+  ElectedTest() {
+    options.create = true;
+    options.pause = absl::Milliseconds(10);
+  }
+
+  Account Start(const std::string& name,
+                const SqliteResourceOptions& how = SqliteAccount()) const {
+    Account account = {
+        SqliteResource::Open(folder.Sub(name + ".db"), how).value(), nullptr};
+    account.role =
+        ElectedParticipant::Start(net, name, account.data.get(), options)
+            .value();
+    return account;
+  }
+  std::unique_ptr<ElectedCoordinator> StartBank() const {
+    return ElectedCoordinator::Start(net, "bank", options).value();
+  }
+  std::string StartError() const {
+    return ElectedCoordinator::Start(net, "bank", options).status().ToString();
+  }
+  std::string Query(const std::string& name, const std::string& sql) const {
+    return SqliteFile(folder.Sub(name + ".db")).Run(sql);
+  }
+
+  static absl::StatusOr<Outcome> Pay(ElectedCoordinator& bank,
+                                     const std::string& key,
+                                     const std::string& cents = "40",
+                                     absl::Duration timeout = kPatience) {
+    return bank.RunOnce(
+        key, {{"east", key + " -" + cents}, {"west", key + " " + cents}},
+        timeout);
+  }
+
+  const TempDir folder{WhereSyncsAreCheap()};
+  const std::unique_ptr<ThreadExecutor> threads =
+      ThreadExecutor::Create().value();
+  InProcessTransport transport{threads.get()};
+  const RoleNetwork net{threads.get(), &transport};
+  ElectedOptions options = {"file://" + folder.Sub("logs")};
+};
+
+TEST_F(ElectedTest, StandbysTakeOverAndRequestsApplyOnce) {
+  for (const std::string& store :
+       {options.store, "sqlite://" + folder.Sub("leases")}) {
+    options.store = store;
+    {
+      const Account east = Start("east");
+      const Account west = Start("west");
+      const auto bank = StartBank();
+      EXPECT_THAT(Pay(*bank, "a").value().results,
+                  ElementsAre("99960", "100040"));
+      const Account next_east = Start("east");
+      const auto next_bank = StartBank();
+      Eventually([&] {
+        return next_east.role->IsStandby() && next_bank->IsStandby();
+      });
+      EXPECT_FALSE(bank->IsStandby());
+      EXPECT_EQ(next_bank->Health(),
+                absl::UnavailableError(
+                    "role \"bank\": it stands by for another candidate"));
+      EXPECT_FALSE(next_bank->With([](Coordinator&) {}));
+
+      EXPECT_TRUE(bank->Stop());
+      EXPECT_TRUE(east.role->Stop());
+      EXPECT_TRUE(absl::IsCancelled(Pay(*bank, "b").status()));
+      EXPECT_THAT(Pay(*next_bank, "b").value().results,
+                  ElementsAre("99920", "100080"));
+      EXPECT_THAT(Pay(*next_bank, "a").value().results,
+                  ElementsAre("99960", "100040"));
+      EXPECT_EQ(Pay(*next_bank, "a", "41").value().reason,
+                "the key was used for other work");
+      const Outcome refused = Pay(*next_bank, "c", "999999").value();
+      EXPECT_TRUE(refused.is_refusal);
+      EXPECT_EQ(refused.reason, "no funds");
+    }
+    EXPECT_EQ(Query("west", "SELECT group_concat(request) FROM entry"), "a,b");
+    for (const char* const name : {"east.db", "west.db"})
+      std::filesystem::remove(folder.Sub(name));
+  }
+}
+
+TEST_F(ElectedTest, ConcurrentRepeatsOfOneKeyApplyOnce) {
+  const Account east = Start("east");
+  const Account west = Start("west");
+  const auto bank = StartBank();
+  std::vector<std::thread> clients(8);
+  for (std::thread& client : clients) {
+    client = std::thread([&] {
+      EXPECT_THAT(Pay(*bank, "a").value().results,
+                  ElementsAre("99960", "100040"));
+    });
+  }
+  for (std::thread& client : clients) client.join();
+  EXPECT_TRUE(bank->Stop() && west.role->Stop());
+  EXPECT_EQ(Query("west", "SELECT count(*) FROM entry"), "1");
+}
+
+TEST_F(ElectedTest, ALeaderThatLosesItsLeaseCompetesAgain) {
+  options.store = "sqlite://" + folder.Sub("leases.db");
+  options.lease_ttl = absl::Seconds(1);
+  const auto bank = StartBank();
+  const Account east = Start("east");
+  const Account west = Start("west");
+  const TxnId first = Pay(*bank, "a").value().id;
+  {
+    const SqliteFile other(folder.Sub("leases.db"));
+    ASSERT_EQ(other.Run("BEGIN IMMEDIATE"), "");  // Renewals fail.
+    Eventually([&] { return !bank->With([](Coordinator&) {}); });
+    EXPECT_FALSE(bank->Health().ok());
+  }
+  EXPECT_GT(Pay(*bank, "b").value().id.number.epoch, first.number.epoch);
+}
+
+TEST_F(ElectedTest, ALeaderRestoresARouteThatAnotherCandidateRemoved) {
+  const auto bank = StartBank();
+  const Account east = Start("east");
+  const Account west = Start("west");
+  ASSERT_TRUE(Pay(*bank, "a").ok());
+  transport.Unregister("bank");
+  EXPECT_TRUE(Pay(*bank, "b").ok());
+}
+
+TEST_F(ElectedTest, ATimeOutNamesItsCause) {
+  SqliteResourceOptions wrong = SqliteAccount();
+  wrong.reserve = [](SqlSession& sql, const std::string& /*work*/) {
+    sql.Run("SELECT * FROM acount");
+    return "";
+  };
+  const Account east = Start("east", wrong);
+  const auto bank = StartBank();
+  ASSERT_TRUE(bank->AwaitServing(kPatience).ok() &&
+              east.role->AwaitServing(kPatience).ok());
+  EXPECT_THAT(Pay(*bank, "a", "1", absl::Seconds(2)).status().ToString(),
+              AllOf(HasSubstr("DEADLINE_EXCEEDED"),
+                    HasSubstr("repeat it with the same key"),
+                    HasSubstr("no such table: acount")));
+  EXPECT_TRUE(absl::IsInvalidArgument(Pay(*bank, "").status()));
+  EXPECT_TRUE(
+      absl::IsInvalidArgument(bank->RunOnce("a", {}, kPatience).status()));
+}
+
+TEST_F(ElectedTest, AFailingConfirmShowsAndSurvivesTheTerm) {
+  options.drain_timeout = absl::Milliseconds(100);
+  const Account east = Start("east");
+  Account west = Start("west");
+  const auto bank = StartBank();
+  Query("west", "DROP TABLE entry");
+  ASSERT_TRUE(Pay(*bank, "a").ok());
+  Eventually([&] {
+    const RoleStatus status = west.role->Status();
+    return status.health.ok() && status.unfinished.size() == 1 &&
+           status.unfinished[0].last_error.message() == "no such table: entry";
+  });
+  EXPECT_FALSE(west.role->Stop());
+  const Account repaired = Start("west");
+  Eventually([&] { return Query("west", "SELECT request FROM entry") == "a"; });
+}
+
+TEST_F(ElectedTest, RecoveredCommitsAreReported) {
+  // Drops acks, so that the commit stays in the coordinator's log.
+  struct Lossy : InProcessTransport {
+    using InProcessTransport::InProcessTransport;
+    void Send(Envelope envelope) override {
+      constexpr char kAckFrame = 4;
+      if (envelope.payload[1] != kAckFrame)
+        InProcessTransport::Send(std::move(envelope));
+    }
+  } lossy(threads.get());
+  const RoleNetwork over(threads.get(), &lossy);
+  options.drain_timeout = absl::ZeroDuration();
+  const auto data =
+      SqliteResource::Open(folder.Sub("db"), SqliteAccount()).value();
+  const auto east =
+      ElectedParticipant::Start(over, "east", data.get(), options).value();
+  const auto bank = ElectedCoordinator::Start(over, "bank", options).value();
+  const TxnId id = bank->RunOnce("a", {{"east", "a 1"}}, kPatience).value().id;
+  EXPECT_FALSE(bank->Stop());
+  std::vector<TxnId> untold;
+  const auto next = ElectedCoordinator::Start(
+                        over, "bank", options, {},
+                        [&](const TxnId& commit) { untold.push_back(commit); })
+                        .value();
+  ASSERT_TRUE(next->AwaitServing(kPatience).ok());
+  EXPECT_THAT(untold, ElementsAre(id));
+}
+
+TEST_F(ElectedTest, ALostLogStopsTheParticipantEvenWithCreate) {
+  ASSERT_TRUE(Start("east").role->AwaitServing(kPatience).ok());
+  std::filesystem::rename(folder.Sub("logs"), folder.Sub("unmounted"));
+  const Account east = Start("east");
+  EXPECT_THAT(
+      east.role->AwaitServing(kPatience).ToString(),
+      AllOf(HasSubstr("DATA_LOSS"), HasSubstr("used with another log")));
+  EXPECT_FALSE(east.role->IsStandby());
+}
+
+TEST_F(ElectedTest, StopAndDestructionEndWaitingRequests) {
+  const auto locks = Locks::Open("memory:").value();
+  options.locks = locks.get();
+  options.drain_timeout = absl::ZeroDuration();
+  for (const bool by_signal : {false, true}) {
+    Event asked;
+    transport.Register("east", [&](const Envelope&) { asked.Notify(); });
+    auto bank = StartBank();
+    std::thread client([handle = bank.get()] {
+      EXPECT_TRUE(absl::IsCancelled(
+          Pay(*handle, "a", "1", absl::InfiniteDuration()).status()));
+    });
+    asked.Wait();
+    if (by_signal) {
+      locks->RequestStop();
+    } else {
+      bank = nullptr;
+    }
+    client.join();
+    transport.Unregister("east");
+  }
+}
+
+TEST_F(ElectedTest, RefusesWrongOptionsAtOnce) {
+  options.create = false;
+  EXPECT_THAT(StartError(), AllOf(HasSubstr("NOT_FOUND"),
+                                  HasSubstr("ElectedOptions.create")));
+  EXPECT_TRUE(std::filesystem::is_empty(folder.path()));
+  options.create = true;
+  options.store = "sqlite://" + folder.Sub("leases");
+  options.lease_ttl = absl::ZeroDuration();
+  EXPECT_THAT(StartError(), HasSubstr("lease_ttl"));
+  options.store = "file://data/logs";
+  EXPECT_THAT(StartError(), HasSubstr("three slashes"));
+  options.store = "redis://127.0.0.1:1";
+  EXPECT_THAT(StartError(), HasSubstr("no log in \"redis\""));
+  options.store = "";
+  EXPECT_THAT(StartError(), HasSubstr("ElectedOptions.store"));
+}
+
+TEST_F(ElectedTest, DoesNothingInAForkedChild) {
+  auto bank = StartBank();
+  ASSERT_TRUE(bank->AwaitServing(kPatience).ok());
+  EXPECT_TRUE(InChild([&] {
+    const bool is_refused =
+        absl::IsFailedPrecondition(Pay(*bank, "a").status());
+    bank = nullptr;
+    return is_refused;
+  }));
+  EXPECT_TRUE(bank->Health().ok());
+}
+
+}  // namespace
+}  // namespace elected_test
+}  // namespace trivet

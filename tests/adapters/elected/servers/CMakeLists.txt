@@ -1,0 +1,28 @@
+# SPDX-License-Identifier: Apache-2.0
+set(deps trivet::elected trivet::postgres trivet::sqlite)
+trivet_test_objects(candidate_main SOURCES candidate.cc DEPS ${deps} trivet::node trivet::thread)
+add_executable(candidate)
+target_link_libraries(candidate PRIVATE candidate_main GTest::gtest)
+trivet_test(NAME elected_servers_test SOURCES elected_stores_test.cc six_processes_test.cc
+            DEPS ${deps} trivet::inprocess trivet_test_servers
+                 PostgreSQL::PostgreSQL SQLite3::SQLite3
+            LABELS servers TIMEOUT 1800)
+target_compile_definitions(elected_servers_test
+                           PRIVATE TRIVET_CANDIDATE="$<TARGET_FILE:candidate>")
+add_dependencies(elected_servers_test candidate)
+add_dependencies(servers elected_servers_test)
+
+set(example ${PROJECT_SOURCE_DIR}/examples/10_three_processes)
+add_executable(bank ${example}/main.cc)
+add_executable(account ${example}/account.cc)
+foreach(program bank account)
+  target_link_libraries(${program} PRIVATE trivet::elected trivet::node trivet::sqlite)
+  add_dependencies(servers ${program})
+endforeach()
+add_test(NAME ThreeProcesses.ReadmeCommandWorks
+         COMMAND sh ${example}/run.sh $<TARGET_FILE_DIR:bank> 60000 60000)
+set(paid "request-1: east has 40000, west has 160000\n")
+set_tests_properties(
+  ThreeProcesses.ReadmeCommandWorks
+  PROPERTIES LABELS servers TIMEOUT 120 PASS_REGULAR_EXPRESSION
+             "^${paid}east is killed[^\n]*\n${paid}request-2: refused: insufficient funds\n$")

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Elected roles with their lease and log in PostgreSQL.
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <thread>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/elected/account.h"
+#include "tests/adapters/postgres/servers/postgres_test_support.h"
+#include "tests/servers/postgres_server.h"
+#include "tests/support/file_resource.h"
+#include "tests/support/real_time.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/adapters/elected/elected.h"
+#include "trivet/adapters/inprocess/inprocess_transport.h"
+#include "trivet/adapters/postgres/postgres_log_store.h"
+#include "trivet/adapters/postgres/postgres_resource.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace elected_stores_test {
+namespace {
+
+using ::testing::HasSubstr;
+
+std::unique_ptr<PostgresResource> OpenAccount(const std::string& url) {
+  // [postgres]
+  const SqlWork add =
+      [](SqlSession& sql,
+         const std::string& cents) -> absl::StatusOr<std::string> {
+    const auto rows = sql.Run(
+        "UPDATE account SET cents = cents + $1 WHERE cents + $1 >= 0 "
+        "RETURNING cents",
+        {cents});
+    if (rows.empty()) return absl::FailedPreconditionError("no funds");
+    return rows[0][0].text;  // The result.
+  };
+  auto east = PostgresResource::Open({url}, add).value();
+  // [/postgres]
+  return east;
+}
+
+struct ElectedStoresTest : ::testing::Test {
+  struct Account {
+    std::unique_ptr<PostgresResource> data;
+    std::unique_ptr<ElectedParticipant> role;
+  };
+
+  std::string Url(const std::string& database) const {
+    return absl::StrCat("postgres://postgres@127.0.0.1:", server.port(), "/",
+                        database);
+  }
+  Account Start(const std::string& name, const std::string& database) const {
+    Session(server).Run("CREATE DATABASE " + database);
+    Session(Url(database)).Run(kAccountSchema);
+    Account account = {OpenAccount(Url(database)), nullptr};
+    account.role =
+        ElectedParticipant::Start(net, name, account.data.get(), options)
+            .value();
+    return account;
+  }
+  static Outcome Pay(ElectedCoordinator& bank, const std::string& key) {
+    return bank.RunOnce(key, {{"east", "-1"}, {"west", "1"}}, kPatience)
+        .value();
+  }
+
+  PostgresServer server{{"max_prepared_transactions=8"}};
+  const std::unique_ptr<ThreadExecutor> threads =
+      ThreadExecutor::Create().value();
+  InProcessTransport transport{threads.get()};
+  const RoleNetwork net{threads.get(), &transport};
+  ElectedOptions options = {Url("postgres"), /*create=*/true};
+};
+
+TEST_F(ElectedStoresTest, ARoleOpensAgainAfterAFailedWrite) {
+  const Account east = Start("east", "east");
+  const Account west = Start("west", "west");
+  const auto bank = ElectedCoordinator::Start(net, "bank", options).value();
+  const TxnId first = Pay(*bank, "a").id;
+  // As a deposed candidate does that wakes between its lease and its claim.
+  for (const char* const role : {"bank", "east"}) {
+    const auto claimed = OpenPostgresLog(At(server), role)
+                             .value()
+                             ->Claim(0, [](LogIndex, std::string_view) {
+                               return absl::OkStatus();
+                             });
+    ASSERT_TRUE(claimed.ok());
+  }
+  const Outcome second = Pay(*bank, "b");
+  EXPECT_EQ(second.id.number.epoch, first.number.epoch + 2);
+  EXPECT_THAT(second.results, ::testing::ElementsAre("99998", "100002"));
+}
+
+TEST_F(ElectedStoresTest, AReaderThatLocksNeverSeesHalfATransfer) {
+  const Account east = Start("east", "east");
+  const Account west = Start("west", "west");
+  const auto bank = ElectedCoordinator::Start(net, "bank", options).value();
+  std::atomic<bool> is_over{false};
+  std::thread payer([&] {
+    for (int i = 0; i < 100; ++i) Pay(*bank, std::to_string(i));
+    is_over = true;
+  });
+  Session in_east(Url("east"));
+  Session in_west(Url("west"));
+  constexpr char kRead[] = "BEGIN; SELECT cents FROM account FOR SHARE NOWAIT";
+  int reads = 0;
+  Eventually([&] {
+    const std::string left = in_east.Run(kRead);
+    const std::string right = in_west.Run(kRead);
+    if (left != "55P03" && right != "55P03") {  // Neither row is locked.
+      EXPECT_EQ(std::stoi(left) + std::stoi(right), 200'000);
+      ++reads;
+    }
+    in_east.Run("ROLLBACK");
+    in_west.Run("ROLLBACK");
+    return is_over && reads > 0;
+  });
+  payer.join();
+}
+
+TEST_F(ElectedStoresTest, TheStoreOfAnotherInstallationIsRefused) {
+  ASSERT_TRUE(Start("east", "staging").role->AwaitServing(kPatience).ok());
+  EXPECT_THAT(
+      Start("east", "production").role->AwaitServing(kPatience).ToString(),
+      HasSubstr("the log belongs to another resource"));
+  EXPECT_TRUE(Start("east", "staging").role->AwaitServing(kPatience).ok());
+}
+
+TEST_F(ElectedStoresTest, StartTellsAMissingLogFromAnUnreachableStore) {
+  options.create = false;
+  EXPECT_TRUE(absl::IsNotFound(
+      ElectedCoordinator::Start(net, "bank", options).status()));
+  ASSERT_TRUE(CreatePostgresLog(At(server), "bank").ok());
+  server.Kill();
+  const auto bank = ElectedCoordinator::Start(net, "bank", options).value();
+  Eventually(
+      [&] { return absl::StrContains(bank->Health().message(), "127.0.0.1"); });
+  EXPECT_FALSE(bank->IsStandby());
+  server.Start();
+  EXPECT_TRUE(bank->AwaitServing(kPatience).ok());
+}
+
+TEST_F(ElectedStoresTest, ASharedLogNeedsAResourceWithAFence) {
+  const TempDir folder;
+  FileResource unfenced(folder.Sub("a"));
+  EXPECT_THAT(ElectedParticipant::Start(net, "a", &unfenced, options)
+                  .status()
+                  .ToString(),
+              HasSubstr("must implement Resource::Fence"));
+}
+
+}  // namespace
+}  // namespace elected_stores_test
+}  // namespace trivet

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include <string>
+
+#include "trivet/adapters/elected/elected.h"
+#include "trivet/host/transport.h"
+
+namespace {
+
+struct NoNetwork : trivet::Transport {
+  void Send(trivet::Envelope /*envelope*/) override {}
+  template <typename... Arguments>
+  void Register(const Arguments&... /*arguments*/) {}
+  void Unregister(const std::string& /*role*/) {}
+};
+
+}  // namespace
+
+int main() {
+  NoNetwork net;
+  return trivet::ElectedCoordinator::Start({nullptr, &net}, "bank", {}).ok()
+             ? 1
+             : 0;
+}
