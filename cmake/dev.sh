@@ -119,21 +119,37 @@ build_release() {
 
 # --- Commands -----------------------------------------------------------------
 
+# with_progress LABEL COMMAND...: shows a build as one line that counts its steps.
+with_progress() {
+  label=$1
+  shift
+  printf '%s ' "$label"
+  rm -f build/progress.failed
+  { with_huge_pages "$@" 2>&1 || touch build/progress.failed; } |
+    tee build/progress.log | while read -r step _; do
+    case $step in
+      \[*/*\]) if [ -t 1 ]; then printf '\r%s %s ' "$label" "$step"; else printf .; fi ;;
+    esac
+  done
+  [ ! -e build/progress.failed ] || { cat build/progress.log >&2; fail "failed: $*"; }
+  echo ' done'
+}
+
 demo() {
   deps $core_packages
-  build demo -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
+  configure demo -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
     -DTRIVET_BUILD_BENCH=OFF -DTRIVET_BUILD_CLI=OFF -DTRIVET_BUILD_TESTKIT=OFF \
-    -DTRIVET_BUILD_TESTS=OFF $(network_stores OFF)
+    -DTRIVET_BUILD_TESTS=OFF $(network_stores OFF) >/dev/null
+  with_progress 'Building trivet' cmake --build build/demo -j "$jobs"
   prefix=$PWD/build/demo/prefix
-  cmake --install build/demo --prefix "$prefix" >/dev/null
-  say "building examples/06_shop against the package"
-  cmake -S examples/06_shop -B build/demo/shop -G Ninja -DCMAKE_UNITY_BUILD=ON \
-    -DCMAKE_BUILD_TYPE=Release -DCMAKE_PREFIX_PATH="$prefix" >/dev/null
-  cmake --build build/demo/shop -j "$jobs"
-  say "the shop: 20,000 orders while machines die"
-  rm -rf build/demo/data
-  build/demo/shop/shop --orders build/demo/shop/orders.csv \
-    --data build/demo/data
+  quietly build/demo.log cmake --install build/demo --prefix "$prefix"
+  quietly build/demo.log cmake -S examples/06_shop -B build/demo/shop -G Ninja \
+    -DCMAKE_UNITY_BUILD=ON -DCMAKE_BUILD_TYPE=Release -DCMAKE_PREFIX_PATH="$prefix"
+  with_progress 'Building the shop' cmake --build build/demo/shop -j "$jobs"
+  sh examples/06_shop/demo.sh build/demo/shop
+  printf '\n%s\n%s\n' \
+    'Next: copy examples/06_shop to start a service of your own, or read the guide in' \
+    'src/txn/README.md. README.md shows the ring and locks on their own.'
 }
 
 test_() {

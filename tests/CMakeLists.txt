@@ -18,7 +18,7 @@ trivet_add_room(testing TARGETS trivet_testkit)
 trivet_add_room(conformance TARGETS trivet_testkit)
 trivet_add_room(sim TARGETS trivet_testkit)  # Each module has its worlds.
 trivet_add_room(cli TARGETS trivet_cli)
-trivet_add_room(shop TARGETS trivet_ring trivet_lock trivet_txn trivet_sqlite)
+trivet_add_room(shop TARGETS trivet_ring trivet_elected trivet_sqlite)
 trivet_add_room(bench TARGETS summary_table)
 
 # What the decoders and machines of all rooms make of any bytes.

@@ -1,123 +1,148 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The main example: a shop that takes 20,000 orders while its machines die,
-// join, lose their disks and come back, and that must neither lose nor invent a
-// cent. See README.md.
+// A shop that must not lose a cent. Kill it at any moment and run it again:
+// every order still takes effect once. See README.md.
 
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include <algorithm>
 #include <csignal>
 #include <cstdint>
-#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <map>
 #include <string>
+#include <system_error>
+#include <tuple>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
-#include "audit.h"
-#include "console.h"
-#include "setup.h"
 #include "shop.h"
-#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/ring/hash_ring.h"
 
 namespace shop {
 namespace {
 
-constexpr int kPassed = 0, kFailed = 1, kWrongArguments = 2, kGaveUp = 3;
+namespace fs = std::filesystem;
 
-void ReportFile(Console* console, const OrdersFile& file,
-                const std::string& path) {
-  console->Say(absl::StrFormat("%s: %d orders", path, file.orders.size()));
-  for (const BadLine& line : file.malformed)
-    console->More(
-        absl::StrFormat("line %d is malformed: %s", line.number, line.reason));
-  for (const BadLine& line : file.duplicates)
-    console->More(absl::StrFormat("line %d is refused as a duplicate: %s",
-                                  line.number, line.reason));
-}
+constexpr char kUsage[] = R"(--orders FILE --data DIR [option ...]
 
-double Percentile(const std::vector<double>& sorted, size_t percent) {
-  if (sorted.empty()) return 0;
-  return sorted[(sorted.size() - 1) * percent / 100];
-}
+  --orders FILE         CSV: order_id,customer,sku,quantity,unit_price_cents
+  --data DIR            the shop's whole state; made if missing
+  --leases URL          elects the coordinator: redis://HOST, ... (memory:)
+  --opening-balance N   cents of every customer (300000)
+  --opening-stock N     units of every SKU (2000)
+  --in-flight N         orders under way at once (128)
+  --lease-ms N          the coordinator's lease (1500)
+  --seed N              which node is restarted (1)
+  --progress N          a line every N orders (every quarter)
+  --audit               only audit DIR
 
-void PrintTable(const Shop::Summary& run) {
-  const size_t decided = run.tally.decided - run.decided_before;
-  std::printf("\n");
-  std::printf("  orders     %zu in %.1f s, %.0f a second, %llu tries again\n",
-              decided, run.seconds, static_cast<double>(decided) / run.seconds,
-              static_cast<unsigned long long>(run.tally.retries));
-  std::printf("  latency    p50 %.1f ms, p99 %.1f ms (faults included)\n",
-              1000 * Percentile(run.latency, 50),
-              1000 * Percentile(run.latency, 99));
-  size_t survived = 0;
-  for (const FaultNote& fault : run.faults)
-    survived += fault.survived.empty() ? 0 : 1;
-  std::printf("  survived   %zu of %zu faults%s\n", survived, kFaults,
-              run.runs > 1
-                  ? absl::StrCat(", and ", run.runs - 1, " restarts").c_str()
-                  : "");
-  for (size_t i = 0; i < kFaults; ++i)
-    std::printf("             %-52s %s\n", NameOf(static_cast<Fault>(i)),
-                run.faults[i].survived.c_str());
-  std::printf("  shares    ");
-  for (const std::string& line : run.shares)
-    std::printf("%s%s\n", &line == &run.shares[0] ? " " : "             ",
-                line.c_str());
-  std::fflush(stdout);
-}
+Exits with 0 if the audit passed, 1 if it failed, 2 if the arguments or the
+directory are wrong, and 3 if it could not go on.)";
 
-bool PrintAudit(const std::vector<Finding>& findings) {
-  std::printf("\naudit of the files\n");
-  bool passed = true;
-  for (const Finding& finding : findings) {
-    std::printf("  %-6s %-20s %s\n", finding.passed ? "ok" : "WRONG",
-                finding.name.c_str(), finding.text.c_str());
-    passed = passed && finding.passed;
+Options ParseOptions(const std::vector<std::string>& words) {
+  Options o;
+  const std::map<std::string, std::string*> texts = {
+      {"--orders", &o.orders}, {"--data", &o.data}, {"--leases", &o.leases}};
+  const std::map<std::string, std::tuple<int64_t*, int64_t, int64_t>> numbers =
+      {{"--opening-balance", {&o.opening_balance, 0, INT64_MAX}},
+       {"--opening-stock", {&o.opening_stock, 0, INT64_MAX}},
+       {"--in-flight", {&o.in_flight, 1, 4096}},
+       {"--lease-ms", {&o.lease_ms, 100, 60'000}},
+       {"--seed", {&o.seed, 0, INT64_MAX}},
+       {"--progress", {&o.progress, 1, INT64_MAX}}};
+  for (size_t i = 0; i < words.size(); ++i) {
+    const std::string& name = words[i];
+    if (name == "--help" || name == "-h") Quit(kPassed, kUsage);
+    if (name == "--audit") {
+      o.audit = true;
+    } else if (texts.count(name) + numbers.count(name) == 0) {
+      Quit(kWrongInput, "no option ", name, "; try --help");
+    } else if (++i == words.size()) {
+      Quit(kWrongInput, name, " needs a value");
+    } else if (texts.count(name) > 0) {
+      *texts.at(name) = words[i];
+    } else if (const auto [value, min, max] = numbers.at(name);
+               !absl::SimpleAtoi(words[i], value) || *value < min ||
+               *value > max) {
+      Quit(kWrongInput, name, " is '", words[i], "'; it must be a number from ",
+           min, " to ", max);
+    }
   }
-  std::printf("audit: %s\n", passed ? "passed" : "FAILED");
-  std::fflush(stdout);
-  return passed;
+  if (o.orders.empty() || o.data.empty())
+    Quit(kWrongInput, "--orders FILE and --data DIR are needed; try --help");
+  return o;
 }
 
-int Complain(const absl::Status& status, int code) {
-  std::fprintf(stderr, "shop: %s\n", std::string(status.message()).c_str());
-  return code;
+// Makes the folder, checks that it is this shop's, and locks it until the exit.
+void TakeFolder(const std::string& data) {
+  std::error_code error;
+  if (fs::exists(data + "/registers", error)) {
+    Quit(kWrongInput, data, " belongs to the shop of trivet 0.3.0 or earlier",
+         "; open it with that release's examples/06_shop, or name a new one");
+  }
+  fs::create_directories(data, error);
+  for (const auto& entry :
+       error ? fs::directory_iterator() : fs::directory_iterator(data, error)) {
+    const std::string name = entry.path().filename();
+    if (name == "settings" || name == "logs" || name.find("node-") == 0)
+      continue;
+    Quit(kWrongInput, data, " holds ", name, "; name a new directory");
+  }
+  if (error) Quit(kWrongInput, "cannot use ", data, ": ", error.message());
+  if (flock(open(data.c_str(), O_RDONLY | O_CLOEXEC), LOCK_EX | LOCK_NB) != 0)
+    Quit(kGaveUp, data, " is in use by another shop");
 }
 
-int Main(int argc, char** argv) {
-  const absl::StatusOr<Options> options = ParseOptions(argc, argv);
-  if (!options.ok()) {
-    Complain(options.status(), kWrongArguments);
-    std::fprintf(stderr, "Try shop --help.\n");
-    return kWrongArguments;
-  }
-  if (options->help) {
-    std::fputs(kUsage, stdout);
-    return kPassed;
-  }
-  const absl::StatusOr<OrdersFile> orders = ReadOrders(options->orders);
-  if (!orders.ok()) return Complain(orders.status(), kWrongArguments);
-  const auto executor = trivet::ThreadExecutor::Create();
-  if (!executor.ok()) return Complain(executor.status(), kGaveUp);
+// A folder is for one list of orders and one pair of opening amounts.
+std::string SettingsOf(const Shop& shop) {
+  std::string all;
+  for (const Order& o : shop.orders)
+    absl::StrAppend(&all, o.id, o.account, o.stock, ",", o.units, ",", o.cents);
+  return absl::StrCat("orders ", absl::Hex(shop.ring.TokenOf(all)),
+                      ", opening balance ", shop.options.opening_balance,
+                      ", opening stock ", shop.options.opening_stock);
+}
 
-  if (!options->audit) {
-    Console console(executor->get());
-    ReportFile(&console, *orders, options->orders);
-    Shop shop(&console, executor->get(), *options, *orders);
-    const absl::StatusOr<Shop::Summary> run = shop.Run();
-    if (absl::IsFailedPrecondition(run.status()))
-      return Complain(run.status(), kWrongArguments);
-    if (!run.ok()) return Complain(run.status(), kGaveUp);
-    PrintTable(*run);
+int Main(const Options& options) {
+  trivet::HashRing::Builder nodes;
+  nodes.Add("node-1").Add("node-2").Add("node-3");
+  Shop shop = {options, ReadOrders(options.orders), OrQuit(nodes.Build())};
+  for (const Order& order : shop.orders) {
+    shop.opening[order.account] = options.opening_balance;
+    shop.opening[order.stock] = options.opening_stock;
   }
-  return PrintAudit(Audit(executor->get(), *options, *orders)) ? kPassed
-                                                               : kFailed;
+  const auto limit = INT64_MAX / std::max<size_t>(shop.opening.size(), 1);
+  if (static_cast<uint64_t>(options.opening_balance) > limit)
+    Quit(kWrongInput, "--opening-balance is too large; the limit is ", limit);
+  TakeFolder(options.data);
+
+  // Once the settings are stored, a missing file is an error, not a new node.
+  const std::string settings = SettingsOf(shop);
+  const std::string path = options.data + "/settings";
+  std::string stored;
+  std::getline(std::ifstream(path), stored);
+  shop.is_new = stored.empty();
+  if (shop.is_new && options.audit) Quit(kWrongInput, "there is no ", path);
+  if (!shop.is_new && stored != settings)
+    Quit(kWrongInput, path, " says ", stored, "; you asked for ", settings);
+  const auto store_settings = [&] {
+    if (!(std::ofstream(path) << settings << std::flush))
+      Quit(kGaveUp, "cannot write ", path);
+  };
+  OpenLedgers(shop);
+  if (!options.audit) Sell(shop, store_settings);
+  return Audit(shop) ? kPassed : kFailed;
 }
 
 }  // namespace
 }  // namespace shop
 
+// NOLINTNEXTLINE(bugprone-exception-escape): bad_alloc may end the process.
 int main(int argc, char** argv) {
-  std::signal(SIGXFSZ,
-              SIG_IGN);  // A file at its limit is told like a full disk.
-  return shop::Main(argc, argv);
+  std::signal(SIGXFSZ, SIG_IGN);  // Reported like a full disk.
+  return shop::Main(shop::ParseOptions({argv + 1, argv + argc}));
 }

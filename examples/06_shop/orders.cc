@@ -1,187 +1,151 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Reads a CSV file of orders, as editors and spreadsheets save it.
 
-#include "orders.h"
-
+#include <algorithm>
 #include <cerrno>
-#include <charconv>
-#include <cstdio>
-#include <cstring>
+#include <cstddef>
+#include <cstdint>
+#include <fstream>
+#include <map>
+#include <sstream>
+#include <string>
+#include <system_error>
 #include <utility>
+#include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
+#include "shop.h"
 
 namespace shop {
 namespace {
 
-constexpr std::string_view kHeader =
-    "order_id,customer,sku,quantity,unit_price_cents";
-constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";  // UTF-8's.
-constexpr size_t kFields = 5;
-constexpr size_t kLineMax = 4096;
-constexpr size_t kNameMax = 64;
+using Fields = std::vector<std::string>;
+constexpr char kHeader[] = "order_id,customer,sku,quantity,unit_price_cents";
 
-absl::Status Malformed(const std::string& why) {
-  return absl::InvalidArgumentError(why);
+template <typename... Parts>
+absl::Status Bad(const Parts&... parts) {
+  return absl::InvalidArgumentError(absl::StrCat(parts...));
 }
 
-// A quoted field: `*rest` stands behind the opening quote.
-absl::StatusOr<std::string> TakeQuoted(std::string_view* rest) {
-  std::string field;
-  for (;;) {
-    const size_t quote = rest->find('"');
-    if (quote == std::string_view::npos)
-      return Malformed("a quote is not closed on this line");
-    field.append(rest->substr(0, quote));
-    rest->remove_prefix(quote + 1);
-    if (rest->empty() || rest->front() != '"') break;
-    field.push_back('"');
-    rest->remove_prefix(1);
+// Inside quotes, a separator is text and two quotes stand for one.
+absl::StatusOr<Fields> Split(absl::string_view line, char separator) {
+  Fields fields(1);
+  bool is_quoted = false;
+  for (size_t i = 0; i < line.size(); ++i) {
+    if (line[i] == separator && !is_quoted) {
+      fields.emplace_back();
+    } else if (line[i] != '"' || (is_quoted && line.substr(i, 2) == "\"\"")) {
+      fields.back() += line[i];
+      if (line[i] == '"') ++i;
+    } else if (is_quoted || absl::StripAsciiWhitespace(fields.back()).empty()) {
+      is_quoted = !is_quoted;
+    } else {
+      return Bad("a quote inside a field that is not quoted");
+    }
   }
-  if (!rest->empty() && rest->front() != ',')
-    return Malformed("something follows a closing quote");
-  return field;
+  if (is_quoted) return Bad("a quote is not closed on this line");
+  for (std::string& field : fields) absl::StripAsciiWhitespace(&field);
+  while (fields.size() > 5 && fields.back().empty()) fields.pop_back();
+  return fields;
 }
 
-absl::StatusOr<std::string> TakePlain(std::string_view* rest) {
-  const std::string_view field = rest->substr(0, rest->find(','));
-  if (field.find('"') != std::string_view::npos)
-    return Malformed("a quote inside a field that is not quoted");
-  rest->remove_prefix(field.size());
-  return std::string(field);
-}
-
-absl::StatusOr<std::vector<std::string>> Split(std::string_view line) {
-  std::vector<std::string> fields;
-  for (;;) {
-    const bool quoted = !line.empty() && line.front() == '"';
-    if (quoted) line.remove_prefix(1);
-    absl::StatusOr<std::string> field =
-        quoted ? TakeQuoted(&line) : TakePlain(&line);
-    if (!field.ok()) return field.status();
-    fields.push_back(*std::move(field));
-    if (line.empty()) return fields;
-    line.remove_prefix(1);  // The comma.
+absl::StatusOr<Order> Parse(const Fields& fields) {
+  if (fields.size() != 5) return Bad(fields.size(), " fields instead of 5");
+  const Fields names = absl::StrSplit(kHeader, ',');
+  for (size_t i = 0; i < 3; ++i) {
+    if (fields[i].empty() || fields[i].size() > 64 ||
+        std::any_of(fields[i].begin(), fields[i].end(), absl::ascii_iscntrl))
+      return Bad(names[i], " must have 1 to 64 bytes and no control character");
   }
+  Order order = {fields[0], "account:" + fields[1], "stock:" + fields[2]};
+  int64_t price = 0;
+  if (!absl::SimpleAtoi(fields[3], &order.units) || order.units < 1)
+    return Bad("quantity \"", fields[3].substr(0, 32),
+               "\" is not a whole number from 1");
+  if (!absl::SimpleAtoi(fields[4], &price) || price < 0)
+    return Bad("unit_price_cents \"", fields[4].substr(0, 32),
+               "\" is not a whole number from 0");
+  if (price > INT64_MAX / order.units)
+    return Bad("the amount does not fit into 64 bits");
+  order.cents = order.units * price;
+  return order;
 }
 
-absl::StatusOr<std::string> Name(const char* what, std::string field) {
-  if (field.empty()) return Malformed(absl::StrCat(what, " is empty"));
-  if (field.size() > kNameMax)
-    return Malformed(absl::StrCat(what, " has ", field.size(),
-                                  " bytes; at most ", kNameMax,
-                                  " are allowed"));
-  for (const char c : field)
-    if (static_cast<unsigned char>(c) < ' ' || c == '\x7f')
-      return Malformed(absl::StrCat(what, " holds a control character"));
-  return field;
+// Returns the text with "\n" as its line ending.
+std::string ReadText(const std::string& path) {
+  errno = 0;
+  std::ostringstream bytes;
+  bytes << std::ifstream(path, std::ios::binary).rdbuf();
+  if (!bytes && errno != 0)
+    Quit(kWrongInput, "cannot read ", path, ": ",
+         std::generic_category().message(errno));
+  const std::string text = bytes.str();
+  if (absl::StrContains(text.substr(0, 64), '\0'))
+    Quit(kWrongInput, path,
+         " is UTF-16 or no text at all; save it as CSV in UTF-8");
+  return absl::StrReplaceAll(absl::StripPrefix(text, "\xEF\xBB\xBF"),
+                             {{"\r\n", "\n"}, {"\r", "\n"}});
 }
 
-absl::StatusOr<int64_t> Number(const char* what, const std::string& field,
-                               int64_t at_least) {
-  int64_t value = 0;
-  const char* const end = field.data() + field.size();
-  const auto [stopped, error] = std::from_chars(field.data(), end, value);
-  if (error == std::errc::result_out_of_range)
-    return Malformed(absl::StrCat(what, " does not fit into 64 bits"));
-  if (error != std::errc() || stopped != end)
-    return Malformed(absl::StrCat(what, " is not a whole number"));
-  if (value < at_least)
-    return Malformed(
-        absl::StrCat(what, " is ", value, "; at least ", at_least));
-  return value;
-}
-
-// FNV-1a. Tells one file from another; guards against nobody.
-uint64_t Digest(std::string_view text) {
-  uint64_t digest = 0xcbf29ce484222325;
-  for (const char c : text)
-    digest = (digest ^ static_cast<unsigned char>(c)) * 0x100000001b3;
-  return digest;
+// The one that splits the most of the first lines into five fields.
+char SeparatorOf(const Fields& lines) {
+  std::map<char, int> fits;
+  char best = ',';
+  for (size_t i = 0; i < lines.size() && i < 100; ++i) {
+    for (const char separator : {',', ';', '\t', '|'}) {
+      if (Split(lines[i], separator).value_or(Fields()).size() == 5 &&
+          ++fits[separator] > fits[best])
+        best = separator;
+    }
+  }
+  return best;
 }
 
 }  // namespace
 
-absl::StatusOr<Order> ParseOrder(std::string_view line) {
-  if (line.size() > kLineMax)
-    return Malformed(absl::StrCat("the line has ", line.size(),
-                                  " bytes; at most ", kLineMax));
-  if (line.empty()) return Malformed("the line is empty");
-  absl::StatusOr<std::vector<std::string>> fields = Split(line);
-  if (!fields.ok()) return fields.status();
-  if (fields->size() != kFields)
-    return Malformed(
-        absl::StrCat(fields->size(), " fields instead of ", kFields));
-
-  absl::StatusOr<std::string> id = Name("order_id", (*fields)[0]);
-  if (!id.ok()) return id.status();
-  absl::StatusOr<std::string> customer = Name("customer", (*fields)[1]);
-  if (!customer.ok()) return customer.status();
-  absl::StatusOr<std::string> sku = Name("sku", (*fields)[2]);
-  if (!sku.ok()) return sku.status();
-  const absl::StatusOr<int64_t> quantity = Number("quantity", (*fields)[3], 1);
-  if (!quantity.ok()) return quantity.status();
-  const absl::StatusOr<int64_t> price =
-      Number("unit_price_cents", (*fields)[4], 0);
-  if (!price.ok()) return price.status();
-
-  Order order;
-  order.id = *std::move(id);
-  order.customer = *std::move(customer);
-  order.sku = *std::move(sku);
-  order.quantity = *quantity;
-  if (__builtin_mul_overflow(*quantity, *price, &order.cents))
-    return Malformed(absl::StrCat("the amount ", *quantity, " x ", *price,
-                                  " does not fit into 64 bits"));
-  return order;
-}
-
-OrdersFile ParseOrders(std::string_view text) {
-  OrdersFile file;
-  file.digest = Digest(text);
-  if (text.substr(0, kByteOrderMark.size()) == kByteOrderMark)
-    text.remove_prefix(kByteOrderMark.size());
-  absl::flat_hash_map<std::string, size_t> line_of;  // Of each order_id.
-  for (size_t number = 1; !text.empty(); ++number) {
-    std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(line.size() < text.size() ? line.size() + 1
-                                                 : line.size());
-    if (!line.empty() && line.back() == '\r') line.remove_suffix(1);
-    if (number == 1 && line == kHeader) continue;
-    absl::StatusOr<Order> order = ParseOrder(line);
-    if (!order.ok()) {
-      file.malformed.push_back({number, std::string(order.status().message())});
+std::vector<Order> ReadOrders(const std::string& path) {
+  const Fields lines = absl::StrSplit(ReadText(path), '\n');
+  const char separator = SeparatorOf(lines);
+  std::vector<Order> orders;
+  std::map<std::string, size_t> line_of;
+  Fields skipped;
+  for (size_t number = 1; number <= lines.size(); ++number) {
+    const absl::StatusOr<Fields> fields = Split(lines[number - 1], separator);
+    const std::string joined =
+        absl::AsciiStrToLower(absl::StrJoin(fields.value_or(Fields{"?"}), ","));
+    if (joined.find_first_not_of(',') == std::string::npos || joined == kHeader)
       continue;
-    }
-    const auto [first, is_new] = line_of.try_emplace(order->id, number);
-    if (is_new) {
-      file.orders.push_back(*std::move(order));
+    if (orders.empty() && absl::StrContains(joined, "unit_price_cents"))
+      Quit(kWrongInput, path, ", line ", number, ": the columns must be ",
+           kHeader);
+    absl::StatusOr<Order> order =
+        fields.ok() ? Parse(*fields) : fields.status();
+    if (order.ok() && !line_of.emplace(order->id, number).second)
+      order =
+          Bad("order_id ", order->id, " was used on line ", line_of[order->id]);
+    if (order.ok()) {
+      orders.push_back(*std::move(order));
     } else {
-      file.duplicates.push_back(
-          {number, absl::StrCat("order_id ", order->id,
-                                " was used before, on line ", first->second)});
+      skipped.push_back(
+          absl::StrCat("  line ", number, ": ", order.status().message()));
     }
   }
-  return file;
-}
-
-absl::StatusOr<OrdersFile> ReadOrders(const std::string& path) {
-  std::FILE* const in = std::fopen(path.c_str(), "rb");
-  if (in == nullptr)
-    return absl::NotFoundError(
-        absl::StrCat("cannot open ", path, ": ", std::strerror(errno)));
-  std::string text;
-  char buffer[1 << 16];
-  size_t size = 0;
-  while ((size = std::fread(buffer, 1, sizeof buffer, in)) > 0)
-    text.append(buffer, size);
-  const int error = std::ferror(in) != 0 ? errno : 0;
-  std::fclose(in);
-  if (error != 0)
-    return absl::UnavailableError(
-        absl::StrCat("cannot read ", path, ": ", std::strerror(error)));
-  return ParseOrders(text);
+  Say(path, ": ", orders.size(), " orders, ", skipped.size(), " lines skipped");
+  for (const std::string& line : skipped) Say(line);
+  if (orders.empty() && !skipped.empty())
+    Quit(kWrongInput, "no line of ", path, " has the form ", kHeader);
+  return orders;
 }
 
 }  // namespace shop

@@ -1,99 +1,95 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The shop, put together: one process that plays a whole cluster.
-//
-//   Checkout --orders--> Chair --> Front "front-1" --> Coordinator "shop"
-//                                  Front "front-2"          |  two-phase commit
-//                                  (waits)                  v
-//   Keeper: who is alive?   node-1  node-2  node-3  node-4  node-5  (node-6)
-//   OrderReader: looks for one half of an order
-//   Script: breaks all of the above
+// The parts of the shop. README.md says how they fit together.
 
-#ifndef SHOP_SHOP_H_
-#define SHOP_SHOP_H_
+#ifndef TRIVET_EXAMPLES_06_SHOP_SHOP_H_
+#define TRIVET_EXAMPLES_06_SHOP_SHOP_H_
 
+#include <cstdint>
+#include <cstdlib>
+#include <functional>
+#include <iostream>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "checkout.h"
-#include "console.h"
-#include "directory.h"
-#include "front.h"
-#include "keeper.h"
-#include "node.h"
-#include "outcomes.h"
-#include "reader.h"
-#include "script.h"
-#include "setup.h"
-#include "trivet/adapters/file/file_log_store.h"
-#include "trivet/adapters/file/file_versioned_store.h"
-#include "trivet/adapters/inprocess/inprocess_transport.h"
-#include "trivet/lock/lock_backend.h"
-#include "valve.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "trivet/adapters/sqlite/sqlite_resource.h"
+#include "trivet/ring/hash_ring.h"
+#include "trivet/txn/transaction.h"
 
 namespace shop {
 
-class Shop {
- public:
-  // What a run looked like.
-  struct Summary {
-    Checkout::Tally tally;
-    size_t decided_before = 0;    // By earlier runs.
-    int64_t runs = 0;             // With this one.
-    double seconds = 0;           // Of this run, without the audit.
-    std::vector<double> latency;  // Of each order of this run, sorted.
-    std::vector<FaultNote> faults;
-    std::vector<std::string> shares;
-  };
+enum Exit { kPassed, kFailed, kWrongInput, kGaveUp };
 
-  Shop(Console* console, trivet::Executor* executor, const Options& options,
-       const OrdersFile& orders);
-  ~Shop();  // Closes every file.
+// Prints a whole line at once, so that any thread may call it.
+template <typename... Parts>
+void Say(const Parts&... parts) {
+  std::cout << absl::StrCat(parts..., "\n") << std::flush;
+}
 
-  // Opens or fills the directory and runs all orders that have no verdict yet.
-  absl::StatusOr<Summary> Run();
+// Exiting without destructors is safe: it is no worse than kill -9.
+template <typename... Parts>
+[[noreturn]] void Quit(Exit status, const Parts&... parts) {
+  std::ostream& out = status == kPassed ? std::cout : std::cerr;
+  out << absl::StrCat("shop: ", parts..., "\n") << std::flush;
+  std::_Exit(status);
+}
 
- private:
-  absl::Status OpenFiles();
-  absl::Status OpenRoles();
-  absl::StatusOr<std::unique_ptr<Front>> Hire(const std::string& name);
-  absl::Status RunOrders();
-  // Takes no more work and waits until nobody is in doubt.
-  absl::Status Settle();
-  absl::Status SettleNode(const std::string& id);
-  void OnDecided(const Checkout::Tally& tally);
+inline void Check(const absl::Status& status) {
+  if (!status.ok()) Quit(kGaveUp, status.message());
+}
 
-  Console* const console_;
-  trivet::Executor* const executor_;
-  const Options& options_;
-  const OrdersFile& orders_;
-  const size_t progress_;
-  size_t decided_before_ = 0;
+template <typename T>
+T OrQuit(absl::StatusOr<T> result) {
+  Check(result.status());
+  return *std::move(result);
+}
 
-  // In the order in which they need each other.
-  Alarm alarm_;
-  Valve outcomes_valve_;  // Always open.
-  std::optional<LogPort> outcomes_port_;
-  std::unique_ptr<Checkout> checkout_;
-  trivet::InProcessTransport network_;
-  std::unique_ptr<trivet::FileVersionedStore> registers_;
-  std::unique_ptr<trivet::LockBackend> leases_;
-  std::unique_ptr<trivet::FileLogStore> coordinator_log_;
-  std::unique_ptr<Outcomes> outcomes_;
-  std::unique_ptr<trivet::FileLogStore> outcomes_log_;
-  std::unique_ptr<Directory> directory_;
-  std::unique_ptr<FaultNotes> notes_;
-  Room room_;
-  Chair chair_;
-  Cluster cluster_;
-  std::vector<std::unique_ptr<Front>> fronts_;
-  std::unique_ptr<Keeper> keeper_;
-  std::unique_ptr<OrderReader> reader_;
+struct Options {
+  std::string orders, data, leases;
+  int64_t opening_balance = 300'000;
+  int64_t opening_stock = 2000;
+  int64_t in_flight = 128;
+  int64_t lease_ms = 1500;
+  int64_t seed = 1;
+  int64_t progress = 0;
+  bool audit = false;
 };
+
+// An order changes two items: a customer's account and a product's stock.
+struct Order {
+  std::string id;
+  std::string account;  // Such as "account:ann".
+  std::string stock;    // Such as "stock:tea".
+  int64_t units = 0;
+  int64_t cents = 0;
+  std::optional<trivet::Outcome> outcome = {};  // What the customer was told.
+};
+
+using Amounts = std::map<std::string, int64_t>;  // By item.
+
+struct Shop {
+  Options options;
+  std::vector<Order> orders;
+  trivet::HashRing ring;  // Places each item on a node.
+  Amounts opening = {};
+  bool is_new = false;  // Its files may be created.
+  // A ledger is the SQLite file of one node.
+  std::map<std::string, std::unique_ptr<trivet::SqliteResource>> ledgers = {};
+};
+
+std::vector<Order> ReadOrders(const std::string& path);
+void OpenLedgers(Shop& shop);
+std::vector<trivet::Branch> BranchesOf(const Order& order, const Shop& shop);
+void Sell(Shop& shop, const std::function<void()>& on_created);
+bool Audit(const Shop& shop);
 
 }  // namespace shop
 
-#endif  // SHOP_SHOP_H_
+#endif  // TRIVET_EXAMPLES_06_SHOP_SHOP_H_
