@@ -204,7 +204,8 @@ bench() {
     '') ;;
     --quick) rounds=5 ;;
     --txn)
-      deps $core_packages
+      deps $core_packages libpq-dev libgrpc++-dev libprotobuf-dev \
+        protobuf-compiler-grpc
       JOBS=$jobs exec sh bench/txn/compare.sh
       ;;
     --full) target=all ;;

@@ -3,12 +3,27 @@
 #
 # Measures transactions a second, alone or beside a baseline in alternating
 # rounds. Run it with: sh cmake/dev.sh bench --txn
+#
+# The rows of PostgreSQL need its programs: in PG_BIN, from Debian's package, or
+# as `dev.sh check servers` has unpacked them.
 set -eu
+for bin in /usr/lib/postgresql/*/bin "$PWD"/build/servers/usr/lib/postgresql/*/bin; do
+  [ ! -x "$bin/initdb" ] || export PG_BIN="${PG_BIN:-$bin}"
+done
 to=$PWD/build/txn-bench
 rounds=9
 mkdir -p "$to"
-cmake -S bench/txn -B "$to" -G Ninja -DCMAKE_BUILD_TYPE=Release >"$to/cmake.log"
-cmake --build "$to" -j "${JOBS:-2}" >&2
+if [ $# -eq 0 ]; then
+  cmake -S bench/txn -B "$to" -G Ninja -DCMAKE_BUILD_TYPE=Release \
+    -DCMAKE_UNITY_BUILD=ON >"$to/cmake.log"
+  cmake --build "$to" -j "${JOBS:-2}" >&2
+  # Runs this script again, with the URL of a temporary server as its argument.
+  if [ -x "$to/postgres_branches" ] && [ -n "${PG_BIN:-}" ]; then
+    sh examples/09_two_databases/with_servers.sh sh "$0" >"$to/table"
+    exec grep '^|' "$to/table"
+  fi
+fi
+url=${1:-}
 
 # run CORES MODE IN_FLIGHT TRANSACTIONS
 run() {
@@ -16,7 +31,12 @@ run() {
   mkdir "$to/data"
   allowed=$(taskset -cp $$ | sed 's/.*: //' | tr , '\n' |
     awk -F- '{ for (i = $1; i <= $NF; i++) print i }' | head -n "$1" | paste -sd,)
-  taskset -c "$allowed" "$to/txn_throughput" "$2" "$3" "$4" "$to/data"
+  case $2 in
+    round-trips) set -- grpc_round_trip "$4" ;;
+    libpq | plain | keyed) set -- postgres_branches "$2" "$3" "$4" "$url" ;;
+    *) set -- txn_throughput "$2" "$3" "$4" "$to/data" ;;
+  esac
+  PATH=$to:$PATH taskset -c "$allowed" "$@"
 }
 
 # median COLUMN
@@ -48,8 +68,20 @@ row 'file logs, 32 in flight' '2 file 32 14000'
 row 'file logs, 1 in flight' '2 file 1 700' 'three bare syncs' '2 syncs 1 700'
 row 'heap in kB after 200,000' '2 memory 256 200000' \
   'after 20,000' '2 memory 256 20000' 2
-if [ -d "$to/trivet/src/adapters/grpc" ]; then
+if [ -x "$to/grpc_round_trip" ]; then
   row 'gRPC, no disk, 256 in flight' '2 grpc 256 40000' \
     'in process' '2 memory 256 40000'
-  row 'gRPC, no disk, 1 in flight' '2 grpc 1 1000' 'in process' '2 memory 1 5000'
+  row 'gRPC, no disk, 1 in flight' '2 grpc 1 2000' \
+    'bare round trips' '2 round-trips 1 5000'
+else
+  echo 'gRPC is not installed, so its rows are left out' >&2
+fi
+if [ -n "$url" ]; then
+  for clients in 1 8; do
+    row "\`PostgresResource\`, $clients at a time" "2 plain $clients 800" \
+      'bare libpq' "2 libpq $clients 800"
+    row 'the same with keys' "2 keyed $clients 800" 'bare libpq' "2 libpq $clients 800"
+  done
+else
+  echo 'PostgreSQL is not installed, so its rows are left out; or set PG_BIN' >&2
 fi
