@@ -16,6 +16,10 @@ if(TARGET trivet_sqlite AND TARGET trivet_testkit)
   trivet_test(NAME store_guide_test SOURCES own_store.cc own_store_test.cc
               DEPS trivet::backends trivet::testkit SQLite3::SQLite3)
 endif()
+if(TARGET trivet_elected AND TARGET trivet_sqlite)
+  trivet_test(NAME service_guide_test SOURCES service_guide_test.cc
+              DEPS trivet::elected trivet::inprocess trivet::sqlite)
+endif()
 if(TARGET trivet_node)
   trivet_test(NAME node_guide_test SOURCES node_guide_test.cc DEPS trivet::node)
 endif()

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The code of the first part of src/txn/README.md.
+
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/adapters/elected/elected.h"
+#include "trivet/adapters/inprocess/inprocess_transport.h"
+#include "trivet/adapters/sqlite/sqlite_resource.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace service_guide_test {
+namespace {
+
+// [sqlite]
+// The work is a number of cents to add, such as "-40". A debit is held from the
+// vote until the decision.
+std::unique_ptr<SqliteResource> OpenAccount(const std::string& path,
+                                            bool create) {
+  SqliteResourceOptions options;
+  options.create = create;
+  options.schema =
+      "CREATE TABLE IF NOT EXISTS account AS SELECT 100 AS cents, 0 AS held";
+  options.reserve = [](SqlSession& sql,
+                       const std::string& work) -> absl::StatusOr<std::string> {
+    const SqlValue cents = SqlValue::Numeric(work);
+    if (cents.type != SqlValue::kInteger)
+      return absl::InvalidArgumentError("not an amount: " + work);
+    const auto rows = sql.Run(
+        "UPDATE account SET held = held - min($1, 0) "
+        "WHERE cents - held + $1 >= 0 RETURNING cents + $1",
+        {cents});
+    if (rows.empty()) return absl::FailedPreconditionError("no funds");
+    return rows[0][0].text;  // The result.
+  };
+  options.confirm = [](SqlSession& sql, const std::string& work) {
+    sql.Run("UPDATE account SET cents = cents + $1, held = held + min($1, 0)",
+            {SqlValue::Numeric(work)});
+  };
+  options.cancel = [](SqlSession& sql, const std::string& work) {
+    sql.Run("UPDATE account SET held = held + min($1, 0)",
+            {SqlValue::Numeric(work)});
+  };
+  return SqliteResource::Open(path, options).value();
+}
+// [/sqlite]
+
+// [request]
+std::string Pay(ElectedCoordinator& bank, const std::string& request_id,
+                const std::string& cents) {
+  const absl::StatusOr<Outcome> paid = bank.RunOnce(
+      request_id, {{"east", "-" + cents}, {"west", cents}}, absl::Seconds(30));
+  if (!paid.ok()) return "send it again: " + paid.status().ToString();
+  if (paid->is_refusal) return "refused: " + paid->reason;
+  return "paid; east has " + paid->results[0];
+}
+// [/request]
+
+TEST(ServiceGuideTest, PaysOnceOverRestarts) {
+  const TempDir folder(WhereSyncsAreCheap());
+  const std::string& dir = folder.path();
+  for (const bool create : {true, false}) {
+    // [start]
+    const auto threads = ThreadExecutor::Create().value();
+    InProcessTransport transport(threads.get());
+    const RoleNetwork net(threads.get(), &transport);
+    const ElectedOptions where = {"file://" + dir + "/logs", create};
+
+    const auto east_data = OpenAccount(dir + "/east.db", create);
+    const auto west_data = OpenAccount(dir + "/west.db", create);
+    const auto east =
+        ElectedParticipant::Start(net, "east", east_data.get(), where).value();
+    const auto west =
+        ElectedParticipant::Start(net, "west", west_data.get(), where).value();
+    const auto bank = ElectedCoordinator::Start(net, "bank", where).value();
+    // [/start]
+    EXPECT_EQ(Pay(*bank, "request-1", "60"), "paid; east has 40");
+    EXPECT_EQ(Pay(*bank, "request-2", "60"), "refused: no funds");
+    EXPECT_EQ(Pay(*bank, "request-3", "x").find("refused: not an amount"), 0U);
+  }
+}
+
+}  // namespace
+}  // namespace service_guide_test
+}  // namespace trivet
