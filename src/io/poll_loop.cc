@@ -106,6 +106,8 @@ void PollLoop::Run() {
     Poll(&fds, *std::min_element(deadlines.begin(), deadlines.end()));
     if (fds[0].revents != 0) {
       uint64_t times = 0;
+      // The analyzer takes weak_ptr::lock for a mutex's.
+      // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection)
       [[maybe_unused]] const ssize_t got = read(wake_, &times, sizeof times);
     }
     const MonotonicTime now = Now();

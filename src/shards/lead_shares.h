@@ -26,10 +26,9 @@ class LeadShares {
       shares_.push_back(member.session == 0 ? 0 : member.weight);
       weights += shares_.back();
     }
-    for (int64_t& share : shares_) {
-      if (share > 0)
-        share =
-            share * kShard * static_cast<int64_t>(table.rows.size()) / weights;
+    const int64_t whole = kShard * static_cast<int64_t>(table.rows.size());
+    if (weights > 0) {
+      for (int64_t& share : shares_) share = share * whole / weights;
     }
     leads_.resize(shares_.size());
     for (const ShardRow& row : table.rows) {

@@ -60,6 +60,7 @@ class Process {
       setsid();
       if (terminal != nullptr) open(terminal, O_RDWR | O_CLOEXEC);
       const int nothing = open("/dev/null", O_RDONLY);
+      if (nothing < 0) _exit(99);
       dup2(nothing, STDIN_FILENO);
       dup2(ends[1], STDOUT_FILENO);
       dup2(ends[1], STDERR_FILENO);

@@ -236,7 +236,8 @@ struct DriverWorld {
 
   Answer Begin(std::vector<Branch> branches, RunOptions options = {}) {
     Answer answer;
-    bank->RunAsync(std::move(branches), options, answer.Done());
+    // NOLINTNEXTLINE(clang-analyzer-cplusplus.Move): a failed Open is fatal.
+    bank->RunAsync(std::move(branches), std::move(options), answer.Done());
     return answer;
   }
   Answer Run(std::vector<Branch> branches) {

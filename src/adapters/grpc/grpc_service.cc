@@ -157,9 +157,10 @@ void GrpcService::Receive(grpc::ByteBuffer* bytes,
     return Count(&GrpcTransportCounters::malformed);
   const GrpcTransportOptions& options = settings_.options();
   for (auto& fields : *batch.mutable_envelopes()) {
-    Envelope envelope = {std::move(*fields.mutable_from()),
-                         std::move(*fields.mutable_to()),
-                         std::move(*fields.mutable_payload())};
+    Envelope envelope;
+    envelope.from = std::move(*fields.mutable_from());
+    envelope.to = std::move(*fields.mutable_to());
+    envelope.payload = std::move(*fields.mutable_payload());
     if (SizeOf(envelope) > options.envelope_size_max) {
       Count(&GrpcTransportCounters::too_large);
     } else if (options.tls.has_value() &&
