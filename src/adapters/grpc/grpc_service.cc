@@ -5,6 +5,8 @@
 #include <grpc/grpc_security_constants.h>
 #include <grpcpp/grpcpp.h>
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -64,9 +66,12 @@ class GrpcService::Stream final
 
   void OnReadDone(bool ok) override {
     if (!ok) return End(grpc::Status::OK);
+    ahead_ += std::max(bytes_.Length(), kAheadMax / 32);
     service_->Receive(&bytes_, names_);
-    // The next read queues behind the deliveries, so a busy executor slows the
+    if (ahead_ < kAheadMax) return Read(/*is_first=*/false);
+    // This read queues behind the deliveries, so a busy executor slows the
     // sender down instead of filling memory.
+    ahead_ = 0;
     service_->executor_->Post([weak = weak_from_this()] {
       if (const auto stream = weak.lock()) stream->Read(/*is_first=*/false);
     });
@@ -84,6 +89,11 @@ class GrpcService::Stream final
   GrpcService* const service_;
   const std::set<std::string> names_;  // From the sender's certificate.
   grpc::ByteBuffer bytes_;
+
+  // Bytes read since the executor last caught up. Asking it each time would
+  // wake two more threads for every message.
+  static constexpr size_t kAheadMax = size_t{64} << 10;
+  size_t ahead_ = 0;
 
   absl::Mutex mu_;
   int starting_ ABSL_GUARDED_BY(mu_) = 0;
