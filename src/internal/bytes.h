@@ -35,12 +35,18 @@ namespace internal {
 
 inline constexpr size_t kVarintSizeMax = 10;
 
+template <typename T>
+void StoreLittleEndian(T value, char* to) {
+  for (size_t i = 0; i < sizeof(T); ++i)
+    to[i] = static_cast<char>(static_cast<uint64_t>(value) >> (8 * i) & 0xFF);
+}
+
 // Appends to a string, which it does not own.
 class ByteWriter {
  public:
   explicit ByteWriter(std::string* out) : out_(out) {}
 
-  void U8(uint8_t value) { Fixed(value); }
+  void U8(uint8_t value) { out_->push_back(static_cast<char>(value)); }
   void U16(uint16_t value) { Fixed(value); }
   void U32(uint32_t value) { Fixed(value); }
   void U64(uint64_t value) { Fixed(value); }
@@ -63,10 +69,9 @@ class ByteWriter {
  private:
   template <typename T>
   void Fixed(T value) {
-    for (size_t i = 0; i < sizeof(T); ++i) {
-      const auto byte = static_cast<uint64_t>(value) >> (8 * i);
-      out_->push_back(static_cast<char>(byte & 0xFF));
-    }
+    char bytes[sizeof(T)];
+    StoreLittleEndian(value, bytes);
+    out_->append(bytes, sizeof(T));
   }
 
   std::string* out_;

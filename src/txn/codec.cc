@@ -237,14 +237,11 @@ void WriteFrame(uint8_t type, const Tuple& fields, const PeerTable& peers,
   payload->append(kFrameHeadSize, '\0');  // Filled in when the body is known.
   FieldWriter(peers, payload).WriteAll(fields);
   const auto body = std::string_view(*payload).substr(start + kFrameHeadSize);
-  std::string head;
-  ByteWriter writer(&head);
-  writer.U8(kVersion);
-  writer.U8(type);
-  const uint32_t checksum = FrameChecksum(head, body);
-  writer.U32(static_cast<uint32_t>(body.size()));
-  writer.U32(checksum);
-  head.copy(payload->data() + start, kFrameHeadSize);
+  char* const head = payload->data() + start;
+  StoreLittleEndian(kVersion, head);
+  StoreLittleEndian(type, head + 1);
+  StoreLittleEndian(static_cast<uint32_t>(body.size()), head + 2);
+  StoreLittleEndian(FrameChecksum({head, 2}, body), head + 6);
 }
 
 bool ReadMessage(uint8_t type, FieldReader* reader, TxnMessage* message) {
@@ -328,19 +325,18 @@ DecodedPayload DecodePayload(std::string_view payload,
     const auto version = static_cast<uint8_t>(version_and_type[0]);
     const auto type = static_cast<uint8_t>(version_and_type[1]);
     FieldReader reader(body, resolve);
-    TxnMessage message;
-    if (version != kVersion || !ReadMessage(type, &reader, &message)) {
-      ++decoded.dropped;
-    } else if (type == kVoteDetailFrame) {
-      detail = std::get<VoteReply>(std::move(message));
-      ++decoded.dropped;  // Unless its vote follows.
-      continue;
-    } else {
+    TxnMessage& message = decoded.messages.emplace_back();
+    const bool ok = version == kVersion && ReadMessage(type, &reader, &message);
+    if (ok && type != kVoteDetailFrame) {
       if (detail.has_value() && AddDetail(&*detail, &message))
         --decoded.dropped;
-      decoded.messages.push_back(std::move(message));
+      detail.reset();
+      continue;
     }
+    ++decoded.dropped;  // For a detail: unless its vote follows.
     detail.reset();
+    if (ok) detail = std::get<VoteReply>(std::move(message));
+    decoded.messages.pop_back();
   }
   return decoded;
 }

@@ -505,11 +505,12 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
 
   // --- Effects -------------------------------------------------------------
 
-  void Send(PeerId to, TxnMessage message) {
+  template <typename Message>
+  void Send(PeerId to, Message&& message) {
     // Built in place: g++ 14 takes a temporary's variant to be uninitialized.
     auto& outgoing = out_->messages.emplace_back();
     outgoing.to = to;
-    outgoing.message = std::move(message);
+    outgoing.message = std::forward<Message>(message);
   }
 
   void SendCommit(PeerId to, TxnNumber number, const CoordinatorTxn& txn) {

@@ -111,9 +111,10 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
   template <typename ToEvent>
   auto MakeCompletion(ToEvent to_event) {
     return [weak = weak_from_this(),
-            to_event = std::move(to_event)](auto result) mutable {
+            to_event = std::move(to_event)](auto&& result) mutable {
       const auto self = std::static_pointer_cast<Impl>(weak.lock());
-      if (self != nullptr) self->Enqueue(to_event(*self, std::move(result)));
+      if (self == nullptr) return;
+      self->Enqueue(to_event(*self, std::forward<decltype(result)>(result)));
     };
   }
 
@@ -299,7 +300,7 @@ void Participant::Impl::ListPrepared() {
 }
 
 void Participant::Impl::Prepare(Machine::Prepare prepare) {
-  auto done = MakeCompletion([txn = prepare.txn](Impl&, Vote vote) {
+  auto done = MakeCompletion([txn = prepare.txn](Impl&, Vote&& vote) {
     return Machine::Voted{txn, std::move(vote)};
   });
   if (prepare.key.empty()) {

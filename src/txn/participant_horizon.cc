@@ -158,10 +158,6 @@ MonotonicTime ParticipantState::NextHorizonWakeup() {
 
 // --- Effects ----------------------------------------------------------------
 
-void ParticipantState::Send(PeerId to, TxnMessage message) {
-  effects_->messages.push_back({to, std::move(message)});
-}
-
 void ParticipantState::Write(Durability durability, TxnRecord record,
                              ParticipantWriteTag tag, uint64_t* live_ticket) {
   uint64_t ticket = log_.Issue(tag);

@@ -509,7 +509,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   // --- Effects -------------------------------------------------------------
 
-  void SendVote(const TxnKey& txn, Vote vote) {
+  void SendVote(const TxnKey& txn, Vote&& vote) {
     if (vote.reason.size() > Vote::kReasonBytesMax)
       vote.reason.resize(Vote::kReasonBytesMax);
     Send(txn.coordinator, VoteReply{txn, std::move(vote)});
@@ -520,7 +520,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     // P1: a yes vote is sent only after Prepared is durable.
     TRIVET_INVARIANT(durable, "P1");
     Vote yes(Vote::kYes);
-    yes.result = branch.result;
+    if (!branch.result.empty()) yes.result = branch.result;
     SendVote(txn, std::move(yes));
   }
 

@@ -18,6 +18,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_set.h"
@@ -182,7 +183,12 @@ class ParticipantState {
   MonotonicTime NextHorizonWakeup();
 
   // --- Effects -------------------------------------------------------------
-  void Send(PeerId to, TxnMessage message);
+  template <typename Message>
+  void Send(PeerId to, Message&& message) {
+    auto& outgoing = effects_->messages.emplace_back();
+    outgoing.to = to;
+    outgoing.message = std::forward<Message>(message);
+  }
   // Stores the ticket in `*live_ticket`. If that is null, the record is dead at
   // once.
   void Write(Durability durability, TxnRecord record, ParticipantWriteTag tag,
