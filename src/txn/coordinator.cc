@@ -354,12 +354,14 @@ void Coordinator::Impl::Report(Effects& effects) {
     }
     if (!finished.silent.empty()) finished.reason += Names(finished.silent);
     RunDone done = take(finished.call);
-    Complete(std::move(done), Outcome{{self_.name, finished.number},
-                                      finished.decision,
-                                      std::move(finished.reason),
-                                      RetryCause::kNone,
-                                      std::move(finished.results),
-                                      finished.is_refusal});
+    Outcome outcome = {{self_.name, finished.number}, finished.decision,
+                       std::move(finished.reason),    RetryCause::kNone,
+                       std::move(finished.results),   finished.is_refusal};
+    if (const std::optional<PeerId> voter = finished.no_voter) {
+      outcome.no_voter = peers().Read(
+          [&voter](const PeerTable& table) { return table.Name(*voter); });
+    }
+    Complete(std::move(done), std::move(outcome));
   }
 }
 

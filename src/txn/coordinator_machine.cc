@@ -232,9 +232,11 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       return OnBelowHorizon(number, txn);
     }
     if (vote.kind == Vote::kNo) {  // CO-4
+      const PeerId voter = member->participant;
       Abort(number, txn,
             vote.reason.empty() ? "a participant voted no" : vote.reason);
       out_->finished.back().is_refusal = vote.is_refusal;  // CO-32
+      out_->finished.back().no_voter = voter;
       return;
     }
     member->bytes = vote.result;

@@ -120,6 +120,7 @@ class TRIVET_EXPORT CoordinatorMachine {
     std::vector<PeerId> silent = {};  // After a time-out: the missing voters.
     std::vector<std::string> results = {};  // See Outcome.
     bool is_refusal = false;
+    std::optional<PeerId> no_voter = std::nullopt;
   };
   struct Refused {
     uint64_t call = 0;

@@ -129,6 +129,8 @@ struct Outcome {
   std::vector<std::string> results = {};
   // After an abort: whether it was a refusal; see Vote::is_refusal.
   bool is_refusal = false;
+  // The participant whose no vote gave `reason`, if there is one.
+  std::string no_voter = {};
 };
 
 TRIVET_NAMESPACE_END
