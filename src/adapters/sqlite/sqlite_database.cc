@@ -16,6 +16,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/substitute.h"
@@ -190,6 +191,13 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
     auto identity = Query(read);
     if (add_tables && (!identity.ok() || identity->empty())) {
       identity = Write("EXTRA", absl::StrCat(kDecisionTables, ";", read));
+    }
+    if (absl::EndsWith(identity.status().message(), "table: trivet_identity")) {
+      return absl::Status(
+          identity.status().code(),
+          absl::StrCat(identity.status().message(),
+                       "; no DatabaseTransaction has used this file. For a "
+                       "participant's branches, name its log"));
     }
     if (!identity.ok()) return identity.status();
     if (identity->size() != 1) {
