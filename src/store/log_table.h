@@ -70,14 +70,17 @@ class LogTable {
   virtual absl::StatusOr<std::vector<std::string>> ReadBatches(
       LogIndex from) = 0;
 
+  // Where the log is. A copy in another database or cluster has another place.
+  virtual absl::StatusOr<std::string> Place() = 0;
+
   // Adds the log's name to an error.
   absl::Status Named(const absl::Status& status) const;
 
  protected:
-  static absl::Status NoSuchLog() {
+  static absl::Status NoSuchLog(const std::string& where) {
     return absl::NotFoundError(
-        "it does not exist; check the name and the server, or create it for "
-        "the first start");
+        "it does not exist in " + where +
+        "; check the name and the server, or create it for the first start");
   }
 };
 

@@ -64,6 +64,8 @@ class TableWriter {
       batch_starts_.pop_front();
   }
 
+  LogTable* table() { return table_.get(); }
+
   // Sets the result of each append.
   void Write(std::vector<QueuedAppend>* appends) {
     std::vector<std::string> records;
@@ -158,7 +160,7 @@ class TableWriter {
   absl::Status stopped_ = NotClaimed();
 };
 
-class RemoteLog final : public LogStore, ForkGuard {
+class RemoteLog final : public PlacedLog, ForkGuard {
  public:
   explicit RemoteLog(std::unique_ptr<TableWriter> writer) {
     state_->writer = std::move(writer);
@@ -205,6 +207,11 @@ class RemoteLog final : public LogStore, ForkGuard {
 
   size_t RecordSizeMax() const override { return kLogBatchSizeMax; }
   bool IsShared() const override { return true; }
+
+  absl::StatusOr<std::string> Place() override {
+    const MutexLock lock(&state_->writer_mu);
+    return state_->writer->table()->Place();
+  }
 
  private:
   using TrimHint = std::pair<Epoch, LogIndex>;

@@ -11,6 +11,7 @@
 #define TRIVET_SRC_STORE_REMOTE_LOG_H_
 
 #include <memory>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -21,6 +22,12 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+// The type of the logs that the functions below return.
+class PlacedLog : public LogStore {
+ public:
+  virtual absl::StatusOr<std::string> Place() = 0;  // See LogTable.
+};
 
 // Each function passes on the error of opening the table.
 using OpenedLogTable = absl::StatusOr<std::unique_ptr<LogTable>>;

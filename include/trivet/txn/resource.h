@@ -115,6 +115,11 @@ class TRIVET_EXPORT Resource {
   struct Identity {
     std::string id;   // 1 to 256 random bytes, stored when the data was new.
     Epoch epoch = 0;  // The last one that Fence stored, or 0.
+
+    // Optional: where the data is, such as an absolute path. It must be the
+    // same for all candidates, and differ for a copy. ElectedParticipant uses
+    // it to refuse copies.
+    std::string place = {};
   };
   virtual absl::StatusOr<Identity> Identify(
       const std::string& /*participant*/) {

@@ -89,7 +89,7 @@ class EtcdLogTable final : public LogTable {
   absl::StatusOr<LogHead> ReadHead() override {
     auto values = Read("head/", "head/~", kLogBatchesPerRead);
     if (!values.ok()) return values.status();
-    if (values->empty()) return NoSuchLog();
+    if (values->empty()) return NoSuchLog("etcd below " + base_);
     values->resize(3);
     return LogHead::Parse((*values)[0], (*values)[1], (*values)[2]);
   }
@@ -103,6 +103,16 @@ class EtcdLogTable final : public LogTable {
         return batches;
       }
     }
+  }
+
+  absl::StatusOr<std::string> Place() override {
+    trivet_etcd::RangeRequest request;
+    request.set_key(base_);
+    const auto range = client_->Call<trivet_etcd::RangeResponse>(
+        EtcdClient::kRange, request, EtcdClient::Retry::kAllowed);
+    if (!range.ok()) return range.status();
+    return absl::StrCat("etcd:", absl::Hex(range->header().cluster_id()), "/",
+                        base_);
   }
 
  private:

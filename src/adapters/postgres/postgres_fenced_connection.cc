@@ -52,7 +52,7 @@ CREATE INDEX IF NOT EXISTS trivet_request_by_age
   ON $0.trivet_request (participant, committed))sql";
 
 constexpr char kReadIdentity[] =
-    "SELECT id, epoch FROM $0.trivet_participant WHERE name = $1";
+    "SELECT id, epoch, $2 FROM $0.trivet_participant WHERE name = $1";
 
 constexpr char kAddParticipant[] =
     "INSERT INTO $0.trivet_participant VALUES ($1, '$2', 0) ON CONFLICT DO "
@@ -87,11 +87,10 @@ absl::StatusOr<Resource::Identity> PostgresFencedConnection::Identify(
     const std::string& participant) {
   absl::Status status = Connect();
   if (!status.ok()) return status;
-  const QueryReply reply =
-      Continue(LimitLockWaitsSql(server_->target.answer_timeout) +
-               Sql(kAddParticipant, participant, UniqueId()) +
-               Sql(kReadIdentity, participant));
-  Resource::Identity identity = {reply.Value(0), 0};
+  const QueryReply reply = Continue(
+      LimitLockWaitsSql(server_->target.answer_timeout) +
+      Sql(kAddParticipant, participant, UniqueId()) + IdentitySql(participant));
+  Resource::Identity identity = {reply.Value(0), 0, reply.Value(2)};
   if (reply.status.ok() && absl::SimpleAtoi(reply.Value(1), &identity.epoch))
     return identity;
   // With its own code, a missing table would read as "has no identity".
@@ -100,17 +99,19 @@ absl::StatusOr<Resource::Identity> PostgresFencedConnection::Identify(
 
 absl::StatusOr<PostgresTerm> PostgresFencedConnection::Fence(
     const std::string& participant, Epoch epoch) {
-  absl::Status status = Identify(participant).status();
-  if (!status.ok()) return status;
+  absl::StatusOr<Resource::Identity> identity = Identify(participant);
+  if (!identity.ok()) return identity.status();
   const QueryReply raised =
       Continue(LimitLockWaitsSql(server_->target.answer_timeout) +
                Sql(kRaiseEpoch, participant, epoch));
   if (raised.status.ok() && raised.rows.empty()) return Deposed();
-  status = raised.status.ok()
-               ? EndSessions(participant, absl::StrCat("objid < ", epoch))
-               : raised.status;
+  const absl::Status status =
+      raised.status.ok()
+          ? EndSessions(participant, absl::StrCat("objid < ", epoch))
+          : raised.status;
   if (!status.ok()) return absl::UnavailableError(status.message());
-  return PostgresTerm{participant, {raised.Value(0), epoch}};
+  identity->epoch = epoch;
+  return PostgresTerm{participant, *std::move(identity)};
 }
 
 QueryReply PostgresFencedConnection::Begin(const PostgresTerm& term,
@@ -150,6 +151,12 @@ void PostgresFencedConnection::Abandon() {
   server_->abandoned.insert(pid_);
 }
 
+std::string PostgresFencedConnection::IdentitySql(
+    const std::string& participant) const {
+  return Sql(kReadIdentity, participant,
+             server_->target.PlaceSql("trivet_participant"));
+}
+
 absl::Status PostgresFencedConnection::Connect() {
   term_ = {};
   connection_ = nullptr;
@@ -178,10 +185,11 @@ absl::Status PostgresFencedConnection::Join(const PostgresTerm& term) {
   if (!status.ok()) return absl::UnavailableError(status.message());
   const QueryReply stored =
       Continue(Sql(kTakeEpochLock, term.participant, epoch) +
-               Sql(kReadIdentity, term.participant));
+               IdentitySql(term.participant));
   if (!stored.status.ok()) return stored.status;
-  // The id differs if the address now leads to another database.
+  // The address may now lead to another database, or to a copy.
   if (stored.Value(0) != term.identity.id ||
+      stored.Value(2) != term.identity.place ||
       stored.Value(1) != absl::StrCat(epoch)) {
     connection_ = nullptr;
     return Deposed();

@@ -92,6 +92,7 @@ class PostgresFencedConnection {
   }
 
  private:
+  std::string IdentitySql(const std::string& participant) const;
   absl::Status Connect();
   void Abandon();
   absl::Status Join(const PostgresTerm& term);

@@ -110,7 +110,9 @@ class PostgresLogTable final : public LogTable {
     const QueryReply reply = Query(Sql(kReadLogHead));
     if (!reply.status.ok() && reply.sqlstate != kUndefinedTable)
       return reply.status;
-    if (reply.rows.empty()) return NoSuchLog();
+    if (reply.rows.empty())
+      return NoSuchLog(
+          absl::StrCat("schema ", target_.schema, " of ", target_.name));
     return LogHead::Parse(reply.Value(0), reply.Value(1), reply.Value(2));
   }
 
@@ -124,6 +126,12 @@ class PostgresLogTable final : public LogTable {
       if (!row.empty()) absl::Base64Unescape(row[0], &batches.emplace_back());
     }
     return batches;
+  }
+
+  absl::StatusOr<std::string> Place() override {
+    const QueryReply reply = Query("SELECT " + target_.PlaceSql("trivet_log"));
+    if (!reply.status.ok()) return reply.status;
+    return reply.Value(0);
   }
 
  private:

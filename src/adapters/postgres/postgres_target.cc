@@ -239,6 +239,14 @@ absl::StatusOr<PostgresTarget::Connection> PostgresTarget::ConnectAndWait()
   return dialer.status();
 }
 
+std::string PostgresTarget::PlaceSql(const char* table) const {
+  return absl::StrCat(
+      "(SELECT format('postgres:%s/%s/%s', system_identifier, d.oid, '\"",
+      schema, "\".", table,
+      "'::regclass::oid) FROM pg_control_system(), pg_database d "
+      "WHERE datname = current_database())");
+}
+
 absl::StatusOr<PostgresTarget> PostgresTargetOf(
     const PostgresOptions& options) {
   absl::Status status = CheckSchema(options.schema);
@@ -252,7 +260,9 @@ absl::StatusOr<PostgresTarget> PostgresTargetOf(
   PQfreemem(error);  // Not reported: it may quote the password.
   if (parsed == nullptr) {
     return ConnectionStringError(
-        "is not a valid libpq connection string or URI");
+        "is not a valid libpq connection string or URI, or has an option that "
+        "libpq lacks (schema and password_file have fields in "
+        "PostgresOptions)");
   }
   PostgresTarget target;
   target.schema = options.schema;

@@ -49,6 +49,10 @@ struct PostgresTarget {
   // Connects to the primary, and blocks meanwhile.
   using Connection = std::unique_ptr<PGconn, void (*)(PGconn*)>;
   absl::StatusOr<Connection> ConnectAndWait() const;
+
+  // An SQL expression for where `table` is. Its value is the same on a standby,
+  // and differs after a dump has been restored.
+  std::string PlaceSql(const char* table) const;
 };
 
 // kInvalidArgument: an option is out of range, or `connection` is malformed.

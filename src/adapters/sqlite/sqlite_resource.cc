@@ -100,6 +100,7 @@ class SqliteResourceImpl final : public SqliteResource {
   absl::Status Start(const std::string& path) {
     auto worker = SqliteWorker::Open(
         path, options_.file, [&](SqliteConnection* database) {
+          path_ = sqlite3_db_filename(database->handle(), "main");
           absl::Status status = MakeResourceTables(database);
           if (!status.ok()) return status;
           status =
@@ -113,8 +114,10 @@ class SqliteResourceImpl final : public SqliteResource {
   }
 
   absl::StatusOr<Identity> Identify(const std::string& participant) override {
-    return Await<Identity>(
+    absl::StatusOr<Identity> identity = Await<Identity>(
         [&](SqlSession& sql) { return IdentityIn(sql, participant); });
+    if (identity.ok()) identity->place = path_;
+    return identity;
   }
 
   absl::Status Fence(const std::string& participant, Epoch epoch) override {
@@ -304,6 +307,7 @@ class SqliteResourceImpl final : public SqliteResource {
   }
 
   const SqliteResourceOptions options_;
+  std::string path_;  // Absolute, and without symbolic links.
   std::atomic<Epoch> epoch_{0};
   std::shared_ptr<SqliteWorker> worker_;
   std::shared_ptr<SqliteStatements> statements_;  // For the worker's thread.
