@@ -2,8 +2,10 @@
 
 #include "src/facades/elected/role_log.h"
 
+#include <filesystem>
 #include <memory>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -15,15 +17,30 @@
 #include "src/facades/log_folder.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
+#include "src/store/remote_log.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/host/log_store.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+namespace {
+
+constexpr char kHomeSuffix[] = ".home";
+
+}  // namespace
 
 absl::StatusOr<RoleLog> RoleLog::At(const std::string& store,
                                     std::string name) {
+  if (absl::EndsWith(name, kHomeSuffix)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "name is ", Quoted(name), "; it must not end in ", kHomeSuffix));
+  }
+  if (!absl::StrContains(store, ':')) {
+    return absl::InvalidArgumentError(
+        "ElectedOptions.store must be a URL: postgres://..., etcd://..., "
+        "sqlite:///FILE or file:///FOLDER");
+  }
   absl::StatusOr<StoreUrl> url = ParseBackendUrl(store);
   if (!url.ok()) return WithContext("ElectedOptions.store", url.status());
   if (url->scheme == "file") {
@@ -31,8 +48,7 @@ absl::StatusOr<RoleLog> RoleLog::At(const std::string& store,
         !url->servers.empty() || !url->user.empty() || !url->options.empty()) {
       return absl::InvalidArgumentError(
           "ElectedOptions.store must be file:///FOLDER, with three slashes "
-          "before an "
-          "absolute path, and without options");
+          "before an absolute path, and without options");
     }
     return RoleLog(*url, url->path, std::move(name));
   }
@@ -42,8 +58,7 @@ absl::StatusOr<RoleLog> RoleLog::At(const std::string& store,
     return absl::InvalidArgumentError(absl::StrCat(
         "ElectedOptions.store: this trivet has no log in ", Quoted(url->scheme),
         "; use postgres, etcd, sqlite or file, in a build with that adapter. "
-        "Any store "
-        "can elect through ElectedOptions.locks"));
+        "Any store can elect through ElectedOptions.locks"));
   }
   const absl::Status valid = row->check(*url);
   if (!valid.ok()) return WithContext("ElectedOptions.store", valid);
@@ -51,17 +66,35 @@ absl::StatusOr<RoleLog> RoleLog::At(const std::string& store,
 }
 
 absl::Status RoleLog::SetUp(bool create) const {
-  absl::Status status = Open(create).status();
+  absl::Status status = Open(name_, create).status();
   const bool exists = IsInUse(status) || absl::IsAlreadyExists(status);
-  const bool may_pass =
-      !create && absl::IsUnavailable(status) && !IsPermanent(status);
-  return exists || may_pass ? absl::OkStatus() : status;
+  return exists ? absl::OkStatus() : status;
 }
 
-absl::StatusOr<std::unique_ptr<LogStore>> RoleLog::Open(bool create) const {
+absl::StatusOr<std::unique_ptr<LogStore>> RoleLog::OpenHomeLog() const {
+  auto log = Open(name_ + kHomeSuffix, false);
+  if (!absl::IsNotFound(log.status())) return log;
+  return Open(name_ + kHomeSuffix, true);
+}
+
+absl::StatusOr<std::string> RoleLog::PlaceOf(LogStore* log) const {
+  if (is_shared()) return static_cast<PlacedLog*>(log)->Place();
+  std::error_code error;
+  std::string path = std::filesystem::canonical(folder_ + "/" + name_, error);
+  if (!error) return path;
+  return absl::UnavailableError(
+      absl::StrCat("its log in '", folder_, "': ", error.message()));
+}
+
+absl::Status RoleLog::CheckFilesRemain() const {
+  return is_shared() ? absl::OkStatus() : PlaceOf(nullptr).status();
+}
+
+absl::StatusOr<std::unique_ptr<LogStore>> RoleLog::Open(const std::string& name,
+                                                        bool create) const {
   if (!is_shared())
-    return OpenLogInFolder(folder_, name_, create, "ElectedOptions.create", {});
-  return FindStore(url_.scheme)->open_log(url_, name_, create);
+    return OpenLogInFolder(folder_, name, create, "ElectedOptions.create", {});
+  return FindStore(url_.scheme)->open_log(url_, name, create);
 }
 
 }  // namespace internal

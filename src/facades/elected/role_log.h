@@ -26,11 +26,21 @@ class RoleLog {
   // kInvalidArgument: `store` is malformed, or cannot keep a log.
   static absl::StatusOr<RoleLog> At(const std::string& store, std::string name);
 
-  // Creates a missing log if `create`. Otherwise reports it, and any other
-  // error that waiting cannot cure.
+  // Creates a missing log if `create`, and otherwise reports it.
   absl::Status SetUp(bool create) const;
 
-  absl::StatusOr<std::unique_ptr<LogStore>> Open() const { return Open(false); }
+  absl::StatusOr<std::unique_ptr<LogStore>> Open() const {
+    return Open(name_, false);
+  }
+
+  // Creates it if it is missing. See home.h.
+  absl::StatusOr<std::unique_ptr<LogStore>> OpenHomeLog() const;
+
+  // REQUIRES: `log` comes from Open.
+  absl::StatusOr<std::string> PlaceOf(LogStore* log) const;
+
+  // A writer does not notice by itself that its files have been deleted.
+  absl::Status CheckFilesRemain() const;
 
   // Whether an error of Open means that another process has the log open.
   bool IsInUse(const absl::Status& error) const {
@@ -46,7 +56,8 @@ class RoleLog {
         folder_(std::move(folder)),
         name_(std::move(name)) {}
 
-  absl::StatusOr<std::unique_ptr<LogStore>> Open(bool create) const;
+  absl::StatusOr<std::unique_ptr<LogStore>> Open(const std::string& name,
+                                                 bool create) const;
 
   StoreUrl url_;
   std::string folder_;  // Of a log in files.

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/facades/elected/home.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "src/facades/elected/role_log.h"
+#include "src/internal/bytes.h"
+#include "src/internal/wait.h"
+#include "trivet/host/log_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+constexpr uint8_t kHomeVersion = 1;
+
+std::string EncodeHome(const Home& home) {
+  std::string record;
+  ByteWriter writer(&record);
+  writer.U8(kHomeVersion);
+  for (const std::string* field : {&home.log, &home.data_id, &home.data})
+    writer.Bytes(*field);
+  return record;
+}
+
+absl::StatusOr<Home> DecodeHome(std::string_view record) {
+  ByteReader reader(record);
+  if (reader.U8() > kHomeVersion)
+    return absl::UnimplementedError("a newer trivet has written its home log");
+  Home home;
+  for (std::string* field : {&home.log, &home.data_id, &home.data})
+    *field = reader.Bytes(record.size());
+  if (reader.Finished()) return home;
+  return absl::DataLossError("its home log is damaged");
+}
+
+// Files that were moved, or are mounted elsewhere, leave no original behind.
+bool HasNoOriginal(const std::string& path, const std::string& now) {
+  std::error_code error;
+  return absl::StartsWith(path, "/") &&
+         (std::filesystem::exists(path, error)
+              ? std::filesystem::equivalent(path, now, error)
+              : !error);
+}
+
+absl::Status CheckPlace(const char* what, const std::string& home,
+                        const std::string& now,
+                        const std::vector<std::string>& moved_to) {
+  if (home == now || home.empty() || HasNoOriginal(home, now) ||
+      std::find(moved_to.begin(), moved_to.end(), now) != moved_to.end())
+    return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(
+      "its ", what, " in '", now, "' is a copy of that in '", home,
+      "'; use the original, or, if this copy has replaced it, add '", now,
+      "' to ElectedOptions.moved_to"));
+}
+
+}  // namespace
+
+absl::StatusOr<HomeLog> HomeLog::Check(
+    const RoleLog& role, const Home& here,
+    const std::vector<std::string>& moved_to) {
+  auto log = role.OpenHomeLog();
+  if (!log.ok()) return log.status();
+  std::string last = EncodeHome({});
+  const absl::StatusOr<Epoch> epoch =
+      (*log)->Claim(0, [&last](LogIndex, std::string_view record) {
+        last = record;
+        return absl::OkStatus();
+      });
+  const auto home = epoch.ok() ? DecodeHome(last) : epoch.status();
+  if (!home.ok()) return home.status();
+  absl::Status status = CheckPlace("log", home->log, here.log, moved_to);
+  // Data with another id is no copy. Participant::Open decides about it.
+  if (home->data_id == here.data_id)
+    status.Update(CheckPlace("data", home->data, here.data, moved_to));
+  if (!status.ok()) return status;
+  HomeLog checked(*std::move(log));
+  checked.epoch_ = *epoch;
+  if (EncodeHome(here) != last) checked.unwritten_ = EncodeHome(here);
+  return checked;
+}
+
+absl::Status HomeLog::Settle() {
+  const std::unique_ptr<LogStore> log = std::move(log_);
+  if (unwritten_.empty()) return absl::OkStatus();
+  return Block<absl::StatusOr<LogIndex>>([&](auto done) {
+           log->Append(epoch_, {unwritten_}, Durability::kForced,
+                       std::move(done));
+         })
+      .status();
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
