@@ -21,7 +21,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/databases/sql_votes.h"
 #include "src/facades/elected/election.h"
+#include "src/facades/elected/home.h"
+#include "src/facades/elected/resource_probe.h"
 #include "src/facades/elected/role_log.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/backoff.h"
@@ -59,6 +62,17 @@ bool IsFinal(const absl::StatusOr<Outcome>& outcome) {
          absl::IsNotFound(outcome.status());
 }
 
+bool MetEarlierTry(const absl::StatusOr<Outcome>& outcome) {
+  return outcome.ok() && outcome->reason == internal::VoteInProgress().reason;
+}
+
+std::string CauseOf(const absl::StatusOr<Outcome>& outcome) {
+  if (!outcome.ok()) return std::string(outcome.status().message());
+  if (outcome->no_voter.empty()) return outcome->reason;
+  return absl::StrCat("participant ", internal::Quoted(outcome->no_voter), ": ",
+                      outcome->reason);
+}
+
 }  // namespace
 
 class ElectedRole::Impl : public internal::ForkGuard {
@@ -91,14 +105,22 @@ class ElectedRole::Impl : public internal::ForkGuard {
   // `open` makes a Coordinator or Participant from the log.
   template <typename Open>
   absl::Status Start(Open open) {
-    // Only here, so that a log that is lost later is not replaced.
-    absl::Status status = election_.log().SetUp(election_.options().create);
-    if (!status.ok()) return Named(status);
-    return Named(
-        election_.Start([this, open](LogStore* log, const HeldLock* lease) {
-          const auto role = open(log);
-          return role.ok() ? Serve(role->get(), lease) : role.status();
-        }));
+    return Named(election_.Start([this, open](LogStore* log,
+                                              const HeldLock* lease) {
+      const absl::StatusOr<internal::Home> here = Locate(log);
+      if (!here.ok()) return here.status();
+      auto home = internal::HomeLog::Check(election_.log(), *here,
+                                           election_.options().moved_to);
+      if (!home.ok()) return home.status();
+      const auto role = open(log);
+      if (absl::IsDataLoss(role.status())) {
+        return absl::DataLossError(absl::StrCat(
+            role.status().message(), " (the log is in '", here->log,
+            here->data.empty() ? "" : "', the data in '", here->data, "')"));
+      }
+      absl::Status status = role.ok() ? home->Settle() : role.status();
+      return status.ok() ? Serve(role->get(), lease) : status;
+    }));
   }
 
   template <typename Role>
@@ -138,9 +160,21 @@ class ElectedRole::Impl : public internal::ForkGuard {
   const std::string& name() const { return name_; }
   const internal::Election& election() const { return election_; }
 
-  absl::Duration prepare_timeout;  // A coordinator's; set before Start.
+  // Set before Start.
+  absl::Duration prepare_timeout;  // A coordinator's.
+  Resource* resource = nullptr;    // A participant's.
 
  private:
+  absl::StatusOr<internal::Home> Locate(LogStore* log) const {
+    const absl::StatusOr<std::string> place = election_.log().PlaceOf(log);
+    if (!place.ok()) return place.status();
+    if (resource == nullptr) return internal::Home{*place};
+    const absl::StatusOr<Resource::Identity> data = resource->Identify(name_);
+    if (data.ok()) return internal::Home{*place, data->id, data->place};
+    if (absl::IsUnimplemented(data.status())) return internal::Home{*place};
+    return internal::WithContext("its resource", data.status());
+  }
+
   template <typename Role>
   absl::Status Serve(Role* role, const HeldLock* lease) {
     const auto is_elected = [lease] {
@@ -153,8 +187,15 @@ class ElectedRole::Impl : public internal::ForkGuard {
     Publish(role);
     std::weak_ptr<const void> route = Route(role);
     election_.SetServing(true);
-    while (election_.Sleep(kWatchInterval) && is_elected() &&
+    internal::ResourceProbe probe(resource, election_.options().lease_ttl,
+                                  Now());
+    absl::Status fault;
+    while (fault.ok() && election_.Sleep(kWatchInterval) && is_elected() &&
            role->Health().ok()) {
+      const absl::Status trouble = probe.Poll(Now());
+      election_.SetTrouble(trouble);
+      fault = probe.HasGivenUp(Now()) ? trouble
+                                      : election_.log().CheckFilesRemain();
       // A deposed candidate on the same transport has removed the route.
       if (route.expired()) route = Route(role);
     }
@@ -163,6 +204,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
     network_.route(name_, nullptr);
     Publish<Role>(nullptr);
     absl::Status end = role->Health();
+    end.Update(fault);
     end.Update(deposed);
     return end;
   }
@@ -229,6 +271,7 @@ absl::StatusOr<Outcome> ElectedRole::Impl::RunOnce(
     if (!health.ok() || left <= absl::ZeroDuration()) break;
     // A try that outlived this call could commit after the next call's refusal.
     const RunOptions options = {std::min(prepare_timeout, left), key};
+    const MonotonicTime begin = Now();
     const internal::PendingResult<absl::StatusOr<Outcome>> pending;
     if (!With<Coordinator>([&](Coordinator& role) {
           role.RunAsync(branches, options, pending.Callback());
@@ -238,10 +281,15 @@ absl::StatusOr<Outcome> ElectedRole::Impl::RunOnce(
         pending.Wait(left + kGrace);
     if (!outcome.has_value()) break;
     if (IsFinal(*outcome)) return *std::move(outcome);
-    // A try that the deadline cut short says less than the one before it.
-    if (cause.empty() || Now() < end)
-      cause = outcome->ok() ? (*outcome)->reason
-                            : std::string(outcome->status().message());
+    // A try that the deadline cut short, or that met an earlier try, says less
+    // than the one before it.
+    if (cause.empty() || (Now() < end && !MetEarlierTry(*outcome))) {
+      cause = CauseOf(*outcome);
+      if (Now() - begin >= prepare_timeout) {
+        absl::StrAppend(&cause, " (prepare_timeout is ",
+                        absl::FormatDuration(prepare_timeout), ")");
+      }
+    }
     election_.Sleep(std::min(
         end - Now(),
         internal::BackoffDelay(absl::Milliseconds(2), absl::Milliseconds(250),
@@ -253,8 +301,7 @@ absl::StatusOr<Outcome> ElectedRole::Impl::RunOnce(
       cause.empty() ? "" : "; last cause: ", cause)));
 }
 
-// --- ElectedRole
-// ---------------------------------------------------------------
+// --- ElectedRole -------------------------------------------------------------
 
 ElectedRole::ElectedRole(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 ElectedRole::~ElectedRole() { impl_->Stop(); }
@@ -280,8 +327,7 @@ RoleStatus ElectedRole::Status() const {
   return status;
 }
 
-// --- ElectedCoordinator
-// --------------------------------------------------------
+// --- ElectedCoordinator ------------------------------------------------------
 
 absl::StatusOr<std::unique_ptr<ElectedCoordinator>> ElectedCoordinator::Start(
     RoleNetwork network, std::string name, ElectedOptions elected,
@@ -322,6 +368,12 @@ absl::StatusOr<Outcome> ElectedCoordinator::RunOnce(
       internal::CheckSize("key", key, 1, RunOptions::kKeyBytesMax);
   if (!valid.ok()) return valid;
   Impl* const impl = impl_.get();
+  for (const Branch& branch : branches) {
+    if (branch.participant != impl->name()) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("a branch is for ", internal::Quoted(impl->name()),
+                     ", which is the coordinator; name a participant"));
+  }
   return impl->Guarded([&] {
     TRIVET_INVARIANT(impl->network().executor->MayBlock(),
                      "RunOnce on a thread that must not block");
@@ -333,8 +385,7 @@ bool ElectedCoordinator::With(absl::FunctionRef<void(Coordinator&)> use) const {
   return impl_->With(use);
 }
 
-// --- ElectedParticipant
-// --------------------------------------------------------
+// --- ElectedParticipant ------------------------------------------------------
 
 absl::StatusOr<std::unique_ptr<ElectedParticipant>> ElectedParticipant::Start(
     RoleNetwork network, std::string name, Resource* resource,
@@ -347,13 +398,14 @@ absl::StatusOr<std::unique_ptr<ElectedParticipant>> ElectedParticipant::Start(
       Impl::Create(std::move(network), std::move(name), std::move(elected));
   if (!created.ok()) return created.status();
   Impl* const impl = created->get();
+  impl->resource = resource;
   // No epoch is below 0, so this changes nothing.
   if (impl->election().log().is_shared() &&
       absl::IsUnimplemented(resource->Fence(impl->name(), 0))) {
     return absl::FailedPreconditionError(
         "with a log in PostgreSQL or etcd, the resource must implement "
-        "Resource::Fence; a "
-        "deposed process could otherwise roll back its successor's branches");
+        "Resource::Fence; a deposed process could otherwise roll back its "
+        "successor's branches");
   }
   status = impl->Start([impl, resource, options](LogStore* log) {
     const RoleNetwork& net = impl->network();

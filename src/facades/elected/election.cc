@@ -26,6 +26,11 @@ absl::Status Opening() {
 }  // namespace
 
 absl::Status Election::Start(Term term) {
+  // Only here, so that a log that is lost later is not replaced.
+  absl::Status found = log_.SetUp(options_.create);
+  const bool may_pass =
+      !options_.create && absl::IsUnavailable(found) && !IsPermanent(found);
+  if (!found.ok() && !may_pass) return found;
   term_ = std::move(term);
   Locks* locks = options_.locks;
   if (locks == nullptr && log_.has_leases()) {
@@ -40,14 +45,28 @@ absl::Status Election::Start(Term term) {
   }
   {
     const MutexLock lock(&mu_);
-    last_error_ = Opening();
+    last_error_ = found.ok() ? Opening() : found;
   }
-  return thread_.Start([this, locks] {
+  return thread_.Start([this, locks, found] {
+    if (!AwaitStore(found)) return;
     if (locks != nullptr) return CompeteForLease(locks);
     do {
       Attempt(nullptr).IgnoreError();  // Health has it.
     } while (Sleep(options_.pause));
   });
+}
+
+// A candidate that has never reached its store must not look like a standby.
+bool Election::AwaitStore(absl::Status status) {
+  while (!status.ok()) {
+    if (!Sleep(options_.pause)) return false;
+    if (options_.locks != nullptr && options_.locks->StopRequested())
+      End(Stopped());
+    status = log_.SetUp(/*create=*/false);
+    const MutexLock lock(&mu_);
+    last_error_ = status.ok() ? Opening() : status;
+  }
+  return true;
 }
 
 void Election::CompeteForLease(Locks* locks) {
@@ -97,7 +116,13 @@ void Election::Stop() {
 void Election::SetServing(bool is_serving) {
   const MutexLock lock(&mu_);
   is_serving_ = is_serving;
+  trouble_ = absl::OkStatus();
   last_error_ = absl::UnavailableError("its term is ending");
+}
+
+void Election::SetTrouble(absl::Status trouble) {
+  const MutexLock lock(&mu_);
+  trouble_ = std::move(trouble);
 }
 
 bool Election::Sleep(absl::Duration duration) const {
@@ -109,6 +134,7 @@ bool Election::Sleep(absl::Duration duration) const {
 // The worker's status is OK while an attempt runs, and has its error
 // afterwards.
 absl::Status Election::Obstacle() const {
+  if (is_serving_) return trouble_;
   if (worker_ != nullptr && !is_elected_) return worker_->status();
   return last_error_;
 }

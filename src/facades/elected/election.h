@@ -41,6 +41,7 @@ class Election {
         options_(std::move(options)),
         log_(std::move(log)) {}
 
+  // Sets the log up, and fails unless waiting may cure the error.
   absl::Status Start(Term term);
 
   // Returns when the last term has ended and the lease is released.
@@ -48,6 +49,7 @@ class Election {
 
   // For the term.
   void SetServing(bool is_serving);
+  void SetTrouble(absl::Status trouble);  // The health while it serves.
 
   // Sleeps. Returns false as soon as the election is over.
   bool Sleep(absl::Duration duration) const;
@@ -61,6 +63,7 @@ class Election {
   const ElectedOptions& options() const { return options_; }
 
  private:
+  bool AwaitStore(absl::Status status);
   void CompeteForLease(Locks* locks);
   absl::Status Attempt(const HeldLock* lease);
   void End(const absl::Status& why);
@@ -69,7 +72,7 @@ class Election {
   absl::Status Obstacle() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsOver() const ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !end_.ok(); }
   bool IsSettled() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
-    return is_serving_ || IsOver();
+    return (is_serving_ && trouble_.ok()) || IsOver();
   }
 
   const std::string name_;
@@ -81,6 +84,7 @@ class Election {
   mutable absl::Mutex mu_;
   absl::Status end_ ABSL_GUARDED_BY(mu_);  // Why the election is over.
   bool is_serving_ ABSL_GUARDED_BY(mu_) = false;
+  absl::Status trouble_ ABSL_GUARDED_BY(mu_);
   bool is_elected_ ABSL_GUARDED_BY(mu_) = false;  // By a lease.
   absl::Status last_error_ ABSL_GUARDED_BY(mu_);  // Of the latest attempt.
   const LockedWorker* worker_ ABSL_GUARDED_BY(mu_) = nullptr;

@@ -5,29 +5,36 @@
 #include "trivet/adapters/elected/elected.h"
 
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/elected/account.h"
 #include "tests/support/fork.h"
+#include "tests/support/hex.h"
 #include "tests/support/real_time.h"
 #include "tests/support/sqlite_file.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/databases/sql_session.h"
+#include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/adapters/sqlite/sqlite_resource.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
+#include "trivet/txn/participant.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 
@@ -119,6 +126,7 @@ TEST_F(ElectedTest, StandbysTakeOverAndRequestsApplyOnce) {
       const Outcome refused = Pay(*next_bank, "c", "999999").value();
       EXPECT_TRUE(refused.is_refusal);
       EXPECT_EQ(refused.reason, "no funds");
+      EXPECT_EQ(refused.no_voter, "east");
     }
     EXPECT_EQ(Query("west", "SELECT group_concat(request) FROM entry"), "a,b");
     for (const char* const name : {"east.db", "west.db"})
@@ -180,10 +188,121 @@ TEST_F(ElectedTest, ATimeOutNamesItsCause) {
   EXPECT_THAT(Pay(*bank, "a", "1", absl::Seconds(2)).status().ToString(),
               AllOf(HasSubstr("DEADLINE_EXCEEDED"),
                     HasSubstr("repeat it with the same key"),
-                    HasSubstr("no such table: acount")));
+                    HasSubstr("participant \"east\": no such table: acount")));
+  EXPECT_TRUE(absl::IsInvalidArgument(
+      bank->RunOnce("a", {{"bank", ""}}, kPatience).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(Pay(*bank, "").status()));
   EXPECT_TRUE(
       absl::IsInvalidArgument(bank->RunOnce("a", {}, kPatience).status()));
+}
+
+TEST_F(ElectedTest, ASlowBranchIsBlamedOnTheTimeOut) {
+  Event released;
+  SqliteResourceOptions slow = SqliteAccount();
+  slow.reserve = [&](SqlSession& /*sql*/, const std::string& /*work*/) {
+    released.Wait();
+    return "";
+  };
+  const Account east = Start("east", slow);
+  CoordinatorOptions hasty;
+  hasty.prepare_timeout = absl::Milliseconds(50);
+  const auto bank =
+      ElectedCoordinator::Start(net, "bank", options, hasty).value();
+  ASSERT_TRUE(bank->AwaitServing(kPatience).ok());
+  Eventually([&] {
+    return absl::StrContains(
+        bank->RunOnce("a", {{"east", "a 1"}}, absl::Milliseconds(300))
+            .status()
+            .message(),
+        "\"east\" (prepare_timeout is 50ms)");
+  });
+  released.Notify();
+}
+
+TEST_F(ElectedTest, ALeaderThatLosesItsDataSaysSoAndGivesWay) {
+  options.lease_ttl = absl::Milliseconds(300);
+  options.drain_timeout = absl::ZeroDuration();
+  const Account leader = Start("east");
+  ASSERT_TRUE(leader.role->AwaitServing(kPatience).ok());
+  Event released;
+  Event hangs;
+  std::thread hung([&] {
+    EXPECT_TRUE(leader.data
+                    ->Transact([&](SqlSession& /*sql*/) {
+                      hangs.Notify();
+                      released.Wait();
+                    })
+                    .ok());
+  });
+  hangs.Wait();
+  Eventually([&] { return !leader.role->With([](Participant&) {}); });
+  EXPECT_TRUE(absl::IsUnavailable(leader.role->Health()));
+  EXPECT_FALSE(leader.role->IsStandby());
+  released.Notify();
+  hung.join();
+  EXPECT_TRUE(leader.role->AwaitServing(kPatience).ok());
+}
+
+TEST_F(ElectedTest, ALeaderNoticesThatItsLogIsDeleted) {
+  const auto bank = StartBank();
+  ASSERT_TRUE(bank->AwaitServing(kPatience).ok());
+  std::filesystem::remove_all(folder.Sub("logs"));
+  Eventually([&] { return absl::IsNotFound(bank->Health()); });
+}
+
+TEST_F(ElectedTest, ACopyOfTheLogIsRefusedUntilItHasMoved) {
+  const auto bank = StartBank();
+  ASSERT_TRUE(bank->AwaitServing(kPatience).ok());
+  std::filesystem::copy(folder.Sub("logs"), folder.Sub("copy"),
+                        std::filesystem::copy_options::recursive);
+  options.store = "file://" + folder.Sub("copy");
+  EXPECT_THAT(StartBank()->AwaitServing(kPatience).ToString(),
+              AllOf(HasSubstr("DATA_LOSS"), HasSubstr("copy/bank' is a copy"),
+                    HasSubstr("moved_to")));
+  EXPECT_TRUE(bank->Health().ok() && bank->Stop());
+  options.moved_to = {std::filesystem::canonical(folder.Sub("copy/bank"))};
+  EXPECT_TRUE(StartBank()->AwaitServing(kPatience).ok());
+  options.moved_to = {};
+  std::filesystem::rename(folder.Sub("copy"), folder.Sub("renamed"));
+  options.store = "file://" + folder.Sub("renamed");
+  EXPECT_TRUE(StartBank()->AwaitServing(kPatience).ok());
+}
+
+TEST_F(ElectedTest, HomeFormat1StaysReadable) {
+  ASSERT_TRUE(StartBank()->AwaitServing(kPatience).ok());
+  const std::string place = std::filesystem::canonical(folder.Sub("logs/bank"));
+  std::string hex;  // The log is in "/", and the data with the id "id" in "/d".
+  std::ifstream("tests/golden/role_home_v1.txt") >> hex;
+  {
+    const auto log = FileLogStore::Open(place + ".home").value();
+    std::string written;
+    const auto epoch = log->Claim(0, [&](LogIndex, std::string_view record) {
+      written += record;
+      return absl::OkStatus();
+    });
+    EXPECT_EQ(written, std::string({1, static_cast<char>(place.size())}) +
+                           place + std::string(2, '\0'));
+    Event appended;
+    log->Append(epoch.value(), {BytesFromHex(hex)}, Durability::kForced,
+                [&](const absl::StatusOr<LogIndex>&) { appended.Notify(); });
+    appended.Wait();
+  }
+  EXPECT_THAT(StartBank()->AwaitServing(kPatience).ToString(),
+              HasSubstr("is a copy of that in '/'"));
+}
+
+TEST_F(ElectedTest, AStandbyOnACopyOfTheDataLeavesTheOriginalUsable) {
+  const Account leader = Start("east");
+  ASSERT_TRUE(leader.role->AwaitServing(kPatience).ok());
+  Query("east", "VACUUM INTO '" + folder.Sub("copy.db") + "'");
+  const auto copy =
+      SqliteResource::Open(folder.Sub("copy.db"), SqliteAccount()).value();
+  const auto standby =
+      ElectedParticipant::Start(net, "east", copy.get(), options).value();
+  leader.role->Stop();
+  EXPECT_THAT(standby->AwaitServing(kPatience).ToString(),
+              AllOf(HasSubstr("DATA_LOSS"), HasSubstr("copy.db' is a copy")));
+  EXPECT_TRUE(Start("east").role->AwaitServing(kPatience).ok());
 }
 
 TEST_F(ElectedTest, AFailingConfirmShowsAndSurvivesTheTerm) {
@@ -278,7 +397,10 @@ TEST_F(ElectedTest, RefusesWrongOptionsAtOnce) {
   options.store = "redis://127.0.0.1:1";
   EXPECT_THAT(StartError(), HasSubstr("no log in \"redis\""));
   options.store = "";
-  EXPECT_THAT(StartError(), HasSubstr("ElectedOptions.store"));
+  EXPECT_THAT(StartError(), HasSubstr("must be a URL: postgres://"));
+  EXPECT_THAT(
+      ElectedCoordinator::Start(net, "a.home", options).status().ToString(),
+      HasSubstr("must not end in .home"));
 }
 
 TEST_F(ElectedTest, DoesNothingInAForkedChild) {

@@ -5,8 +5,8 @@
 // Start one in each candidate process, with the same name and store. The
 // candidate that gets the lease claims the log and serves; that is a *term*. If
 // it loses the lease or a write fails, it closes the role, releases the lease
-// and competes again. After kDataLoss it stops for good. Safety rests on the
-// log's epochs and the resource's fence, never on the lease. See
+// and competes again. After kDataLoss it stops and never tries again. Safety
+// rests on the log's epochs and the resource's fence, never on the lease. See
 // src/txn/README.md.
 //
 // Thread safety: thread-safe. Start, Stop, AwaitServing, RunOnce and the
@@ -94,12 +94,18 @@ struct ElectedOptions {
   absl::Duration pause =
       absl::Milliseconds(200);  // Between terms; 1 ms to 1 h.
 
-  // How long a standby waits for a dead or paused leader. Ignored with `locks`.
+  // How long a standby waits for a dead or paused leader, unless `locks` is
+  // set. A participant also ends its term if its resource fails for this long.
   absl::Duration lease_ttl = absl::Seconds(15);
 
   // How long a term that is told to end may go on finishing its transactions.
   // The next term finishes the rest. 0 to infinite.
   absl::Duration drain_timeout = absl::Seconds(5);
+
+  // A role refuses a copy of its log or data with kDataLoss, and names the
+  // copy's place. List that place here if the copy has replaced the original,
+  // as after pg_dump or pg_upgrade. It is safe to leave the entry.
+  std::vector<std::string> moved_to = {};
 };
 
 class TRIVET_EXPORT ElectedRole {
@@ -110,7 +116,8 @@ class TRIVET_EXPORT ElectedRole {
   ElectedRole& operator=(const ElectedRole&) = delete;
 
   // OK while this candidate serves. Otherwise the reason why it does not:
-  //   kUnavailable  It stands by, or is about to open the role.
+  //   kUnavailable  It stands by, is about to open the role, or its resource
+  //                 fails.
   //   kCancelled    It was stopped.
   //   kDataLoss     The log or the resource needs an operator. This is final.
   //   Any error that ended its latest try. It tries again.
@@ -139,9 +146,10 @@ class TRIVET_EXPORT ElectedRole {
 
 class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
  public:
-  // Does not wait for the election. `name` has 1 to 200 bytes. Leave
-  // options.epoch unset. Each term passes its Untold() commits to `on_untold`,
-  // if set, and then forgets them. Fails like Locks::Open, or with:
+  // Does not wait for the election. `name` has 1 to 200 bytes, and does not end
+  // in ".home". Leave options.epoch unset. Each term passes its Untold()
+  // commits to `on_untold`, if set, and then forgets them. Fails like
+  // Locks::Open, or with:
   //   kInvalidArgument  An argument is invalid, or the store cannot keep a log.
   //   kNotFound         There is no log, and `create` is not set.
   // An unreachable store fails it only with `create`.

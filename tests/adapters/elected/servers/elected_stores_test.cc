@@ -12,10 +12,12 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/elected/account.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
+#include "tests/servers/etcd_server.h"
 #include "tests/servers/postgres_server.h"
 #include "tests/support/file_resource.h"
 #include "tests/support/real_time.h"
@@ -138,6 +140,53 @@ TEST_F(ElectedStoresTest, TheStoreOfAnotherInstallationIsRefused) {
   EXPECT_TRUE(Start("east", "staging").role->AwaitServing(kPatience).ok());
 }
 
+TEST_F(ElectedStoresTest, CopiesOfTheLogAndOfTheDataAreRefused) {
+  Session(server).Run("CREATE DATABASE logs");
+  options.store = Url("logs");
+  ASSERT_TRUE(Start("east", "east").role->AwaitServing(kPatience).ok());
+  Session(server).Run("CREATE DATABASE logs2 TEMPLATE logs");
+  Session(server).Run("CREATE DATABASE east2 TEMPLATE east");
+  const auto health = [&](const char* logs, const char* data) {
+    options.store = Url(logs);
+    return Start("east", data).role->AwaitServing(kPatience).ToString();
+  };
+  EXPECT_THAT(health("logs2", "east"), HasSubstr("its log in 'postgres:"));
+  const std::string refusal = health("logs", "east2");
+  EXPECT_THAT(refusal, HasSubstr("its data in 'postgres:"));
+  options.moved_to = absl::StrSplit(refusal, '\'');  // Includes the new place.
+  EXPECT_EQ(health("logs", "east2"), "OK");
+  options.moved_to = {};
+  EXPECT_THAT(health("logs", "east"), HasSubstr("is a copy"));
+}
+
+TEST_F(ElectedStoresTest, ALogInEtcdHasItsClusterAndPrefixAsItsPlace) {
+  EtcdServer etcd;
+  options.store = absl::StrCat("etcd://127.0.0.1:", etcd.ports()[0]);
+  ASSERT_TRUE(Start("east", "east").role->AwaitServing(kPatience).ok());
+  EXPECT_THAT(Start("east", "other").role->AwaitServing(kPatience).ToString(),
+              ::testing::ContainsRegex("etcd:[0-9a-f]{8,}/.*/log/east/"));
+}
+
+TEST_F(ElectedStoresTest, ALeaderThatCannotReachItsDataGivesWay) {
+  options.lease_ttl = absl::Seconds(2);
+  Session(server).Run("CREATE DATABASE east");
+  const auto data = OpenAccount(Url("east"));
+  const auto leader =
+      ElectedParticipant::Start(net, "east", data.get(), options).value();
+  ASSERT_TRUE(leader->AwaitServing(kPatience).ok());
+  // Only the leader's URL stops working.
+  Session(server).Run("ALTER DATABASE east ALLOW_CONNECTIONS false");
+  Session(server).Run(
+      "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
+      "WHERE datname = 'east'");
+  EXPECT_EQ(Session(server).Run("ALTER DATABASE east RENAME TO moved"), "");
+  Session(server).Run("ALTER DATABASE moved ALLOW_CONNECTIONS true");
+  EXPECT_TRUE(Start("east", "moved").role->AwaitServing(kPatience).ok());
+  Eventually([&] {
+    return absl::StrContains(leader->Health().message(), "its resource");
+  });
+}
+
 TEST_F(ElectedStoresTest, StartTellsAMissingLogFromAnUnreachableStore) {
   options.create = false;
   EXPECT_TRUE(absl::IsNotFound(
@@ -145,8 +194,7 @@ TEST_F(ElectedStoresTest, StartTellsAMissingLogFromAnUnreachableStore) {
   ASSERT_TRUE(CreatePostgresLog(At(server), "bank").ok());
   server.Kill();
   const auto bank = ElectedCoordinator::Start(net, "bank", options).value();
-  Eventually(
-      [&] { return absl::StrContains(bank->Health().message(), "127.0.0.1"); });
+  EXPECT_THAT(bank->Health().ToString(), HasSubstr("127.0.0.1"));
   EXPECT_FALSE(bank->IsStandby());
   server.Start();
   EXPECT_TRUE(bank->AwaitServing(kPatience).ok());

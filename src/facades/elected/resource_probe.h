@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ResourceProbe: notices that an elected participant cannot reach its data, so
+// that it reports this and lets a standby try.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_FACADES_ELECTED_RESOURCE_PROBE_H_
+#define TRIVET_SRC_FACADES_ELECTED_RESOURCE_PROBE_H_
+
+#include <optional>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/internal/status.h"
+#include "src/internal/wait.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class ResourceProbe {
+ public:
+  // Asks three times in `patience`. With a null `resource`, it never fails.
+  ResourceProbe(Resource* resource, absl::Duration patience, MonotonicTime now)
+      : resource_(resource), patience_(patience), asked_(now), answered_(now) {}
+
+  // Call it often. Returns the latest error, if no success has followed.
+  absl::Status Poll(MonotonicTime now) {
+    const bool is_due = resource_ != nullptr && now - asked_ >= patience_ / 3;
+    if (!answer_.has_value()) {
+      if (is_due) Ask(now);
+    } else if (const auto status = answer_->Wait(absl::ZeroDuration())) {
+      answer_.reset();
+      trouble_ = *status;
+      if (trouble_.ok()) answered_ = now;
+    } else if (is_due) {
+      trouble_.Update(absl::UnavailableError("it does not answer"));
+    }
+    return WithContext("its resource", trouble_);
+  }
+
+  bool HasGivenUp(MonotonicTime now) const {
+    return !trouble_.ok() && now - answered_ >= patience_;
+  }
+
+ private:
+  // This call changes no branch, and uses the resource's own connections.
+  void Ask(MonotonicTime now) {
+    asked_ = now;
+    resource_->ListPrepared([done = answer_.emplace().Callback()](
+                                const absl::StatusOr<std::vector<TxnId>>& ids) {
+      // With its own code, an error could read as the role's final one.
+      done(ids.ok() ? absl::OkStatus()
+                    : absl::UnavailableError(ids.status().message()));
+    });
+  }
+
+  Resource* const resource_;
+  const absl::Duration patience_;
+  MonotonicTime asked_;
+  MonotonicTime answered_;
+  std::optional<PendingResult<absl::Status>> answer_;
+  absl::Status trouble_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_FACADES_ELECTED_RESOURCE_PROBE_H_
