@@ -85,6 +85,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
         "ElectedOptions",
         {internal::CheckDuration("pause", options.pause, absl::Milliseconds(1),
                                  absl::Hours(1)),
+         internal::CheckPositive("lease_ttl", options.lease_ttl),
          internal::CheckDuration("drain_timeout", options.drain_timeout,
                                  absl::ZeroDuration(),
                                  absl::InfiniteDuration())}));

@@ -389,9 +389,9 @@ TEST_F(ElectedTest, RefusesWrongOptionsAtOnce) {
                                   HasSubstr("ElectedOptions.create")));
   EXPECT_TRUE(std::filesystem::is_empty(folder.path()));
   options.create = true;
-  options.store = "sqlite://" + folder.Sub("leases");
   options.lease_ttl = absl::ZeroDuration();
   EXPECT_THAT(StartError(), HasSubstr("lease_ttl"));
+  options.lease_ttl = absl::Seconds(1);
   options.store = "file://data/logs";
   EXPECT_THAT(StartError(), HasSubstr("three slashes"));
   options.store = "redis://127.0.0.1:1";
