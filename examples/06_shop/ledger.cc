@@ -125,7 +125,7 @@ void OpenLedgers(Shop& shop) {
                                            Confirm, Cancel};
   // The whole file of orders may be run again at any later time.
   options.key_retention = absl::InfiniteDuration();
-  for (const trivet::RingNode& node : shop.ring.nodes()) {
+  for (const auto& node : shop.ring.nodes()) {
     const std::string path = shop.options.data + "/" + node.id + ".db";
     shop.ledgers[node.id] = OrQuit(trivet::SqliteResource::Open(path, options));
     if (!shop.is_new) continue;
@@ -161,7 +161,8 @@ bool Audit(const Shop& shop) {
       ++tally[order.outcome ? order.outcome->reason : "not sold"];
       continue;
     }
-    if (++tally["sold"] == 1 && order.outcome)
+    const bool is_first = ++tally["sold"] == 1;
+    if (is_first && order.outcome)
       Say(order.id, " left", absl::StrJoin(order.outcome->results, ""));
     left[order.account] -= order.cents;
     left[order.stock] -= order.units;
@@ -174,7 +175,7 @@ bool Audit(const Shop& shop) {
       books.faults.push_back(item + " differs from its orders");
   }
   Say(absl::StrJoin(tally, ", ", absl::PairFormatter(": ")));
-  for (size_t i = 0; i < books.faults.size() && i < 10; ++i)
+  for (unsigned i = 0; i < books.faults.size() && i < 10; ++i)
     Say("fault ", i + 1, " of ", books.faults.size(), ": ", books.faults[i]);
   Say("audit: ", books.faults.empty() ? "passed" : "FAILED");
   return books.faults.empty();

@@ -5,6 +5,7 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
+#include <ios>
 #include <memory>
 #include <string>
 #include <utility>
@@ -43,7 +44,7 @@ struct ShopTest : ::testing::Test {
     std::ofstream(orders, std::ios::binary) << text;
   }
   std::unique_ptr<Process> Start(const Words& flags = {}) const {
-    Words words = {SHOP_FOLDER "/shop", "--orders", orders, "--data", data};
+    Words words = {(SHOP_FOLDER "/shop"), "--orders", orders, "--data", data};
     words.insert(words.end(), flags.begin(), flags.end());
     return std::make_unique<Process>(words);
   }

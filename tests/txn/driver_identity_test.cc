@@ -3,7 +3,6 @@
 // P8: a resource with an identity is used only with its own, current log.
 
 #include <functional>
-#include <memory>
 #include <string>
 #include <utility>
 
@@ -17,7 +16,6 @@
 #include "trivet/host/log_store.h"
 #include "trivet/txn/participant.h"
 #include "trivet/txn/resource.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace driver_identity_test {
@@ -31,7 +29,7 @@ struct IdentifiedResource : FencedResource {
 
   absl::StatusOr<Identity> Identify(const std::string&) override {
     if (!error.ok()) return error;
-    const Identity identity = {id, epoch};
+    Identity identity = {id, epoch};
     if (after_identify) std::exchange(after_identify, nullptr)();
     return identity;
   }

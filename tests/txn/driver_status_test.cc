@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -20,6 +21,7 @@
 #include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/resource.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_counters.h"

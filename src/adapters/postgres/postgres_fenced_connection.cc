@@ -181,7 +181,7 @@ absl::Status PostgresFencedConnection::Connect() {
 absl::Status PostgresFencedConnection::Join(const PostgresTerm& term) {
   const Epoch epoch = term.identity.epoch;
   if (epoch == 0) return Deposed();
-  absl::Status status = Connect();
+  const absl::Status status = Connect();
   if (!status.ok()) return absl::UnavailableError(status.message());
   const QueryReply stored =
       Continue(Sql(kTakeEpochLock, term.participant, epoch) +

@@ -3,6 +3,7 @@
 #include "src/adapters/postgres/postgres_session.h"
 
 #include <libpq-fe.h>
+#include <postgres_ext.h>
 
 #include <algorithm>
 #include <cstddef>

@@ -24,6 +24,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "absl/utility/utility.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/sqlite_session.h"
 #include "src/adapters/sqlite/tables.h"
@@ -76,7 +77,7 @@ absl::StatusOr<Resource::Identity> IdentityIn(SqlSession& sql,
         absl::StrCat("the file belongs to participant ", Quoted(row[0].text),
                      "; give each participant a file of its own"));
   }
-  const Resource::Identity identity = {UniqueId(), 0};
+  Resource::Identity identity = {UniqueId(), 0};
   sql.Run("INSERT INTO trivet_participant VALUES ($1, $2, 0)",
           {SqlValue::Blob(participant), identity.id});
   return identity;
@@ -109,7 +110,7 @@ class SqliteResourceImpl final : public SqliteResource {
           return absl::InvalidArgumentError(
               absl::StrCat("SqliteResourceOptions.schema: ", status.message()));
         });
-    if (worker.ok()) worker_ = *std::move(worker);
+    if (worker.ok()) worker_ = *worker;
     return worker.status();
   }
 
@@ -237,7 +238,8 @@ class SqliteResourceImpl final : public SqliteResource {
                              const Operation<T>& operation) {
     if (statements_ == nullptr)
       statements_ = MakeForkSafe<SqliteStatements>(database->handle());
-    if (absl::Status begun = database->Execute("SAVEPOINT trivet"); !begun.ok())
+    if (const absl::Status begun = database->Execute("SAVEPOINT trivet");
+        !begun.ok())
       return absl::UnavailableError(begun.message());
     SqliteSession sql(statements_.get());
     const absl::Status current =

@@ -42,7 +42,9 @@
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
+#include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/participant_machine.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
@@ -105,7 +107,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
 
   // `open` makes a Coordinator or Participant from the log.
   template <typename Open>
-  absl::Status Start(Open open) {
+  absl::Status Start(const Open& open) {
     return Named(election_.Start([this, open](LogStore* log,
                                               const HeldLock* lease) {
       const absl::StatusOr<internal::Home> here = Locate(log);
@@ -119,7 +121,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
             role.status().message(), " (the log is in '", here->log,
             here->data.empty() ? "" : "', the data in '", here->data, "')"));
       }
-      absl::Status status = role.ok() ? home->Settle() : role.status();
+      const absl::Status status = role.ok() ? home->Settle() : role.status();
       return status.ok() ? Serve(role->get(), lease) : status;
     }));
   }

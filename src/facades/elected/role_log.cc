@@ -66,7 +66,7 @@ absl::StatusOr<RoleLog> RoleLog::At(const std::string& store,
 }
 
 absl::Status RoleLog::SetUp(bool create) const {
-  absl::Status status = Open(name_, create).status();
+  const absl::Status status = Open(name_, create).status();
   const bool exists = IsInUse(status) || absl::IsAlreadyExists(status);
   return exists ? absl::OkStatus() : status;
 }

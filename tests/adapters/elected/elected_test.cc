@@ -34,6 +34,7 @@
 #include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
+#include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"

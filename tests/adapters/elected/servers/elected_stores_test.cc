@@ -160,7 +160,7 @@ TEST_F(ElectedStoresTest, CopiesOfTheLogAndOfTheDataAreRefused) {
 }
 
 TEST_F(ElectedStoresTest, ALogInEtcdHasItsClusterAndPrefixAsItsPlace) {
-  EtcdServer etcd;
+  const EtcdServer etcd;
   options.store = absl::StrCat("etcd://127.0.0.1:", etcd.ports()[0]);
   ASSERT_TRUE(Start("east", "east").role->AwaitServing(kPatience).ok());
   EXPECT_THAT(Start("east", "other").role->AwaitServing(kPatience).ToString(),

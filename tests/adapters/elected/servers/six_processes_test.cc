@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <fstream>
 #include <functional>
-#include <ios>
 #include <iostream>
 #include <map>
 #include <string>
