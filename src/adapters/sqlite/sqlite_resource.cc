@@ -24,7 +24,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "absl/utility/utility.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/sqlite_session.h"
 #include "src/adapters/sqlite/tables.h"
@@ -205,19 +204,20 @@ class SqliteResourceImpl final : public SqliteResource {
            ResourceDone<absl::StatusOr<T>> done) {
     // Set if the operation's own error made SQLite roll everything back.
     const auto cause = std::make_shared<absl::Status>();
-    worker_->Add<absl::StatusOr<T>>(
+    struct Ran {
+      absl::StatusOr<T> result;
+    };
+    worker_->Add<Ran>(
         /*durable=*/true,
         [this, epoch, cause,
          run = std::move(operation)](SqliteConnection* database) {
           absl::StatusOr<T> result = Isolated(database, epoch, run);
           const bool is_lost = sqlite3_get_autocommit(database->handle()) != 0;
           *cause = is_lost ? result.status() : absl::OkStatus();
-          return absl::StatusOr<absl::StatusOr<T>>(absl::in_place,
-                                                   std::move(result));
+          return Ran{std::move(result)};
         },
-        [cause, reply = std::move(done)](
-            absl::StatusOr<absl::StatusOr<T>> batch) mutable {
-          if (batch.ok()) return std::move(reply)(*std::move(batch));
+        [cause, reply = std::move(done)](absl::StatusOr<Ran> batch) mutable {
+          if (batch.ok()) return std::move(reply)(std::move(batch->result));
           cause->Update(absl::UnavailableError(batch.status().message()));
           std::move(reply)(*cause);
         });
