@@ -9,9 +9,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/escaping.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/hex.h"
 #include "tests/support/memory_log_store.h"
 #include "tests/txn/driver_fixture.h"
 #include "trivet/host/log_store.h"
@@ -61,7 +61,7 @@ TEST(RestoredLogTest, TheGoldenMarkIsRefused) {
   MemoryLogStore log;
   std::ifstream golden("tests/golden/txn_outdated_log_v1.txt");
   for (std::string line; std::getline(golden, line);) {
-    if (line[0] != '#') log.Plant(absl::HexStringToBytes(line));
+    if (line[0] != '#') log.Plant(BytesFromHex(line));
   }
   ExpectOutdated(OpenOn(&world, &log).status());
 }

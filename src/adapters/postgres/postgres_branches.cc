@@ -41,7 +41,7 @@ SELECT set_config('trivet.has_key', pg_try_advisory_xact_lock(
   hashtextextended('$0' || $1 || encode($3, 'hex'), 1))::text, true);
 SELECT pg_try_advisory_xact_lock(hashtextextended($2, 0)),
   current_setting('trivet.has_key')::boolean, key IS NOT NULL,
-  encode(work, 'hex'), encode(result, 'hex')
+  encode(work, 'base64'), encode(result, 'base64')
 FROM (SELECT) AS one
 LEFT JOIN $0.trivet_request ON participant = $1 AND key = $3)sql";
 
@@ -118,8 +118,12 @@ Vote PostgresBranches::RunBranch(const PostgresTerm& term, const TxnId& id,
   }
   if (!reply.status.ok()) return VoteRetry(reply.status);
   if (reply.Value(2) == "t") {
-    return VoteRepeated(absl::HexStringToBytes(reply.Value(3)) == work,
-                        absl::HexStringToBytes(reply.Value(4)));
+    std::string done;
+    std::string result;
+    if (!absl::Base64Unescape(reply.Value(3), &done) ||
+        !absl::Base64Unescape(reply.Value(4), &result))
+      return VoteRetry(absl::InternalError("the key's row is not in base64"));
+    return VoteRepeated(done == work, std::move(result));
   }
   if (reply.Value(1) != "t") return VoteInProgress();
 
