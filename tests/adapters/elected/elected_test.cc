@@ -244,18 +244,19 @@ TEST_F(ElectedTest, ALeaderThatLosesItsDataSaysSoAndGivesWay) {
   EXPECT_TRUE(leader.role->AwaitServing(kPatience).ok());
 }
 
-TEST_F(ElectedTest, ALeaderNoticesThatItsLogIsDeleted) {
+TEST_F(ElectedTest, ALeaderNoticesThatItsLogIsGone) {
   const auto bank = StartBank();
   ASSERT_TRUE(bank->AwaitServing(kPatience).ok());
-  std::filesystem::remove_all(folder.Sub("logs"));
+  std::filesystem::rename(folder.Sub("logs"), folder.Sub("trash"));
   Eventually([&] { return absl::IsNotFound(bank->Health()); });
 }
 
 TEST_F(ElectedTest, ACopyOfTheLogIsRefusedUntilItHasMoved) {
-  const auto bank = StartBank();
-  ASSERT_TRUE(bank->AwaitServing(kPatience).ok());
+  ASSERT_TRUE(StartBank()->AwaitServing(kPatience).ok());
   std::filesystem::copy(folder.Sub("logs"), folder.Sub("copy"),
                         std::filesystem::copy_options::recursive);
+  const auto bank = StartBank();
+  ASSERT_TRUE(bank->AwaitServing(kPatience).ok());
   options.store = "file://" + folder.Sub("copy");
   EXPECT_THAT(StartBank()->AwaitServing(kPatience).ToString(),
               AllOf(HasSubstr("DATA_LOSS"), HasSubstr("copy/bank' is a copy"),
