@@ -19,8 +19,9 @@ namespace internal {
 inline constexpr char kRetryCausePayload[] = "trivet/retry-cause";
 
 inline absl::Status WithRetryCause(absl::Status error, RetryCause cause) {
-  error.SetPayload(kRetryCausePayload,
-                   absl::Cord(std::string(1, static_cast<char>(cause))));
+  // Not a temporary: clang 19 and g++ give that constructor different symbols.
+  const std::string byte(1, static_cast<char>(cause));
+  error.SetPayload(kRetryCausePayload, absl::Cord(byte));
   return error;
 }
 
