@@ -60,10 +60,6 @@ WITH deleted AS (
   RETURNING true
 ) SELECT count(*) = $3 FROM deleted)sql";
 
-std::string HexLiteral(const std::string& bytes) {
-  return absl::StrCat("decode('", absl::BytesToHexString(bytes), "', 'hex')");
-}
-
 }  // namespace
 
 // The length keeps "a" from listing the branches of "a/b".
@@ -95,7 +91,7 @@ QueryReply PostgresBranches::BeginBranch(const PostgresTerm& term,
           "; SET LOCAL statement_timeout = ",
           absl::ToInt64Milliseconds(options_.statement_timeout), "; ",
           connection_.Sql(key.empty() ? kLockId : kLockIdAndKey,
-                          term.participant, SqlLiteral(gid), HexLiteral(key))));
+                          term.participant, SqlLiteral(gid), Bytea(key))));
 }
 
 Vote PostgresBranches::RunBranch(const PostgresTerm& term, const TxnId& id,
@@ -138,8 +134,8 @@ Vote PostgresBranches::RunBranch(const PostgresTerm& term, const TxnId& id,
       "RESET ROLE; SET LOCAL client_min_messages = warning; SELECT ",
       kMakeDurable, "; ",
       key.empty() ? ""
-                  : connection_.Sql(kAddKey, term.participant, HexLiteral(key),
-                                    HexLiteral(work), HexLiteral(*result)),
+                  : connection_.Sql(kAddKey, term.participant, Bytea(key),
+                                    Bytea(work), Bytea(*result)),
       "PREPARE TRANSACTION ", SqlLiteral(gid)));
   if (reply.status.ok()) return VoteWith(Vote::kYes, *std::move(result));
   // It may be prepared. If this fails too, the orphan scan aborts it.

@@ -70,10 +70,6 @@ WHERE name = $1 AND first_index >= $2 ORDER BY first_index LIMIT $3)sql";
 
 constexpr char kUndefinedTable[] = "42P01";
 
-std::string Bytea(const std::string& bytes) {
-  return "decode('" + absl::Base64Escape(bytes) + "', 'base64')";
-}
-
 class PostgresLogTable final : public LogTable {
  public:
   static OpenedLogTable Open(const PostgresOptions& options,

@@ -14,6 +14,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/strings/escaping.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
 #include "trivet/host/completion.h"
@@ -99,6 +100,11 @@ class PostgresQuery {
 
 // Returns `text` as a string constant that is valid in every client encoding.
 std::string SqlLiteral(std::string_view text);
+
+// An SQL expression for `bytes`.
+inline std::string Bytea(const std::string& bytes) {
+  return "decode('" + absl::Base64Escape(bytes) + "', 'base64')";
+}
 
 }  // namespace internal
 TRIVET_NAMESPACE_END
