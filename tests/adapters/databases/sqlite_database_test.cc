@@ -42,6 +42,9 @@ extern "C" int fdatasync(int /*fd*/) {
   return syncs_to_fail-- > 0 ? -1 : 0;
 }
 
+// Other builds of SQLite call this one.
+extern "C" int fsync(int fd) { return fdatasync(fd); }
+
 namespace trivet {
 namespace sqlite_database_test {
 namespace {
