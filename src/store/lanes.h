@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Lanes: runs a store's blocking calls on a few threads. A lane is one thread
+// with one Session, such as a connection. A key always uses the same lane, so
+// its calls keep their order, and a lane starts with its first call.
+//
+// When a call returns kUnavailable, the calls that have queued up in its lane
+// fail with that error, so an outage builds no backlog.
+//
+// Thread safety: thread-safe. Create it with MakeForkSafe.
+
+#ifndef TRIVET_SRC_STORE_LANES_H_
+#define TRIVET_SRC_STORE_LANES_H_
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/plain_mutex.h"
+#include "src/io/batch_thread.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+template <typename Session>
+class Lanes : public ForkGuard {
+ public:
+  // Each lane calls `make` once, and destroys the result on its own thread.
+  Lanes(size_t count, std::function<std::unique_ptr<Session>()> make)
+      : make_(std::move(make)), lanes_(count) {}
+
+  // Waits for the current calls, and fails the others with kUnavailable.
+  ~Lanes() {
+    {
+      const PlainLock lock(&mu_);
+      is_closing_ = true;
+    }
+    for (Lane& lane : lanes_) {
+      lane.thread.Push([&lane] { lane.session = nullptr; });
+      lane.thread.Stop();
+    }
+  }
+
+  // Starts the lane of `key` ahead of its first call. kResourceExhausted: the
+  // system has no thread left.
+  absl::Status Start(std::string_view key) {
+    const PlainLock lock(&mu_);
+    return StartLane(&LaneOf(key));
+  }
+
+  // Calls `done` with the StatusOr that `call(session)` returns, on the lane's
+  // thread; or with an error inside this call.
+  template <typename Call, typename Done>
+  void Add(std::string_view key, Call call, Done done) {
+    if (IsForked()) return std::move(done)(CheckNotForked());
+    Lane& lane = LaneOf(key);
+    absl::Status started;
+    {
+      const PlainLock lock(&mu_);
+      started = StartLane(&lane);
+      if (started.ok())
+        return lane.thread.Push(Wrap(&lane, std::move(call), std::move(done)));
+    }
+    std::move(done)(started);
+  }
+
+ private:
+  using Task = absl::AnyInvocable<void() &&>;
+
+  struct Lane {
+    std::unique_ptr<Session> session;
+    std::atomic<uint64_t> outages{0};  // Calls that returned kUnavailable.
+    absl::Status outage;               // The last of them. Only for the thread.
+    BatchThread<Task> thread;
+  };
+
+  static absl::Status Closing() {
+    return absl::UnavailableError("the store is being destroyed");
+  }
+
+  Lane& LaneOf(std::string_view key) {
+    return lanes_[std::hash<std::string_view>()(key) % lanes_.size()];
+  }
+
+  absl::Status StartLane(Lane* lane) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    if (is_closing_) return Closing();
+    if (lane->session != nullptr) return absl::OkStatus();
+    absl::Status started = lane->thread.Start([](std::vector<Task>* batch) {
+      for (Task& task : *batch) std::move(task)();
+    });
+    if (started.ok()) lane->session = make_();
+    return started;
+  }
+
+  template <typename Call, typename Done>
+  Task Wrap(Lane* lane, Call call, Done done) {
+    return [this, lane, outages = lane->outages.load(), call = std::move(call),
+            done = std::move(done)]() mutable {
+      if (is_closing_) return std::move(done)(Closing());
+      if (outages != lane->outages) return std::move(done)(lane->outage);
+      auto result = call(*lane->session);
+      if (absl::IsUnavailable(result.status())) {
+        lane->outage = result.status();
+        ++lane->outages;
+      }
+      std::move(done)(std::move(result));
+    };
+  }
+
+  const std::function<std::unique_ptr<Session>()> make_;
+  PlainMutex mu_;  // Orders each Push before the destructor's.
+  std::atomic<bool> is_closing_{false};
+  std::vector<Lane> lanes_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_STORE_LANES_H_
