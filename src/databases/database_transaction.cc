@@ -55,7 +55,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     outcome_ = {all_.StartCommit(*commit_point->database), Decision::kAbort,
                 ""};
     if (Prepare()) Decide(*commit_point);
-    commit_point->branch = nullptr;
+    End(&*commit_point);
     const bool finished =
         outcome_.decision.has_value() && Finish(*outcome_.decision);
     // While any branch is prepared, a missing row would abort it.
@@ -120,8 +120,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     }
     if (!error.ok()) return error;
     return absl::FailedPreconditionError(
-        "the transaction needs a PostgreSQL or SQLite branch to store its "
-        "decision");
+        "the transaction needs a PostgreSQL, MySQL or SQLite branch to store "
+        "its decision");
   }
 
   // Returns whether all members agreed. Recovery aborts a branch whose reply
@@ -156,22 +156,36 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
 
   // Returns whether every prepared branch has the decision.
   bool Finish(Decision decision) {
-    const auto is_not_prepared = [this](const Member& member) {
-      return receipts_.count(member.database->id()) == 0;
-    };
-    members_.erase(
-        std::remove_if(members_.begin(), members_.end(), is_not_prepared),
-        members_.end());
-    for (const Member& member : members_) member.branch->StartFinish(decision);
+    for (Member& member : members_) {
+      if (receipts_.count(member.database->id()) == 0) {
+        End(&member);
+      } else {
+        member.branch->StartFinish(decision);
+      }
+    }
     bool finished = true;
-    for (const Member& member : members_) {
-      if (member.branch->AwaitFinish().ok()) continue;
+    for (Member& member : members_) {
+      if (member.branch == nullptr) continue;
+      const bool is_done = member.branch->AwaitFinish().ok();
+      End(&member);
+      if (is_done) continue;
       const absl::Status status = member.database->Finish(
           outcome_.id, decision, receipts_[member.database->id()]);
       Blame(member, status);
       finished = finished && status.ok();
     }
     return finished;
+  }
+
+  // Destroys the member's branch, and reports what an abort could not undo.
+  void End(Member* member) {
+    const std::unique_ptr<DatabaseBranch> branch = std::move(member->branch);
+    if (outcome_.decision != Decision::kAbort) return;
+    const absl::Status undone = branch->RollBack();
+    if (undone.ok()) return;
+    absl::StrAppend(&outcome_.reason, "; ", member->database->display_name(),
+                    ": ", undone.message());
+    outcome_.retry_cause = RetryCause::kNone;  // A retry would repeat them.
   }
 
   // Keeps the first error as the outcome's reason.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Database and DatabaseBranch: what a DatabaseTransaction needs from a store.
-// Use PostgresDatabase, SqliteDatabase or ResourceDatabase, or implement these
-// for another. src/databases/DESIGN.md explains the protocol.
+// Use PostgresDatabase, MysqlDatabase, SqliteDatabase or ResourceDatabase, or
+// implement these for another. src/databases/DESIGN.md explains the protocol.
 //
 // Ids and receipts are stored, and consist of letters, digits, '.', '_' and
 // '-'. Every method may block, for a bounded time.
@@ -44,6 +44,11 @@ class TRIVET_EXPORT DatabaseBranch {
   // may have committed; after other errors it has not.
   virtual absl::Status CommitWithDecision(const TxnId& id,
                                           const std::string& parts);
+
+  // Called after an abort, before the destructor. It may roll back a branch
+  // that is not prepared. An error describes changes that remain, and is added
+  // to Outcome::reason. The default leaves the work to the destructor.
+  virtual absl::Status RollBack() { return absl::OkStatus(); }
 };
 
 // A database as recovery sees it, through a connection of its own. The defaults
