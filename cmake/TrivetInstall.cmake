@@ -61,6 +61,9 @@ function(trivet_install_pkgconfig component)
       list(APPEND PC_REQUIRES absl_${CMAKE_MATCH_1})
     elseif(dep STREQUAL PostgreSQL::PostgreSQL)
       list(APPEND PC_REQUIRES libpq)
+    elseif(dep STREQUAL CURL::libcurl OR dep STREQUAL libmariadb::libmariadb)
+      string(REGEX REPLACE "^.*::" "" package ${dep})
+      list(APPEND PC_REQUIRES ${package})
     elseif(dep MATCHES "^OpenSSL::")
       list(APPEND PC_REQUIRES openssl)
     elseif(dep STREQUAL prometheus-cpp::core)
@@ -136,6 +139,7 @@ write_basic_package_version_file(
   ${PROJECT_BINARY_DIR}/package/trivet-config-version.cmake
   COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_SOURCE_DIR}/cmake/Findhiredis.cmake
+              ${PROJECT_SOURCE_DIR}/cmake/Findlibmariadb.cmake
               ${PROJECT_SOURCE_DIR}/cmake/TrivetFindPackage.cmake
               ${PROJECT_BINARY_DIR}/package/trivet-config.cmake
               ${PROJECT_BINARY_DIR}/package/trivet-config-version.cmake

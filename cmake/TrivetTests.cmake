@@ -12,7 +12,7 @@ add_custom_target(sanitized)  # For the sanitizer stage of CI.
 function(trivet_has_threads out)
   cmake_parse_arguments(arg "" "" "DEPS" ${ARGN})
   set(${out} FALSE PARENT_SCOPE)
-  if(arg_DEPS MATCHES "trivet::(thread|file|sqlite|redis|zookeeper|etcd|postgres|backends|elected)")
+  if(arg_DEPS MATCHES "trivet::(thread|file|sqlite|redis|zookeeper|etcd|postgres|mysql|kubernetes|s3|backends|elected)")
     set(${out} TRUE PARENT_SCOPE)
   endif()
   foreach(source IN LISTS arg_UNPARSED_ARGUMENTS)

@@ -7,7 +7,8 @@
 core_packages="cmake ninja-build g++ libabsl-dev libxxhash-dev libsqlite3-dev"
 tool_packages="$core_packages libcli11-dev nlohmann-json3-dev"
 test_packages="$tool_packages libgmock-dev git"
-release_packages="$tool_packages libhiredis-dev libpq-dev libssl-dev"
+release_packages="$tool_packages libhiredis-dev libpq-dev libssl-dev
+                  libmariadb-dev libcurl4-openssl-dev"
 bench_packages="$core_packages libbenchmark-dev nlohmann-json3-dev pkg-config
                 libmemcached-dev"
 ci_packages="$test_packages $release_packages $bench_packages file dpkg-dev
@@ -19,7 +20,8 @@ check_packages="$ci_packages ccache clang-tidy-19 spin python3-minimal
 # The servers' libraries, and other clients of the same stores. The package
 # zookeeper starts no server; zookeeperd would.
 servers_packages="libjemalloc2 liblzf1 python3-redis libicu72 libxml2 tzdata
-                  openssl libevent-2.1-7 libc-ares2 zookeeper
+                  curl openssl libevent-2.1-7 libc-ares2 libaio1 libnuma1 liburing2
+                  libpcre2-8-0 libsystemd0 zookeeper
                   libzookeeper-mt-dev
                   default-jdk-headless libcurator-recipes-java
                   libcurator-framework-java libcurator-client-java
@@ -37,7 +39,8 @@ dev.sh: $1. Please install by hand:
     Google Benchmark; optionally libmemcached and pkg-config
   for 'tidy' and 'check' as well:
     clang with its sanitizer run-time, llvm, clang-tidy 19 and 22, spin,
-    Python 3, hiredis, libpq, OpenSSL, gRPC, protobuf and prometheus-cpp
+    Python 3, hiredis, libpq, libmariadb, libcurl, OpenSSL, gRPC, protobuf and
+    prometheus-cpp
 On Debian, as root:
   apt-get install --no-install-recommends $2
 Then run: TRIVET_DEPS=present sh cmake/dev.sh ...

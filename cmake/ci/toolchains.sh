@@ -65,7 +65,7 @@ newest_gcc() {
   conda_forge conda \
     'gxx>=16' 'cmake>=4.4' 'libabseil>=20260526' ninja pkg-config xxhash gtest \
     gmock benchmark cli11 nlohmann_json sqlite libhiredis libpq libgrpc zlib \
-    prometheus-cpp
+    prometheus-cpp libcurl mariadb-connector-c
   export PATH="$prefix/bin:$PATH" CMAKE_PREFIX_PATH="$prefix"
   export PKG_CONFIG_LIBDIR="$prefix/lib/pkgconfig"
   try_toolchain newest-gcc -DCMAKE_CXX_COMPILER="$prefix/bin/g++"

@@ -47,9 +47,26 @@ absl::Status FileError(const char* option, const std::string& path,
       absl::StrCat(option, " is ", Quoted(path, 512), ", which ", problem));
 }
 
-// Returns the text without a byte-order mark.
-absl::StatusOr<std::string> ReadText(const char* option,
-                                     const std::string& path) {
+absl::Status ReadPem(const char* option, const std::string& path,
+                     const std::string& block, std::string* pem) {
+  if (path.empty()) return absl::OkStatus();
+  absl::StatusOr<std::string> text = ReadCredentialFile(option, path);
+  if (!text.ok()) return text.status();
+  *pem = *std::move(text);
+  if (!absl::StrContains(*pem, block + "-----")) {
+    return FileError(option, path, "has no " + block + " in PEM format");
+  }
+  if (block == "PRIVATE KEY" && absl::StrContains(*pem, "ENCRYPTED")) {
+    return FileError(option, path,
+                     "is encrypted; remove its pass phrase with openssl pkey");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> ReadCredentialFile(const char* option,
+                                               const std::string& path) {
   if (absl::StrContains(path, "-----BEGIN")) {
     return absl::InvalidArgumentError(
         absl::StrCat(option, " is PEM text; it must be the path of a file"));
@@ -81,34 +98,16 @@ absl::StatusOr<std::string> ReadText(const char* option,
   return std::string(absl::StripPrefix(text, "\xEF\xBB\xBF"));
 }
 
-absl::StatusOr<std::string> ReadPassword(const std::string& path) {
-  absl::StatusOr<std::string> text = ReadText("password_file", path);
+absl::StatusOr<std::string> ReadCredentialLine(const char* option,
+                                               const std::string& path) {
+  absl::StatusOr<std::string> text = ReadCredentialFile(option, path);
   if (!text.ok()) return text;
   text->erase(text->find_last_not_of("\r\n") + 1);
   if (text->empty() || text->find_first_of("\r\n") != std::string::npos) {
-    return FileError("password_file", path,
-                     "must hold exactly one line: the password");
+    return FileError(option, path, "must hold exactly one line");
   }
   return text;
 }
-
-absl::Status ReadPem(const char* option, const std::string& path,
-                     const std::string& block, std::string* pem) {
-  if (path.empty()) return absl::OkStatus();
-  absl::StatusOr<std::string> text = ReadText(option, path);
-  if (!text.ok()) return text.status();
-  *pem = *std::move(text);
-  if (!absl::StrContains(*pem, block + "-----")) {
-    return FileError(option, path, "has no " + block + " in PEM format");
-  }
-  if (block == "PRIVATE KEY" && absl::StrContains(*pem, "ENCRYPTED")) {
-    return FileError(option, path,
-                     "is encrypted; remove its pass phrase with openssl pkey");
-  }
-  return absl::OkStatus();
-}
-
-}  // namespace
 
 absl::Status CredentialSource::Check(const std::string& options) const {
   if (!password.empty() + !password_file.empty() +
@@ -119,7 +118,8 @@ absl::Status CredentialSource::Check(const std::string& options) const {
                                       "and password_function; set one");
   }
   absl::Status status;
-  if (!password_file.empty()) status = ReadPassword(password_file).status();
+  if (!password_file.empty())
+    status = ReadCredentialLine("password_file", password_file).status();
   if (load_tls != nullptr) status.Update(load_tls().status());
   return WithContext(options, status);
 }
@@ -131,7 +131,7 @@ absl::StatusOr<Credentials> CredentialSource::Load() const {
     if (!current.ok())
       return WithContext("password_function", current.status());
   } else if (!password_file.empty()) {
-    current = ReadPassword(password_file);
+    current = ReadCredentialLine("password_file", password_file);
     if (!current.ok())
       return absl::UnavailableError(current.status().message());
   }

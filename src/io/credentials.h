@@ -52,6 +52,15 @@ struct CredentialSource {
       nullptr;
 };
 
+// Returns the text of a file of at most 4 MiB, without a byte-order mark.
+// kInvalidArgument: it is unreadable or not text. The message names `option`.
+absl::StatusOr<std::string> ReadCredentialFile(const char* option,
+                                               const std::string& path);
+
+// The same for a file that must hold exactly one line, which is returned.
+absl::StatusOr<std::string> ReadCredentialLine(const char* option,
+                                               const std::string& path);
+
 // The three PEM files of a TLS client: their paths, or their contents.
 struct PemFiles {
   template <typename Options>

@@ -75,10 +75,11 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
       {"testing", {"host", "internal", "ring", "lock", "txn", "shards"}},
   };
   static const std::set<std::string> interfaces = {
-      "src/lock/backend_checks.h",   "src/lock/lease_timing.h",
-      "trivet/lock/fencing_token.h", "trivet/lock/lock_backend.h",
-      "trivet/lock/lock_observer.h", "trivet/txn/resource.h",
-      "trivet/txn/transaction.h"};
+      "src/lock/backend_checks.h",     "src/lock/lease_timing.h",
+      "trivet/lock/fencing_token.h",   "trivet/lock/lock_backend.h",
+      "trivet/lock/lock_observer.h",   "trivet/txn/resource.h",
+      "trivet/txn/transaction.h",      "src/lock/cas_register.h",
+      "trivet/lock/cas_lock_backend.h"};
   const std::string target = RoomOf(header);
   if (target == room || target == "config" || room == "cli") return true;
   const auto layer = [](const std::string& name) {
@@ -104,6 +105,7 @@ bool RoomMayIncludeForeign(const Source& source, const std::string& room,
       StartsWith(room, "adapters/")) {
     return true;
   }
+  if (room == "store" && include.name == "openssl/sha.h") return true;
   if (room == "ring") {  // And what a compiler brings for its processor.
     return include.name == "xxhash.h" || include.name == "emmintrin.h" ||
            include.name == "arm_neon.h";

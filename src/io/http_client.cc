@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/io/http_client.h"
+
+#include <curl/curl.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <ctime>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/quoted.h"
+#include "src/internal/status.h"
+#include "src/io/background_log.h"
+#include "src/io/endpoint.h"
+#include "src/io/poll_loop.h"
+#include "trivet/host/connection_log.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+constexpr int kPreconditionFailed = 412;
+
+// Proxies forget idle connections, so an older one is replaced before its use.
+constexpr long kIdleSecondsMax = 20;
+
+bool IsOnThisMachine(const std::string& base) {
+  const std::string host = base.substr(base.find("//") + 2);
+  return absl::StartsWith(host, "127.") || absl::StartsWith(host, "[::1]") ||
+         host.substr(0, host.find_first_of(":/")) == "localhost";
+}
+
+// One request on a libcurl handle, and the state of its callbacks.
+class Transfer {
+ public:
+  Transfer(CURL* curl, const HttpRequest& request)
+      : curl_(curl), request_(request), unsent_(request.body) {
+    Set(CURLOPT_ERRORBUFFER, error_);
+    Set(CURLOPT_PREREQDATA, this);
+    Set(CURLOPT_PREREQFUNCTION, &OnConnected);
+    Set(CURLOPT_WRITEDATA, this);
+    Set(CURLOPT_WRITEFUNCTION, &OnBody);
+  }
+  ~Transfer() {
+    curl_easy_reset(curl_);  // Keeps the connection.
+    curl_slist_free_all(headers_);
+  }
+  Transfer(const Transfer&) = delete;
+  Transfer& operator=(const Transfer&) = delete;
+
+  absl::StatusOr<HttpReply> Run(const HttpTarget& target,
+                                absl::Duration timeout) {
+    SetTarget(target);
+    SetRequest();
+    Set(CURLOPT_TIMEOUT_MS, static_cast<long>(absl::ToInt64Milliseconds(
+                                timeout + request_.body_delay)));
+    const CURLcode code = curl_easy_perform(curl_);
+    if (sends_ > 0) target.is_address_trusted = true;
+    long status = 0;
+    curl_easy_getinfo(curl_, CURLINFO_RESPONSE_CODE, &status);
+    // A server may answer 412 and hang up before it has read the whole body.
+    if (code != CURLE_OK && status != kPreconditionFailed)
+      return ErrorOf(code, target);
+    return HttpReply{static_cast<int>(status), std::move(body_),
+                     Header("ETag"),           TimeIn("Date"),
+                     TimeIn("Last-Modified"),  sends_ > 1};
+  }
+
+ private:
+  template <typename Value>
+  void Set(CURLoption option, Value value) {
+    curl_easy_setopt(curl_, option, value);
+  }
+  void SetUnlessEmpty(CURLoption option, const std::string& text) {
+    if (!text.empty()) Set(option, text.c_str());
+  }
+
+  void SetTarget(const HttpTarget& target) {
+    SetUnlessEmpty(CURLOPT_URL, target.base + request_.path);
+    SetUnlessEmpty(CURLOPT_CAINFO, target.files.ca);
+    if (!target.files.ca.empty()) Set(CURLOPT_CAPATH, nullptr);
+    SetUnlessEmpty(CURLOPT_SSLCERT, target.files.cert);
+    SetUnlessEmpty(CURLOPT_SSLKEY, target.files.key);
+    // Without these caches, each new connection reads the files again.
+    Set(CURLOPT_CA_CACHE_TIMEOUT, 0L);
+    Set(CURLOPT_SSL_SESSIONID_CACHE, 0L);
+    if (target.ignores_proxy) Set(CURLOPT_PROXY, "");
+    // After a time-out, HTTP/2 would keep using the silent connection.
+    Set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
+    Set(CURLOPT_MAXAGE_CONN, kIdleSecondsMax);
+    Set(CURLOPT_QUICK_EXIT, 1L);  // Does not wait for a stuck name look-up.
+    Set(CURLOPT_NOSIGNAL, 1L);
+    Set(CURLOPT_USERAGENT, "trivet");
+  }
+
+  void SetRequest() {
+    for (const std::string& header : request_.headers)
+      headers_ = curl_slist_append(headers_, header.c_str());
+    Set(CURLOPT_HTTPHEADER, headers_);
+    SetUnlessEmpty(CURLOPT_AWS_SIGV4, request_.sigv4);
+    SetUnlessEmpty(CURLOPT_USERNAME, request_.user);
+    SetUnlessEmpty(CURLOPT_PASSWORD, request_.password);
+    if (std::string_view(request_.method) == "GET") return;
+    Set(CURLOPT_CUSTOMREQUEST, request_.method);
+    Set(CURLOPT_POSTFIELDSIZE, static_cast<long>(request_.body.size()));
+    if (request_.body_delay == absl::ZeroDuration())
+      return Set(CURLOPT_POSTFIELDS, request_.body.data());
+    Set(CURLOPT_POST, 1L);
+    Set(CURLOPT_READDATA, this);
+    Set(CURLOPT_READFUNCTION, &SendLate);
+  }
+
+  static int OnConnected(void* self, char*, char*, int, int) {
+    ++static_cast<Transfer*>(self)->sends_;
+    return CURL_PREREQFUNC_OK;
+  }
+
+  static size_t OnBody(char* data, size_t, size_t size, void* self) {
+    std::string& body = static_cast<Transfer*>(self)->body_;
+    if (body.size() + size > HttpReply::kBodySizeMax) return 0;
+    body.append(data, size);
+    return size;
+  }
+
+  static size_t SendLate(char* to, size_t, size_t size, void* self) {
+    Transfer& transfer = *static_cast<Transfer*>(self);
+    if (transfer.unsent_.size() == transfer.request_.body.size())
+      absl::SleepFor(transfer.request_.body_delay);
+    size = transfer.unsent_.copy(to, size);
+    transfer.unsent_.remove_prefix(size);
+    return size;
+  }
+
+  std::string Header(const char* name) const {
+    curl_header* header = nullptr;
+    curl_easy_header(curl_, name, 0, CURLH_HEADER, -1, &header);
+    return header == nullptr ? "" : header->value;
+  }
+
+  absl::Time TimeIn(const char* header) const {
+    const time_t seconds = curl_getdate(Header(header).c_str(), nullptr);
+    return seconds > 0 ? absl::FromTimeT(seconds) : absl::InfinitePast();
+  }
+
+  absl::Status ErrorOf(CURLcode code, const HttpTarget& target) const {
+    const std::string text =
+        error_[0] != '\0' ? error_ : curl_easy_strerror(code);
+    const auto permanent = [&](const char* advice) {
+      return Permanent(absl::UnavailableError(text + advice));
+    };
+    if (code == CURLE_WRITE_ERROR) {
+      return absl::DataLossError(
+          "the reply has more than 4 MiB, the limit; trivet did not write it");
+    }
+    if (code == CURLE_PEER_FAILED_VERIFICATION)
+      return permanent("; set ca to the authority that signed the certificate");
+    if (code == CURLE_UNSUPPORTED_PROTOCOL || code == CURLE_WEIRD_SERVER_REPLY)
+      return permanent("; the server does not speak HTTP; check the address");
+    if (absl::StrContains(text, "wrong version number"))
+      return permanent("; the server does not speak TLS; check the scheme");
+    const bool is_unreachable =
+        code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST;
+    if (is_unreachable && !target.is_address_trusted)
+      return permanent("; check the address, or set wait_for_server");
+    return absl::UnavailableError(text);
+  }
+
+  CURL* const curl_;
+  const HttpRequest& request_;
+  std::string_view unsent_;
+  curl_slist* headers_ = nullptr;
+  char error_[CURL_ERROR_SIZE] = {};
+  int sends_ = 0;
+  std::string body_;
+};
+
+}  // namespace
+
+absl::Status HttpTarget::Prepare(const std::string& options) {
+  // It is never undone, because a store may be a static variable.
+  static const CURLcode started = curl_global_init(CURL_GLOBAL_DEFAULT);
+  if (started != CURLE_OK)
+    return absl::InternalError(curl_easy_strerror(started));
+  ignores_proxy = ignores_proxy || IsOnThisMachine(base);
+  absl::Status status =
+      CheckFields(options.c_str(),
+                  {files.Read().status(),
+                   CheckDuration("answer_timeout", answer_timeout,
+                                 absl::Milliseconds(1), absl::Minutes(1))});
+  status.Update(files.Check(options, absl::StartsWith(base, "https:")));
+  return status.ok() ? MoveToBackground(&log) : status;
+}
+
+absl::Status CheckHttpOrigin(const char* option, const std::string& url) {
+  absl::string_view rest = url;
+  const auto is_of_host = [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
+           absl::StrContains("-._:[]", c);
+  };
+  const bool has_scheme = absl::ConsumePrefix(&rest, "https://") ||
+                          absl::ConsumePrefix(&rest, "http://");
+  if (has_scheme && !rest.empty() &&
+      std::all_of(rest.begin(), rest.end(), is_of_host))
+    return absl::OkStatus();
+  return InvalidValue(option, Quoted(WithoutCredentials(url)),
+                      "https://HOST[:PORT] or http://HOST[:PORT]");
+}
+
+absl::Status HttpError(int status, const std::string& detail) {
+  const std::string text = absl::StrCat("HTTP ", status, ": ", detail);
+  if (status == 401) return absl::UnauthenticatedError(text);
+  if (status == 403) return absl::PermissionDeniedError(text);
+  if (status == 404) return Permanent(absl::NotFoundError(text));
+  if (status == 501) return absl::UnimplementedError(text);
+  const bool passes =
+      status >= 500 || status == 408 || status == 409 || status == 429;
+  return passes ? absl::UnavailableError(text)
+                : absl::InvalidArgumentError(text);
+}
+
+bool FitsHttpHeader(const std::string& text) {
+  return std::all_of(text.begin(), text.end(), absl::ascii_isgraph);
+}
+
+HttpClient::HttpClient(std::shared_ptr<const HttpTarget> target)
+    : target_(std::move(target)),
+      timeout_(target_->answer_timeout),
+      curl_(nullptr, &curl_easy_cleanup) {}
+
+absl::StatusOr<HttpReply> HttpClient::Send(const HttpRequest& request) {
+  if (curl_ == nullptr) curl_.reset(curl_easy_init());
+  if (curl_ == nullptr) return absl::ResourceExhaustedError("libcurl failed");
+  absl::StatusOr<HttpReply> reply =
+      Transfer(curl_.get(), request)
+          .Run(*target_, timeout_.At(PollLoop::Now()));
+  Report(reply.status());
+  if (!reply.ok()) {
+    timeout_.OnConnectionLost(PollLoop::Now());
+  } else if (reply->status == kPreconditionFailed || reply->status == 401 ||
+             reply->status >= 500) {
+    // MinIO closes the connection after a 412 and does not say so. After the
+    // others, a new one may have a newer certificate or a healthier server.
+    curl_ = nullptr;
+  }
+  return reply;
+}
+
+void HttpClient::ShortenTimeout(absl::Duration limit) {
+  timeout_.Shorten(limit, PollLoop::Now());
+}
+
+// Logs the first reply, the first error after a reply, and so on.
+void HttpClient::Report(const absl::Status& status) {
+  const absl::Status before = std::exchange(logged_, status);
+  if (target_->log == nullptr || before.code() == status.code()) return;
+  using Kind = ConnectionEvent::Kind;
+  const Kind kind = status.ok()   ? Kind::kConnected
+                    : before.ok() ? Kind::kConnectionLost
+                                  : Kind::kServerSkipped;
+  target_->log({kind, absl::StrCat(target_->name, ": ",
+                                   status.ok() ? "connected to the server"
+                                               : status.message())});
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

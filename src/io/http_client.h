@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// HttpClient: blocking HTTP/1.1 requests to one server, on one connection that
+// libcurl keeps open. It follows no redirect.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_IO_HTTP_CLIENT_H_
+#define TRIVET_SRC_IO_HTTP_CLIENT_H_
+
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/io/answer_timeout.h"
+#include "src/io/credentials.h"
+#include "trivet/config.h"
+#include "trivet/host/connection_log.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// What all clients of one store share.
+struct HttpTarget {
+  // Checks the files and the time-out, and moves `log` to the background.
+  // `options` names the struct in the message.
+  absl::Status Prepare(const std::string& options);
+
+  std::string name;  // Starts each message, such as "S3 at HOST".
+  std::string base;  // Starts each URL, such as "https://HOST:PORT".
+  PemFiles files;
+  absl::Duration answer_timeout;
+  ConnectionLog log;
+  bool ignores_proxy = false;  // Always so for a server on this machine.
+
+  // Until the server has accepted a connection, a closed port or an unknown
+  // name is a permanent error: the address is probably wrong.
+  mutable std::atomic<bool> is_address_trusted{false};
+};
+
+struct HttpRequest {
+  const char* method = "GET";
+  std::string path = {};  // Follows HttpTarget::base, and is sent as it is.
+  std::string body = {};
+  std::vector<std::string> headers = {};
+
+  // For AWS Signature Version 4, if `sigv4` is not empty.
+  std::string sigv4 = {};
+  std::string user = {};
+  std::string password = {};
+
+  absl::Duration body_delay = {};  // Between the headers and the body.
+};
+
+struct HttpReply {
+  static constexpr size_t kBodySizeMax = size_t{4} << 20;
+
+  int status = 0;
+  std::string body;
+  std::string etag;
+  absl::Time date;  // These two are InfinitePast if they are missing.
+  absl::Time last_modified;
+
+  // libcurl sends a request again if a reused connection breaks. The server may
+  // have applied the first one.
+  bool was_repeated = false;
+};
+
+// kInvalidArgument: `url` is not "http[s]://HOST[:PORT]". `option` is its name.
+absl::Status CheckHttpOrigin(const char* option, const std::string& url);
+
+// The error for a reply that failed. Only 408, 409, 429 and 5xx are retried.
+absl::Status HttpError(int status, const std::string& detail);
+
+// Whether `text` can stand in a header without ending it.
+bool FitsHttpHeader(const std::string& text);
+
+class HttpClient {
+ public:
+  explicit HttpClient(std::shared_ptr<const HttpTarget> target);
+
+  // Returns any reply, whatever its status. Errors lack HttpTarget::name.
+  absl::StatusOr<HttpReply> Send(const HttpRequest& request);
+
+  // See AnswerTimeout::Shorten.
+  void ShortenTimeout(absl::Duration limit);
+
+  const std::shared_ptr<const HttpTarget>& target() const { return target_; }
+
+ private:
+  void Report(const absl::Status& status);
+
+  const std::shared_ptr<const HttpTarget> target_;
+  AnswerTimeout timeout_;
+  std::unique_ptr<void, void (*)(void*)> curl_;  // It owns the connection.
+  absl::Status logged_ = absl::UnknownError("");
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_IO_HTTP_CLIENT_H_

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The registers and the locks of a store that has an ObjectSession.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_STORE_OBJECT_LOCKS_H_
+#define TRIVET_SRC_STORE_OBJECT_LOCKS_H_
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/internal/fork_generation.h"
+#include "src/lock/backend_checks.h"
+#include "src/lock/cas_register.h"
+#include "src/lock/lease_timing.h"
+#include "src/store/lane_registers.h"
+#include "src/store/lanes.h"
+#include "src/store/object_session.h"
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/cas_lock_backend.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+using ObjectLanes = Lanes<ObjectSession>;
+
+template <typename Store>
+using ObjectRegisters = LaneRegisters<Store, ObjectSession>;
+
+// Each lane gets a `Session` that is constructed from `settings`.
+template <typename Session, typename Settings>
+std::shared_ptr<ObjectLanes> MakeObjectLanes(Settings settings) {
+  return MakeForkSafe<ObjectLanes>(size_t{8}, [settings = std::move(settings)] {
+    return std::make_unique<Session>(settings);
+  });
+}
+
+// `Backend` derives from LockBackend. `Store` has the limits of a register.
+template <typename Backend, typename Store>
+class ObjectLocks final : public Backend {
+ public:
+  using GrantDone = LockBackend::Done<std::optional<LeaseGrant>>;
+
+  ObjectLocks(Executor* executor, const std::shared_ptr<ObjectLanes>& lanes)
+      : lanes_(*lanes),
+        registers_(lanes),
+        owner_(MakeForkSafe<Leases>(executor, &registers_)) {}
+
+  LockBackendTraits Traits() const override { return leases_.Traits(); }
+
+  // In a forked child, the mutex of `leases_` may be locked for ever.
+  void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
+               GrantDone done) override {
+    if (lanes_.IsForked()) return std::move(done)(lanes_.CheckNotForked());
+    leases_.Acquire(key, ttl, deadline, std::move(done));
+  }
+
+  void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
+             GrantDone done) override {
+    if (lanes_.IsForked()) return std::move(done)(lanes_.CheckNotForked());
+    lanes_.Add(
+        CasRegisterKey(key.lock),
+        [ttl](ObjectSession& session) -> absl::StatusOr<bool> {
+          session.http().ShortenTimeout(RenewalTimeoutFor(ttl));
+          return true;
+        },
+        [](const absl::StatusOr<bool>&) {});  // The renewal reports errors.
+    leases_.Renew(key, ttl, deadline, std::move(done));
+  }
+
+  void Release(const LeaseKey& key, MonotonicTime deadline,
+               LockBackend::Done<bool> done) override {
+    if (lanes_.IsForked()) return std::move(done)(lanes_.CheckNotForked());
+    leases_.Release(key, deadline, std::move(done));
+  }
+
+  void Inspect(const LeaseKey& key, MonotonicTime deadline,
+               LockBackend::Done<std::optional<LeaseHolder>> done) override {
+    if (lanes_.IsForked()) return std::move(done)(lanes_.CheckNotForked());
+    leases_.Inspect(key, deadline, std::move(done));
+  }
+
+ private:
+  class Leases final : public CasLockBackend {
+   public:
+    using CasLockBackend::CasLockBackend;
+
+    LockBackendTraits Traits() const override {
+      LockBackendTraits traits = CasLockBackend::Traits();
+      traits.ttl_min = absl::Seconds(1);
+      traits.ttl_max = kStoreTtlMax;
+      return traits;
+    }
+  };
+
+  ObjectLanes& lanes_;
+  ObjectRegisters<Store> registers_;
+  const std::shared_ptr<Leases> owner_;
+  Leases& leases_ = *owner_;  // For callbacks during its destruction.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_STORE_OBJECT_LOCKS_H_

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/store/object_session.h"
+
+#include <openssl/sha.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
+#include "absl/time/time.h"
+#include "src/internal/status.h"
+#include "src/io/http_client.h"
+#include "src/io/poll_loop.h"
+#include "src/lock/backend_checks.h"
+#include "src/lock/cas_register.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+constexpr size_t kHashDigits = 32;
+constexpr size_t kKnownMax = 1024;
+
+// How long a request that has worked may be refused before that ends a wait.
+constexpr absl::Duration kRefusalGrace = absl::Minutes(1);
+
+bool IsLabel(const std::string& text) {
+  return !text.empty() && text.front() != '-' && text.back() != '-' &&
+         text.find_first_not_of("-0123456789abcdefghijklmnopqrstuvwxyz") ==
+             std::string::npos;
+}
+
+bool LooksHashed(const std::string& name) {
+  const size_t dash = name.find_last_not_of("0123456789abcdef");
+  return dash != std::string::npos && name.size() - dash - 1 == kHashDigits &&
+         absl::EndsWith(name.substr(0, dash + 1), "--");
+}
+
+}  // namespace
+
+std::string Sha256Hex(std::string_view bytes) {
+  std::string digest(SHA256_DIGEST_LENGTH, '\0');
+  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),
+         reinterpret_cast<unsigned char*>(digest.data()));
+  return absl::BytesToHexString(digest);
+}
+
+std::string ObjectName(const std::string& name) {
+  const std::vector<std::string> labels = absl::StrSplit(name, '.');
+  if (name.size() <= 253 && !LooksHashed(name) &&
+      std::all_of(labels.begin(), labels.end(), IsLabel))
+    return name;
+  std::string readable = absl::AsciiStrToLower(name.substr(0, 60));
+  for (char& c : readable) {
+    if (!absl::ascii_isalnum(static_cast<unsigned char>(c))) c = '-';
+  }
+  return absl::StrCat(readable.empty() || readable[0] == '-' ? "x" : "",
+                      readable, "--", Sha256Hex(name).substr(0, kHashDigits));
+}
+
+std::optional<std::string> LockOfRegister(const std::string& key) {
+  const absl::string_view escaped = absl::StripPrefix(key, kLockRegisterPrefix);
+  std::string lock;
+  for (size_t i = 0; i < escaped.size(); ++i) {
+    int byte = static_cast<unsigned char>(escaped[i]);
+    if (byte == '%' && absl::SimpleHexAtoi(escaped.substr(i + 1, 2), &byte))
+      i += 2;
+    lock.push_back(static_cast<char>(byte));
+  }
+  if (CasRegisterKey(lock) != key) return std::nullopt;
+  return lock;
+}
+
+std::string Environment(const char* name) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): only Open calls this.
+  const char* const value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+absl::StatusOr<VersionedValue> ObjectSession::Get(const std::string& key) {
+  absl::StatusOr<Object> read = Read(key);
+  if (absl::Status status = Record(key, kRead, read); !status.ok())
+    return status;
+  // The server's times are rounded to seconds. Any age above 0 keeps
+  // CasLockBackend from writing a second object for each lock.
+  absl::Duration& age = read->content.age;
+  age = clock_skew_ == absl::InfiniteDuration() || read->content.version == 0
+            ? absl::ZeroDuration()
+            : std::max(age - clock_skew_ - absl::Seconds(1),
+                       absl::Nanoseconds(1));
+  return std::move(read->content);
+}
+
+absl::StatusOr<uint64_t> ObjectSession::CompareAndSet(
+    const std::string& key, uint64_t expected_version,
+    const std::string& value) {
+  const auto known = known_.find(key);
+  // The handle of a missing object may hold the server's time, which ages.
+  if (expected_version == 0 || known == known_.end() ||
+      known->second.latest.content.version != expected_version) {
+    if (absl::Status read = Record(key, kRead, Read(key)); !read.ok())
+      return read;
+  }
+  const Object& before = known_[key].latest;
+  if (before.content.version != expected_version) return Conflict({});
+  const absl::StatusOr<Object> after = Write(key, before, value);
+  const Action action = expected_version == 0 ? kCreate : kUpdate;
+  if (absl::Status status = Record(key, action, after); !status.ok())
+    return status;
+  return after->content.version;
+}
+
+absl::Status ObjectSession::Conflict(const HttpReply& reply) {
+  // The conflict may then be with the first send.
+  if (reply.was_repeated)
+    return absl::UnavailableError("the connection broke during a write");
+  return absl::AbortedError("the object has another version");
+}
+
+// A restarting API server answers 403 for a moment, and so may a proxy, or a
+// server whose new token has not arrived. That must not end an election.
+absl::Status ObjectSession::Record(const std::string& key, Action action,
+                                   const absl::StatusOr<Object>& result) {
+  if (known_.size() >= kKnownMax && known_.count(key) == 0) known_.clear();
+  Known& known = known_[key];
+  std::optional<MonotonicTime>& refused_since = known.refused_since[action];
+  absl::Status status = WithContext(http_.target()->name, result.status());
+  if (status.ok()) {
+    known.latest = {{"", result->content.version}, result->handle};
+    refused_since = MonotonicTime::InfiniteFuture();
+    return status;
+  }
+  const bool is_refusal = absl::IsUnauthenticated(status) ||
+                          absl::IsPermissionDenied(status) ||
+                          absl::IsNotFound(status);
+  if (!is_refusal || !refused_since.has_value()) return status;
+  const MonotonicTime now = PollLoop::Now();
+  refused_since = std::min(*refused_since, now);
+  if (now - *refused_since >= kRefusalGrace) return status;
+  return absl::UnavailableError(status.message());
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ObjectSession: registers in the objects of an HTTP server. A store supplies
+// one read and one conditional write; this class makes compare-and-set of them.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_STORE_OBJECT_SESSION_H_
+#define TRIVET_SRC_STORE_OBJECT_SESSION_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/io/http_client.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+std::string Sha256Hex(std::string_view bytes);
+
+// Returns `name` if it is a legal name of a Kubernetes object. Any other
+// becomes a readable part, "--" and 128 bits of its SHA-256. The result needs
+// no escaping in a path or in JSON. It is a stored format.
+std::string ObjectName(const std::string& name);
+
+// Returns the lock whose register has `key`; the inverse of CasRegisterKey.
+std::optional<std::string> LockOfRegister(const std::string& key);
+
+// Returns "" if the environment has no such variable.
+std::string Environment(const char* name);
+
+class ObjectSession {
+ public:
+  // `clock_skew` is how far the server's clock may jump.
+  ObjectSession(std::shared_ptr<const HttpTarget> target,
+                absl::Duration clock_skew)
+      : http_(std::move(target)), clock_skew_(clock_skew) {}
+  virtual ~ObjectSession() = default;
+
+  // The calls of a BlockingStore.
+  absl::StatusOr<VersionedValue> Get(const std::string& key);
+  absl::StatusOr<uint64_t> CompareAndSet(const std::string& key,
+                                         uint64_t expected_version,
+                                         const std::string& value);
+
+  HttpClient& http() { return http_; }
+
+ protected:
+  struct Object {
+    VersionedValue content;  // Its age is the difference of the server's times.
+    std::string handle;      // What the next write needs, such as an ETag.
+  };
+
+  virtual absl::StatusOr<Object> Read(const std::string& key) = 0;
+
+  // Writes if the object is still `before`, and returns its new version and
+  // handle. Otherwise returns Conflict.
+  virtual absl::StatusOr<Object> Write(const std::string& key,
+                                       const Object& before,
+                                       const std::string& value) = 0;
+
+  static absl::Status Conflict(const HttpReply& reply);
+
+ private:
+  enum Action { kRead, kCreate, kUpdate, kActions };
+
+  struct Known {
+    // Its version and handle, so that a write after a read is one request.
+    Object latest;
+    // For each action that has worked: since when it is refused, or never.
+    std::optional<MonotonicTime> refused_since[kActions];
+  };
+
+  absl::Status Record(const std::string& key, Action action,
+                      const absl::StatusOr<Object>& result);
+
+  HttpClient http_;
+  const absl::Duration clock_skew_;
+  std::map<std::string, Known> known_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_STORE_OBJECT_SESSION_H_
