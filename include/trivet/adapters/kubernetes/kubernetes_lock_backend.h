@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// KubernetesLockBackend: locks and leader election on Kubernetes Leases.
+//
+//   absl::StatusOr<std::unique_ptr<KubernetesLockBackend>> backend =
+//       KubernetesLockBackend::Open({}, &executor);  // In a pod.
+//   if (!backend.ok()) return backend.status();
+//   auto client = LockClient::Create(&executor, backend->get(), "pod-7", {});
+//
+// A lock is the Lease of the same name, so trivet and client-go's leader
+// election exclude each other. It needs the verbs get, create and update on
+// leases. The protocol is that of CasLockBackend: waiters poll, in no
+// particular order. A ttl is 1 s to 1 year.
+//
+// Fence strength: kMonotonic, unless the cluster's etcd is restored. Never
+// delete a Lease that is held. See src/adapters/kubernetes/README.md.
+//
+// Errors:
+//   kInvalidArgument     A name or ttl is out of range, or the server is no
+//                        Kubernetes API server.
+//   kUnavailable         The server is unreachable, busy or did not reply.
+//   kUnauthenticated     The server rejects the token or the certificate.
+//   kPermissionDenied    A verb is not granted; the message names it.
+//   kNotFound            The namespace does not exist.
+//   kDataLoss            trivet's annotation is damaged, or a reply has more
+//                        than 4 MiB.
+//   kUnimplemented       The Lease is used for coordinated leader election.
+//   kFailedPrecondition  The call was made in a forked child.
+// For one minute, a request that has worked before reports kUnavailable in
+// place of kUnauthenticated, kPermissionDenied and kNotFound.
+//
+// Thread safety: thread-safe. Callbacks run on one of the backend's threads or
+// inside the call. They must not block or destroy the backend.
+
+#ifndef TRIVET_ADAPTERS_KUBERNETES_KUBERNETES_LOCK_BACKEND_H_
+#define TRIVET_ADAPTERS_KUBERNETES_KUBERNETES_LOCK_BACKEND_H_
+
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "trivet/adapters/kubernetes/kubernetes_options.h"
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+class TRIVET_EXPORT KubernetesLockBackend : public LockBackend {
+ public:
+  // Does not connect; the first request reports connection errors. `executor`
+  // supplies the clock, and must outlive the backend. The destructor waits for
+  // the requests in flight, and fails the others with kUnavailable.
+  //   kInvalidArgument  An option or one of its files is invalid, or there is
+  //                     no `server` and the process is not in a pod.
+  static absl::StatusOr<std::unique_ptr<KubernetesLockBackend>> Open(
+      const KubernetesOptions& options, Executor* executor);
+};
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_KUBERNETES_KUBERNETES_LOCK_BACKEND_H_

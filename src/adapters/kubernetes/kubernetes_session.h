@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// KubernetesSession: reads and writes the objects of one kind in one namespace.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_ADAPTERS_KUBERNETES_KUBERNETES_SESSION_H_
+#define TRIVET_SRC_ADAPTERS_KUBERNETES_KUBERNETES_SESSION_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "src/adapters/kubernetes/kubernetes_kinds.h"
+#include "src/io/http_client.h"
+#include "src/store/object_session.h"
+#include "trivet/adapters/kubernetes/kubernetes_options.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+struct KubernetesSettings {
+  KubernetesOptions options;  // With a pod's defaults filled in.
+  const KubernetesKind* kind;
+  std::shared_ptr<const HttpTarget> target;
+};
+
+class KubernetesSession final : public ObjectSession {
+ public:
+  explicit KubernetesSession(const KubernetesSettings& settings);
+
+ private:
+  absl::StatusOr<Object> Read(const std::string& key) override;
+  absl::StatusOr<Object> Write(const std::string& key, const Object& before,
+                               const std::string& value) override;
+
+  std::string FullName(const std::string& key) const;
+  absl::StatusOr<Object> Call(const std::string& verb, const std::string& name,
+                              std::string body);
+  absl::StatusOr<Object> Interpret(const std::string& verb,
+                                   const std::string& name,
+                                   const HttpReply& reply) const;
+
+  const KubernetesOptions options_;
+  const KubernetesKind& kind_;
+  const std::string collection_;  // Its path.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_KUBERNETES_KUBERNETES_SESSION_H_
