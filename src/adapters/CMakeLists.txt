@@ -76,6 +76,7 @@ trivet_client_adapter(
   grpc host "gRPC::grpc++;gRPC::grpc_cpp_plugin;protobuf::protoc" ${grpc_debian})
 trivet_client_adapter(postgres lock PostgreSQL::PostgreSQL libpq-dev)
 trivet_client_adapter(prometheus lock prometheus-cpp::core prometheus-cpp-dev)
+trivet_client_adapter(mysql lock libmariadb::libmariadb libmariadb-dev)
 trivet_client_adapter(
   kubernetes lock "CURL::libcurl;OpenSSL::SSL;nlohmann_json::nlohmann_json"
   "libcurl4-openssl-dev libssl-dev nlohmann-json3-dev")

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// AdmitInMysql: checks fencing tokens for data stored in MySQL or MariaDB. The
+// highest token is stored beside the data, and updated in the same transaction.
+//
+//   START TRANSACTION;                           -- your connection
+//   AdmitInMysql(connection, "report", token)    -- refused: ROLLBACK
+//   UPDATE report SET ...;
+//   COMMIT;
+//
+// Tokens from any lock backend work. Create this table once, in the
+// connection's database. Writers need SELECT, INSERT and UPDATE on it:
+//
+//   CREATE TABLE trivet_fence (resource VARBINARY(2048) PRIMARY KEY,
+//     generation BIGINT UNSIGNED NOT NULL, token BIGINT UNSIGNED NOT NULL)
+//     ENGINE=InnoDB ROW_FORMAT=DYNAMIC;
+//
+// The resource's row stays locked until the commit, so writes commit in token
+// order. A deadlock or a statement such as CREATE TABLE ends your transaction;
+// admit the token again in the next one.
+//
+// Thread safety: the same as for the connection.
+
+#ifndef TRIVET_ADAPTERS_MYSQL_MYSQL_FENCE_H_
+#define TRIVET_ADAPTERS_MYSQL_MYSQL_FENCE_H_
+
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "trivet/config.h"
+#include "trivet/lock/fencing_token.h"
+
+struct st_mysql;  // libmariadb's own name for a MYSQL.
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+// Admits `token` to `resource`, which is any name of at most 2,048 bytes. Takes
+// effect when the open transaction on `connection` commits. The connection must
+// come from libmariadb. Blocks for two round trips.
+//
+// Returns the errors of CheckFence, errors from the server, and:
+//   kInvalidArgument     The name is too long.
+//   kFailedPrecondition  No transaction is open, the table is missing, or the
+//                        connection has MYSQL_OPT_RECONNECT.
+// Roll back after any error.
+TRIVET_EXPORT absl::Status AdmitInMysql(st_mysql* connection,
+                                        std::string_view resource,
+                                        FencingToken token);
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_MYSQL_MYSQL_FENCE_H_

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One MySQL branch of a DatabaseTransaction, on the caller's connection.
+//
+//   Begin          XA START
+//   a branch       INSERT INTO trivet_branch; XA END; XA PREPARE; XA COMMIT
+//   commit point   INSERT INTO trivet_decision; XA END; XA COMMIT ONE PHASE
+//
+// The commit point uses XA too. In a plain transaction, DDL would commit, and
+// the statements after a deadlock would each commit alone.
+
+#ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_BRANCH_H_
+#define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_BRANCH_H_
+
+#include <mysql.h>
+
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "src/adapters/mysql/mysql_own_connection.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// `own` must outlive the branch. REQUIRES: own.Identify() has succeeded.
+absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginMysqlBranch(
+    MYSQL* connection, const MysqlOwnConnection& own);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_BRANCH_H_

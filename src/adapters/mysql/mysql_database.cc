@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/mysql/mysql_database.h"
+
+#include <mysql.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/adapters/mysql/mysql_branch.h"
+#include "src/adapters/mysql/mysql_connection.h"
+#include "src/adapters/mysql/mysql_inventory.h"
+#include "src/adapters/mysql/mysql_own_connection.h"
+#include "src/adapters/mysql/mysql_prepared.h"
+#include "src/adapters/mysql/mysql_query.h"
+#include "src/adapters/mysql/mysql_tables.h"
+#include "src/databases/inventory.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/mysql/mysql_options.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+constexpr char kSelectDecisions[] =
+    "SELECT txn, parts IS NOT NULL, parts FROM trivet_decision WHERE ";
+
+class MysqlDatabaseImpl final : public MysqlDatabase {
+ public:
+  MysqlDatabaseImpl(std::shared_ptr<const MysqlTarget> target, bool create)
+      : own_(std::move(target), create) {}
+
+  absl::Status Begin(MYSQL* connection, DatabaseTransaction* txn) override {
+    return txn->Join(this, [&] { return BeginMysqlBranch(connection, own_); });
+  }
+
+  absl::Status EnsureId() override { return own_.Identify(); }
+  const std::string& id() const override { return own_.identity().id; }
+  std::string display_name() const override { return own_.target().name; }
+  bool can_prepare() const override { return true; }
+  bool can_decide() const override { return true; }
+
+  absl::StatusOr<std::vector<PreparedBranch>> ListPrepared() override {
+    if (absl::Status known = EnsureId(); !known.ok()) return known;
+    return ListMysqlBranches(own_);
+  }
+
+  absl::Status Finish(const TxnId& txn, Decision decision,
+                      const std::string& receipt) override {
+    if (absl::Status known = EnsureId(); !known.ok()) return known;
+    return FinishMysqlBranch(own_, txn, decision, receipt);
+  }
+
+  // The first row decides. The upsert waits for one that is not yet committed.
+  absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
+    const auto rows = RowsOf(absl::StrCat(
+        "INSERT INTO trivet_decision (txn, finished) VALUES (", KeyOf(txn),
+        ", ", kMysqlNow, ") ON DUPLICATE KEY UPDATE settled = settled + 1; ",
+        kSelectDecisions, "txn = ", KeyOf(txn)));
+    if (!rows.ok()) return rows.status();
+    if (!rows->empty()) return rows->front();
+    return absl::UnavailableError(display_name() +
+                                  ": the decision was deleted meanwhile");
+  }
+
+  absl::StatusOr<std::vector<DecisionRow>> ReadDecisions(
+      const TxnId* only) override {
+    return RowsOf(kSelectDecisions + (only == nullptr
+                                          ? "finished IS NULL"
+                                          : "txn = " + KeyOf(*only)));
+  }
+
+  absl::Status MarkFinished(const TxnId& txn) override {
+    return SetFinished(txn, kMysqlNow);
+  }
+  absl::Status KeepDecision(const TxnId& txn) override {
+    return SetFinished(txn, absl::StrCat(INT64_MAX));
+  }
+
+  absl::Status Forget(const std::vector<TxnId>& txns) override {
+    std::vector<std::string> keys;
+    keys.reserve(txns.size());
+    for (const TxnId& txn : txns) keys.push_back(txn.ToString());
+    return own_.Delete(kDecisionTable, keys);
+  }
+
+  absl::Status Expire() override {
+    absl::Status status = own_.DeleteOld(kDecisionTable, "finished");
+    return status.ok() ? ExpireMysqlBranches(own_) : status;
+  }
+
+ private:
+  static std::string KeyOf(const TxnId& txn) {
+    return MysqlBytes(txn.ToString());
+  }
+
+  absl::Status SetFinished(const TxnId& txn, const std::string& time) {
+    return own_
+        .Run(absl::StrCat("UPDATE trivet_decision SET finished = ", time,
+                          " WHERE txn = ", KeyOf(txn)))
+        .status;
+  }
+
+  absl::StatusOr<std::vector<DecisionRow>> RowsOf(const std::string& sql) {
+    const MysqlReply reply = own_.Run(sql);
+    if (!reply.status.ok()) return reply.status;
+    std::vector<DecisionRow> rows;
+    for (const std::vector<std::string>& row : reply.rows) {
+      const auto txn = TxnId::Parse(row.size() == 3 ? row[0] : "");
+      if (!txn.ok()) continue;  // It is not trivet's, and blocks nothing.
+      rows.push_back({*txn, std::nullopt});
+      if (row[1] == "1") rows.back().parts = row[2];
+    }
+    return rows;
+  }
+
+  MysqlOwnConnection own_;
+};
+
+absl::StatusOr<std::unique_ptr<MysqlDatabase>> NewMysqlDatabase(
+    const MysqlOptions& options, bool create, bool connect) {
+  auto target = MysqlTarget::Of(options);
+  if (!target.ok()) return target.status();
+  auto database =
+      std::make_unique<MysqlDatabaseImpl>(*std::move(target), create);
+  absl::Status known = connect ? database->EnsureId() : absl::OkStatus();
+  if (!known.ok()) return known;
+  return database;
+}
+
+}  // namespace
+
+absl::StatusOr<Inventory> TakeMysqlInventory(const MysqlOptions& options) {
+  auto database = NewMysqlDatabase(options, /*create=*/false, /*connect=*/true);
+  if (!database.ok()) return database.status();
+  Inventory inventory;
+  inventory.databases.push_back(*std::move(database));
+  return inventory;
+}
+
+}  // namespace internal
+
+absl::StatusOr<std::unique_ptr<MysqlDatabase>> MysqlDatabase::Open(
+    const MysqlOptions& options) {
+  return internal::NewMysqlDatabase(options, /*create=*/true, /*connect=*/true);
+}
+
+absl::StatusOr<std::unique_ptr<MysqlDatabase>> MysqlDatabase::OpenLazily(
+    const MysqlOptions& options) {
+  return internal::NewMysqlDatabase(options, /*create=*/true,
+                                    /*connect=*/false);
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

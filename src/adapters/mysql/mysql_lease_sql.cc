@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/mysql/mysql_lease_sql.h"
+
+#include <string>
+
+#include "absl/strings/substitute.h"
+#include "absl/time/time.h"
+#include "src/adapters/mysql/mysql_query.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// $0 is the time, $1 the lock, $2 the lease id, $3 the owner and $4 the ttl.
+//
+// A token is the time, or the last token + 1 if that is larger. A plain counter
+// would repeat tokens on a server that has lost its last grants.
+//
+// `expires` never shrinks and always changes, so each grant waits for the disk.
+// The assignments run from left to right, and see the earlier ones.
+constexpr char kAcquireLease[] = R"sql(
+UPDATE trivet_lease SET
+  token = LAST_INSERT_ID(
+    IF(lease_id = $2 AND expires > $0, token, GREATEST(token + 1, $0))),
+  expires = GREATEST(expires + 1, $0 + $4), lease_id = $2, owner = $3
+WHERE name = $1 AND (lease_id = $2 OR expires <= $0))sql";
+
+constexpr char kRenewLease[] = R"sql(
+UPDATE trivet_lease
+SET token = LAST_INSERT_ID(token), expires = GREATEST(expires + 1, $0 + $4)
+WHERE name = $1 AND lease_id = $2 AND expires > $0)sql";
+
+// Keeps the row, because the next token must exceed its token.
+constexpr char kReleaseLease[] = R"sql(
+UPDATE trivet_lease SET lease_id = '', owner = '', expires = 0
+WHERE name = $1 AND lease_id = $2)sql";
+
+constexpr char kInspectLease[] =
+    "SELECT expires > $0, owner, token FROM trivet_lease WHERE name = $1";
+
+constexpr char kAddLock[] = R"sql(
+INSERT INTO trivet_lease VALUES ($1, 0, '', '', 0)
+ON DUPLICATE KEY UPDATE token = token)sql";
+
+std::string LeaseSql(const std::string& text, const LeaseKey& key,
+                     absl::Duration ttl = {}) {
+  return absl::Substitute(
+      text, kMysqlNow, MysqlBytes(key.lock), MysqlBytes(key.lease_id),
+      MysqlBytes(key.owner),
+      absl::ToInt64Microseconds(absl::Ceil(ttl, absl::Microseconds(1))));
+}
+
+}  // namespace
+
+std::string MysqlAcquireSql(const LeaseKey& key, absl::Duration ttl) {
+  return LeaseSql(kAcquireLease, key, ttl);
+}
+std::string MysqlRenewSql(const LeaseKey& key, absl::Duration ttl) {
+  return LeaseSql(kRenewLease, key, ttl);
+}
+std::string MysqlReleaseSql(const LeaseKey& key) {
+  return LeaseSql(kReleaseLease, key);
+}
+std::string MysqlInspectSql(const LeaseKey& key) {
+  return LeaseSql(kInspectLease, key);
+}
+std::string MysqlAddLockSql(const LeaseKey& key) {
+  return LeaseSql(kAddLock, key);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

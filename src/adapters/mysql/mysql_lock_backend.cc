@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/mysql/mysql_lock_backend.h"
+
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/adapters/mysql/mysql_connection.h"
+#include "src/adapters/mysql/mysql_lease_sql.h"
+#include "src/adapters/mysql/mysql_query.h"
+#include "src/adapters/mysql/mysql_tables.h"
+#include "src/internal/fork_generation.h"
+#include "src/lock/backend_checks.h"
+#include "src/lock/lease_timing.h"
+#include "src/store/lanes.h"
+#include "trivet/adapters/mysql/mysql_options.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+using Grant = std::optional<LeaseGrant>;
+
+absl::StatusOr<Grant> GrantOf(const MysqlReply& reply, absl::Duration ttl) {
+  if (!reply.status.ok()) return reply.status;
+  if (reply.changed == 0) return std::nullopt;
+  return LeaseGrant{{0, reply.insert_id}, ttl};
+}
+
+absl::StatusOr<Grant> AcquireOn(MysqlConnection& mysql, const LeaseKey& key,
+                                absl::Duration ttl) {
+  const std::string acquire = MysqlAcquireSql(key, ttl);
+  absl::StatusOr<Grant> grant = GrantOf(mysql.Run(acquire), ttl);
+  if (!grant.ok() || grant->has_value()) return grant;
+  const MysqlReply row = mysql.Run(MysqlInspectSql(key));
+  if (!row.status.ok()) return row.status;
+  if (row.Number(0) == 1) return std::nullopt;
+  return GrantOf(mysql.Run(MysqlAddLockSql(key) + "; " + acquire), ttl);
+}
+
+class MysqlLocks final : public MysqlLockBackend {
+ public:
+  explicit MysqlLocks(std::shared_ptr<const MysqlTarget> target)
+      : target_(std::move(target)) {}
+
+  LockBackendTraits Traits() const override {
+    LockBackendTraits traits;
+    traits.fence = FenceStrength::kMonotonic;
+    traits.ttl_min = absl::Milliseconds(1);
+    traits.ttl_max = kStoreTtlMax;
+    return traits;
+  }
+
+  void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime,
+               Done<Grant> done) override {
+    Add(CheckLease(Traits(), key, ttl), key, std::move(done),
+        [&key, ttl](MysqlConnection& mysql) {
+          return AcquireOn(mysql, key, ttl);
+        });
+  }
+
+  void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime,
+             Done<Grant> done) override {
+    Add(CheckLease(Traits(), key, ttl), key, std::move(done),
+        [&key, ttl](MysqlConnection& mysql) {
+          mysql.ShortenTimeout(RenewalTimeoutFor(ttl));
+          return GrantOf(mysql.Run(MysqlRenewSql(key, ttl)), ttl);
+        });
+  }
+
+  void Release(const LeaseKey& key, MonotonicTime, Done<bool> done) override {
+    Add(CheckLease(Traits(), key, kStoreTtlMax), key, std::move(done),
+        [&key](MysqlConnection& mysql) -> absl::StatusOr<bool> {
+          const MysqlReply reply = mysql.Run(MysqlReleaseSql(key));
+          if (!reply.status.ok()) return reply.status;
+          return true;
+        });
+  }
+
+  void Inspect(const LeaseKey& key, MonotonicTime,
+               Done<std::optional<LeaseHolder>> done) override {
+    Add(CheckLockName(Traits(), key.lock), key, std::move(done),
+        [&key](MysqlConnection& mysql)
+            -> absl::StatusOr<std::optional<LeaseHolder>> {
+          const MysqlReply row = mysql.Run(MysqlInspectSql(key));
+          if (!row.status.ok()) return row.status;
+          if (row.Number(0) == 0) return std::nullopt;
+          return LeaseHolder{row.Text(1), {0, row.Number(2)}};
+        });
+  }
+
+  std::vector<std::string> SafetyWarnings() const override {
+    if (is_durable_) return {};
+    return {absl::StrCat(target_->name, ": ", kMysqlNotDurable)};
+  }
+
+ private:
+  template <typename T, typename Call>
+  void Add(const absl::Status& valid, const LeaseKey& key, Done<T> done,
+           Call call) {
+    if (!valid.ok()) return std::move(done)(valid);
+    lanes_.Add(key.lock, std::move(call), std::move(done));
+  }
+
+  std::unique_ptr<MysqlConnection> NewConnection() {
+    return std::make_unique<MysqlConnection>(
+        target_, [this](MysqlQuery& query, bool is_durable) {
+          is_durable_ = is_durable;
+          return EnsureMysqlTable(query, kLeaseTable);
+        });
+  }
+
+  const std::shared_ptr<const MysqlTarget> target_;
+  std::atomic<bool> is_durable_{true};
+  const std::shared_ptr<Lanes<MysqlConnection>> owner_ =
+      MakeForkSafe<Lanes<MysqlConnection>>(size_t{4},
+                                           [this] { return NewConnection(); });
+  Lanes<MysqlConnection>& lanes_ = *owner_;  // For callbacks at its end.
+};
+
+}  // namespace
+}  // namespace internal
+
+absl::StatusOr<std::unique_ptr<MysqlLockBackend>> MysqlLockBackend::Open(
+    const MysqlOptions& options) {
+  auto target = internal::MysqlTarget::Of(options);
+  if (!target.ok()) return target.status();
+  return std::make_unique<internal::MysqlLocks>(*std::move(target));
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// MysqlOwnConnection: the connection through which a MysqlDatabase recovers,
+// and the database's identity.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_OWN_CONNECTION_H_
+#define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_OWN_CONNECTION_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "src/adapters/mysql/mysql_connection.h"
+#include "src/adapters/mysql/mysql_query.h"
+#include "src/adapters/mysql/mysql_tables.h"
+#include "src/store/lanes.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// Finished rows are deleted after this many microseconds, a day.
+inline constexpr uint64_t kMysqlRetention = uint64_t{24} * 3600 * 1000 * 1000;
+
+struct MysqlIdentity {
+  std::string stored;  // The row of trivet_identity.
+
+  // "mysql.STORED.HASH", with a hash of the database's name. XA RECOVER covers
+  // the whole server, so a copy beside its original needs another id.
+  std::string id;
+  bool is_mariadb = false;
+};
+
+class MysqlOwnConnection {
+ public:
+  // With `create`, the first connection adds the tables and the identity.
+  MysqlOwnConnection(std::shared_ptr<const MysqlTarget> target, bool create);
+
+  // Connects, unless the identity is known. It is empty until then.
+  absl::Status Identify();
+  const MysqlIdentity& identity() const;
+  const MysqlTarget& target() const { return *target_; }
+
+  // See MysqlConnection::Run.
+  MysqlReply Run(const std::string& sql);
+
+  // Both delete each row with a statement of its own. Even for a list of keys,
+  // the server may scan, and then waits for the rows of prepared branches.
+  absl::Status Delete(const MysqlTable& table,
+                      const std::vector<std::string>& keys);
+  absl::Status DeleteOld(const MysqlTable& table, const char* time_column);
+
+ private:
+  absl::Status SetUp(MysqlQuery& query, bool is_durable);
+  absl::Status SetUpIdentity(MysqlQuery& query);
+
+  const std::shared_ptr<const MysqlTarget> target_;
+  const bool create_;
+  MysqlIdentity identity_;  // Written once, before `is_identified_`.
+  std::atomic<bool> is_identified_{false};
+  const std::shared_ptr<Lanes<MysqlConnection>> lane_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_OWN_CONNECTION_H_

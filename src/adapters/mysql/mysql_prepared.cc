@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/mysql/mysql_prepared.h"
+
+#include <mysqld_error.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "src/adapters/mysql/mysql_own_connection.h"
+#include "src/adapters/mysql/mysql_query.h"
+#include "src/adapters/mysql/mysql_tables.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+constexpr size_t kWordSize = 32;
+constexpr unsigned kLockedInMysql8 = 3572;
+
+// It shows the rows of prepared branches, even after a crash.
+constexpr char kReadUncommitted[] =
+    "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; ";
+
+// MariaDB can answer OK to a connection that finishes a branch while the
+// preparing one disconnects. The branch then stays prepared, but leaves XA
+// RECOVER until the server restarts. A row with this key keeps it on our list.
+std::string ReminderOf(const std::string& word) { return "!" + word; }
+
+// By their words. A branch without a row has no value.
+using Branches = std::map<std::string, std::optional<Database::PreparedBranch>>;
+
+absl::StatusOr<Branches> FindBranches(MysqlOwnConnection& own) {
+  Branches branches;
+  // Its columns are the format, the sizes of the two halves, and both halves.
+  MysqlReply reply = own.Run("XA RECOVER");
+  if (!reply.status.ok()) return reply.status;
+  for (const std::vector<std::string>& xid : reply.rows) {
+    const std::string word = xid.back().substr(0, kWordSize);
+    if (xid.back() == word + own.identity().id) branches[word];
+  }
+  reply = own.Run("SELECT xid FROM trivet_branch WHERE xid LIKE '!%'");
+  if (!reply.status.ok()) return reply.status;
+  for (const auto& row : reply.rows) branches[row[0].substr(1)];
+  if (branches.empty()) return branches;
+
+  std::string sql =
+      absl::StrCat(kReadUncommitted, "SELECT xid, txn, ", kMysqlNow,
+                   " - prepared FROM trivet_branch WHERE xid IN (");
+  for (const auto& [word, none] : branches)
+    absl::StrAppend(&sql, MysqlBytes(word), ",");
+  sql.back() = ')';
+  reply = own.Run(sql);
+  if (!reply.status.ok()) return reply.status;
+  for (const std::vector<std::string>& row : reply.rows) {
+    const auto txn = TxnId::Parse(row.size() == 3 ? row[1] : "");
+    int64_t age = 0;
+    if (!txn.ok() || !absl::SimpleAtoi(row[2], &age)) {
+      return absl::DataLossError(own.target().name +
+                                 ": trivet_branch has an invalid row");
+    }
+    branches[row[0]] = {*txn, absl::Microseconds(age)};
+  }
+  return branches;
+}
+
+// "Unknown XID" and "rolled back" say nothing for sure; the row does.
+bool IsInconclusive(const MysqlReply& reply) {
+  return reply.status.ok() || reply.error == ER_XAER_NOTA ||
+         reply.error == ER_XA_RBROLLBACK;
+}
+
+absl::Status StillPrepared(MysqlOwnConnection& own, const std::string& word,
+                           bool was_reported_done) {
+  if (was_reported_done) {
+    const std::string key = MysqlBytes(ReminderOf(word));
+    const MysqlReply noted =
+        own.Run(absl::StrCat("INSERT IGNORE INTO trivet_branch VALUES (", key,
+                             ", ", key, ", ", INT64_MAX, ")"));
+    if (!noted.status.ok()) return noted.status;
+  }
+  return absl::UnavailableError(absl::StrCat(
+      own.target().name, ": the branch ", word,
+      " is still prepared. If XA RECOVER lists it, the connection that "
+      "prepared "
+      "it still holds it: resume that client, or KILL its connection. If not, "
+      "the server has lost track of it: restart the server"));
+}
+
+}  // namespace
+
+std::string XaSql(const char* command, const std::string& word,
+                  const MysqlIdentity& database) {
+  return absl::StrCat(command, " ", MysqlBytes(word), ", ",
+                      MysqlBytes(database.id));
+}
+
+absl::StatusOr<std::vector<Database::PreparedBranch>> ListMysqlBranches(
+    MysqlOwnConnection& own) {
+  const absl::StatusOr<Branches> found = FindBranches(own);
+  if (!found.ok()) return found.status();
+  std::vector<Database::PreparedBranch> branches;
+  for (const auto& [word, branch] : *found) {
+    if (branch.has_value()) branches.push_back(*branch);
+  }
+  return branches;
+}
+
+absl::Status FinishMysqlBranch(MysqlOwnConnection& own, const TxnId& txn,
+                               Decision decision, const std::string& receipt) {
+  std::pair<std::string, std::string> parts = absl::StrSplit(receipt, '.');
+  auto& [word, time] = parts;
+  if (receipt.empty()) {
+    const MysqlReply row = own.Run(absl::StrCat(
+        kReadUncommitted, "SELECT xid FROM trivet_branch WHERE txn = ",
+        MysqlBytes(txn.ToString())));
+    if (row.rows.empty()) return row.status;
+    word = row.Text(0);
+  }
+  const MysqlReply finished =
+      own.Run(XaSql(XaFinish(decision), word, own.identity()));
+  if (!IsInconclusive(finished)) return finished.status;
+
+  const MysqlReply row = own.Run(absl::StrCat(
+      "SELECT COUNT(*), ", kMysqlNow,
+      " FROM trivet_branch WHERE xid = ", MysqlBytes(word),
+      own.identity().is_mariadb ? " LOCK IN SHARE MODE" : " FOR SHARE",
+      " NOWAIT"));
+  if (row.error == ER_LOCK_WAIT_TIMEOUT || row.error == kLockedInMysql8)
+    return StillPrepared(own, word, finished.status.ok());
+  if (!row.status.ok()) return row.status;
+  uint64_t prepared = 0;
+  if (decision == Decision::kCommit && row.Number(0) == 0 &&
+      absl::SimpleAtoi(time, &prepared) &&
+      prepared + kMysqlRetention > row.Number(1)) {
+    return absl::DataLossError(
+        own.target().name +
+        ": the branch should commit, but was rolled back by hand, or lost in a "
+        "fail-over or a restore");
+  }
+  // The decision may be deleted next, so another's commit must be on disk.
+  const absl::Status synced = own.Run(kMysqlSync).status;
+  return synced.ok() ? own.Delete(kBranchTable, {ReminderOf(word)}) : synced;
+}
+
+// No decision names a branch without a row: trivet prepares only after the row.
+absl::Status ExpireMysqlBranches(MysqlOwnConnection& own) {
+  const absl::StatusOr<Branches> found = FindBranches(own);
+  if (!found.ok()) return found.status();
+  for (const auto& [word, branch] : *found) {
+    if (branch.has_value()) continue;
+    const MysqlReply undone =
+        own.Run(XaSql(XaFinish(Decision::kAbort), word, own.identity()));
+    absl::Status status = IsInconclusive(undone)
+                              ? own.Delete(kBranchTable, {ReminderOf(word)})
+                              : undone.status;
+    if (!status.ok()) return status;
+  }
+  return own.DeleteOld(kBranchTable, "prepared");
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds and finishes the prepared branches of a MysqlDatabase.
+//
+// XA START needs an xid before the transaction has an id. So the xid is a
+// random word and the database's id, and a row of trivet_branch inside the
+// branch ties the word to the transaction. That row also shows what became of
+// the branch:
+//
+//   locked    it is open or prepared
+//   present   it has committed
+//   absent    it was rolled back; or it committed, and the row has expired
+//
+// A receipt is "WORD.TIME", with the server's time before the row was written.
+
+#ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_PREPARED_H_
+#define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_PREPARED_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/adapters/mysql/mysql_own_connection.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// Returns `command`, such as "XA END", and the xid.
+std::string XaSql(const char* command, const std::string& word,
+                  const MysqlIdentity& database);
+
+inline const char* XaFinish(Decision decision) {
+  return decision == Decision::kCommit ? "XA COMMIT" : "XA ROLLBACK";
+}
+
+// These have the contracts of the methods of Database.
+// REQUIRES: own.Identify() has succeeded.
+absl::StatusOr<std::vector<Database::PreparedBranch>> ListMysqlBranches(
+    MysqlOwnConnection& own);
+absl::Status FinishMysqlBranch(MysqlOwnConnection& own, const TxnId& txn,
+                               Decision decision, const std::string& receipt);
+
+// Deletes old rows, and rolls back the branches that have no row.
+absl::Status ExpireMysqlBranches(MysqlOwnConnection& own);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_PREPARED_H_

@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/mysql/mysql_query.h"
+
+#include <errmsg.h>
+#include <fcntl.h>
+#include <mysql.h>
+#include <mysqld_error.h>
+#include <poll.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/status.h"
+#include "src/internal/strings.h"
+#include "src/io/poll_loop.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// libmariadb passes no argument of ours to its wait function.
+thread_local MysqlDeadline* current_deadline = nullptr;
+
+absl::Status MysqlError(unsigned error, const std::string& text) {
+  constexpr unsigned kNeedsTls = 3159;
+  constexpr unsigned kLockedInMysql = 3118;
+  switch (error) {
+    case ER_ACCESS_DENIED_ERROR:
+    case ER_ACCESS_DENIED_NO_PASSWORD_ERROR:
+    case ER_MUST_CHANGE_PASSWORD:
+    case ER_MUST_CHANGE_PASSWORD_LOGIN:
+    case ER_ACCOUNT_HAS_BEEN_LOCKED:
+    case CR_AUTH_PLUGIN_CANNOT_LOAD:
+    case CR_PLUGIN_NOT_ALLOWED:
+    case kLockedInMysql:
+    case kNeedsTls:
+      return absl::UnauthenticatedError(text);
+    case ER_DBACCESS_DENIED_ERROR:
+    case ER_TABLEACCESS_DENIED_ERROR:
+    case ER_COLUMNACCESS_DENIED_ERROR:
+      return absl::PermissionDeniedError(
+          text +
+          "; trivet needs SELECT, INSERT, UPDATE and DELETE on its tables in "
+          "this database, and CREATE while one is missing");
+    case ER_SPECIFIC_ACCESS_DENIED_ERROR:
+    case ER_HOST_NOT_PRIVILEGED:
+      return absl::PermissionDeniedError(text);
+    case ER_BAD_DB_ERROR:
+      return Permanent(absl::NotFoundError(text + "; create it first"));
+    case ER_BAD_FIELD_ERROR:
+    case ER_PARSE_ERROR:
+    case ER_UNKNOWN_STORAGE_ENGINE:
+    case ER_BINLOG_STMT_MODE_AND_ROW_ENGINE:
+      return absl::UnimplementedError(text);
+    case ER_NET_PACKET_TOO_LARGE:
+      return absl::InvalidArgumentError(text + "; raise it to 4 MiB");
+    case ER_DISK_FULL:
+    case ER_RECORD_FILE_FULL:
+      return absl::ResourceExhaustedError(text);
+    case CR_VERSION_ERROR:
+    case CR_MALFORMED_PACKET:
+    case CR_NET_PACKET_TOO_LARGE:
+      return Permanent(absl::UnavailableError(
+          text + "; the reply is not from MySQL; check the address"));
+    case CR_SSL_CONNECTION_ERROR:
+      if (absl::StrContains(text, "certificate") ||
+          absl::StrContains(text, "SSL is required"))
+        return Permanent(absl::UnavailableError(text));
+      [[fallthrough]];
+    default:
+      return absl::UnavailableError(text);
+  }
+}
+
+}  // namespace
+
+std::string MysqlBytes(std::string_view bytes) {
+  return absl::StrCat("X'", absl::BytesToHexString(Sv(bytes)), "'");
+}
+
+absl::Status CheckNoReconnect(MYSQL* connection) {
+  my_bool reconnects = 0;
+  mysql_get_option(connection, MYSQL_OPT_RECONNECT, &reconnects);
+  if (reconnects == 0) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the connection has MYSQL_OPT_RECONNECT, so statements after a reconnect "
+      "would commit alone; switch it off");
+}
+
+MysqlReply MysqlReply::FailureOf(MYSQL* connection) {
+  const unsigned error = mysql_errno(connection);
+  return {MysqlError(error, absl::StrCat(mysql_error(connection), " (error ",
+                                         error, ")")),
+          error,
+          mysql_get_socket(connection) < 0 || error == CR_SERVER_LOST ||
+              error == CR_SERVER_GONE_ERROR};
+}
+
+std::string MysqlReply::Text(size_t column) const {
+  return rows.empty() || column >= rows[0].size() ? "" : rows[0][column];
+}
+
+uint64_t MysqlReply::Number(size_t column) const {
+  uint64_t number = 0;
+  return absl::SimpleAtoi(Text(column), &number) ? number : 0;
+}
+
+MysqlDeadline::MysqlDeadline(MYSQL* connection, absl::Duration timeout)
+    : connection_(connection),
+      timeout_(timeout),
+      until_(PollLoop::Now() + timeout) {
+  current_deadline = this;
+  mysql_get_optionv(connection, MARIADB_OPT_IO_WAIT,
+                    static_cast<void*>(&users_wait_));
+  mysql_optionsv(connection, MARIADB_OPT_IO_WAIT, &Wait);
+  // With TLS, libmariadb would block in the socket instead of calling Wait.
+  if (mysql_get_ssl_cipher(connection) == nullptr) return;
+  socket_flags_ = fcntl(mysql_get_socket(connection), F_GETFL);
+  fcntl(mysql_get_socket(connection), F_SETFL, socket_flags_ | O_NONBLOCK);
+}
+
+MysqlDeadline::~MysqlDeadline() {
+  if (socket_flags_ >= 0)
+    fcntl(mysql_get_socket(connection_), F_SETFL, socket_flags_);
+  mysql_optionsv(connection_, MARIADB_OPT_IO_WAIT, users_wait_);
+  current_deadline = nullptr;
+}
+
+int MysqlDeadline::Wait(my_socket socket, my_bool is_read, int) {
+  const PollLoop::Wait wait = {
+      socket, static_cast<int16_t>(is_read != 0 ? POLLIN : POLLOUT),
+      current_deadline->until_};
+  current_deadline->has_passed_ = !PollLoop::Block(wait);
+  return current_deadline->has_passed_ ? 0 : 1;
+}
+
+MysqlReply MysqlDeadline::Failure() const {
+  if (!has_passed_) return MysqlReply::FailureOf(connection_);
+  return {
+      absl::UnavailableError("no answer for " + absl::FormatDuration(timeout_)),
+      CR_SERVER_LOST, true};
+}
+
+void MysqlQuery::Send(const std::string& sql) {
+  const MysqlDeadline deadline(connection_, timeout_);
+  if (mysql_send_query(connection_, sql.data(), sql.size()) == 0) {
+    ++in_flight_;
+  } else {
+    unsent_ = deadline.Failure();
+  }
+}
+
+MysqlReply MysqlQuery::Await() {
+  if (in_flight_ == 0) return unsent_;
+  --in_flight_;
+  const MysqlDeadline deadline(connection_, timeout_);
+  MysqlReply reply;
+  size_t size = 0;
+  bool is_ok =
+      mysql_read_query_result(connection_) == 0 && ReadResult(&reply, &size);
+  while (is_ok && mysql_more_results(connection_) != 0)
+    is_ok = mysql_next_result(connection_) == 0 && ReadResult(&reply, &size);
+  if (size <= MysqlReply::kSizeMax) return is_ok ? reply : deadline.Failure();
+  return {absl::DataLossError("the reply has more than 16 MiB, the limit"), 0,
+          true};
+}
+
+bool MysqlQuery::ReadResult(MysqlReply* reply, size_t* size) {
+  if (mysql_field_count(connection_) == 0) {
+    reply->changed = mysql_affected_rows(connection_);
+    reply->insert_id = mysql_insert_id(connection_);
+    return true;
+  }
+  const std::unique_ptr<MYSQL_RES, void (*)(MYSQL_RES*)> result(
+      mysql_use_result(connection_), &mysql_free_result);
+  if (result == nullptr) return false;
+  reply->rows.clear();
+  while (MYSQL_ROW values = mysql_fetch_row(result.get())) {
+    const auto* const sizes = mysql_fetch_lengths(result.get());
+    std::vector<std::string>& row = reply->rows.emplace_back();
+    for (size_t i = 0; i < mysql_num_fields(result.get()); ++i) {
+      row.emplace_back(values[i] == nullptr ? "" : values[i], sizes[i]);
+      *size += sizeof(std::string) + sizes[i];
+    }
+    if (*size <= MysqlReply::kSizeMax) continue;
+    mariadb_cancel(connection_);  // Or freeing the result would read the rest.
+    return false;
+  }
+  return mysql_errno(connection_) == 0;
+}
+
+// The read makes libmariadb notice, so that it does not write to the socket.
+void MysqlQuery::HangUp() {
+  if (mariadb_cancel(connection_) == 0) mysql_read_query_result(connection_);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

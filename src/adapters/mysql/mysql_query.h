@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// MysqlQuery: runs statements on a connection of libmariadb, within a time-out.
+// The connection may be the user's, so no statement relies on its settings.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_QUERY_H_
+#define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_QUERY_H_
+
+#include <mysql.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// The time at which the statement began, in microseconds since 1970.
+inline constexpr char kMysqlNow[] =
+    "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))";
+
+// A literal that means `bytes` under every character set and sql_mode.
+TRIVET_EXPORT std::string MysqlBytes(std::string_view bytes);
+
+// kFailedPrecondition: statements after a reconnect would commit on their own.
+absl::Status CheckNoReconnect(MYSQL* connection);
+
+struct MysqlReply {
+  static constexpr size_t kSizeMax = size_t{16} << 20;
+
+  // The connection's last error.
+  static MysqlReply FailureOf(MYSQL* connection);
+
+  // Of the first row; "" or 0 for NULL, and if there is none.
+  std::string Text(size_t column) const;
+  uint64_t Number(size_t column) const;
+
+  absl::Status status;
+  unsigned error = 0;    // The number of the server's or the library's error.
+  bool is_lost = false;  // The connection is closed.
+
+  // Of the last statement that has rows, and of the last that has none.
+  std::vector<std::vector<std::string>> rows = {};
+  uint64_t changed = 0;
+  uint64_t insert_id = 0;
+};
+
+// While it exists, this thread waits for `connection` only until the time-out.
+// libmariadb then closes the connection.
+class MysqlDeadline {
+ public:
+  MysqlDeadline(MYSQL* connection, absl::Duration timeout);
+  ~MysqlDeadline();
+  MysqlDeadline(const MysqlDeadline&) = delete;
+  MysqlDeadline& operator=(const MysqlDeadline&) = delete;
+
+  // Like MysqlReply::FailureOf, but names a time-out.
+  MysqlReply Failure() const;
+  bool has_passed() const { return has_passed_; }
+
+ private:
+  static int Wait(my_socket socket, my_bool is_read, int);
+
+  MYSQL* const connection_;
+  const absl::Duration timeout_;
+  const MonotonicTime until_;
+  void* users_wait_ = nullptr;
+  int socket_flags_ = -1;  // To restore, if any.
+  bool has_passed_ = false;
+};
+
+class MysqlQuery {
+ public:
+  MysqlQuery(MYSQL* connection, absl::Duration timeout)
+      : connection_(connection), timeout_(timeout) {}
+
+  // Each Send needs one Await. Several may be in flight.
+  void Send(const std::string& sql);
+  MysqlReply Await();
+
+  MysqlReply Run(const std::string& sql) {
+    Send(sql);
+    return Await();
+  }
+
+  // Closes the socket. The server keeps a prepared branch, and ends any other.
+  void HangUp();
+
+  MYSQL* connection() const { return connection_; }
+
+ private:
+  bool ReadResult(MysqlReply* reply, size_t* size);
+
+  MYSQL* const connection_;
+  const absl::Duration timeout_;
+  int in_flight_ = 0;
+  MysqlReply unsent_;  // Why the last Send failed.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_QUERY_H_

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/mysql/mysql_tables.h"
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/substitute.h"
+#include "src/adapters/mysql/mysql_query.h"
+#include "src/internal/status.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+constexpr char kDescribeTable[] = R"sql(
+SELECT engine, (
+  SELECT GROUP_CONCAT(column_name, ' ', column_type)
+  FROM information_schema.columns
+  WHERE table_schema = DATABASE() AND table_name = '$0' AND column_key = 'PRI')
+FROM information_schema.tables
+WHERE table_schema = DATABASE() AND table_name = '$0')sql";
+
+}  // namespace
+
+// It looks first, because CREATE TABLE IF NOT EXISTS needs CREATE either way.
+absl::Status EnsureMysqlTable(MysqlQuery& query, const MysqlTable& table,
+                              bool create) {
+  const std::string key =
+      absl::StrCat(table.key, " varbinary(", table.key_size, ")");
+  // The row format COMPACT would limit a key to 767 bytes.
+  const std::string definition =
+      absl::StrCat(table.name, " (", key, " PRIMARY KEY, ", table.other_columns,
+                   ") ENGINE=InnoDB ROW_FORMAT=DYNAMIC");
+  const MysqlReply found =
+      query.Run(absl::Substitute(kDescribeTable, table.name));
+  if (!found.status.ok()) return found.status;
+  if (found.rows.empty()) {
+    if (create)
+      return query.Run("CREATE TABLE IF NOT EXISTS " + definition).status;
+    return Permanent(absl::NotFoundError(absl::StrCat(
+        "there is no table ", table.name,
+        " that this user may read; is this the right server and database?")));
+  }
+  if (found.Text(0) == "InnoDB" && found.Text(1) == key)
+    return absl::OkStatus();
+  return absl::UnimplementedError(absl::StrCat(
+      table.name, " has the engine \"", found.Text(0), "\" and the key \"",
+      found.Text(1), "\"; it must be: ", definition));
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// trivet's tables. They are stored formats; see
+// tests/golden/mysql_tables_v1.sql. Times are microseconds since 1970 on the
+// server's clock.
+
+#ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_TABLES_H_
+#define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_TABLES_H_
+
+#include <cstddef>
+
+#include "absl/status/status.h"
+#include "src/adapters/mysql/mysql_query.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// Each key is VARBINARY, because the collations of text equate "job" with "JOB"
+// or "job ".
+struct MysqlTable {
+  const char* name;
+  const char* key;
+  size_t key_size;
+  const char* other_columns;
+};
+
+// A free lock keeps its row, with an empty lease_id.
+inline constexpr MysqlTable kLeaseTable = {
+    "trivet_lease", "name", 512,
+    "token BIGINT NOT NULL, lease_id VARBINARY(512) NOT NULL, "
+    "owner VARBINARY(512) NOT NULL, expires BIGINT NOT NULL"};
+
+inline constexpr MysqlTable kRegisterTable = {
+    "trivet_register", "name", 2048,
+    "version BIGINT NOT NULL, value MEDIUMBLOB NOT NULL"};
+
+// InnoDB shows a commit before it is on disk or on a replica. A write returns
+// only when the earlier commits are there too, so kMysqlSync waits for them.
+inline constexpr MysqlTable kSyncTable = {"trivet_sync", "name", 8,
+                                          "writes BIGINT NOT NULL"};
+inline constexpr char kMysqlSync[] =
+    "INSERT INTO trivet_sync VALUES ('sync', 0) "
+    "ON DUPLICATE KEY UPDATE writes = writes + 1";
+
+// One row, "id", with 32 random hexadecimal digits.
+inline constexpr MysqlTable kIdentityTable = {"trivet_identity", "name", 8,
+                                              "id VARBINARY(32) NOT NULL"};
+
+// An abort has no parts. Each Settle counts, so that it is a write.
+inline constexpr MysqlTable kDecisionTable = {
+    "trivet_decision", "txn", 512,
+    "parts MEDIUMBLOB, finished BIGINT, settled BIGINT NOT NULL DEFAULT 0"};
+
+// One row inside each branch. See mysql_prepared.h.
+inline constexpr MysqlTable kBranchTable = {
+    "trivet_branch", "xid", 64,
+    "txn VARBINARY(512) NOT NULL UNIQUE, prepared BIGINT NOT NULL, "
+    "INDEX (prepared)"};
+
+// Creates a missing table if `create`, and otherwise returns kNotFound.
+// kUnimplemented: it is not InnoDB, or has another key.
+absl::Status EnsureMysqlTable(MysqlQuery& query, const MysqlTable& table,
+                              bool create = true);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_TABLES_H_
