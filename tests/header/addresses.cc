@@ -25,7 +25,13 @@
 #include "trivet/adapters/file/file_versioned_store.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
+#include "trivet/adapters/kubernetes/kubernetes_lock_backend.h"
+#include "trivet/adapters/kubernetes/kubernetes_versioned_store.h"
 #include "trivet/adapters/memory/memory_lock_backend.h"
+#include "trivet/adapters/mysql/mysql_database.h"
+#include "trivet/adapters/mysql/mysql_fence.h"
+#include "trivet/adapters/mysql/mysql_lock_backend.h"
+#include "trivet/adapters/mysql/mysql_versioned_store.h"
 #include "trivet/adapters/node/node.h"
 #include "trivet/adapters/postgres/postgres_database.h"
 #include "trivet/adapters/postgres/postgres_fence.h"
@@ -39,6 +45,8 @@
 #include "trivet/adapters/quorum/quorum_lock_backend.h"
 #include "trivet/adapters/redis/redis_fence.h"
 #include "trivet/adapters/redis/redis_lock_backend.h"
+#include "trivet/adapters/s3/s3_lock_backend.h"
+#include "trivet/adapters/s3/s3_versioned_store.h"
 #include "trivet/adapters/sqlite/sqlite_database.h"
 #include "trivet/adapters/sqlite/sqlite_fence.h"
 #include "trivet/adapters/sqlite/sqlite_lock_backend.h"
@@ -356,6 +364,7 @@ ADDRESS(Database::id);
 ADDRESS(DatabaseBranch::AwaitFinish);
 ADDRESS(DatabaseBranch::AwaitPrepare);
 ADDRESS(DatabaseBranch::CommitWithDecision);
+ADDRESS(DatabaseBranch::RollBack);
 ADDRESS(DatabaseBranch::StartFinish);
 ADDRESS(DatabaseBranch::StartPrepare);
 ADDRESS(DatabaseTransaction::Commit);
@@ -377,6 +386,22 @@ ADDRESS(ResourceDatabase::Finish);
 ADDRESS(ResourceDatabase::ListPrepared);
 ADDRESS(ResourceDatabase::can_prepare);
 ADDRESS(ResourceDatabase::id);
+
+// trivet::kubernetes
+ADDRESS(KubernetesLockBackend::Open);
+ADDRESS(KubernetesVersionedStore::Open);
+
+// trivet::mysql
+ADDRESS(AdmitInMysql);
+ADDRESS(MysqlDatabase::Begin);
+ADDRESS(MysqlDatabase::Open);
+ADDRESS(MysqlDatabase::OpenLazily);
+ADDRESS(MysqlLockBackend::Open);
+ADDRESS(MysqlVersionedStore::Open);
+
+// trivet::s3
+ADDRESS(S3LockBackend::Open);
+ADDRESS(S3VersionedStore::Open);
 
 // trivet::etcd
 ADDRESS(CreateEtcdLog);

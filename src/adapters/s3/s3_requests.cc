@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/s3/s3_requests.h"
+
+#include <cstddef>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "src/adapters/s3/s3_settings.h"
+#include "src/io/http_client.h"
+#include "src/store/object_session.h"
+#include "trivet/adapters/s3/s3_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// Other fields of an error can repeat the credentials, so the body is never
+// shown whole.
+std::string ErrorField(const HttpReply& reply, const std::string& name) {
+  const size_t tag = reply.body.find("<" + name + ">");
+  if (tag == std::string::npos) return "";
+  const std::string rest = reply.body.substr(tag + name.size() + 2, 300);
+  return absl::CHexEscape(rest.substr(0, rest.find('<')));
+}
+
+}  // namespace
+
+HttpRequest ConditionalPut(const std::string& name, const std::string& etag,
+                           std::string body) {
+  return {"PUT",
+          name,
+          std::move(body),
+          {etag.empty() ? "If-None-Match: *" : "If-Match: " + etag,
+           "Content-Type: application/octet-stream"}};
+}
+
+absl::StatusOr<HttpReply> SendToS3(HttpClient& http, const S3Options& options,
+                                   HttpRequest request) {
+  absl::StatusOr<S3Credentials> credentials = LoadS3Credentials(options);
+  if (!credentials.ok()) return credentials.status();
+  request.path = absl::StrCat(options.prefix.empty() ? "" : "/", options.prefix,
+                              "/", request.path);
+  request.sigv4 = "aws:amz:" + options.region + ":s3";
+  request.user = std::move(credentials->access_key_id);
+  request.password = std::move(credentials->secret_access_key);
+  // libcurl 7.88 does not add this header.
+  request.headers.push_back("x-amz-content-sha256: " + Sha256Hex(request.body));
+  if (!credentials->session_token.empty()) {
+    request.headers.push_back("x-amz-security-token: " +
+                              credentials->session_token);
+  }
+  absl::StatusOr<HttpReply> reply = http.Send(request);
+  if (!reply.ok() || reply->status != 200) return reply;
+  if (reply->etag.empty() || !FitsHttpHeader(reply->etag) ||
+      absl::StartsWith(reply->etag, "W/")) {
+    return absl::UnimplementedError(
+        "the reply has no strong ETag; check the endpoint, and that no proxy "
+        "compresses replies");
+  }
+  return reply;
+}
+
+bool IsNoSuchKey(const HttpReply& reply) {
+  return reply.status == 404 && ErrorField(reply, "Code") == "NoSuchKey";
+}
+
+absl::Status S3Error(const HttpReply& reply) {
+  const std::string code = ErrorField(reply, "Code");
+  if (code.empty()) {
+    return HttpError(reply.status,
+                     "the reply is not from S3; check the endpoint and its "
+                     "scheme");
+  }
+  std::string detail = code + ": " + ErrorField(reply, "Message");
+  if (code == "AccessDenied") {
+    detail +=
+        "; trivet needs s3:GetObject and s3:PutObject below its prefix, and "
+        "s3:ListBucket on the bucket";
+  }
+  if (code == "NoSuchBucket") detail += "; create it first";
+  if (code == "PermanentRedirect") detail += "; check the region";
+  absl::Status error = HttpError(reply.status, detail);
+  // S3 sends these with 400 or 403.
+  if (code == "RequestTimeout") return absl::UnavailableError(error.message());
+  if (code == "ExpiredToken" || code == "InvalidToken" ||
+      code == "InvalidAccessKeyId" || code == "SignatureDoesNotMatch")
+    return absl::UnauthenticatedError(error.message());
+  return error;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Signed requests for the objects below one prefix, and their errors.
+
+#ifndef TRIVET_SRC_ADAPTERS_S3_S3_REQUESTS_H_
+#define TRIVET_SRC_ADAPTERS_S3_S3_REQUESTS_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/io/http_client.h"
+#include "trivet/adapters/s3/s3_options.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// A write of `name` if its ETag is `etag`; or, if that is empty, if it does not
+// exist.
+HttpRequest ConditionalPut(const std::string& name, const std::string& etag,
+                           std::string body);
+
+// Puts the prefix before the request's path, signs it and sends it. A reply of
+// 200 has an ETag that can serve as a condition.
+absl::StatusOr<HttpReply> SendToS3(HttpClient& http, const S3Options& options,
+                                   HttpRequest request);
+
+// A missing bucket is a 404 too, but does not count.
+bool IsNoSuchKey(const HttpReply& reply);
+
+absl::Status S3Error(const HttpReply& reply);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_S3_S3_REQUESTS_H_

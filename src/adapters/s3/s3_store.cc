@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Registers and locks in objects. The names and the bodies are stored formats;
+// tests/golden/s3_objects_v1.txt has examples.
+//
+//   PREFIX/locks/NAME       for the key of a lock's register
+//   PREFIX/registers/NAME   for any other key
+//
+// NAME is the ObjectName of the lock or the key. A body is the line
+// "trivet1 VERSION NONCE KEY", with KEY escaped as in C, and then the value. An
+// ETag is a hash of the body, so the version and the nonce keep it from
+// returning to an earlier one.
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
+#include "src/adapters/s3/s3_probe.h"
+#include "src/adapters/s3/s3_requests.h"
+#include "src/adapters/s3/s3_settings.h"
+#include "src/internal/backoff.h"
+#include "src/internal/random.h"
+#include "src/internal/status.h"
+#include "src/io/http_client.h"
+#include "src/store/object_locks.h"
+#include "src/store/object_session.h"
+#include "trivet/adapters/s3/s3_lock_backend.h"
+#include "trivet/adapters/s3/s3_options.h"
+#include "trivet/adapters/s3/s3_versioned_store.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+struct S3Settings {
+  S3Options options;
+  std::shared_ptr<const HttpTarget> target;
+  std::shared_ptr<S3Probe> probe = std::make_shared<S3Probe>();
+};
+
+std::string PathOf(const std::string& key) {
+  const std::optional<std::string> lock = LockOfRegister(key);
+  return lock.has_value() ? "locks/" + ObjectName(*lock)
+                          : "registers/" + ObjectName(key);
+}
+
+// The handle of an object is its ETag. That of a missing one is its first
+// version: the server's time in microseconds.
+class S3Session final : public ObjectSession {
+ public:
+  explicit S3Session(const S3Settings& settings)
+      : ObjectSession(settings.target, settings.options.clock_skew),
+        options_(settings.options),
+        probe_(settings.probe) {}
+
+ private:
+  absl::StatusOr<Object> Read(const std::string& key) override {
+    const auto reply = SendToS3(http(), options_, {"GET", PathOf(key)});
+    if (!reply.ok()) return reply.status();
+    if (IsNoSuchKey(*reply))
+      return Object{VersionedValue(),
+                    absl::StrCat(absl::ToUnixMicros(reply->date))};
+    if (reply->status != 200)
+      return WithContext("GET " + PathOf(key), S3Error(*reply));
+    const size_t end = reply->body.find('\n');
+    const std::vector<std::string> words =
+        absl::StrSplit(reply->body.substr(0, end), absl::MaxSplits(' ', 3));
+    Object object;
+    object.handle = reply->etag;
+    if (end == std::string::npos || words.size() != 4 ||
+        words[0] != "trivet1" ||
+        !absl::SimpleAtoi(words[1], &object.content.version) ||
+        object.content.version == 0) {
+      return absl::DataLossError(
+          PathOf(key) +
+          " is not trivet's, or has a newer format, and will not be "
+          "overwritten; use another prefix");
+    }
+    object.content.value = reply->body.substr(end + 1);
+    if (reply->last_modified != absl::InfinitePast())
+      object.content.age = reply->date - reply->last_modified;
+    return object;
+  }
+
+  absl::StatusOr<Object> Write(const std::string& key, const Object& before,
+                               const std::string& value) override {
+    if (absl::Status fit = probe_->Check(http(), options_); !fit.ok())
+      return fit;
+    const bool creates = before.content.version == 0;
+    uint64_t version = before.content.version + 1;
+    if (creates && !absl::SimpleAtoi(before.handle, &version))
+      return absl::UnimplementedError("the server's replies have no Date");
+    const auto reply = Put(
+        ConditionalPut(PathOf(key), creates ? "" : before.handle,
+                       absl::StrCat("trivet1 ", version, " ", UniqueId(), " ",
+                                    absl::CHexEscape(key), "\n", value)));
+    if (!reply.ok()) return reply.status();
+    if (reply->status == 200)
+      return Object{VersionedValue{"", version}, reply->etag};
+    if (reply->status == 412 || IsNoSuchKey(*reply)) return Conflict(*reply);
+    return WithContext("PUT " + PathOf(key), S3Error(*reply));
+  }
+
+  // 409 says that two writes overlapped, not that the version differs.
+  absl::StatusOr<HttpReply> Put(const HttpRequest& request) {
+    constexpr uint32_t kRepeatsMax = 4;
+    for (uint32_t repeats = 0;; ++repeats) {
+      absl::StatusOr<HttpReply> reply = SendToS3(http(), options_, request);
+      if (!reply.ok() || reply->status != 409 || reply->was_repeated ||
+          repeats == kRepeatsMax)
+        return reply;
+      absl::SleepFor(BackoffDelay(absl::Milliseconds(20),
+                                  absl::Milliseconds(200), repeats,
+                                  RandomSeed()));
+    }
+  }
+
+  const S3Options options_;
+  const std::shared_ptr<S3Probe> probe_;
+};
+
+absl::StatusOr<std::shared_ptr<ObjectLanes>> OpenS3(const S3Options& given) {
+  absl::StatusOr<S3Options> options = CompleteS3Options(given);
+  if (!options.ok()) return options.status();
+  const auto target = std::make_shared<HttpTarget>();
+  target->base = BucketUrl(*options);
+  target->name = "S3 at " + target->base;
+  target->files.ca = options->ca_file;
+  target->answer_timeout = options->answer_timeout;
+  target->log = std::move(options->log);
+  target->is_address_trusted = options->wait_for_server;
+  if (absl::Status valid = target->Prepare("S3Options"); !valid.ok())
+    return valid;
+  return MakeObjectLanes<S3Session>(S3Settings{*std::move(options), target});
+}
+
+}  // namespace
+}  // namespace internal
+
+absl::StatusOr<std::unique_ptr<S3LockBackend>> S3LockBackend::Open(
+    const S3Options& options, Executor* executor) {
+  const auto lanes = internal::OpenS3(options);
+  if (!lanes.ok()) return lanes.status();
+  return std::make_unique<
+      internal::ObjectLocks<S3LockBackend, S3VersionedStore>>(executor, *lanes);
+}
+
+absl::StatusOr<std::unique_ptr<S3VersionedStore>> S3VersionedStore::Open(
+    const S3Options& options) {
+  const auto lanes = internal::OpenS3(options);
+  if (!lanes.ok()) return lanes.status();
+  return std::make_unique<internal::ObjectRegisters<S3VersionedStore>>(*lanes);
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet
