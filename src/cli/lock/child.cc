@@ -199,6 +199,7 @@ absl::StatusOr<Child> Child::Start(const std::vector<std::string>& words,
   if (pid == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     signals.Restore();
+    signal(SIGPIPE, SIG_DFL);  // libmariadb makes its process ignore it.
     if (getppid() == parent) {
       execvpe(argv[0], argv.data(), environment.data());
     }

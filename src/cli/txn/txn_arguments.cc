@@ -28,6 +28,7 @@ void AddTxn(CLI::App* app, std::vector<Subcommand>* commands) {
       "  postgres://...?log=NAME   such a log in PostgreSQL\n"
       "  etcd://...?log=NAME       such a log in etcd\n"
       "  postgres://...            a database, with all its schemas\n"
+      "  mysql://...               a database of MySQL or MariaDB\n"
       "  sqlite:///FILE            a database");
   CLI::App* const list = txn->add_subcommand(
       "list", "List unfinished transactions; changes nothing");

@@ -2,7 +2,7 @@
 # Links every store adapter that is built.
 set(stores memory)
 set(definitions "")
-foreach(store sqlite redis zookeeper etcd postgres)
+foreach(store sqlite redis zookeeper etcd postgres mysql kubernetes s3)
   if(TARGET trivet_${store})
     list(APPEND stores ${store})
     string(TOUPPER TRIVET_HAS_${store} definition)

@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "src/adapters/mysql/mysql_inventory.h"
 #include "src/adapters/postgres/postgres_inventory.h"
 #include "src/adapters/postgres/postgres_keywords.h"
 #include "src/databases/inventory.h"
@@ -18,11 +19,17 @@
 #include "trivet/adapters/etcd/etcd_lock_backend.h"
 #include "trivet/adapters/etcd/etcd_log_store.h"
 #include "trivet/adapters/etcd/etcd_versioned_store.h"
+#include "trivet/adapters/kubernetes/kubernetes_lock_backend.h"
+#include "trivet/adapters/kubernetes/kubernetes_versioned_store.h"
 #include "trivet/adapters/memory/memory_lock_backend.h"
+#include "trivet/adapters/mysql/mysql_lock_backend.h"
+#include "trivet/adapters/mysql/mysql_versioned_store.h"
 #include "trivet/adapters/postgres/postgres_lock_backend.h"
 #include "trivet/adapters/postgres/postgres_log_store.h"
 #include "trivet/adapters/postgres/postgres_versioned_store.h"
 #include "trivet/adapters/redis/redis_lock_backend.h"
+#include "trivet/adapters/s3/s3_lock_backend.h"
+#include "trivet/adapters/s3/s3_versioned_store.h"
 #include "trivet/adapters/sqlite/sqlite_database.h"
 #include "trivet/adapters/sqlite/sqlite_lock_backend.h"
 #include "trivet/adapters/sqlite/sqlite_versioned_store.h"
@@ -158,6 +165,62 @@ Store ZooKeeperRow() {
   return row;
 }
 
+Store MysqlRow() {
+  Store row = {
+      {{"mysql", "//[USER:PASSWORD@]HOST[:PORT][,...]/DATABASE   also MariaDB"},
+       {"mysqls", "//...[?ca=FILE][&cert=FILE&key=FILE]   mysql with TLS"}},
+      [](Url url) { return MysqlOptionsOf(url).status(); }};
+#ifdef TRIVET_HAS_MYSQL
+  row.open_locks = [](Url url, Executor*) {
+    return MysqlLockBackend::Open(*MysqlOptionsOf(url));
+  };
+  row.open_registers = [](Url url) {
+    return MysqlVersionedStore::Open(*MysqlOptionsOf(url));
+  };
+#ifdef TRIVET_HAS_TXN
+  row.open_databases = [](Url url) {
+    return TakeMysqlInventory(*MysqlOptionsOf(url));
+  };
+#endif
+  row.txn_syntax = "mysql://...";
+#endif
+  return row;
+}
+
+Store KubernetesRow() {
+  Store row = {
+      {{"kubernetes",
+        "[///NAMESPACE]   in a pod; outside one:\n"
+        "    //HOST:PORT/NAMESPACE?ca=FILE&token_file=FILE"},
+       {"kubernetes+http", "//HOST:PORT/NAMESPACE   through kubectl proxy"}},
+      [](Url url) { return KubernetesOptionsOf(url).status(); }};
+#ifdef TRIVET_HAS_KUBERNETES
+  row.open_locks = [](Url url, Executor* executor) {
+    return KubernetesLockBackend::Open(*KubernetesOptionsOf(url), executor);
+  };
+  row.open_registers = [](Url url) {
+    return KubernetesVersionedStore::Open(*KubernetesOptionsOf(url));
+  };
+#endif
+  return row;
+}
+
+Store S3Row() {
+  Store row = {{{"s3",
+                 "//[KEY:SECRET@]BUCKET[/PREFIX][?region=NAME][&endpoint=URL]\n"
+                 "    [&credentials_file=FILE][&profile=NAME][&ca=FILE]"}},
+               [](Url url) { return S3OptionsOf(url).status(); }};
+#ifdef TRIVET_HAS_S3
+  row.open_locks = [](Url url, Executor* executor) {
+    return S3LockBackend::Open(*S3OptionsOf(url), executor);
+  };
+  row.open_registers = [](Url url) {
+    return S3VersionedStore::Open(*S3OptionsOf(url));
+  };
+#endif
+  return row;
+}
+
 Store MemoryRow() {
   return {{{"memory", "   for one process"}},
           CheckIsBare,
@@ -169,9 +232,9 @@ Store MemoryRow() {
 }  // namespace
 
 const std::vector<Store>& BuiltInStores() {
-  static const auto* const rows =
-      new std::vector<Store>{SqliteRow(),   RedisRow(),     EtcdRow(),
-                             PostgresRow(), ZooKeeperRow(), MemoryRow()};
+  static const auto* const rows = new std::vector<Store>{
+      SqliteRow(), RedisRow(),      EtcdRow(), PostgresRow(), ZooKeeperRow(),
+      MysqlRow(),  KubernetesRow(), S3Row(),   MemoryRow()};
   return *rows;
 }
 

@@ -41,6 +41,9 @@ std::string AdviceOnUrl(std::string_view text) {
   };
   if (absl::StartsWith(lower, "jdbc:sqlite:"))
     return "for a JDBC string, write sqlite:///PATH";
+  if (absl::StartsWith(lower, "jdbc:m") || has("@tcp("))
+    return "for MySQL or MariaDB, write "
+           "mysql://USER:PASSWORD@HOST:PORT/DATABASE";
   if (absl::StartsWith(lower, "jdbc:"))
     return "for a JDBC string, write "
            "postgres://USER:PASSWORD@HOST:PORT/DATABASE";

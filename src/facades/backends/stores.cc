@@ -96,7 +96,9 @@ std::string internal::BackendUrlHelp() {
   }
   return help +
          "  Instead of a password: ?password_file=FILE\n"
-         "  For redis, etcd and postgres: ?answer_timeout=2s\n";
+         "  For every server but zk: ?answer_timeout=2s\n"
+         "  For mysql, kubernetes and s3: ?wait_for_server=true retries a "
+         "closed port\n";
 }
 
 absl::Status RegisterStore(StoreType type) {
@@ -167,7 +169,8 @@ absl::StatusOr<std::unique_ptr<VersionedStore>> OpenVersionedStoreWithLog(
   if (store == nullptr || !store->open_registers) {
     return absl::UnimplementedError(
         "this trivet has no registers for " + Quoted(url->scheme) +
-        "; use sqlite, postgres or etcd, in a build with that adapter");
+        "; use sqlite, postgres, mysql, etcd, kubernetes or s3, in a build "
+        "with that adapter");
   }
   if (absl::Status valid = store->check(*url); !valid.ok()) return valid;
   return store->open_registers(*url);

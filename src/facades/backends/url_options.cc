@@ -23,8 +23,11 @@
 #include "src/internal/quoted.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/adapters/etcd/etcd_options.h"
+#include "trivet/adapters/kubernetes/kubernetes_options.h"
+#include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/adapters/redis/redis_options.h"
+#include "trivet/adapters/s3/s3_options.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 
@@ -100,7 +103,18 @@ class UrlReader {
     Read("key", &options->key_file);
     FailIf(!tls && !(options->ca_file + options->cert_file).empty(),
            "has a certificate, but ", url_.scheme,
-           " is plain text; the schemes with TLS are rediss, etcds and zks");
+           " is plain text; the schemes with TLS are rediss, etcds, mysqls and "
+           "zks");
+  }
+
+  template <typename Options>
+  void ReadHttpOptions(Options* options) {
+    ForbidLoginInPath();
+    options->log = url_.log;
+    Read("ca", &options->ca_file);
+    Read("answer_timeout", &options->answer_timeout);
+    Read("clock_skew", &options->clock_skew);
+    Read("wait_for_server", &options->wait_for_server);
   }
 
   void ForbidServer() {
@@ -251,6 +265,71 @@ absl::StatusOr<ZooKeeperOptions> ZooKeeperOptionsOf(const StoreUrl& url) {
   in.FailIf(!in.Take("answer_timeout").empty(),
             "has an answer_timeout; for ZooKeeper that is a sixth of "
             "session_timeout, so set that");
+  return in.Finish(options);
+}
+
+absl::StatusOr<MysqlOptions> MysqlOptionsOf(const StoreUrl& url) {
+  UrlReader in(url);
+  MysqlOptions options;
+  in.ReadCredentials(url.scheme == "mysqls", &options);
+  const std::string socket = in.Take("socket");
+  in.FailIf(socket.empty() == url.servers.empty(),
+            "needs either a server or ?socket=PATH");
+  options.endpoints =
+      socket.empty() ? in.Servers(":3306") : std::vector{socket};
+  options.database = std::string(absl::StripPrefix(url.path, "/"));
+  in.FailIf(options.database.empty(), "names no database; use ", url.scheme,
+            "://USER:PASSWORD@HOST/DATABASE");
+  for (const char* const name : {"ssl-mode", "sslmode", "sslMode", "tls"}) {
+    in.Tolerate(name, {options.tls ? "verify_identity" : "disabled"},
+                "the scheme decides: mysqls has TLS and verifies the "
+                "certificate, and mysql has no TLS");
+  }
+  in.Tolerate("charset", {"utf8mb4"}, "trivet's connections use utf8mb4");
+  in.Read("answer_timeout", &options.answer_timeout);
+  in.Read("wait_for_server", &options.wait_for_server);
+  return in.Finish(options);
+}
+
+absl::StatusOr<KubernetesOptions> KubernetesOptionsOf(const StoreUrl& url) {
+  UrlReader in(url);
+  KubernetesOptions options;
+  in.ReadHttpOptions(&options);
+  const bool is_plain = url.scheme == "kubernetes+http";
+  in.FailIf(!(url.user + url.password).empty(),
+            "has a user or password, which kubernetes does not support; use "
+            "?token_file=FILE");
+  in.FailIf(is_plain && url.servers.empty(),
+            "names no server; use kubernetes+http://127.0.0.1:8001/NAMESPACE");
+  options.name_space = std::string(absl::StripPrefix(url.path, "/"));
+  if (!url.servers.empty()) {
+    options.server = (is_plain ? "http://" : "https://") + url.servers;
+    in.FailIf(options.name_space.empty(),
+              "names a server but no namespace; use kubernetes://HOST:PORT/"
+              "NAMESPACE, or in a pod kubernetes:///NAMESPACE");
+  }
+  in.Read("service_account_dir", &options.service_account_dir);
+  in.Read("token_file", &options.token_file);
+  in.Read("cert", &options.cert_file);
+  in.Read("key", &options.key_file);
+  in.Read("prefix", &options.prefix);
+  return in.Finish(options);
+}
+
+absl::StatusOr<S3Options> S3OptionsOf(const StoreUrl& url) {
+  UrlReader in(url);
+  S3Options options;
+  in.ReadHttpOptions(&options);
+  in.FailIf(url.host.empty() || !url.port.empty(),
+            "must name a bucket after '//'; use "
+            "s3://BUCKET/PREFIX?endpoint=https://HOST:PORT");
+  options.bucket = url.host;
+  options.prefix = std::string(absl::StripPrefix(url.path, "/"));
+  options.credentials = {url.user, url.password};
+  in.Read("region", &options.region);
+  in.Read("endpoint", &options.endpoint);
+  in.Read("credentials_file", &options.credentials_file);
+  in.Read("profile", &options.profile);
   return in.Finish(options);
 }
 

@@ -13,8 +13,11 @@
 #include "absl/status/statusor.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/adapters/etcd/etcd_options.h"
+#include "trivet/adapters/kubernetes/kubernetes_options.h"
+#include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/adapters/redis/redis_options.h"
+#include "trivet/adapters/s3/s3_options.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/config.h"
@@ -38,6 +41,11 @@ TRIVET_EXPORT absl::StatusOr<RedisOptions> RedisOptionsOf(const StoreUrl& url);
 TRIVET_EXPORT absl::StatusOr<EtcdOptions> EtcdOptionsOf(const StoreUrl& url);
 TRIVET_EXPORT absl::StatusOr<ZooKeeperOptions> ZooKeeperOptionsOf(
     const StoreUrl& url);
+
+TRIVET_EXPORT absl::StatusOr<MysqlOptions> MysqlOptionsOf(const StoreUrl& url);
+TRIVET_EXPORT absl::StatusOr<KubernetesOptions> KubernetesOptionsOf(
+    const StoreUrl& url);
+TRIVET_EXPORT absl::StatusOr<S3Options> S3OptionsOf(const StoreUrl& url);
 
 // Passes on every option for which `is_keyword` returns true.
 TRIVET_EXPORT absl::StatusOr<PostgresOptions> PostgresOptionsOf(

@@ -16,14 +16,18 @@
 //   etcd://LOGIN SERVERS
 //   https://HOST:PORT,https://...    etcd's own endpoints, also with http
 //   postgres://LOGIN SERVERS/DATABASE
+//   mysql://LOGIN SERVERS/DATABASE   also for MariaDB
 //   zk://LOGIN SERVERS[/BASE]
+//   kubernetes:[///NAMESPACE]        in a pod
+//   kubernetes://HOST:PORT/NAMESPACE with TLS; kubernetes+http without
+//   s3://[KEY:SECRET@]BUCKET[/PREFIX]
 //   memory:                          for this process alone
 //
-// For TLS, write rediss, rediss+sentinel, rediss+cluster, etcds or zks. Options
-// follow as ?NAME=VALUE&NAME=VALUE:
+// For TLS, write rediss, rediss+sentinel, rediss+cluster, etcds, mysqls or zks.
+// Options follow as ?NAME=VALUE&NAME=VALUE:
 //
-//   every server    password_file
-//   TLS             ca, cert and key (files); server_name, except for etcd
+//   with a LOGIN    password_file
+//   TLS             ca, cert and key (files); for redis and zk, server_name
 //   sqlite          strict=true
 //   redis           strict=true, layout=plain, fence_retention=1h,
 //                   answer_timeout=5s, min_replicas=1
@@ -32,7 +36,11 @@
 //   etcd            prefix, answer_timeout=2s
 //   postgres        schema, answer_timeout=5s, and every connection
 //                   parameter of libpq
+//   mysql           socket, answer_timeout=5s, wait_for_server=true
 //   zk              session_timeout=30s
+//   kubernetes      token_file, prefix, service_account_dir
+//   s3              region, endpoint, credentials_file, profile, ca
+//   both of these   answer_timeout=2s, clock_skew=1m, wait_for_server=true
 //
 // Write reserved characters as %XX (RFC 3986). Each adapter's headers explain
 // its options and guarantees; see also the backend's Traits(). Opening does not
@@ -55,7 +63,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // Opens the backend that `url` names. Does not own `executor`, which must
-// outlive the backend; only "memory:" and registered stores use it. Errors:
+// outlive the backend; memory, kubernetes, s3 and registered stores use it.
+// Errors:
 //   kInvalidArgument  `url` is malformed, names an unknown store, or has a part
 //                     that the store does not support.
 //   kUnimplemented    trivet was built without the store's adapter.

@@ -16,9 +16,8 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Takes the SQLite, PostgreSQL and etcd URLs of OpenLockBackend, and those of
-// RegisterStore, and fails like it. Other stores have no registers, which is
-// kUnimplemented.
+// Takes the URLs of OpenLockBackend and of RegisterStore, and fails like it.
+// Redis, ZooKeeper and memory have no registers, which is kUnimplemented.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<VersionedStore>>
 OpenVersionedStore(std::string_view url);
 
