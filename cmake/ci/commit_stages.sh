@@ -36,9 +36,16 @@ conformance() {
 # Labels of tests that run a compiler or need a server.
 not_sanitized="slow|packaging|examples|tidy|header|must_not_compile|servers"
 
+fetch_servers() {
+  sh cmake/ci/servers.sh build/servers
+  # The last two ignore the conditions of a write, and must be refused.
+  conda_forge servers/conda kubernetes-server=1.34 mysql-server=8.4 \
+    minio-server=2025.01 garage=2.2.0 seaweedfs=4.09
+}
+
 build_asan() {
   deps $ci_packages $servers_packages
-  sh cmake/ci/servers.sh build/servers
+  fetch_servers
   build asan -C cmake/ci/asan.cmake -DTRIVET_SERVERS="$PWD/build/servers" \
     $(network_stores ON)
   export ASAN_OPTIONS=malloc_context_size=8  # Longer stacks cost up to 10 %.

@@ -8,12 +8,14 @@
 # already (servers_packages in stages.sh).
 set -eu
 to=$1
-[ ! -d "$to" ] || exit 0
+[ ! -x "$to/usr/sbin/mariadbd" ] || exit 0  # The last one to be added.
+rm -rf "${to:?}/usr" "${to:?}/etc" "${to:?}/lib"
+[ ! -d "$to" ] || rmdir "$to"
 mkdir -p "$to.new"
 to=$(cd "$to.new" && pwd)
 cd "$to"
 apt-get download -qq redis-server redis-tools etcd-server etcd-client \
-  postgresql-15 postgresql-client-15 pgbouncer
+  postgresql-15 postgresql-client-15 pgbouncer mariadb-server-core
 for package in *.deb; do
   dpkg-deb -x "$package" .
   rm "$package"

@@ -9,10 +9,13 @@ add_library(
   etcd_server.cc
   fake_dns.cc
   foreign_client.cc
+  kubernetes_server.cc
+  mysql_server.cc
   nemesis.cc
   nemesis_client.cc
   postgres_server.cc
   redis_server.cc
+  s3_server.cc
   server_process.cc
   tcp_proxy.cc
   zookeeper_servers.cc)

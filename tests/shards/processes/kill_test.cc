@@ -22,7 +22,10 @@
 #include "src/internal/backoff.h"
 #include "src/internal/random.h"
 #include "tests/servers/etcd_server.h"
+#include "tests/servers/kubernetes_server.h"
+#include "tests/servers/mysql_server.h"
 #include "tests/servers/postgres_server.h"
+#include "tests/servers/s3_server.h"
 #include "tests/shards/processes/gateways.h"
 #include "tests/support/process.h"
 #include "tests/support/real_time.h"
@@ -130,6 +133,21 @@ TEST(ShardKillTest, OnPostgres) {
 TEST(ShardKillTest, OnEtcd) {
   const EtcdServer server;
   Nemesis(absl::StrCat("etcd://127.0.0.1:", server.ports()[0])).Run();
+}
+
+TEST(ShardKillTest, OnMariaDb) {
+  const MysqlServer server;
+  Nemesis(server.Url()).Run();
+}
+
+TEST(ShardKillTest, OnKubernetes) {
+  const KubernetesServer server;
+  Nemesis(server.Url()).Run();
+}
+
+TEST(ShardKillTest, OnMinio) {
+  const S3Server server;
+  Nemesis(server.Url()).Run();
 }
 
 // The release's example has no folder for each gateway, and no "health".

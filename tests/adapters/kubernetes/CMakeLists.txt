@@ -1,0 +1,14 @@
+# SPDX-License-Identifier: Apache-2.0
+set(deps trivet::testkit trivet::backends trivet_test_servers)
+trivet_test(NAME kubernetes_mock_test SOURCES kubernetes_mock_test.cc DEPS ${deps})
+foreach(subject conformance nemesis peers store)
+  trivet_test(NAME kubernetes_${subject}_test SOURCES kubernetes_${subject}_test.cc
+              DEPS ${deps} LABELS servers TIMEOUT 300)
+  add_dependencies(servers kubernetes_${subject}_test)
+endforeach()
+
+add_executable(leader ${PROJECT_SOURCE_DIR}/examples/13_kubernetes_leader/main.cc)
+target_link_libraries(leader PRIVATE trivet::backends)
+target_compile_definitions(kubernetes_peers_test
+                           PRIVATE TRIVET_LEADER="$<TARGET_FILE:leader>")
+add_dependencies(kubernetes_peers_test leader)

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What needs no API server: the options, the stored objects, and odd replies.
+
+#include <cstddef>
+#include <cstdlib>
+#include <fstream>
+#include <regex>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "src/internal/random.h"
+#include "src/internal/status.h"
+#include "tests/servers/server_process.h"
+#include "tests/servers/store_at_url.h"
+#include "tests/support/http_answer.h"
+#include "tests/support/lease_calls.h"
+#include "tests/support/nonsense_server.h"
+#include "tests/support/real_time.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+namespace kubernetes_mock_test {
+namespace {
+
+using Code = absl::StatusCode;
+
+// Answers each GET with `object`, and each write with what was written.
+struct Mock {
+  std::string Answer(const std::string& request) {
+    std::string answer;
+    state.Update([&] {
+      path = request.substr(0, request.find(" HTTP/"));
+      written = request.substr(request.find("\r\n\r\n") + 4);
+      answer = HttpAnswer(status, written.empty() ? object : written);
+    });
+    return answer;
+  }
+  void Serve(int new_status, const std::string& body) {
+    state.Update([&] {
+      status = new_status;
+      object = body;
+    });
+  }
+  std::string Written() {
+    std::string copy;
+    state.Update([&] { copy = written; });
+    return std::regex_replace(copy, std::regex(R"(\d{4}-[-\d:T.]+Z)"),
+                              "2026-12-26T12:00:00.000000Z");
+  }
+  std::string Path() {
+    std::string copy;
+    state.Update([&] { copy = path; });
+    return copy;
+  }
+
+  SharedState state;
+  int status = 200;
+  std::string object;
+  std::string path;
+  std::string written;
+  NonsenseServer server{
+      1,
+      [this](internal::SplitMix64*, int, std::string_view said) {
+        return Answer(std::string(said));
+      },
+      /*hangs_up=*/false};
+  const std::string url =
+      absl::StrCat("kubernetes+http://127.0.0.1:", server.port(), "/shop");
+};
+
+std::string Golden(const std::string& label) {
+  std::ifstream file("tests/golden/kubernetes_objects_v1.txt");
+  for (std::string line; std::getline(file, line);) {
+    if (absl::StartsWith(line, label + " "))
+      return line.substr(label.size() + 1);
+  }
+  return "no line " + label;
+}
+
+// The golden Lease keeps the uid and the label that it was read with, and has
+// the duration of 2.5 s rounded up, plus 1.
+TEST(KubernetesFormatTest, WritesAndReadsTheGoldenObjects) {
+  Mock mock;
+  StoreClient client(mock.url);
+  mock.Serve(200, Golden("empty-lease"));
+  const LeaseKey key = {"Job 1", "lease-1", "pod-\xff"};
+  EXPECT_EQ(TokenOf(Acquire(client.locks(), key, absl::Milliseconds(2500))),
+            42U);
+  EXPECT_EQ(mock.Written(), Golden("lease"));
+  mock.Serve(200, Golden("lease"));
+  EXPECT_EQ(TokenOf(client.Take("Job 1")), 0U);
+  EXPECT_EQ(TokenOf(Renew(client.locks(), key, absl::Seconds(1))), 42U);
+
+  mock.Serve(200, Golden("configmap"));
+  EXPECT_EQ(client.Get("key").value().value, std::string("a\0\xff", 3));
+  ASSERT_TRUE(client.Set("key", 7, std::string("a\0\xff", 3)).ok());
+  EXPECT_EQ(mock.Written(), Golden("configmap"));
+}
+
+TEST(KubernetesFormatTest, NamesAreLegalAndGolden) {
+  Mock mock;
+  StoreClient client(mock.url);
+  const std::vector<std::string> names = absl::StrSplit(Golden("names"), ' ');
+  const std::vector<std::string> locks = {
+      "kube-scheduler",      "a.b",   "A.b", "../x?watch=1", "-",
+      std::string(254, 'a'), names[2]};
+  ASSERT_EQ(names.size(), locks.size());
+  for (size_t i = 0; i < locks.size(); ++i) {
+    EXPECT_FALSE(client.Take(locks[i]).ok());
+    EXPECT_EQ(
+        mock.Path(),
+        "GET /apis/coordination.k8s.io/v1/namespaces/shop/leases/" + names[i]);
+  }
+}
+
+TEST(KubernetesReplyTest, OnlyTheApiServersOwn404MeansAbsent) {
+  Mock mock;
+  mock.Serve(404, "<html>no such route</html>");
+  EXPECT_TRUE(
+      Says(ErrorOfWait(mock.url), Code::kNotFound, {"check the address"}));
+
+  StoreClient client(mock.url);
+  const LeaseKey key = {"Job 1", "lease-1", "pod"};
+  mock.Serve(200, Golden("lease"));
+  ASSERT_EQ(TokenOf(Renew(client.locks(), key, absl::Seconds(1))), 42U);
+  mock.Serve(404, "<html>no such route</html>");
+  EXPECT_TRUE(absl::IsUnavailable(
+      Renew(client.locks(), key, absl::Seconds(1)).status()));
+}
+
+TEST(KubernetesReplyTest, RefusesWhatItCannotUse) {
+  Mock mock;
+  const auto error_for = [&](int status, const std::string& body) {
+    mock.Serve(status, body);
+    return StoreClient(mock.url).Take("job").status();
+  };
+  const std::string lease =
+      R"({"kind":"Lease","metadata":{"resourceVersion":"1"},"spec":)";
+  EXPECT_TRUE(Says(error_for(200, lease + R"({"strategy":"Oldest"}})"),
+                   Code::kUnimplemented, {"spec.strategy"}));
+  EXPECT_TRUE(Says(error_for(200, std::string((4 << 20) + 1, ' ')),
+                   Code::kDataLoss, {"4 MiB"}));
+  EXPECT_TRUE(
+      Says(error_for(429, "Too many requests"), Code::kUnavailable, {"429"}));
+  for (const std::string& body :
+       {lease + "7}", lease, std::string("[]"), std::string(),
+        lease + "{\"a\":" + std::string(500'000, '[') +
+            std::string(500'000, ']') + "}}"})
+    EXPECT_TRUE(
+        Says(error_for(200, body), Code::kInvalidArgument, {"no Lease"}));
+  EXPECT_TRUE(absl::IsInvalidArgument(error_for(302, "")));
+}
+
+TEST(KubernetesOptionsTest, EachMistakeIsNamed) {
+  unsetenv("KUBERNETES_SERVICE_HOST");  // NOLINT(concurrency-mt-unsafe)
+  const TempDir folder;
+  std::ofstream(folder.Sub("token")) << "secret\n";
+  std::ofstream(folder.Sub("two")) << "secret\nX-Other: 1\n";
+  const std::string server = absl::StrCat("://127.0.0.1:", FreePort());
+  const std::string url = "kubernetes" + server + "/shop?";
+  const std::vector<std::pair<std::string, std::string>> mistakes = {
+      {"kubernetes:", "not in a Kubernetes pod"},
+      {"kubernetes://shop", "kubernetes:///NAMESPACE"},
+      {"kubernetes+http:", "names no server"},
+      {"kubernetes" + server + "/a/../b", "name_space is \"a/../b\""},
+      {"kubernetes://me:secret@127.0.0.1/shop", "token_file"},
+      {"kubernetes+http" + server + "/shop?token_file=" + folder.Sub("token"),
+       "plain text"},
+      {url + "token_file=" + folder.Sub("two"), "one line"},
+      {url + "token_file=" + folder.Sub("none"), "cannot be read"},
+      {url + "ca=" + folder.Sub("token"), "no CERTIFICATE"},
+      {url + "clock_skew=-1s", "clock_skew is -1s"},
+      {url + "answer_timeout=2m", "answer_timeout is 2m"},
+      {url + "kubeconfig=x", "does not support"}};
+  for (const auto& [wrong, words] : mistakes)
+    EXPECT_TRUE(Says(ErrorOfWait(wrong), Code::kInvalidArgument, {words}));
+  EXPECT_TRUE(Says(ErrorOfWait(url + "prefix=a"), Code::kUnavailable,
+                   {"check the address"}));
+  const absl::Status retried =
+      StoreClient(url + "wait_for_server=true").Take("job").status();
+  EXPECT_TRUE(absl::IsUnavailable(retried) && !internal::IsPermanent(retried));
+}
+
+}  // namespace
+}  // namespace kubernetes_mock_test
+}  // namespace trivet

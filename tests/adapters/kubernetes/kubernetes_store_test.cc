@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The rules of the Kubernetes store, on a real API server.
+
+#include <cstdint>
+#include <filesystem>
+#include <fstream>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "tests/servers/kubernetes_server.h"
+#include "tests/servers/store_at_url.h"
+#include "tests/servers/store_rules.h"
+#include "tests/support/certificates.h"
+#include "tests/support/lease_calls.h"
+#include "tests/support/logged_events.h"
+#include "tests/support/process.h"
+#include "tests/support/real_time.h"
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/host/connection_log.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+namespace kubernetes_store_test {
+namespace {
+
+using Code = absl::StatusCode;
+
+struct KubernetesTest : ::testing::Test {
+  KubernetesServer server;
+  const std::string url = server.Url();
+  const std::string job = absl::StrCat(kLeasesPath, "/job");
+};
+
+TEST_F(KubernetesTest, ADeletedLeaseKeepsExcludingAndTokensRise) {
+  ExpectDeletionIsSurvived(
+      url, [&] { EXPECT_EQ(server.Call("DELETE", job).status, 200); });
+}
+
+TEST_F(KubernetesTest, AnOldLeaseIsTakenAtTheFirstTry) {
+  ExpectTakeOverAtTheFirstTry(url);
+}
+
+TEST_F(KubernetesTest, BrokenConnectionsLimitsAndFork) {
+  ExpectALostReplyIsNoConflict(server);
+  ExpectASilentConnectionIsReplaced(server);
+  ExpectLimitsAndFork(url + "&prefix=other-");
+}
+
+TEST_F(KubernetesTest, AnEmptiedIdentityDoesNotFreeTheLease) {
+  StoreClient holder(url);
+  const uint64_t token = TokenOf(holder.Take("job"));
+  ASSERT_EQ(
+      server.Call("PATCH", job, R"({"spec":{"holderIdentity":""}})").status,
+      200);
+  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 0U);
+  EXPECT_EQ(TokenOf(holder.Keep("job")), token);
+}
+
+TEST_F(KubernetesTest, AHolderWithASlowClockKeepsItsLease) {
+  ASSERT_EQ(server
+                .Call("POST", kLeasesPath,
+                      "metadata: {name: job}\nspec: {holderIdentity: other, "
+                      "leaseDurationSeconds: 300, "
+                      "renewTime: '2001-01-01T00:00:00.000000Z'}")
+                .status,
+            201);
+  EXPECT_EQ(TokenOf(StoreClient(url + "&clock_skew=0").Take("job")), 0U);
+}
+
+TEST_F(KubernetesTest, ConfigMapsChangeWithEachWriteAndOthersAreLeftAlone) {
+  const std::string maps = "/api/v1/namespaces/default/configmaps";
+  StoreClient client(url);
+  const uint64_t first = client.Set("key", 0, "same").value();
+  const uint64_t second = client.Set("key", first, "same").value();
+  EXPECT_GT(second, first);
+  ASSERT_EQ(server.Call("DELETE", maps + "/key").status, 200);
+  EXPECT_TRUE(absl::IsAborted(client.Set("key", second, "stale").status()));
+
+  ASSERT_EQ(
+      server.Call("POST", maps, "metadata: {name: own}\ndata: {a: b}").status,
+      201);
+  EXPECT_TRUE(Says(client.Set("own", 0, "x").status(), Code::kDataLoss,
+                   {"ConfigMap default/own", "not be overwritten"}));
+}
+
+TEST_F(KubernetesTest, AMistakeEndsTheWaitAndNamesTheWayOut) {
+  const auto with = [&](const std::string& from, const std::string& to) {
+    return ErrorOfWait(
+        absl::StrReplaceAll(server.Url(0, "admin"), {{from, to}}));
+  };
+  std::ofstream(server.files().File("wrong.token")) << "wrong-secret";
+  EXPECT_TRUE(Says(ErrorOfWait(server.Url(0, "wrong")), Code::kUnauthenticated,
+                   {"token_file"}));
+  EXPECT_TRUE(Says(ErrorOfWait(server.Url(0, "nobody")),
+                   Code::kPermissionDenied,
+                   {"User \"nobody\" cannot get", "bind a Role"}));
+  server.Grant("nobody", "[get, create]");
+  EXPECT_TRUE(Says(ErrorOfWait(server.Url(0, "nobody")),
+                   Code::kPermissionDenied, {"cannot update"}));
+  EXPECT_TRUE(Says(with("/default", "/defualt"), Code::kNotFound,
+                   {"namespaces \"defualt\" not found"}));
+  const Certificates other;
+  EXPECT_TRUE(Says(with(server.files().File("ca.pem"), other.File("ca.pem")),
+                   Code::kUnavailable, {"certificate", "set ca"}));
+  const std::string plain = "kubernetes+http://127.0.0.1:";
+  EXPECT_TRUE(Says(ErrorOfWait(absl::StrCat(plain, server.port(), "/default")),
+                   Code::kInvalidArgument, {"the scheme"}));
+  EXPECT_TRUE(Says(
+      ErrorOfWait(absl::StrCat(plain, server.etcd().ports()[0], "/default")),
+      Code::kNotFound, {"check the address"}));
+}
+
+TEST_F(KubernetesTest, ARefusalAfterSuccessIsRetried) {
+  StoreClient holder(url);
+  const uint64_t token = TokenOf(holder.Take("job"));
+  ASSERT_EQ(server.Call("DELETE", absl::StrCat(kRbacPath, "/roles/app")).status,
+            200);
+  ASSERT_EQ(server.Call("DELETE", absl::StrCat(kRbacPath, "/rolebindings/app"))
+                .status,
+            200);
+  Eventually([&] { return !holder.Keep("job").ok(); });
+  EXPECT_TRUE(Says(holder.Keep("job").status(), Code::kUnavailable, {"403"}));
+  EXPECT_TRUE(absl::IsPermissionDenied(holder.Take("other").status()));
+  server.Grant("app", "[get, create, update]");
+  EXPECT_EQ(TokenOf(holder.Keep("job")), token);
+}
+
+TEST_F(KubernetesTest, AWaitOutlastsARestartOfTheServer) {
+  StoreClient holder(url);
+  const uint64_t token = TokenOf(holder.Take("job"));
+  LoggedEvents events;
+  LocksOptions options;
+  options.log = events.Log();
+  const auto locks = Locks::Open(url, options).value();
+  Awaiter<absl::StatusOr<Lease>> lease;
+  locks->client()->LockAsync("job", absl::Minutes(3), lease.Done());
+  events.Await(ConnectionEvent::Kind::kConnected);
+  server.Kill();
+  events.Await(ConnectionEvent::Kind::kConnectionLost);
+  server.Start();
+  Eventually([&] { return holder.Free("job").ok(); });
+  EXPECT_GT(lease.Wait().value().fencing_token().value, token);
+}
+
+TEST_F(KubernetesTest, AClientCertificateWorksAndMayBeReplaced) {
+  const Certificates& files = server.files();
+  const auto issue = [&](const std::string& user,
+                         const std::string& authority) {
+    Process openssl({"/usr/bin/openssl", "req", "-x509", "-new", "-subj",
+                     "/CN=" + user, "-key", files.File("client.key"), "-CA",
+                     authority + ".pem", "-CAkey", authority + ".key", "-out",
+                     files.File("new")});
+    ASSERT_EQ(openssl.Status(), 0) << openssl.said();
+    std::filesystem::rename(files.File("new"), files.File("client.pem"));
+  };
+  const Certificates other;
+  issue("app", other.File("ca"));
+  StoreClient client(absl::StrCat(url.substr(0, url.find("&token_file")),
+                                  "&cert=", files.File("client.pem"),
+                                  "&key=", files.File("client.key")));
+  EXPECT_TRUE(absl::IsUnauthenticated(client.Take("job").status()));
+  issue("app", files.File("ca"));
+  EXPECT_GT(TokenOf(client.Take("job")), 0U);
+}
+
+}  // namespace
+}  // namespace kubernetes_store_test
+}  // namespace trivet

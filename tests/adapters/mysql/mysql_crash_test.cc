@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A transfer between MySQL and PostgreSQL. The client or a server is killed
+// before, during and after each statement to either server.
+
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <iostream>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/databases/servers/two_servers.h"
+#include "tests/adapters/mysql/mysql_and_postgres.h"
+#include "tests/adapters/mysql/mysql_session.h"
+#include "tests/servers/mysql_server.h"
+#include "tests/support/fork.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace mysql_crash_test {
+namespace {
+
+// A server that is killed stays down until the client has ended.
+enum class Fault { kKillClient, kKillMysql, kRestartMysql, kKillPostgres };
+
+enum Report { kCommitted, kAborted, kUnknown };
+
+struct MysqlCrashTest : ::testing::TestWithParam<
+                            std::tuple<MysqlServer::Product, MysqlRole, Fault>>,
+                        MysqlAndPostgres {
+  MysqlCrashTest() : MysqlAndPostgres(std::get<0>(GetParam())) {}
+
+  // The child stops itself at that step.
+  Report MoveInChild(int step) const {
+    Bank bank(*this);
+    const auto count = [&](auto...) {
+      if (step-- == 0) raise(SIGSTOP);
+    };
+    SetMysqlHook(count);
+    SetStatementHook(count);
+    const auto outcome = bank.Move(std::get<1>(GetParam()));
+    SetMysqlHook(nullptr);
+    SetStatementHook(nullptr);
+    if (outcome.ok() && !outcome->decision.has_value()) return kUnknown;
+    return outcome.ok() && outcome->decision == Decision::kCommit ? kCommitted
+                                                                  : kAborted;
+  }
+
+  // Returns nullopt if the transfer has fewer steps.
+  std::optional<int> MoveWithFaultAt(int step) {
+    const Fault fault = std::get<2>(GetParam());
+    const pid_t child = fork();
+    if (child == 0) ExitChild(MoveInChild(step));
+    int status = 0;
+    waitpid(child, &status, WUNTRACED);
+    if (!WIFSTOPPED(status)) {
+      EXPECT_EQ(status, 0);
+      return std::nullopt;
+    }
+    if (fault == Fault::kKillMysql || fault == Fault::kRestartMysql)
+      mysql.Kill();
+    if (fault == Fault::kRestartMysql) mysql.Start();
+    if (fault == Fault::kKillPostgres) postgres.Kill();
+    kill(child, fault == Fault::kKillClient ? SIGKILL : SIGCONT);
+    waitpid(child, &status, 0);
+    if (fault == Fault::kKillMysql) mysql.Start();
+    if (fault == Fault::kKillPostgres) postgres.Start();
+    EXPECT_TRUE(WIFEXITED(status) || fault == Fault::kKillClient);
+    return WIFEXITED(status) ? WEXITSTATUS(status) : kUnknown;
+  }
+};
+
+TEST_P(MysqlCrashTest, ATransferSurvivesAtEveryStep) {
+  int moved = 0;
+  int step = 0;
+  for (bool was_struck = true; was_struck && !HasFailure(); ++step) {
+    SCOPED_TRACE(step);
+    const std::optional<int> reported = MoveWithFaultAt(step);
+    was_struck = reported.has_value();
+    AwaitSessionsEnded();
+    Bank bank(*this);
+    EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
+    EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
+    const int before =
+        std::exchange(moved, std::stoi(Root("SELECT money FROM account")));
+    ExpectMoved(moved);
+    const int report = reported.value_or(kCommitted);
+    EXPECT_TRUE(report == kUnknown ||
+                (moved > before) == (report == kCommitted))
+        << report;
+  }
+  std::cout << "crash points: " << step - 1 << "\n";
+  EXPECT_GT(step, 30);
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    Faults, MysqlCrashTest,
+    ::testing::Combine(
+        BothProducts(),
+        ::testing::Values(MysqlRole::kBranch, MysqlRole::kCommitPoint),
+        ::testing::Values(Fault::kKillClient, Fault::kKillMysql,
+                          Fault::kRestartMysql, Fault::kKillPostgres)));
+
+}  // namespace
+}  // namespace mysql_crash_test
+}  // namespace trivet

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The transfer of src/adapters/mysql/README.md.
+
+#include <mysql.h>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/mysql/mysql_session.h"
+#include "tests/servers/mysql_server.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/mysql/mysql_database.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace mysql_guide_test {
+namespace {
+
+// [transfer]
+absl::Status Exec(MYSQL* connection, const char* sql) {
+  if (mysql_query(connection, sql) == 0) return absl::OkStatus();
+  return absl::AbortedError(mysql_error(connection));
+}
+
+absl::StatusOr<trivet::Outcome> Transfer(trivet::Databases& all,
+                                         trivet::MysqlDatabase& east_db,
+                                         MYSQL* east,
+                                         trivet::MysqlDatabase& west_db,
+                                         MYSQL* west) {
+  trivet::DatabaseTransaction txn(&all);
+  absl::Status s = east_db.Begin(east, &txn);
+  if (s.ok()) s = west_db.Begin(west, &txn);
+  if (s.ok()) s = Exec(east, "UPDATE account SET money = money - 30");
+  if (s.ok()) s = Exec(west, "UPDATE account SET money = money + 30");
+  if (!s.ok()) return s;  // Rolls back both.
+  return txn.Commit();
+}
+// [/transfer]
+
+TEST(MysqlGuideTest, TransfersFromMariaDbToMysql) {
+  const MysqlServer mariadb(MysqlServer::Product::kMariaDb);
+  const MysqlServer mysql(MysqlServer::Product::kMysql);
+  const auto east_db = MysqlDatabase::Open(OptionsFor(mariadb)).value();
+  const auto west_db = MysqlDatabase::Open(OptionsFor(mysql)).value();
+  Databases all({east_db.get(), west_db.get()});
+  const MysqlSession east(mariadb, "app");
+  const MysqlSession west(mysql, "app");
+  const auto transfer = [&] {
+    return Transfer(all, *east_db, east.get(), *west_db, west.get());
+  };
+  east.Must("CREATE TABLE account AS SELECT 100 AS money");
+  EXPECT_FALSE(transfer().ok());
+  west.Must("CREATE TABLE account AS SELECT 100 AS money");
+  EXPECT_EQ(transfer().value().decision, Decision::kCommit);
+  EXPECT_EQ(east.Run("SELECT money FROM account"), "70");
+  EXPECT_EQ(west.Run("SELECT money FROM account"), "130");
+}
+
+}  // namespace
+}  // namespace mysql_guide_test
+}  // namespace trivet

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The conformance suites, on MinIO.
+
+#include <memory>
+
+#include "absl/time/time.h"
+#include "tests/servers/s3_server.h"
+#include "tests/servers/store_at_url.h"
+#include "trivet/testing/conformance/gtest.h"
+#include "trivet/testing/conformance/lock_backend_suite.h"
+#include "trivet/testing/conformance/versioned_store_suite.h"
+
+namespace trivet {
+namespace s3_conformance_test {
+namespace {
+
+using testing::LockBackendSuite;
+using testing::VersionedStoreSuite;
+
+TRIVET_TEST_CONFORMANCE(S3LockBackend, LockBackendSuite,
+                        [] { return LocksAtUrl<S3Server>(absl::Seconds(2)); });
+
+TRIVET_TEST_CONFORMANCE(S3VersionedStore, VersionedStoreSuite, [] {
+  return std::make_unique<RegistersAtUrl<S3Server>>();
+});
+
+}  // namespace
+}  // namespace s3_conformance_test
+}  // namespace trivet

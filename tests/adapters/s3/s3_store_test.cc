@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The rules of the S3 store, on MinIO; and the servers that it must refuse.
+
+#include <atomic>
+#include <cstdint>
+#include <filesystem>
+#include <fstream>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "tests/servers/s3_server.h"
+#include "tests/servers/store_at_url.h"
+#include "tests/servers/store_rules.h"
+#include "tests/support/lease_calls.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/s3/s3_lock_backend.h"
+#include "trivet/adapters/s3/s3_options.h"
+#include "trivet/adapters/thread/thread_executor.h"
+
+namespace trivet {
+namespace s3_store_test {
+namespace {
+
+using Code = absl::StatusCode;
+
+struct S3Test : ::testing::Test {
+  // Writes a file with temporary credentials for `actions` below the prefix.
+  void IssueCredentials(const std::string& actions) const {
+    const std::string xml =
+        server
+            .AssumeRole(absl::StrCat(
+                R"({"Version":"2012-10-17","Statement":[{"Effect":"Allow",)"
+                R"("Action":["s3:ListBucket"],"Resource":["arn:aws:s3:::locks"]},)"
+                R"({"Effect":"Allow","Resource":["arn:aws:s3:::locks/app/*"],)"
+                R"("Action":[)",
+                actions, "]}]}"))
+            .body;
+    const auto field = [&](const std::string& name) {
+      const std::string rest =
+          xml.substr(xml.find(name + ">") + name.size() + 1);
+      return rest.substr(0, rest.find('<'));
+    };
+    std::ofstream(folder.Sub("new"))
+        << "[default]\naws_access_key_id=" << field("AccessKeyId")
+        << "\naws_secret_access_key=" << field("SecretAccessKey")
+        << "\naws_session_token=" << field("SessionToken");
+    std::filesystem::rename(folder.Sub("new"), folder.Sub("credentials"));
+  }
+
+  const TempDir folder;
+  S3Server server;
+  const std::string url = server.Url();
+};
+
+TEST_F(S3Test, ADeletedObjectKeepsExcludingAndTokensRise) {
+  ExpectDeletionIsSurvived(url, [&] {
+    EXPECT_EQ(server.Call("DELETE", "/locks/app/locks/job").status, 204);
+  });
+}
+
+TEST_F(S3Test, AnOldLeaseIsTakenAtTheFirstTry) {
+  ExpectTakeOverAtTheFirstTry(url);
+}
+
+TEST_F(S3Test, ALostReplyIsNoConflict) { ExpectALostReplyIsNoConflict(server); }
+
+TEST_F(S3Test, ASilentConnectionIsReplaced) {
+  ExpectASilentConnectionIsReplaced(server);
+}
+
+TEST_F(S3Test, LimitsAndFork) { ExpectLimitsAndFork(url); }
+
+// Each stale write reaches the server, which answers 412 and hangs up.
+TEST_F(S3Test, AStaleWriteFailsAlthoughTheValueIsTheSameAgain) {
+  StoreClient stale(url);
+  StoreClient other(url);
+  ASSERT_TRUE(other.Set("key", 0, "a").ok());
+  for (int round = 0; round < 30; ++round) {
+    const uint64_t version = stale.Get("key").value().version;
+    ASSERT_TRUE(
+        other.Set("key", other.Set("key", version, "b").value(), "a").ok());
+    EXPECT_TRUE(
+        Says(stale.Set("key", version, "c").status(), Code::kAborted, {}));
+  }
+}
+
+TEST_F(S3Test, AMistakeEndsTheWaitAndNamesTheWayOut) {
+  const auto with = [&](const std::string& from, const std::string& to) {
+    return ErrorOfWait(absl::StrReplaceAll(url, {{from, to}}), "5ec5e7");
+  };
+  EXPECT_TRUE(Says(with("@locks", "@lokcs"), Code::kNotFound,
+                   {"lokcs", "NoSuchBucket"}));
+  EXPECT_TRUE(Says(with("0001@", "0002@"), Code::kUnauthenticated,
+                   {"SignatureDoesNotMatch"}));
+  EXPECT_TRUE(
+      Says(with("GK", "XX"), Code::kUnauthenticated, {"InvalidAccessKeyId"}));
+  EXPECT_TRUE(
+      Says(with("=http:", "=https:"), Code::kUnavailable, {"not speak TLS"}));
+  server.Kill();
+  EXPECT_TRUE(Says(ErrorOfWait(url), Code::kUnavailable, {"wait_for_server"}));
+}
+
+TEST_F(S3Test, TheManualsRightsSufficeAndAFileMayBeReplaced) {
+  const std::string limited =
+      absl::StrCat("s3://locks/app?endpoint=", server.Endpoint(),
+                   "&credentials_file=", folder.Sub("credentials"));
+  IssueCredentials(R"("s3:GetObject")");
+  EXPECT_TRUE(
+      Says(ErrorOfWait(limited), Code::kPermissionDenied, {"s3:PutObject"}));
+  StoreClient client(limited);
+  EXPECT_FALSE(client.Take("job").ok());
+  IssueCredentials(R"("s3:GetObject","s3:PutObject")");
+  EXPECT_GT(TokenOf(client.Take("job")), 0U);
+}
+
+TEST_F(S3Test, EachRequestCallsTheCredentialsFunction) {
+  std::atomic<bool> fails{true};
+  S3Options options;
+  options.bucket = "locks";
+  options.endpoint = server.Endpoint();
+  options.credentials_function = [&]() -> absl::StatusOr<S3Credentials> {
+    if (fails) return absl::UnavailableError("no role yet");
+    return S3Credentials{S3Server::kKey, S3Server::kSecret};
+  };
+  const auto executor = ThreadExecutor::Create({1}).value();
+  const auto locks = S3LockBackend::Open(options, executor.get()).value();
+  const auto acquire = [&] {
+    return Acquire(locks.get(), {"job", "lease", "host"}, absl::Minutes(1));
+  };
+  EXPECT_TRUE(Says(acquire().status(), Code::kUnavailable,
+                   {"credentials_function: no role yet"}));
+  fails = false;
+  EXPECT_GT(TokenOf(acquire()), 0U);
+}
+
+TEST(S3TlsTest, TheCertificateIsVerified) {
+  const S3Server server(S3Server::Product::kMinioWithTls);
+  const std::string url = server.Url();
+  EXPECT_GT(TokenOf(StoreClient(url).Take("other")), 0U);
+  EXPECT_TRUE(Says(ErrorOfWait(url.substr(0, url.find("&ca="))),
+                   Code::kUnavailable, {"certificate", "set ca"}));
+}
+
+TEST(S3ProbeTest, RefusesGarage) {
+  const S3Server server(S3Server::Product::kGarage);
+  EXPECT_TRUE(
+      Says(ErrorOfWait(server.Url()), Code::kUnimplemented, {"ignores"}));
+  EXPECT_EQ(server.Call("GET", "/locks/app/locks/job").status, 404);
+}
+
+TEST(S3ProbeTest, RefusesSeaweedFs409) {
+  const S3Server server(S3Server::Product::kSeaweedFs);
+  EXPECT_TRUE(
+      Says(ErrorOfWait(server.Url()), Code::kUnimplemented, {"racing"}));
+  EXPECT_EQ(server.Call("GET", "/locks/app/locks/job").status, 404);
+}
+
+}  // namespace
+}  // namespace s3_store_test
+}  // namespace trivet
