@@ -21,12 +21,21 @@ int main(int argc, char** argv) {
 #ifdef TRIVET_BENCH_ETCD
           {"etcd", trivet::bench::EtcdContests},
 #endif
+#ifdef TRIVET_BENCH_KUBERNETES
+          {"kubernetes", trivet::bench::KubernetesContests},
+#endif
+#ifdef TRIVET_BENCH_MYSQL
+          {"mysql", trivet::bench::MysqlContests},
+#endif
 #ifdef TRIVET_BENCH_POSTGRES
           {"postgres", trivet::bench::PostgresContests},
 #endif
 #ifdef TRIVET_BENCH_REDIS
           {"redis", trivet::bench::RedisContests},
           {"locks", trivet::bench::ShortFormContests},
+#endif
+#ifdef TRIVET_BENCH_S3
+          {"s3", trivet::bench::S3Contests},
 #endif
 #ifdef TRIVET_BENCH_SQLITE
           {"sqlite", trivet::bench::SqliteContests},

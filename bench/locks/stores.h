@@ -13,8 +13,11 @@ namespace trivet {
 namespace bench {
 
 std::vector<Contest> EtcdContests();
+std::vector<Contest> KubernetesContests();
+std::vector<Contest> MysqlContests();
 std::vector<Contest> PostgresContests();
 std::vector<Contest> RedisContests();
+std::vector<Contest> S3Contests();
 std::vector<Contest> SqliteContests();
 std::vector<Contest> ZooKeeperContests();
 
