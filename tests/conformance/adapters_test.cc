@@ -154,6 +154,10 @@ class HearsOnlyItsOwner final : public Executor {
       *ThreadExecutor::Create({1});
 };
 
+TEST(OwnExecutorTest, ItsClockHasNoName) {
+  EXPECT_EQ(HearsOnlyItsOwner().ClockName(), "");
+}
+
 class OneThread final : public ExecutorSubject {
  public:
   explicit OneThread(absl::Duration soon) : pace_{soon} {}

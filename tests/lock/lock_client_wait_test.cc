@@ -124,6 +124,9 @@ TEST_F(LockClientWaitTest, ALeaseCountedAsLostIsReleasedAndCountedOnce) {
   EXPECT_EQ(client->Counters().releases, 0U);
   client.reset();
   kept.CountAsLost(absl::AbortedError("after the client's end"));
+  kept = std::move(released);
+  // NOLINTNEXTLINE(bugprone-use-after-move,clang-analyzer-cplusplus.Move)
+  released.CountAsLost(absl::AbortedError("after a move"));
   EXPECT_EQ(observer.losses, 2);
 }
 

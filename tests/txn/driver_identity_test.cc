@@ -112,6 +112,14 @@ TEST_F(IdentityTest, AnOpenBetweenIdentifyAndTheClaimIsNoMismatch) {
   EXPECT_TRUE(absl::IsUnavailable(Open(&log, &ours)));
 }
 
+TEST_F(IdentityTest, AResourceThatIsReplacedBetweenTwoReadsIsRefused) {
+  ours.after_identify = [&] {
+    EXPECT_TRUE(Open(&log, &ours).ok());
+    ours.id = "theirs";
+  };
+  EXPECT_TRUE(absl::IsDataLoss(Open(&log, &ours)));
+}
+
 TEST_F(IdentityTest, ANewResourceTakesOverALogWithoutAnId) {
   MemoryLogStore old_log;
   TestResource hand_written;

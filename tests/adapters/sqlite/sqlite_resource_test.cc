@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -127,8 +128,9 @@ struct SqliteResourceTest : ::testing::Test {
 
 TEST_F(SqliteResourceTest, ValuesStayValues) {
   EXPECT_EQ(east->Transact(ExpectValuesStayValues), absl::OkStatus());
-  const absl::Status cut = east->Transact(
-      [](SqlSession& sql) { sql.Run("SELECT $1", {std::string("a\0b", 3)}); });
+  const absl::Status cut = east->Transact([](SqlSession& sql) {
+    sql.Run("SELECT $1", {std::string_view("a\0b", 3)});
+  });
   EXPECT_EQ(cut.message(),
             "parameter $1 is text with a NUL; use SqlValue::Blob");
 }
