@@ -91,6 +91,8 @@ absl::StatusOr<std::string> ReadCredentialFile(const char* option,
   if (!S_ISREG(info.st_mode) || text.size() > kCredentialFileMax) {
     return FileError(option, path, "is not a regular file of at most 4 MiB");
   }
+  // MySQL ends the PEM files that it generates with a NUL.
+  if (!text.empty() && text.back() == '\0') text.pop_back();
   if (absl::StrContains(text, '\0')) {
     return FileError(option, path,
                      "is UTF-16 or binary; save it as UTF-8 text");
