@@ -373,6 +373,7 @@ void Dialer::Pause(MonotonicTime now) {
 
 void Dialer::FailRound(const absl::Status& why, MonotonicTime now) {
   status_ = Named(why);
+  was_refused_ = false;
   Pause(now);
   ++failed_rounds_;
 }
@@ -382,6 +383,7 @@ void Dialer::FailAllAddresses(MonotonicTime now) {
   FailRound(ErrorOfAllServers(
                 error_, std::all_of(hosts_.begin(), hosts_.end(), is_unfit)),
             now);
+  was_refused_ = now < deadline_;
 }
 
 void Dialer::Restart() {

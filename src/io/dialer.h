@@ -139,6 +139,10 @@ class TRIVET_EXPORT Dialer {
   // fail with this. OK while they should wait for the connection.
   const absl::Status& status() const { return status_; }
 
+  // Whether that round failed because every address refused it, or did not
+  // exist; and not by a time-out or for lack of credentials.
+  bool was_refused() const { return was_refused_; }
+
   absl::Status Named(const absl::Status& error) const;
   uint32_t failed_rounds() const { return failed_rounds_; }
   size_t address_count() const { return candidates_.size(); }
@@ -198,6 +202,7 @@ class TRIVET_EXPORT Dialer {
   uint64_t failures_ = 0;
   uint32_t failed_rounds_ = 0;
   absl::Status status_;
+  bool was_refused_ = false;
   MonotonicTime wake_at_ = MonotonicTime::InfinitePast();
 
   bool in_round_ = false;

@@ -19,7 +19,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/quoted.h"
@@ -140,7 +139,7 @@ class Transfer {
   static size_t SendLate(char* to, size_t, size_t size, void* self) {
     Transfer& transfer = *static_cast<Transfer*>(self);
     if (transfer.unsent_.size() == transfer.request_.body.size())
-      absl::SleepFor(transfer.request_.body_delay);
+      PollLoop::Pause(transfer.request_.body_delay);
     size = transfer.unsent_.copy(to, size);
     transfer.unsent_.remove_prefix(size);
     return size;
@@ -177,6 +176,9 @@ class Transfer {
         code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST;
     if (is_unreachable && !target.is_address_trusted)
       return permanent("; check the address, or set wait_for_server");
+    // Later, the files may be in the middle of an update.
+    if (code == CURLE_SSL_CERTPROBLEM && !target.is_address_trusted)
+      return permanent("; check cert and key");
     return absl::UnavailableError(text);
   }
 

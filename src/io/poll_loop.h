@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "src/internal/wait.h"
 #include "src/io/background_thread.h"
 #include "trivet/config.h"
@@ -72,6 +73,9 @@ class PollLoop {
 
   // Waits on the calling thread. Returns whether the descriptor became ready.
   static bool Block(const Wait& wait);
+
+  // Blocks the calling thread, where a protocol itself needs time to pass.
+  static void Pause(absl::Duration span) { Block({-1, 0, Now() + span}); }
 
   // Keeps counting while the machine is suspended.
   static MonotonicTime Now();

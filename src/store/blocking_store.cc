@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
 #include "src/store/lane_registers.h"
 #include "src/store/lanes.h"
@@ -30,7 +31,8 @@ absl::StatusOr<std::unique_ptr<VersionedStore>> MakeVersionedStore(
   if (store == nullptr) return absl::InvalidArgumentError("store is null");
   // Start makes the only session, so `store` is not used after this function.
   auto lane = internal::MakeForkSafe<internal::Lanes<BlockingStore>>(
-      size_t{1}, [&store] { return std::move(store); });
+      size_t{1}, absl::InfiniteDuration(),
+      [&store] { return std::move(store); });
   if (absl::Status started = lane->Start(""); !started.ok()) return started;
   return std::make_unique<
       internal::LaneRegisters<UnlimitedStore, BlockingStore>>(std::move(lane));

@@ -5,7 +5,8 @@
 // its calls keep their order, and a lane starts with its first call.
 //
 // When a call returns kUnavailable, the calls that have queued up in its lane
-// fail with that error, so an outage builds no backlog.
+// fail with that error, so an outage builds no backlog. Nor does a slow server:
+// a call fails if it has waited in its lane for too long.
 //
 // Thread safety: thread-safe. Create it with MakeForkSafe.
 
@@ -13,6 +14,7 @@
 #define TRIVET_SRC_STORE_LANES_H_
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -25,6 +27,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
 #include "src/io/batch_thread.h"
@@ -38,8 +41,9 @@ template <typename Session>
 class Lanes : public ForkGuard {
  public:
   // Each lane calls `make` once, and destroys the result on its own thread.
-  Lanes(size_t count, std::function<std::unique_ptr<Session>()> make)
-      : make_(std::move(make)), lanes_(count) {}
+  Lanes(size_t count, absl::Duration wait_max,
+        std::function<std::unique_ptr<Session>()> make)
+      : wait_max_(wait_max), make_(std::move(make)), lanes_(count) {}
 
   // Waits for the current calls, and fails the others with kUnavailable.
   ~Lanes() {
@@ -77,6 +81,7 @@ class Lanes : public ForkGuard {
   }
 
  private:
+  using Clock = std::chrono::steady_clock;
   using Task = absl::AnyInvocable<void() &&>;
 
   struct Lane {
@@ -88,6 +93,13 @@ class Lanes : public ForkGuard {
 
   static absl::Status Closing() {
     return absl::UnavailableError("the store is being destroyed");
+  }
+
+  absl::Status TooSlow() const {
+    return absl::UnavailableError(
+        "the store is too slow for so many requests; this one waited for more "
+        "than " +
+        absl::FormatDuration(wait_max_) + " and was not sent");
   }
 
   Lane& LaneOf(std::string_view key) {
@@ -106,10 +118,12 @@ class Lanes : public ForkGuard {
 
   template <typename Call, typename Done>
   Task Wrap(Lane* lane, Call call, Done done) {
-    return [this, lane, outages = lane->outages.load(), call = std::move(call),
-            done = std::move(done)]() mutable {
+    return [this, lane, outages = lane->outages.load(), queued = Clock::now(),
+            call = std::move(call), done = std::move(done)]() mutable {
       if (is_closing_) return std::move(done)(Closing());
       if (outages != lane->outages) return std::move(done)(lane->outage);
+      if (absl::FromChrono(Clock::now() - queued) > wait_max_)
+        return std::move(done)(TooSlow());
       auto result = call(*lane->session);
       if (absl::IsUnavailable(result.status())) {
         lane->outage = result.status();
@@ -119,6 +133,7 @@ class Lanes : public ForkGuard {
     };
   }
 
+  const absl::Duration wait_max_;
   const std::function<std::unique_ptr<Session>()> make_;
   PlainMutex mu_;  // Orders each Push before the destructor's.
   std::atomic<bool> is_closing_{false};

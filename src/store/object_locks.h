@@ -39,10 +39,10 @@ using ObjectRegisters = LaneRegisters<Store, ObjectSession>;
 
 // Each lane gets a `Session` that is constructed from `settings`.
 template <typename Session, typename Settings>
-std::shared_ptr<ObjectLanes> MakeObjectLanes(Settings settings) {
-  return MakeForkSafe<ObjectLanes>(size_t{8}, [settings = std::move(settings)] {
-    return std::make_unique<Session>(settings);
-  });
+std::shared_ptr<ObjectLanes> MakeObjectLanes(const Settings& settings) {
+  return MakeForkSafe<ObjectLanes>(
+      size_t{8}, settings.options.answer_timeout,
+      [settings] { return std::make_unique<Session>(settings); });
 }
 
 // `Backend` derives from LockBackend. `Store` has the limits of a register.

@@ -115,7 +115,7 @@ absl::StatusOr<uint64_t> ObjectSession::CompareAndSet(
     const std::string& key, uint64_t expected_version,
     const std::string& value) {
   const auto known = known_.find(key);
-  // The handle of a missing object may hold the server's time, which ages.
+  // A new object may start at the server's time, so that must be recent.
   if (expected_version == 0 || known == known_.end() ||
       known->second.latest.content.version != expected_version) {
     if (absl::Status read = Record(key, kRead, Read(key)); !read.ok())
@@ -123,11 +123,22 @@ absl::StatusOr<uint64_t> ObjectSession::CompareAndSet(
   }
   const Object& before = known_[key].latest;
   if (before.content.version != expected_version) return Conflict({});
+  if (before.date == absl::InfinitePast()) {
+    return absl::UnimplementedError(http_.target()->name +
+                                    ": the server's replies have no Date");
+  }
   const absl::StatusOr<Object> after = Write(key, before, value);
   const Action action = expected_version == 0 ? kCreate : kUpdate;
   if (absl::Status status = Record(key, action, after); !status.ok())
     return status;
   return after->content.version;
+}
+
+ObjectSession::Object ObjectSession::ObjectOf(const HttpReply& reply) {
+  Object object;
+  object.handle = reply.etag;
+  object.date = reply.date;
+  return object;
 }
 
 absl::Status ObjectSession::Conflict(const HttpReply& reply) {
@@ -146,7 +157,9 @@ absl::Status ObjectSession::Record(const std::string& key, Action action,
   std::optional<MonotonicTime>& refused_since = known.refused_since[action];
   absl::Status status = WithContext(http_.target()->name, result.status());
   if (status.ok()) {
-    known.latest = {{"", result->content.version}, result->handle};
+    known.latest.content.version = result->content.version;
+    known.latest.handle = result->handle;
+    known.latest.date = result->date;
     refused_since = MonotonicTime::InfiniteFuture();
     return status;
   }

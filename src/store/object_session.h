@@ -62,7 +62,11 @@ class ObjectSession {
   struct Object {
     VersionedValue content;  // Its age is the difference of the server's times.
     std::string handle;      // What the next write needs, such as an ETag.
+    absl::Time date;  // The server's time at the reply, in whole seconds.
   };
+
+  // An object of version 0, as far as `reply` tells.
+  static Object ObjectOf(const HttpReply& reply);
 
   virtual absl::StatusOr<Object> Read(const std::string& key) = 0;
 

@@ -12,7 +12,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/lock/cas_register.h"
 
@@ -46,10 +45,10 @@ std::string HolderIdentity(const CasRegister& lease) {
   return absl::CHexEscape(lease.owner + "_" + lease.lease_id);
 }
 
-void EncodeLease(const std::string& value, Json* object) {
+void EncodeLease(const std::string& value, absl::Time date, Json* object) {
   const CasRegister lease = *DecodeCasRegister({value, 1});
-  const std::string now = absl::FormatTime("%Y-%m-%dT%H:%M:%E6SZ", absl::Now(),
-                                           absl::UTCTimeZone());
+  const std::string now =
+      absl::FormatTime("%Y-%m-%dT%H:%M:%E6SZ", date, absl::UTCTimeZone());
   int64_t transitions = SpecNumber(*object, "leaseTransitions", 0);
   Json& spec = (*object)["spec"];
   if (!lease.IsFree() && lease.beat == 0) {
@@ -92,7 +91,7 @@ absl::StatusOr<std::string> DecodeLease(const Json& object) {
        absl::Seconds(SpecNumber(object, "leaseDurationSeconds", 15))});
 }
 
-void EncodeConfigMap(const std::string& value, Json* object) {
+void EncodeConfigMap(const std::string& value, absl::Time, Json* object) {
   // An update that changes nothing would keep its resourceVersion.
   const std::string replaced = TextAt(*object, {"metadata", "resourceVersion"});
   (*object)["metadata"]["annotations"][kReplaces] = "0" + replaced;
@@ -105,7 +104,7 @@ absl::StatusOr<std::string> DecodeConfigMap(const Json& object) {
   if (Annotation(object, kReplaces).empty() || !encoded.is_string() ||
       !absl::Base64Unescape(encoded.get<std::string>(), &value)) {
     return absl::DataLossError(
-        "it is no register of trivet's, and will not be overwritten; use "
+        "trivet did not create it, so it will not be overwritten; use "
         "another name or prefix");
   }
   return value;

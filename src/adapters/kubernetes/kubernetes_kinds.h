@@ -10,8 +10,8 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -24,7 +24,9 @@ struct KubernetesKind {
   const char* resource;  // As in a path and in a Role.
 
   // Changes `object`, which is as the server sent it, or has only a name.
-  void (*encode)(const std::string& value, nlohmann::json* object);
+  // `date` is the server's time.
+  void (*encode)(const std::string& value, absl::Time date,
+                 nlohmann::json* object);
   absl::StatusOr<std::string> (*decode)(const nlohmann::json& object);
 };
 

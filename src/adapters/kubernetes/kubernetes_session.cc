@@ -50,7 +50,7 @@ absl::Time ParseTimestamp(const std::string& text) {
              : absl::InfinitePast();
 }
 
-// The API server stamps managedFields. The holder stamps renewTime with its own
+// The API server stamps managedFields. client-go stamps renewTime with its own
 // clock, which may be slow, so that time may only make a lease younger.
 absl::Duration AgeOf(const nlohmann::json& object, absl::Time now) {
   absl::Time written = absl::InfinitePast();
@@ -101,7 +101,7 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Write(
     object["metadata"]["annotations"]["trivet/name"] =
         absl::CHexEscape(FullName(key));
   }
-  kind_.encode(value, &object);
+  kind_.encode(value, before.date, &object);
   return Call(creates ? "create" : "update", name, object.dump());
 }
 
@@ -137,7 +137,7 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Interpret(
   const bool is_absent = reply.status == 404 &&
                          TextAt(json, {"details", "name"}) == name &&
                          TextAt(json, {"details", "kind"}) == kind_.resource;
-  if (verb == "get" && is_absent) return Object();
+  if (verb == "get" && is_absent) return ObjectOf(reply);
   if (verb != "get" && (is_absent || reply.status == 409))
     return Conflict(reply);
   if (reply.status / 100 != 2 && TextAt(json, {"kind"}) == "Status") {
@@ -153,7 +153,7 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Interpret(
     }
     return HttpError(reply.status, detail);
   }
-  Object object;
+  Object object = ObjectOf(reply);
   if (reply.status / 100 != 2 || TextAt(json, {"kind"}) != kind_.name ||
       !HasUsualShape(json) ||
       !absl::SimpleAtoi(TextAt(json, {"metadata", "resourceVersion"}),
@@ -161,8 +161,8 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Interpret(
       object.content.version == 0) {
     return HttpError(
         reply.status,
-        absl::StrCat("the reply is no ", kind_.name,
-                     " of an API server; check the address and the scheme"));
+        absl::StrCat("the reply is not a ", kind_.name,
+                     " from an API server; check the address and the scheme"));
   }
   absl::StatusOr<std::string> value = kind_.decode(json);
   if (!value.ok()) return value.status();

@@ -13,7 +13,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_own_connection.h"
@@ -22,6 +21,7 @@
 #include "src/databases/retry_cause.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
+#include "src/io/poll_loop.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 
@@ -97,13 +97,13 @@ class MysqlBranch final : public DatabaseBranch {
                             MysqlBytes(id.ToString()), ", ", kMysqlNow));
     if (!receipt_.ok()) return;
     query_.Send(Xa("XA END"));
-    query_.Send(Xa("XA PREPARE"));
+    SendStep(Xa("XA PREPARE"));
   }
 
   absl::StatusOr<std::string> AwaitPrepare() override {
     if (!receipt_.ok()) return receipt_;
     const MysqlReply ended = query_.Await();
-    const MysqlReply prepared = query_.Await();
+    const MysqlReply prepared = AwaitStep();
     if (!prepared.status.ok())
       return AbortOf(ended.status.ok() ? prepared : ended);
     state_ = State::kPrepared;
@@ -111,16 +111,20 @@ class MysqlBranch final : public DatabaseBranch {
   }
 
   void StartFinish(Decision decision) override {
-    query_.Send(Xa(XaFinish(decision)));
+    commits_ = decision == Decision::kCommit;
+    commits_ ? SendStep(Xa("XA COMMIT")) : query_.Send(Xa("XA ROLLBACK"));
   }
 
   absl::Status AwaitFinish() override {
-    absl::Status status = AwaitEnd().status;
-    if (status.ok()) return status;
+    absl::Status status = (commits_ ? AwaitStep() : AwaitRollBack()).status;
+    if (status.ok()) {
+      state_ = State::kEnded;
+      return status;
+    }
     query_.HangUp();
     // Database::Finish follows. It must not race with the server's handling of
     // the disconnect (see mysql_prepared.cc), of whose end there is no sign.
-    absl::SleepFor(absl::Milliseconds(100));
+    PollLoop::Pause(absl::Milliseconds(100));
     return status;
   }
 
@@ -131,10 +135,13 @@ class MysqlBranch final : public DatabaseBranch {
                      MysqlBytes(id.ToString()), ", ", MysqlBytes(parts)));
     if (!inserted.ok()) return inserted.status();
     query_.Send(Xa("XA END"));
-    query_.Send(Xa("XA COMMIT") + " ONE PHASE");
+    SendStep(Xa("XA COMMIT") + " ONE PHASE");
     query_.Await();  // If this failed, the commit fails too.
-    const MysqlReply committed = AwaitEnd();
-    if (committed.status.ok()) return absl::OkStatus();
+    const MysqlReply committed = AwaitStep();
+    if (committed.status.ok()) {
+      state_ = State::kEnded;
+      return absl::OkStatus();
+    }
     // Any error may follow the commit. The row decides, once it is unlocked.
     RollBack().IgnoreError();
     return absl::UnavailableError(committed.status.message());
@@ -145,7 +152,7 @@ class MysqlBranch final : public DatabaseBranch {
     query_.Send(Xa("XA END"));
     query_.Send(Xa("XA ROLLBACK"));
     query_.Await();  // It fails if the branch was ended before.
-    const MysqlReply undone = AwaitEnd();
+    const MysqlReply undone = AwaitRollBack();
     if (!undone.status.ok() && undone.error != ER_XAER_NOTA) query_.HangUp();
     state_ = State::kEnded;
     return remains_;
@@ -194,12 +201,26 @@ class MysqlBranch final : public DatabaseBranch {
     return absl::StrCat(word_, ".", server.Number(1));
   }
 
-  // Reads the reply to XA COMMIT or XA ROLLBACK.
-  MysqlReply AwaitEnd() {
+  // MySQL accepts XA COMMIT on a primary that was just made read-only, and its
+  // successor may never get that. So a step counts only if the server is still
+  // writable after it.
+  void SendStep(const std::string& sql) {
+    query_.Send(sql);
+    query_.Send(absl::StrCat("SELECT ", kMysqlIsWritable));
+  }
+  MysqlReply AwaitStep() {
+    MysqlReply step = query_.Await();
+    MysqlReply after = query_.Await();
+    if (!step.status.ok()) return step;
+    if (!after.status.ok() || after.Number(0) == 1) return after;
+    return {absl::UnavailableError("the server has become read-only"),
+            ER_OPTION_PREVENTS_STATEMENT};
+  }
+
+  MysqlReply AwaitRollBack() {
     MysqlReply reply = query_.Await();
-    if (!reply.status.ok()) return reply;
-    state_ = State::kEnded;
-    if (mysql_warning_count(query_.connection()) == 0) return reply;
+    if (!reply.status.ok() || mysql_warning_count(query_.connection()) == 0)
+      return reply;
     const MysqlReply warnings = query_.Run("SHOW WARNINGS");
     if (warnings.Number(1) == ER_WARNING_NOT_COMPLETE_ROLLBACK) {
       remains_ = absl::DataLossError(
@@ -214,6 +235,7 @@ class MysqlBranch final : public DatabaseBranch {
   const std::string word_ = UniqueId();
   MysqlQuery query_;
   State state_ = State::kNew;
+  bool commits_ = false;
   absl::StatusOr<std::string> receipt_;
   absl::Status remains_;
 };

@@ -3,11 +3,10 @@
 #include "src/adapters/mysql/mysql_connection.h"
 
 #include <errmsg.h>
-#include <mariadb_com.h>
 #include <mysql.h>
 #include <mysqld_error.h>
-#include <poll.h>
 #include <signal.h>
+#include <sys/poll.h>
 
 #include <algorithm>
 #include <memory>
@@ -54,7 +53,7 @@ constexpr char kSessionSettings[] =
 
 absl::Status ReadOnlyError() {
   return absl::UnavailableError(
-      "the server is read-only, like a replica; list the primary too");
+      "the server is read-only, like a replica; a listed primary must be up");
 }
 
 // libmariadb starts by ignoring SIGPIPE, even if the host has a handler.
@@ -102,7 +101,7 @@ absl::StatusOr<std::shared_ptr<const MysqlTarget>> MysqlTarget::Of(
     return valid;
   static std::once_flag started;
   std::call_once(started, StartLibmariadb);
-  const auto target = std::make_shared<MysqlTarget>();
+  auto target = std::make_shared<MysqlTarget>();
   target->options = options;
   for (const std::string& text : options.endpoints) {
     target->endpoints.push_back(text[0] == '/' ? Endpoint{text, 0, true}
@@ -129,7 +128,7 @@ MysqlReply MysqlConnection::Run(const std::string& sql) {
   const std::string guarded = IfWritable(sql);
   DropIfStale();
   for (int attempt = 0;; ++attempt) {
-    if (absl::Status connected = Connect(); !connected.ok())
+    if (const absl::Status connected = Connect(); !connected.ok())
       return {connected, 0, true};
     MysqlReply reply =
         MysqlQuery(mysql_.get(), timeout_.At(PollLoop::Now())).Run(guarded);
@@ -180,9 +179,7 @@ absl::Status MysqlConnection::Connect() {
     const absl::Status& failed = dialer_.status();
     if (failed.ok()) {
       if (mysql_ == nullptr) PollLoop::Block(dialer_.Next());
-    } else if (target_->is_address_trusted ||
-               absl::StrContains(failed.message(), "no answer") ||
-               absl::StrContains(failed.message(), "password")) {
+    } else if (target_->is_address_trusted || !dialer_.was_refused()) {
       return failed;
     } else {
       return Permanent(absl::UnavailableError(absl::StrCat(
@@ -207,7 +204,10 @@ void MysqlConnection::Try(const Dialer::Winner& server) {
   if (login.error == CR_CONNECTION_ERROR) {  // Its text has a useless errno.
     login.status = absl::UnavailableError("cannot connect to the server");
   } else if (login.error != CR_UNKNOWN_HOST) {
-    target_->is_address_trusted = true;
+    // Later, the files may be in the middle of an update.
+    const bool is_first = !target_->is_address_trusted.exchange(true);
+    if (is_first && login.error == CR_SSL_CONNECTION_ERROR)
+      login.status = Permanent(login.status);
   }
   const absl::Status status = login.status.ok() ? Prepare() : login.status;
   if (status.ok()) {

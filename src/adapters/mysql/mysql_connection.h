@@ -12,6 +12,7 @@
 #include <mysql.h>
 
 #include <atomic>
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
@@ -22,9 +23,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/mysql/mysql_query.h"
+#include "src/internal/fork_generation.h"
 #include "src/io/answer_timeout.h"
 #include "src/io/dialer.h"
 #include "src/io/endpoint.h"
+#include "src/store/lanes.h"
 #include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -99,6 +102,19 @@ class MysqlConnection {
   std::unique_ptr<MYSQL, void (*)(MYSQL*)> mysql_;
   MonotonicTime used_at_;
 };
+
+using MysqlLanes = Lanes<MysqlConnection>;
+
+// The lanes keep `target`, so a forked child does not wait for its log's
+// thread.
+inline std::shared_ptr<MysqlLanes> MakeMysqlLanes(
+    size_t count, const std::shared_ptr<const MysqlTarget>& target,
+    const MysqlConnection::SetUp& set_up) {
+  return MakeForkSafe<MysqlLanes>(
+      count, target->options.answer_timeout, [target, set_up] {
+        return std::make_unique<MysqlConnection>(target, set_up);
+      });
+}
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

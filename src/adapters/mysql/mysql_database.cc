@@ -94,7 +94,7 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
   }
 
   absl::Status Expire() override {
-    absl::Status status = own_.DeleteOld(kDecisionTable, "finished");
+    const absl::Status status = own_.DeleteOld(kDecisionTable, "finished");
     return status.ok() ? ExpireMysqlBranches(own_) : status;
   }
 

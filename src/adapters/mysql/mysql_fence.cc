@@ -2,7 +2,6 @@
 
 #include "trivet/adapters/mysql/mysql_fence.h"
 
-#include <mariadb_com.h>
 #include <mysql.h>
 #include <mysqld_error.h>
 

@@ -3,13 +3,13 @@
 #include "trivet/adapters/mysql/mysql_lock_backend.h"
 
 #include <atomic>
-#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/functional/bind_front.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -18,10 +18,8 @@
 #include "src/adapters/mysql/mysql_lease_sql.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
-#include "src/internal/fork_generation.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/lease_timing.h"
-#include "src/store/lanes.h"
 #include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -115,20 +113,16 @@ class MysqlLocks final : public MysqlLockBackend {
     lanes_.Add(key.lock, std::move(call), std::move(done));
   }
 
-  std::unique_ptr<MysqlConnection> NewConnection() {
-    return std::make_unique<MysqlConnection>(
-        target_, [this](MysqlQuery& query, bool is_durable) {
-          is_durable_ = is_durable;
-          return EnsureMysqlTable(query, kLeaseTable);
-        });
+  absl::Status SetUp(MysqlQuery& query, bool is_durable) {
+    is_durable_ = is_durable;
+    return EnsureMysqlTable(query, kLeaseTable);
   }
 
   const std::shared_ptr<const MysqlTarget> target_;
   std::atomic<bool> is_durable_{true};
-  const std::shared_ptr<Lanes<MysqlConnection>> owner_ =
-      MakeForkSafe<Lanes<MysqlConnection>>(size_t{4},
-                                           [this] { return NewConnection(); });
-  Lanes<MysqlConnection>& lanes_ = *owner_;  // For callbacks at its end.
+  const std::shared_ptr<MysqlLanes> owner_ =
+      MakeMysqlLanes(4, target_, absl::bind_front(&MysqlLocks::SetUp, this));
+  MysqlLanes& lanes_ = *owner_;  // For callbacks at its end.
 };
 
 }  // namespace

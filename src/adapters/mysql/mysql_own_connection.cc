@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/bind_front.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -19,12 +20,10 @@
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/internal/crc32c.h"
-#include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
-#include "src/store/lanes.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -39,12 +38,8 @@ MysqlOwnConnection::MysqlOwnConnection(
     std::shared_ptr<const MysqlTarget> target, bool create)
     : target_(std::move(target)),
       create_(create),
-      lane_(MakeForkSafe<Lanes<MysqlConnection>>(size_t{1}, [this] {
-        return std::make_unique<MysqlConnection>(
-            target_, [this](MysqlQuery& query, bool is_durable) {
-              return SetUp(query, is_durable);
-            });
-      })) {}
+      lane_(MakeMysqlLanes(
+          1, target_, absl::bind_front(&MysqlOwnConnection::SetUp, this))) {}
 
 absl::Status MysqlOwnConnection::Identify() {
   return is_identified_ ? absl::OkStatus() : Run("DO 0").status;

@@ -18,7 +18,6 @@
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
-#include "src/store/lanes.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -64,7 +63,7 @@ class MysqlOwnConnection {
   const bool create_;
   MysqlIdentity identity_;  // Written once, before `is_identified_`.
   std::atomic<bool> is_identified_{false};
-  const std::shared_ptr<Lanes<MysqlConnection>> lane_;
+  const std::shared_ptr<MysqlLanes> lane_;
 };
 
 }  // namespace internal

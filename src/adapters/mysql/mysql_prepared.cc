@@ -158,6 +158,7 @@ absl::Status FinishMysqlBranch(MysqlOwnConnection& own, const TxnId& txn,
 }
 
 // No decision names a branch without a row: trivet prepares only after the row.
+// MariaDB leaves one if it crashes during a commit point's XA COMMIT ONE PHASE.
 absl::Status ExpireMysqlBranches(MysqlOwnConnection& own) {
   const absl::StatusOr<Branches> found = FindBranches(own);
   if (!found.ok()) return found.status();

@@ -6,7 +6,7 @@
 #include <fcntl.h>
 #include <mysql.h>
 #include <mysqld_error.h>
-#include <poll.h>
+#include <sys/poll.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -58,7 +58,8 @@ absl::Status MysqlError(unsigned error, const std::string& text) {
     case ER_HOST_NOT_PRIVILEGED:
       return absl::PermissionDeniedError(text);
     case ER_BAD_DB_ERROR:
-      return Permanent(absl::NotFoundError(text + "; create it first"));
+      return Permanent(
+          absl::NotFoundError(text + "; check the name, or create it"));
     case ER_BAD_FIELD_ERROR:
     case ER_PARSE_ERROR:
     case ER_UNKNOWN_STORAGE_ENGINE:

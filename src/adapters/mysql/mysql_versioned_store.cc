@@ -99,7 +99,7 @@ absl::StatusOr<std::unique_ptr<MysqlVersionedStore>> MysqlVersionedStore::Open(
   return std::make_unique<
       internal::LaneRegisters<MysqlVersionedStore, Session>>(
       internal::MakeForkSafe<internal::Lanes<Session>>(
-          size_t{4},
+          size_t{4}, options.answer_timeout,
           [target = *target] { return std::make_unique<Session>(target); }));
 }
 

@@ -84,7 +84,7 @@ absl::Status S3Error(const HttpReply& reply) {
         "; trivet needs s3:GetObject and s3:PutObject below its prefix, and "
         "s3:ListBucket on the bucket";
   }
-  if (code == "NoSuchBucket") detail += "; create it first";
+  if (code == "NoSuchBucket") detail += "; check the name, or create it";
   if (code == "PermanentRedirect") detail += "; check the region";
   absl::Status error = HttpError(reply.status, detail);
   // S3 sends these with 400 or 403.

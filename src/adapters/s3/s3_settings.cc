@@ -74,7 +74,8 @@ absl::Status ChooseCredentials(S3Options* options) {
         "credentials_function; set one");
   }
   if (options->credentials_function != nullptr) return absl::OkStatus();
-  if (sources == 0 && options->profile.empty()) {
+  const bool has_profile = !options->profile.empty();
+  if (sources == 0 && !has_profile) {
     own = {Environment("AWS_ACCESS_KEY_ID"),
            Environment("AWS_SECRET_ACCESS_KEY"),
            Environment("AWS_SESSION_TOKEN")};
@@ -88,11 +89,12 @@ absl::Status ChooseCredentials(S3Options* options) {
   FillIn(&options->profile, {Environment("AWS_PROFILE"), "default"});
   const absl::Status loaded = LoadS3Credentials(*options).status();
   if (loaded.ok()) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(
-      uses_default_file ? "S3 has no credentials; set AWS_ACCESS_KEY_ID and "
-                          "AWS_SECRET_ACCESS_KEY, or credentials_file: "
-                        : "S3Options: ",
-      loaded.message()));
+  return absl::InvalidArgumentError(
+      absl::StrCat(uses_default_file && !has_profile
+                       ? "S3 has no credentials; set AWS_ACCESS_KEY_ID and "
+                         "AWS_SECRET_ACCESS_KEY, or credentials_file: "
+                       : "S3Options: ",
+                   loaded.message()));
 }
 
 // Reads one section of a file in the format of ~/.aws/credentials.

@@ -25,7 +25,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/adapters/s3/s3_probe.h"
 #include "src/adapters/s3/s3_requests.h"
@@ -34,13 +33,13 @@
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/io/http_client.h"
+#include "src/io/poll_loop.h"
 #include "src/store/object_locks.h"
 #include "src/store/object_session.h"
 #include "trivet/adapters/s3/s3_lock_backend.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/adapters/s3/s3_versioned_store.h"
 #include "trivet/host/executor.h"
-#include "trivet/host/versioned_store.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -59,8 +58,7 @@ std::string PathOf(const std::string& key) {
                           : "registers/" + ObjectName(key);
 }
 
-// The handle of an object is its ETag. That of a missing one is its first
-// version: the server's time in microseconds.
+// The handle of an object is its ETag.
 class S3Session final : public ObjectSession {
  public:
   explicit S3Session(const S3Settings& settings)
@@ -72,16 +70,13 @@ class S3Session final : public ObjectSession {
   absl::StatusOr<Object> Read(const std::string& key) override {
     const auto reply = SendToS3(http(), options_, {"GET", PathOf(key)});
     if (!reply.ok()) return reply.status();
-    if (IsNoSuchKey(*reply))
-      return Object{VersionedValue(),
-                    absl::StrCat(absl::ToUnixMicros(reply->date))};
+    Object object = ObjectOf(*reply);
+    if (IsNoSuchKey(*reply)) return object;
     if (reply->status != 200)
       return WithContext("GET " + PathOf(key), S3Error(*reply));
     const size_t end = reply->body.find('\n');
     const std::vector<std::string> words =
         absl::StrSplit(reply->body.substr(0, end), absl::MaxSplits(' ', 3));
-    Object object;
-    object.handle = reply->etag;
     if (end == std::string::npos || words.size() != 4 ||
         words[0] != "trivet1" ||
         !absl::SimpleAtoi(words[1], &object.content.version) ||
@@ -102,18 +97,21 @@ class S3Session final : public ObjectSession {
     if (absl::Status fit = probe_->Check(http(), options_); !fit.ok())
       return fit;
     const bool creates = before.content.version == 0;
-    uint64_t version = before.content.version + 1;
-    if (creates && !absl::SimpleAtoi(before.handle, &version))
-      return absl::UnimplementedError("the server's replies have no Date");
+    // With the server's time, versions also rise across a deletion.
+    const uint64_t version =
+        creates ? static_cast<uint64_t>(absl::ToUnixMicros(before.date))
+                : before.content.version + 1;
     const auto reply = Put(
         ConditionalPut(PathOf(key), creates ? "" : before.handle,
                        absl::StrCat("trivet1 ", version, " ", UniqueId(), " ",
                                     absl::CHexEscape(key), "\n", value)));
     if (!reply.ok()) return reply.status();
-    if (reply->status == 200)
-      return Object{VersionedValue{"", version}, reply->etag};
     if (reply->status == 412 || IsNoSuchKey(*reply)) return Conflict(*reply);
-    return WithContext("PUT " + PathOf(key), S3Error(*reply));
+    if (reply->status != 200)
+      return WithContext("PUT " + PathOf(key), S3Error(*reply));
+    Object after = ObjectOf(*reply);
+    after.content.version = version;
+    return after;
   }
 
   // 409 says that two writes overlapped, not that the version differs.
@@ -124,9 +122,9 @@ class S3Session final : public ObjectSession {
       if (!reply.ok() || reply->status != 409 || reply->was_repeated ||
           repeats == kRepeatsMax)
         return reply;
-      absl::SleepFor(BackoffDelay(absl::Milliseconds(20),
-                                  absl::Milliseconds(200), repeats,
-                                  RandomSeed()));
+      PollLoop::Pause(BackoffDelay(absl::Milliseconds(20),
+                                   absl::Milliseconds(200), repeats,
+                                   RandomSeed()));
     }
   }
 

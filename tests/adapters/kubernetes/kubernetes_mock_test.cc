@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <cstdlib>
 #include <fstream>
-#include <regex>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,7 +16,6 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "tests/servers/server_process.h"
 #include "tests/servers/store_at_url.h"
@@ -54,8 +52,7 @@ struct Mock {
   std::string Written() {
     std::string copy;
     state.Update([&] { copy = written; });
-    return std::regex_replace(copy, std::regex(R"(\d{4}-[-\d:T.]+Z)"),
-                              "2026-12-26T12:00:00.000000Z");
+    return copy;
   }
   std::string Path() {
     std::string copy;
@@ -68,12 +65,11 @@ struct Mock {
   std::string object;
   std::string path;
   std::string written;
-  NonsenseServer server{
-      1,
-      [this](internal::SplitMix64*, int, std::string_view said) {
-        return Answer(std::string(said));
-      },
-      /*hangs_up=*/false};
+  NonsenseServer server{1,
+                        [this](auto*, int, std::string_view said) {
+                          return Answer(std::string(said));
+                        },
+                        /*hangs_up=*/false};
   const std::string url =
       absl::StrCat("kubernetes+http://127.0.0.1:", server.port(), "/shop");
 };
@@ -129,7 +125,7 @@ TEST(KubernetesReplyTest, OnlyTheApiServersOwn404MeansAbsent) {
   EXPECT_TRUE(
       Says(ErrorOfWait(mock.url), Code::kNotFound, {"check the address"}));
 
-  StoreClient client(mock.url);
+  const StoreClient client(mock.url);
   const LeaseKey key = {"Job 1", "lease-1", "pod"};
   mock.Serve(200, Golden("lease"));
   ASSERT_EQ(TokenOf(Renew(client.locks(), key, absl::Seconds(1))), 42U);
@@ -157,7 +153,7 @@ TEST(KubernetesReplyTest, RefusesWhatItCannotUse) {
         lease + "{\"a\":" + std::string(500'000, '[') +
             std::string(500'000, ']') + "}}"})
     EXPECT_TRUE(
-        Says(error_for(200, body), Code::kInvalidArgument, {"no Lease"}));
+        Says(error_for(200, body), Code::kInvalidArgument, {"not a Lease"}));
   EXPECT_TRUE(absl::IsInvalidArgument(error_for(302, "")));
 }
 

@@ -165,6 +165,10 @@ TEST_F(KubernetesTest, AClientCertificateWorksAndMayBeReplaced) {
                                   "&cert=", files.File("client.pem"),
                                   "&key=", files.File("client.key")));
   EXPECT_TRUE(absl::IsUnauthenticated(client.Take("job").status()));
+  EXPECT_TRUE(
+      Says(ErrorOfWait(absl::StrCat(url, "&cert=", files.File("client.pem"),
+                                    "&key=", files.File("server.key"))),
+           Code::kUnavailable, {"check cert and key"}));
   issue("app", files.File("ca"));
   EXPECT_GT(TokenOf(client.Take("job")), 0U);
 }

@@ -7,7 +7,7 @@ foreach(subject conformance nemesis)
 endforeach()
 
 set(sources mysql_and_postgres.cc mysql_crash_test.cc mysql_database_test.cc
-            mysql_guide_test.cc mysql_store_test.cc)
+            mysql_guide_test.cc mysql_store_test.cc mysql_tool_test.cc)
 if(NOT (TARGET trivet_cli_txn AND TARGET trivet_postgres AND TARGET trivet_sqlite))
   list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
   set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT ${sources})

@@ -4,7 +4,7 @@
 
 #include <dlfcn.h>
 #include <mysql.h>
-#include <poll.h>
+#include <sys/poll.h>
 
 #include <atomic>
 #include <csignal>

@@ -39,7 +39,7 @@ struct MysqlCrashTest : ::testing::TestWithParam<
   // The child stops itself at that step.
   Report MoveInChild(int step) const {
     Bank bank(*this);
-    const auto count = [&](auto...) {
+    const auto count = [&](const auto&...) {
       if (step-- == 0) raise(SIGSTOP);
     };
     SetMysqlHook(count);
@@ -85,7 +85,9 @@ TEST_P(MysqlCrashTest, ATransferSurvivesAtEveryStep) {
     was_struck = reported.has_value();
     AwaitSessionsEnded();
     Bank bank(*this);
-    EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
+    // MariaDB may come back with a prepared commit point. This round rolls it
+    // back, and until then cannot read the decision.
+    bank.all.Recover().IgnoreError();
     EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
     const int before =
         std::exchange(moved, std::stoi(Root("SELECT money FROM account")));

@@ -8,9 +8,7 @@
 #include <sys/socket.h>
 
 #include <future>
-#include <optional>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
@@ -21,7 +19,6 @@
 #include "tests/adapters/mysql/mysql_and_postgres.h"
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
-#include "tests/cli/txn/txn_tool.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/servers/store_at_url.h"
 #include "tests/support/real_time.h"
@@ -410,6 +407,33 @@ TEST_P(MysqlDatabaseTest, AManualRollbackIsReportedAsLost) {
   EXPECT_EQ(bank.all.Lost().size(), 1U);
 }
 
+TEST_P(MysqlDatabaseTest, APlannedFailOverDuringACommitLosesNothing) {
+  for (const char* const step : {"XA PREPARE", "XA COMMIT", "ONE PHASE"}) {
+    SCOPED_TRACE(step);
+    const MysqlAndPostgres servers(GetParam());
+    const MysqlServer replica(GetParam(), WithBinaryLog());
+    Follow(replica, servers.mysql);
+    MysqlOptions both = OptionsFor(servers.mysql);
+    both.endpoints.push_back(OptionsFor(replica).endpoints[0]);
+    Bank bank(servers, both);
+    BeforeMysql(step, [&](auto...) {
+      MysqlSession(servers.mysql).Must("SET GLOBAL read_only = 1");
+      AwaitReplica(replica, servers.mysql);
+      Promote(replica);
+    });
+    const bool decides = absl::StrContains(step, "ONE");
+    const bool commits =
+        bank.Move(decides ? kCommitPoint : kBranch).value().decision ==
+        Decision::kCommit;
+    Eventually([&] { return bank.all.Recover().ok(); });
+    EXPECT_EQ(MysqlSession(replica).Run("SELECT money FROM account"),
+              commits ? "1" : "0");
+    EXPECT_EQ(Session(servers.postgres).Run("TABLE account"),
+              commits ? "-1" : "0");
+    EXPECT_EQ(MysqlSession(replica).Run("XA RECOVER"), "");
+  }
+}
+
 TEST_P(MysqlDatabaseTest, APromotedReplicaFinishesItsBranchOrReportsItLost) {
   for (const bool lags : {false, true}) {
     MysqlAndPostgres servers(GetParam());
@@ -434,26 +458,6 @@ TEST_P(MysqlDatabaseTest, APromotedReplicaFinishesItsBranchOrReportsItLost) {
     EXPECT_EQ(MysqlSession(replica).Run("SELECT money FROM account"),
               lags ? "0" : "1");
   }
-}
-
-TEST_P(MysqlDatabaseTest, TheToolListsAndResolves) {
-  const std::vector<std::string> both = {
-      mysql.Url(), absl::StrCat("postgres://postgres@127.0.0.1:",
-                                postgres.port(), "/postgres?sslmode=disable")};
-  EXPECT_THAT(TxnTool({both}), HasSubstr("no table trivet_identity"));
-  EXPECT_EQ(Root("SHOW TABLES"), "account");
-  const auto resolve = [&](Decision decision, const std::string& word) {
-    const std::string list = TxnTool({both});
-    EXPECT_THAT(list, HasSubstr("shop (MySQL at"));
-    EXPECT_THAT(
-        TxnTool({both, list.substr(0, list.find('\n')), decision}, word),
-        HasSubstr("resolved: " + word));
-  };
-  CrashBefore("XA COMMIT", kBranch);
-  resolve(Decision::kCommit, "commit");
-  CrashBefore("XA COMMIT", kCommitPoint);
-  resolve(Decision::kAbort, "abort");
-  ExpectMoved(1);
 }
 
 }  // namespace

@@ -26,13 +26,11 @@
 #include "tests/support/certificates.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/nonsense_server.h"
-#include "tests/support/process.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 #include "trivet/adapters/mysql/mysql_fence.h"
-#include "trivet/lock/fencing_token.h"
 
 namespace trivet {
 namespace mysql_store_test {
@@ -239,6 +237,7 @@ TEST_P(MysqlStoreTest, TlsVerifiesTheServerAndKeepsItsDeadline) {
                             "--ssl-cert=" + files.File("server.pem"),
                             "--ssl-key=" + files.File("server.key")});
   MysqlSession(secure).Must("ALTER USER app REQUIRE X509");
+  std::ofstream(files.File("ca.pem"), std::ios::app) << '\0';  // As MySQL does.
   TcpProxy proxy(secure.port());
   const auto at = [&](const std::string& host) {
     return absl::StrCat("mysqls://app:secret@", host, ":", proxy.port(),
@@ -249,6 +248,10 @@ TEST_P(MysqlStoreTest, TlsVerifiesTheServerAndKeepsItsDeadline) {
   EXPECT_TRUE(absl::IsUnauthenticated(ErrorOfWait(at(kTestHost))));
   EXPECT_TRUE(Says(ErrorOfWait(at("127.0.0.1") + own), Code::kUnavailable,
                    {"certificate"}));
+  EXPECT_TRUE(Says(ErrorOfWait(absl::StrCat(at(kTestHost),
+                                            "&cert=", files.File("client.pem"),
+                                            "&key=", files.File("server.key"))),
+                   Code::kUnavailable, {"key"}));
   // The greeting passes, and the TLS handshake gets no answer.
   proxy.Hold(/*to_server=*/true, /*to_client=*/false);
   EXPECT_TRUE(Says(StoreClient(at(kTestHost) + own + "&answer_timeout=500ms")
@@ -293,13 +296,6 @@ TEST_P(MysqlStoreTest, AdmitRefusesAStaleTokenAndWaitsForAnOpenWrite) {
   });
   next.Must("COMMIT");
   EXPECT_TRUE(absl::IsFailedPrecondition(late.get()));
-}
-
-// libmariadb ignores SIGPIPE, which a command would inherit.
-TEST_P(MysqlStoreTest, TheToolsCommandGetsTheDefaultSigpipe) {
-  Process tool({TRIVET_TOOL, "lock", "run", "--backend", url, "job", "--",
-                "/bin/sh", "-c", "kill -PIPE $$; echo ignored"});
-  EXPECT_EQ(tool.Status(), 128 + 13) << tool.said();
 }
 
 }  // namespace

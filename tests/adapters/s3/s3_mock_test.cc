@@ -12,13 +12,13 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/adapters/s3/s3_settings.h"
-#include "src/internal/random.h"
 #include "tests/servers/store_at_url.h"
 #include "tests/support/http_answer.h"
 #include "tests/support/lease_calls.h"
@@ -26,6 +26,8 @@
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/s3/s3_options.h"
+#include "trivet/adapters/s3/s3_versioned_store.h"
+#include "trivet/host/versioned_store.h"
 
 namespace trivet {
 namespace s3_mock_test {
@@ -81,12 +83,11 @@ struct S3MockTest : ::testing::Test {
       [](const std::string&) { return false; };
   int conflicts = 0;
   std::vector<std::string> puts;
-  NonsenseServer server{
-      1,
-      [this](internal::SplitMix64*, int, std::string_view said) {
-        return Answer(std::string(said));
-      },
-      /*hangs_up=*/false};
+  NonsenseServer server{1,
+                        [this](auto*, int, std::string_view said) {
+                          return Answer(std::string(said));
+                        },
+                        /*hangs_up=*/false};
   const std::string endpoint = absl::StrCat("http://127.0.0.1:", server.port());
   const std::string url = "s3://key:secret@locks/app?endpoint=" + endpoint;
 };
@@ -129,6 +130,22 @@ TEST_F(S3MockTest, A409IsRepeatedFourTimes) {
   EXPECT_TRUE(
       Says(client.Set("b", 0, "").status(), Code::kUnavailable, {"409"}));
   state.Update([&] { EXPECT_EQ(puts.size(), 10U); });
+}
+
+// Each read is within the time-out, but the five together are not.
+TEST_F(S3MockTest, ASlowServerBuildsNoBacklog) {
+  S3Options options;
+  options.bucket = "locks";
+  options.endpoint = endpoint;
+  options.answer_timeout = absl::Seconds(1);
+  options.credentials_function = [] {
+    LetTimePass(absl::Milliseconds(300));
+    return S3Credentials{"key", "secret"};
+  };
+  const auto store = S3VersionedStore::Open(options).value();
+  Awaiter<absl::StatusOr<VersionedValue>> answers[5];
+  for (auto& answer : answers) store->Get("key", answer.Done());
+  EXPECT_TRUE(absl::IsUnavailable(answers[4].Wait().status()));
 }
 
 TEST_F(S3MockTest, TheProbeFindsEachFaultBeforeTheFirstWrite) {

@@ -25,7 +25,8 @@
 #include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/config.h"
 
-struct st_mysql;  // libmariadb's own name for a MYSQL.
+// libmariadb's own name for a MYSQL.
+struct st_mysql;  // NOLINT(readability-identifier-naming)
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -30,7 +30,8 @@
 #include "trivet/config.h"
 #include "trivet/lock/fencing_token.h"
 
-struct st_mysql;  // libmariadb's own name for a MYSQL.
+// libmariadb's own name for a MYSQL.
+struct st_mysql;  // NOLINT(readability-identifier-naming)
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The tool on MySQL and MariaDB.
+
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/mysql/mysql_and_postgres.h"
+#include "tests/adapters/mysql/mysql_session.h"
+#include "tests/cli/txn/txn_tool.h"
+#include "tests/servers/mysql_server.h"
+#include "tests/support/process.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace mysql_tool_test {
+namespace {
+
+using ::testing::HasSubstr;
+
+struct MysqlToolTest : ::testing::TestWithParam<MysqlServer::Product>,
+                       MysqlAndPostgres {
+  MysqlToolTest() : MysqlAndPostgres(GetParam()) {}
+};
+INSTANTIATE_TEST_SUITE_P(On, MysqlToolTest, BothProducts(), NameOfProduct);
+
+TEST_P(MysqlToolTest, TheToolListsAndResolves) {
+  const std::vector<std::string> both = {
+      mysql.Url(), absl::StrCat("postgres://postgres@127.0.0.1:",
+                                postgres.port(), "/postgres?sslmode=disable")};
+  EXPECT_THAT(TxnTool({both}), HasSubstr("no table trivet_identity"));
+  EXPECT_EQ(Root("SHOW TABLES"), "account");
+  const auto resolve = [&](Decision decision, const std::string& word) {
+    const std::string list = TxnTool({both});
+    EXPECT_THAT(list, HasSubstr("shop (MySQL at"));
+    EXPECT_THAT(
+        TxnTool({both, list.substr(0, list.find('\n')), decision}, word),
+        HasSubstr("resolved: " + word));
+  };
+  CrashBefore("XA COMMIT", MysqlRole::kBranch);
+  resolve(Decision::kCommit, "commit");
+  CrashBefore("XA COMMIT", MysqlRole::kCommitPoint);
+  resolve(Decision::kAbort, "abort");
+  ExpectMoved(1);
+}
+
+// libmariadb ignores SIGPIPE, which a command would inherit.
+TEST_P(MysqlToolTest, TheToolsCommandGetsTheDefaultSigpipe) {
+  Process tool({TRIVET_TOOL, "lock", "run", "--backend", mysql.Url(), "job",
+                "--", "/bin/sh", "-c", "kill -PIPE $$; echo ignored"});
+  EXPECT_EQ(tool.Status(), 128 + 13) << tool.said();
+}
+
+}  // namespace
+}  // namespace mysql_tool_test
+}  // namespace trivet
