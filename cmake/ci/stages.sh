@@ -87,7 +87,7 @@ mutants() {
 }
 
 # The adapters on real servers, and beside other clients of the same stores. The
-# target and the label "servers" include the bugs planted in database code.
+# target and the label "servers" include the bugs planted in the stores.
 servers() {
   target="servers conformance_sqlite_test"
   build_asan
@@ -113,9 +113,9 @@ servers() {
   for program in $(basename -a $nemeses); do
     sed -n '/^nemesis of/,/^\[/{/^\[/!p;}' "build/$program.log"
   done
-  found=$(grep -c ': Mutant\.db_.* Passed ' build/servers.ctest.log) ||
-    fail "no test Mutant.db_* ran; they need git and trivet::postgres"
-  say "planted bugs: $found found on real databases"
+  found=$(grep -c ': Mutant\..* Passed ' build/servers.ctest.log) ||
+    fail "no test Mutant.* ran; they need git and trivet::postgres"
+  say "planted bugs: $found found on real servers"
 }
 
 # The tests of Redis again, on the newest Valkey. Part of `servers`.
