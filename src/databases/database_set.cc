@@ -24,10 +24,10 @@ absl::Status SameId(const Database& one, const Database& other) {
   return absl::InvalidArgumentError(absl::StrCat(
       "two databases have the id ", one.id(), ": ", one.display_name(), " and ",
       other.display_name(),
-      "; if one is a copy, give it a new id, in PostgreSQL with COMMENT ON "
-      "DATABASE ... IS 'trivet.name=NAME', in MySQL with UPDATE "
-      "trivet_identity SET id = REPLACE(UUID(), '-', ''), in SQLite with "
-      "UPDATE trivet_identity SET id = lower(hex(randomblob(16)))"));
+      "; if one is a copy, give it a new id, in MySQL as its page says under "
+      "Copies, in PostgreSQL with COMMENT ON DATABASE ... IS "
+      "'trivet.name=NAME', in SQLite with UPDATE trivet_identity SET id = "
+      "lower(hex(randomblob(16)))"));
 }
 
 }  // namespace

@@ -101,9 +101,10 @@ inline absl::Status ErrorOfWait(const std::string& url,
 // server, precedes the suite's clock.
 template <typename Server, typename... Arguments>
 std::unique_ptr<LocksOn<Server>> LocksAtUrl(absl::Duration ttl,
+                                            const std::string& url_end,
                                             Arguments... of_the_server) {
-  const auto open = [](const Server& server, Executor* executor) {
-    auto backend = OpenLockBackend(server.Url(), executor).value();
+  const auto open = [url_end](const Server& server, Executor* executor) {
+    auto backend = OpenLockBackend(server.Url() + url_end, executor).value();
     const LeaseKey key = {"warm-up", "first", "host"};
     Eventually(
         [&] { return Acquire(backend.get(), key, absl::Seconds(1)).ok(); });

@@ -19,7 +19,8 @@ using testing::LockBackendSuite;
 using testing::VersionedStoreSuite;
 
 TRIVET_TEST_CONFORMANCE(KubernetesLockBackend, LockBackendSuite, [] {
-  return LocksAtUrl<KubernetesServer>(absl::Seconds(2));
+  // The suite does not wait for the default minute.
+  return LocksAtUrl<KubernetesServer>(absl::Seconds(2), "&clock_skew=0");
 });
 
 TRIVET_TEST_CONFORMANCE(KubernetesVersionedStore, VersionedStoreSuite, [] {

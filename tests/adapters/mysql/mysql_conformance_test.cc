@@ -20,7 +20,7 @@ using testing::VersionedStoreSuite;
 using Product = MysqlServer::Product;
 
 TRIVET_TEST_CONFORMANCE(MariaDbLockBackend, LockBackendSuite, [] {
-  return LocksAtUrl<MysqlServer>(absl::Seconds(1), Product::kMariaDb);
+  return LocksAtUrl<MysqlServer>(absl::Seconds(1), "", Product::kMariaDb);
 });
 
 TRIVET_TEST_CONFORMANCE(MariaDbVersionedStore, VersionedStoreSuite, [] {
@@ -28,7 +28,7 @@ TRIVET_TEST_CONFORMANCE(MariaDbVersionedStore, VersionedStoreSuite, [] {
 });
 
 TRIVET_TEST_CONFORMANCE(MysqlLockBackend, LockBackendSuite, [] {
-  return LocksAtUrl<MysqlServer>(absl::Seconds(1), Product::kMysql);
+  return LocksAtUrl<MysqlServer>(absl::Seconds(1), "", Product::kMysql);
 });
 
 TRIVET_TEST_CONFORMANCE(MysqlVersionedStore, VersionedStoreSuite, [] {

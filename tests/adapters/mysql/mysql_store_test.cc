@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <fstream>
 #include <future>
+#include <ios>
 #include <sstream>
 #include <string>
 #include <vector>

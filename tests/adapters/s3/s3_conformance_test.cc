@@ -18,8 +18,10 @@ namespace {
 using testing::LockBackendSuite;
 using testing::VersionedStoreSuite;
 
-TRIVET_TEST_CONFORMANCE(S3LockBackend, LockBackendSuite,
-                        [] { return LocksAtUrl<S3Server>(absl::Seconds(2)); });
+// The suite does not wait for the default clock_skew of a minute.
+TRIVET_TEST_CONFORMANCE(S3LockBackend, LockBackendSuite, [] {
+  return LocksAtUrl<S3Server>(absl::Seconds(2), "&clock_skew=0");
+});
 
 TRIVET_TEST_CONFORMANCE(S3VersionedStore, VersionedStoreSuite, [] {
   return std::make_unique<RegistersAtUrl<S3Server>>();
