@@ -140,7 +140,12 @@ class MysqlBranch final : public DatabaseBranch {
     const MysqlReply committed = AwaitStep();
     if (committed.status.ok()) {
       state_ = State::kEnded;
-      return absl::OkStatus();
+      // With a binary log, MariaDB answers before InnoDB has this commit on
+      // disk, and a crash leaves it prepared. kUnavailable makes the caller
+      // settle the row, and that write syncs the commit.
+      return database_.is_mariadb
+                 ? absl::UnavailableError("the commit is not yet confirmed")
+                 : absl::OkStatus();
     }
     // Any error may follow the commit. The row decides, once it is unlocked.
     RollBack().IgnoreError();
