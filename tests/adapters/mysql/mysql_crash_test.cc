@@ -87,7 +87,11 @@ TEST_P(MysqlCrashTest, ATransferSurvivesAtEveryStep) {
     Bank bank(*this);
     // MariaDB may come back with a prepared commit point. This round rolls it
     // back, and until then cannot read the decision.
-    bank.all.Recover().IgnoreError();
+    const absl::Status first = bank.all.Recover();
+    const bool may_wait = mysql.is_mariadb() &&
+                          std::get<1>(GetParam()) == MysqlRole::kCommitPoint;
+    EXPECT_TRUE(first.ok() || (may_wait && absl::IsUnavailable(first)))
+        << first;
     EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
     const int before =
         std::exchange(moved, std::stoi(Root("SELECT money FROM account")));
