@@ -101,6 +101,13 @@ absl::Duration Lease::Session::ValidFor() const {
   return std::max(valid_until - executor_->Now(), absl::ZeroDuration());
 }
 
+absl::Status Lease::Session::RenewalStatus() const {
+  const auto client = OpenClient();
+  if (client == nullptr) return absl::OkStatus();
+  return client->Inspect(
+      [this](const LeaseTable& table) { return table.RenewalStatus(id); });
+}
+
 void Lease::Session::OnLost(LostDone on_lost) {
   if (IsForked()) return;
   const auto client = client_.lock();
@@ -285,6 +292,10 @@ absl::Status Lease::CheckHeld() const {
 
 absl::Duration Lease::ValidFor() const {
   return session_ == nullptr ? absl::ZeroDuration() : session_->ValidFor();
+}
+
+absl::Status Lease::renewal_status() const {
+  return session_ == nullptr ? absl::OkStatus() : session_->RenewalStatus();
 }
 
 void Lease::OnLost(absl::AnyInvocable<void(absl::Status) &&> on_lost) {

@@ -78,6 +78,12 @@ absl::Status LeaseTable::WaitStatus(SessionId session) const {
   return found->second->machine.wait_status();
 }
 
+absl::Status LeaseTable::RenewalStatus(SessionId session) const {
+  const auto found = entries_.find(session);
+  if (found == entries_.end()) return absl::OkStatus();
+  return found->second->machine.renewal_status();
+}
+
 void LeaseTable::StepEntry(MonotonicTime now, Entry* entry,
                            LeaseMachine::Event&& event, Effects* effects) {
   LeaseMachine& machine = entry->machine;

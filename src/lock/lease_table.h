@@ -88,8 +88,9 @@ class TRIVET_EXPORT LeaseTable {
   size_t size() const { return entries_.size(); }
   const LockCounters& counters() const { return counters_; }
 
-  // See LeaseMachine::wait_status. OK for a removed session.
+  // As in LeaseMachine. OK for a removed session.
   absl::Status WaitStatus(SessionId session) const;
+  absl::Status RenewalStatus(SessionId session) const;
 
   // How each open wait and lease ends if the client is destroyed at `now`.
   std::vector<Observation> FinalObservations(MonotonicTime now) const;

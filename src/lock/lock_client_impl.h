@@ -56,6 +56,7 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   FencingToken token() const;
   absl::Status CheckHeld() const;
   absl::Duration ValidFor() const;
+  absl::Status RenewalStatus() const;
   void OnLost(LostDone on_lost);
   void Release(ReleaseDone done);  // `done` may be null.
   absl::Status BlockingRelease();

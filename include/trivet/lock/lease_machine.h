@@ -131,6 +131,11 @@ class TRIVET_EXPORT LeaseMachine {
     return IsPending() && attempts_ > 0 ? last_error_ : absl::OkStatus();
   }
 
+  // While the lease is held: why its latest renewal failed, or OK.
+  absl::Status renewal_status() const {
+    return state_ == LeaseState::kHeld ? last_error_ : absl::OkStatus();
+  }
+
   // The lease may be relied on strictly before this. InfinitePast unless held.
   MonotonicTime valid_until() const { return valid_until_; }
 

@@ -77,6 +77,10 @@ class TRIVET_EXPORT Lease {
   absl::Status CheckHeld() const;
   absl::Duration ValidFor() const;
 
+  // Returns why the latest renewal failed, while the lease is still held and
+  // renewals are retried. Otherwise OK. Does no I/O.
+  absl::Status renewal_status() const;
+
   // Calls `on_lost` once, on the executor, if the lease is or has already been
   // lost. A loss is final: acquire the lock again to continue. A later call
   // replaces a callback that has not been triggered yet.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -72,9 +73,11 @@ class Supervisor {
 
   // Calls `start` with a callback, and waits for another thread to invoke it.
   // Returns the callback's argument, or nullopt after a terminating signal or
-  // the timeout.
+  // the timeout. Calls `poll` at least once a second meanwhile.
   template <typename T, typename Start>
-  std::optional<T> Await(absl::Duration timeout, Start start) {
+  std::optional<T> Await(
+      absl::Duration timeout, Start start,
+      absl::FunctionRef<void()> poll = [] {}) {
     struct Result {
       absl::Mutex mu;
       std::optional<T> value ABSL_GUARDED_BY(mu);
@@ -95,7 +98,8 @@ class Supervisor {
       }
       const absl::Duration left = end - executor_.Now();
       if (left <= absl::ZeroDuration()) return std::nullopt;
-      const int number = signals_.Next(left).number;
+      poll();
+      const int number = signals_.Next(std::min(left, absl::Seconds(1))).number;
       if (!IsTerminating(number)) continue;
       ended_by_ = number;
       return std::nullopt;
@@ -115,12 +119,25 @@ class Supervisor {
     return lease;
   }
   absl::StatusOr<Lease> Lock(LockClient* locks, absl::Duration wait) {
-    return Await<absl::StatusOr<Lease>>(absl::InfiniteDuration(),
-                                        [&](LockClient::LockDone done) {
-                                          locks->LockAsync(run_.lock, wait,
-                                                           std::move(done));
-                                        })
+    LockClient::Waiting waiting;
+    const auto start = [&](LockClient::LockDone done) {
+      waiting = locks->LockAsync(run_.lock, wait, std::move(done));
+    };
+    const auto poll = [&] { ReportOutage(waiting.status()); };
+    return Await<absl::StatusOr<Lease>>(absl::InfiniteDuration(), start, poll)
         .value_or(absl::CancelledError());
+  }
+
+  // Prints once for each outage. Short ones stay silent, because cron mails any
+  // output.
+  void ReportOutage(const absl::Status& attempt) {
+    const MonotonicTime now = executor_.Now();
+    if (!absl::IsUnavailable(attempt)) {
+      report_outage_at_ = now + BackendTimeout();
+    } else if (now >= report_outage_at_) {
+      report_outage_at_ = MonotonicTime::InfiniteFuture();
+      reporter_.Print(absl::StrCat(attempt.message(), "; still waiting"));
+    }
   }
 
   // How long to wait for a backend that does not answer.
@@ -167,9 +184,11 @@ class Supervisor {
       if (!kill_at.has_value() && timeout <= absl::ZeroDuration()) {
         child.Send({SIGTERM, false});
         const absl::Status held = lease.CheckHeld();
+        const absl::Status renewal = lease.renewal_status();
         reporter_.Print(
             absl::StrCat("the lock ", Brief(run_.lock), " is lost: ",
                          held.ok() ? "it could not be renewed" : held.message(),
+                         renewal.ok() ? "" : ": ", renewal.message(),
                          "; stopping the command"));
         // If the lease is still valid, kill the command before it expires.
         kill_at =
@@ -210,6 +229,7 @@ class Supervisor {
   Executor& executor_;
   Reporter& reporter_;
   int ended_by_ = 0;  // The signal that interrupted Await, or 0.
+  MonotonicTime report_outage_at_ = MonotonicTime::InfiniteFuture();
 };
 
 }  // namespace

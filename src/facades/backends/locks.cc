@@ -161,11 +161,13 @@ absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
   const std::shared_ptr<internal::StopState> shared = stop.shared_from_this();
   impl_->shutdown.Add(shared);
   const auto stopped = [&] {
+    const absl::Status renewal = lease.renewal_status();
     return absl::AbortedError(absl::StrCat(
         "lock ", internal::Quoted(lease.lock_name()),
         ": the work was asked to stop, because ",
         stop.ran_out() ? "the lease was not renewed in time"
-                       : "its Locks or LockedWorker is shutting down"));
+                       : "its Locks or LockedWorker is shutting down",
+        renewal.ok() ? "" : ": ", renewal.message()));
   };
   const absl::Cleanup release = [&] {
     if (impl_->IsForked()) return;

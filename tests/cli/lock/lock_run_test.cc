@@ -240,7 +240,8 @@ TEST_F(LockRunTest, TheCommandHasEndedWhenALeaseThatIsNotRenewedEnds) {
   run->AwaitSaying("begun");
   const int writing = KeepFromWriting();
   EXPECT_EQ(run->Status(), 76);
-  EXPECT_THAT(run->said(), HasSubstr("could not be renewed"));
+  EXPECT_THAT(run->said(),
+              HasSubstr("not be renewed: the backend did not answer"));
   EXPECT_THAT(run->said(), HasSubstr("told"));
   close(writing);
 }
@@ -288,6 +289,15 @@ TEST_F(LockRunTest, ABackendThatIsNotThereIsNotWaitedForForEver) {
                "redis://127.0.0.1:1", "job", "--", "/bin/true"});
   EXPECT_EQ(run.Status(), 69);
   EXPECT_THAT(run.said(), HasSubstr("Redis at 127.0.0.1:1"));
+}
+
+TEST_F(LockRunTest, AWaiterNamesAnOutageAndKeepsWaiting) {
+  Process run({TRIVET_TOOL, "lock", "run", "--ttl", "300ms", "--wait", "1h",
+               "--backend", "redis+unix://" + folder_.Sub("no-socket"), "job",
+               "--", "/bin/true"});
+  run.AwaitSaying("; still waiting");
+  EXPECT_THAT(run.said(), HasSubstr("no-socket"));
+  EXPECT_FALSE(run.HasEnded());
 }
 #endif
 
