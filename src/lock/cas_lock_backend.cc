@@ -145,7 +145,7 @@ void CasLockBackend::Impl::Start(Method method, const LeaseKey& key,
   Begin(call);
 }
 
-// Reports the stored holder, even if its lease has expired.
+// Unless the store knows ages, reports the holder of an expired lease too.
 void CasLockBackend::Impl::Inspect(const LeaseKey& key, HolderDone done) {
   const auto holder = std::make_shared<std::optional<LeaseHolder>>();
   const auto call = std::make_shared<Call>();
@@ -187,7 +187,7 @@ void CasLockBackend::Impl::OnRead(
   absl::StatusOr<CasRegister> lease = internal::DecodeCasRegister(*content);
   if (!lease.ok()) return Finish(call, lease.status());
   if (call->holder != nullptr) {
-    if (!lease->IsFree())
+    if (!lease->IsFree() && content->age < lease->ttl)
       *call->holder = LeaseHolder{lease->owner, {0, lease->token}};
     return Finish(call, std::nullopt);
   }

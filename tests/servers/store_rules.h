@@ -44,6 +44,9 @@ inline void ExpectTakeOverAtTheFirstTry(const std::string& url) {
   // Each client is new, so it has not watched the lease.
   LetTimePass(absl::Seconds(4));
   EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 0U) << "within clock_skew";
+  EXPECT_FALSE(HolderOf(StoreClient(url + "&clock_skew=0").locks(), "job")
+                   .value()
+                   .has_value());
   EXPECT_GT(TokenOf(StoreClient(url + "&clock_skew=0").Take("job")), dead);
   EXPECT_EQ(TokenOf(StoreClient(url + "&clock_skew=0").Take("job")), 0U);
 }

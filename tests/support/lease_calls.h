@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -36,6 +37,14 @@ inline Granted Renew(LockBackend* backend, const LeaseKey& key,
 inline absl::StatusOr<bool> Release(LockBackend* backend, const LeaseKey& key) {
   Awaiter<absl::StatusOr<bool>> answer;
   backend->Release(key, MonotonicTime::InfiniteFuture(), answer.Done());
+  return answer.Wait();
+}
+
+inline absl::StatusOr<std::optional<LeaseHolder>> HolderOf(
+    LockBackend* backend, const std::string& lock) {
+  Awaiter<absl::StatusOr<std::optional<LeaseHolder>>> answer;
+  const LeaseKey key = {lock, "", ""};
+  backend->Inspect(key, MonotonicTime::InfiniteFuture(), answer.Done());
   return answer.Wait();
 }
 

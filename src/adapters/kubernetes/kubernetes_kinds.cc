@@ -67,6 +67,13 @@ void EncodeLease(const std::string& value, absl::Time date, Json* object) {
   annotations[kTransitions] = absl::StrCat(transitions);
 }
 
+// client-go keeps annotations, and counts each change of holder. So the
+// register is current only while that count is unchanged.
+bool HasCurrentRegister(const Json& object) {
+  return Annotation(object, kTransitions) ==
+         absl::StrCat(SpecNumber(object, "leaseTransitions", 0));
+}
+
 absl::StatusOr<std::string> DecodeLease(const Json& object) {
   if (!TextAt(object, {"spec", "strategy"}).empty()) {
     return absl::UnimplementedError(
@@ -74,10 +81,7 @@ absl::StatusOr<std::string> DecodeLease(const Json& object) {
         "election assigns it; use another name");
   }
   const std::string holder = TextAt(object, {"spec", "holderIdentity"});
-  // client-go keeps annotations, and counts each change of holder. So the
-  // register is current only while that count is unchanged.
-  if (Annotation(object, kTransitions) ==
-      absl::StrCat(SpecNumber(object, "leaseTransitions", 0))) {
+  if (HasCurrentRegister(object)) {
     std::string value;
     absl::Base64Unescape(Annotation(object, kRegister), &value);
     const absl::StatusOr<CasRegister> lease = DecodeCasRegister({value, 1});
@@ -122,6 +126,18 @@ const KubernetesKind& ConfigMapKind() {
   static constexpr KubernetesKind kKind = {"ConfigMap", "v1", "configmaps",
                                            EncodeConfigMap, DecodeConfigMap};
   return kKind;
+}
+
+bool IsUnusedLease(const Json& object) {
+  return TextAt(object, {"kind"}) == LeaseKind().name &&
+         Annotation(object, kRegister).empty() &&
+         TextAt(object, {"spec", "holderIdentity"}).empty() &&
+         TextAt(object, {"spec", "renewTime"}).empty();
+}
+
+bool IsRenewedByTrivet(const Json& object) {
+  return HasCurrentRegister(object) &&
+         !TextAt(object, {"spec", "holderIdentity"}).empty();
 }
 
 const Json& JsonAt(const Json& json, std::initializer_list<const char*> path) {

@@ -33,6 +33,12 @@ struct KubernetesKind {
 const KubernetesKind& LeaseKind();  // Its values are those of CasLockBackend.
 const KubernetesKind& ConfigMapKind();
 
+// Whether `object` is a Lease as a manifest creates it: no client has used it.
+bool IsUnusedLease(const nlohmann::json& object);
+
+// Whether `object` is a held Lease whose renewTime trivet has written.
+bool IsRenewedByTrivet(const nlohmann::json& object);
+
 // Returns the member at `path`, or null. Never throws.
 const nlohmann::json& JsonAt(const nlohmann::json& json,
                              std::initializer_list<const char*> path);

@@ -81,6 +81,7 @@ absl::Status CheckKubernetesOptions(const KubernetesOptions& options) {
 absl::StatusOr<std::shared_ptr<ObjectLanes>> OpenKubernetes(
     KubernetesOptions options, const KubernetesKind& kind) {
   const bool is_in_pod = options.server.empty();
+  const bool is_own_namespace = is_in_pod && options.name_space.empty();
   absl::Status status;
   if (is_in_pod) status = FillInPodDefaults(&options);
   options.server = std::string(absl::StripSuffix(options.server, "/"));
@@ -97,7 +98,7 @@ absl::StatusOr<std::shared_ptr<ObjectLanes>> OpenKubernetes(
   status = target->Prepare("KubernetesOptions");
   if (!status.ok()) return status;
   return MakeObjectLanes<KubernetesSession>(
-      KubernetesSettings{std::move(options), &kind, target});
+      KubernetesSettings{std::move(options), &kind, target, is_own_namespace});
 }
 
 }  // namespace

@@ -19,6 +19,7 @@
 #include "src/io/credentials.h"
 #include "src/io/http_client.h"
 #include "src/store/object_session.h"
+#include "trivet/host/versioned_store.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -31,7 +32,8 @@ nlohmann::json ParseReply(const std::string& text) {
   const auto opens = [](char c) { return c == '[' || c == '{'; };
   if (std::count_if(text.begin(), text.end(), opens) > 5000) return nullptr;
   auto json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
-  return json.is_object() ? json : nullptr;
+  if (!json.is_object()) return nullptr;
+  return json;
 }
 
 // Whether `encode` can add members without an exception.
@@ -50,15 +52,19 @@ absl::Time ParseTimestamp(const std::string& text) {
              : absl::InfinitePast();
 }
 
-// The API server stamps managedFields. client-go stamps renewTime with its own
-// clock, which may be slow, so that time may only make a lease younger.
+// The API server stamps managedFields, except in an object that was created
+// with only a name. trivet stamps renewTime with the server's time. client-go
+// uses its own clock, which may be slow, so it may only make a lease younger.
 absl::Duration AgeOf(const nlohmann::json& object, absl::Time now) {
   absl::Time written = absl::InfinitePast();
   for (const auto& entry : JsonAt(object, {"metadata", "managedFields"}))
     written = std::max(written, ParseTimestamp(TextAt(entry, {"time"})));
-  if (written == absl::InfinitePast()) return absl::ZeroDuration();
-  return now - std::max(written,
-                        ParseTimestamp(TextAt(object, {"spec", "renewTime"})));
+  if (written == absl::InfinitePast() && !IsRenewedByTrivet(object))
+    return absl::ZeroDuration();
+  const absl::Time renewed =
+      ParseTimestamp(TextAt(object, {"spec", "renewTime"}));
+  written = std::max(written, renewed);
+  return written == absl::InfinitePast() ? absl::ZeroDuration() : now - written;
 }
 
 }  // namespace
@@ -69,7 +75,8 @@ KubernetesSession::KubernetesSession(const KubernetesSettings& settings)
       kind_(*settings.kind),
       collection_(absl::StrCat(&kind_ == &LeaseKind() ? "/apis/" : "/api/",
                                kind_.api_version, "/namespaces/",
-                               options_.name_space, "/", kind_.resource)) {}
+                               options_.name_space, "/", kind_.resource)),
+      has_checked_namespace_(settings.is_own_namespace) {}
 
 // A Lease has the name of its lock, so that other clients find it.
 std::string KubernetesSession::FullName(const std::string& key) const {
@@ -82,14 +89,30 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Read(
     const std::string& key) {
   if (&kind_ == &LeaseKind() && !LockOfRegister(key).has_value())
     return absl::UnimplementedError("a Lease can hold only a lock");
-  return Call("get", ObjectName(FullName(key)), "");
+  absl::StatusOr<Object> object = Call("get", ObjectName(FullName(key)), "");
+  if (!object.ok()) return object;
+  if (!has_checked_namespace_ && object->handle.empty() && LacksNamespace()) {
+    return HttpError(404, absl::StrCat("namespaces \"", options_.name_space,
+                                       "\" not found"));
+  }
+  has_checked_namespace_ = true;
+  return object;
+}
+
+// The server calls an object absent also if its namespace is. Most accounts may
+// not read a namespace, but their Role shows that it exists.
+bool KubernetesSession::LacksNamespace() {
+  const absl::StatusOr<HttpReply> reply =
+      Send({"GET", "/api/v1/namespaces/" + options_.name_space});
+  return reply.ok() && reply->status == 404 &&
+         TextAt(ParseReply(reply->body), {"details", "kind"}) == "namespaces";
 }
 
 // An update carries the object as it was read. Without its uid, it would create
 // a deleted Lease again.
 absl::StatusOr<ObjectSession::Object> KubernetesSession::Write(
     const std::string& key, const Object& before, const std::string& value) {
-  const bool creates = before.content.version == 0;
+  const bool creates = before.handle.empty();
   const std::string name = ObjectName(FullName(key));
   nlohmann::json object = ParseReply(before.handle);
   if (creates) {
@@ -105,22 +128,25 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Write(
   return Call(creates ? "create" : "update", name, object.dump());
 }
 
-absl::StatusOr<ObjectSession::Object> KubernetesSession::Call(
-    const std::string& verb, const std::string& name, std::string body) {
-  HttpRequest request = {
-      verb == "get"      ? "GET"
-      : verb == "create" ? "POST"
-                         : "PUT",
-      verb == "create" ? collection_ : collection_ + "/" + name,
-      std::move(body),
-      {"Accept: application/json", "Content-Type: application/json"}};
+absl::StatusOr<HttpReply> KubernetesSession::Send(HttpRequest request) {
+  request.headers = {"Accept: application/json",
+                     "Content-Type: application/json"};
   if (!options_.token_file.empty()) {
     // The kubelet replaces this file before its token expires.
     const auto token = ReadCredentialLine("token_file", options_.token_file);
     if (!token.ok()) return absl::UnavailableError(token.status().message());
     request.headers.push_back("Authorization: Bearer " + *token);
   }
-  const absl::StatusOr<HttpReply> reply = http().Send(request);
+  return http().Send(request);
+}
+
+absl::StatusOr<ObjectSession::Object> KubernetesSession::Call(
+    const std::string& verb, const std::string& name, std::string body) {
+  const std::string path = collection_ + "/" + name;
+  const absl::StatusOr<HttpReply> reply =
+      verb == "create"
+          ? Send({"POST", collection_, std::move(body)})
+          : Send({verb == "get" ? "GET" : "PUT", path, std::move(body)});
   absl::StatusOr<Object> object =
       reply.ok() ? Interpret(verb, name, *reply) : reply.status();
   if (object.ok()) return object;
@@ -137,7 +163,9 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Interpret(
   const bool is_absent = reply.status == 404 &&
                          TextAt(json, {"details", "name"}) == name &&
                          TextAt(json, {"details", "kind"}) == kind_.resource;
-  if (verb == "get" && is_absent) return ObjectOf(reply);
+  Object object;
+  object.date = reply.date;
+  if (verb == "get" && is_absent) return object;
   if (verb != "get" && (is_absent || reply.status == 409))
     return Conflict(reply);
   if (reply.status / 100 != 2 && TextAt(json, {"kind"}) == "Status") {
@@ -153,7 +181,6 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Interpret(
     }
     return HttpError(reply.status, detail);
   }
-  Object object = ObjectOf(reply);
   if (reply.status / 100 != 2 || TextAt(json, {"kind"}) != kind_.name ||
       !HasUsualShape(json) ||
       !absl::SimpleAtoi(TextAt(json, {"metadata", "resourceVersion"}),
@@ -168,6 +195,8 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Interpret(
   if (!value.ok()) return value.status();
   object.content.value = *std::move(value);
   object.content.age = AgeOf(json, reply.date);
+  // It may have replaced a held Lease, so it counts as deleted.
+  if (IsUnusedLease(json)) object.content = VersionedValue();
   json["metadata"].erase("managedFields");  // The server keeps them.
   json.erase("binaryData");                 // Each write replaces it.
   object.handle = json.dump();

@@ -25,6 +25,7 @@ struct KubernetesSettings {
   KubernetesOptions options;  // With a pod's defaults filled in.
   const KubernetesKind* kind;
   std::shared_ptr<const HttpTarget> target;
+  bool is_own_namespace;  // The pod runs in it.
 };
 
 class KubernetesSession final : public ObjectSession {
@@ -37,6 +38,8 @@ class KubernetesSession final : public ObjectSession {
                                const std::string& value) override;
 
   std::string FullName(const std::string& key) const;
+  bool LacksNamespace();
+  absl::StatusOr<HttpReply> Send(HttpRequest request);
   absl::StatusOr<Object> Call(const std::string& verb, const std::string& name,
                               std::string body);
   absl::StatusOr<Object> Interpret(const std::string& verb,
@@ -46,6 +49,7 @@ class KubernetesSession final : public ObjectSession {
   const KubernetesOptions options_;
   const KubernetesKind& kind_;
   const std::string collection_;  // Its path.
+  bool has_checked_namespace_;
 };
 
 }  // namespace internal

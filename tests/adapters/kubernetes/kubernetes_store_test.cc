@@ -46,6 +46,30 @@ TEST_F(KubernetesTest, AnOldLeaseIsTakenAtTheFirstTry) {
   ExpectTakeOverAtTheFirstTry(url);
 }
 
+// kubectl replace --force does this with a manifest's Lease.
+TEST_F(KubernetesTest, ALeaseThatComesBackEmptyCountsAsDeleted) {
+  ExpectDeletionIsSurvived(url, [&] {
+    EXPECT_EQ(server.Call("DELETE", job).status, 200);
+    EXPECT_EQ(server.Call("POST", kLeasesPath, "metadata: {name: job}").status,
+              201);
+  });
+}
+
+// The server keeps no managedFields for such a Lease.
+TEST_F(KubernetesTest, AnOldLeaseFromAManifestIsTakenAtTheFirstTry) {
+  ASSERT_EQ(server.Call("POST", kLeasesPath, "metadata: {name: job}").status,
+            201);
+  ExpectTakeOverAtTheFirstTry(url);
+}
+
+TEST_F(KubernetesTest, AMissingNamespaceDoesNotReadAsFree) {
+  const StoreClient wrong(
+      absl::StrReplaceAll(server.Url(0, "admin"), {{"/default", "/defualt"}}));
+  EXPECT_TRUE(Says(HolderOf(wrong.locks(), "job").status(), Code::kNotFound,
+                   {"namespaces \"defualt\" not found"}));
+  EXPECT_FALSE(HolderOf(StoreClient(url).locks(), "job").value().has_value());
+}
+
 TEST_F(KubernetesTest, BrokenConnectionsLimitsAndFork) {
   ExpectALostReplyIsNoConflict(server);
   ExpectASilentConnectionIsReplaced(server);
