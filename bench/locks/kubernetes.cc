@@ -57,8 +57,12 @@ void UpdateLease(BareCurl& curl, int number) {
 
 std::vector<Contest> KubernetesContests() {
   const auto sides = std::make_shared<KubernetesSides>();
-  sides->server.Call("POST", kLeasesPath, "metadata: {name: bare}");
+  // With only a name, the server would never track this Lease's managedFields,
+  // which it does for those that trivet and client-go create.
+  sides->server.Call("POST", kLeasesPath,
+                     "metadata: {name: bare}\nspec: {leaseTransitions: 0}");
   sides->bare.Set(CURLOPT_CAINFO, sides->server.files().File("ca.pem").c_str());
+  sides->bare.Set(CURLOPT_USERAGENT, "bare");
   const Contest::Side theirs = [sides](int, int times) {
     return TimeOf([&] {
       for (int i = 0; i < 2 * times; ++i) UpdateLease(sides->bare, i);
