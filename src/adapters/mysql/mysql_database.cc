@@ -98,6 +98,10 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
     return status.ok() ? ExpireMysqlBranches(own_) : status;
   }
 
+  absl::StatusOr<std::vector<std::string>> ListNeighbors() {
+    return ListMysqlNeighbors(own_);
+  }
+
  private:
   static std::string KeyOf(const TxnId& txn) {
     return MysqlBytes(txn.ToString());
@@ -126,7 +130,7 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
   MysqlOwnConnection own_;
 };
 
-absl::StatusOr<std::unique_ptr<MysqlDatabase>> NewMysqlDatabase(
+absl::StatusOr<std::unique_ptr<MysqlDatabaseImpl>> NewMysqlDatabase(
     const MysqlOptions& options, bool create, bool connect) {
   auto target = MysqlTarget::Of(options);
   if (!target.ok()) return target.status();
@@ -142,7 +146,10 @@ absl::StatusOr<std::unique_ptr<MysqlDatabase>> NewMysqlDatabase(
 absl::StatusOr<Inventory> TakeMysqlInventory(const MysqlOptions& options) {
   auto database = NewMysqlDatabase(options, /*create=*/false, /*connect=*/true);
   if (!database.ok()) return database.status();
+  auto neighbors = (*database)->ListNeighbors();
+  if (!neighbors.ok()) return neighbors.status();
   Inventory inventory;
+  inventory.neighbors = *std::move(neighbors);
   inventory.databases.push_back(*std::move(database));
   return inventory;
 }

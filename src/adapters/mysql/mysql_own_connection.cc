@@ -34,6 +34,10 @@ constexpr size_t kBatch = 500;  // Rows that one transaction deletes.
 
 }  // namespace
 
+std::string IdSuffix(const std::string& database) {
+  return absl::StrCat(".", absl::Hex(Crc32c(database), absl::kZeroPad8));
+}
+
 MysqlOwnConnection::MysqlOwnConnection(
     std::shared_ptr<const MysqlTarget> target, bool create)
     : target_(std::move(target)),
@@ -138,9 +142,7 @@ absl::Status MysqlOwnConnection::SetUpIdentity(MysqlQuery& query) {
   }
   if (!row.status.ok()) return row.status;
   if (!is_identified_ && !row.rows.empty()) {
-    identity_ = {row.Text(0),
-                 absl::StrCat("mysql.", row.Text(0), ".",
-                              absl::Hex(Crc32c(row.Text(1)), absl::kZeroPad8)),
+    identity_ = {row.Text(0), "mysql." + row.Text(0) + IdSuffix(row.Text(1)),
                  mariadb_connection(query.connection()) != 0};
     is_identified_ = true;
   }

@@ -36,6 +36,9 @@ struct MysqlIdentity {
   bool is_mariadb = false;
 };
 
+// Returns ".HASH", which ends the id of a database with that name.
+std::string IdSuffix(const std::string& database);
+
 class MysqlOwnConnection {
  public:
   // With `create`, the first connection adds the tables and the identity.

@@ -4,6 +4,7 @@
 
 #include <mysqld_error.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -14,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -95,10 +97,10 @@ absl::Status StillPrepared(MysqlOwnConnection& own, const std::string& word,
   }
   return absl::UnavailableError(absl::StrCat(
       own.target().name, ": the branch ", word,
-      " is still prepared. If XA RECOVER lists it, the connection that "
-      "prepared "
-      "it still holds it: resume that client, or KILL its connection. If not, "
-      "the server has lost track of it: restart the server"));
+      " is still prepared. If XA RECOVER lists it, its client's connection "
+      "still holds it: resume that client, or KILL the connection, which "
+      "information_schema.innodb_trx lists by age. If not, the server has lost "
+      "track of it: restart the server"));
 }
 
 }  // namespace
@@ -118,6 +120,24 @@ absl::StatusOr<std::vector<Database::PreparedBranch>> ListMysqlBranches(
     if (branch.has_value()) branches.push_back(*branch);
   }
   return branches;
+}
+
+absl::StatusOr<std::vector<std::string>> ListMysqlNeighbors(
+    MysqlOwnConnection& own) {
+  const MysqlReply xids = own.Run("XA RECOVER");
+  if (!xids.status.ok()) return xids.status;
+  const MysqlReply databases = own.Run("SHOW DATABASES");
+  if (!databases.status.ok()) return databases.status;
+  std::vector<std::string> neighbors;
+  for (const std::vector<std::string>& xid : xids.rows) {
+    std::string id = xid.back().substr(std::min(kWordSize, xid.back().size()));
+    if (!absl::StartsWith(id, "mysql.") || id == own.identity().id) continue;
+    const auto named = std::find_if(
+        databases.rows.begin(), databases.rows.end(),
+        [&](const auto& row) { return absl::EndsWith(id, IdSuffix(row[0])); });
+    neighbors.push_back(named == databases.rows.end() ? id : named->front());
+  }
+  return neighbors;
 }
 
 absl::Status FinishMysqlBranch(MysqlOwnConnection& own, const TxnId& txn,

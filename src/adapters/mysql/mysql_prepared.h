@@ -45,6 +45,11 @@ absl::StatusOr<std::vector<Database::PreparedBranch>> ListMysqlBranches(
 absl::Status FinishMysqlBranch(MysqlOwnConnection& own, const TxnId& txn,
                                Decision decision, const std::string& receipt);
 
+// Returns the server's other databases in which trivet has prepared branches.
+// One that this user cannot see has its id in place of its name.
+absl::StatusOr<std::vector<std::string>> ListMysqlNeighbors(
+    MysqlOwnConnection& own);
+
 // Deletes old rows, and rolls back the branches that have no row.
 absl::Status ExpireMysqlBranches(MysqlOwnConnection& own);
 

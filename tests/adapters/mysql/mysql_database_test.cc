@@ -7,6 +7,7 @@
 #include <mysql.h>
 #include <sys/socket.h>
 
+#include <cstdint>
 #include <future>
 #include <string>
 
@@ -153,6 +154,44 @@ TEST_P(MysqlDatabaseTest, AnUnknownXidIsNotFinishedWhileItsConnectionLives) {
   });
   EXPECT_EQ(paused.Move().value().reason, "");
   ExpectMoved(1);
+}
+
+TEST_P(MysqlDatabaseTest, TheManualsKillFreesAPausedClientsBranch) {
+  KeepBranchesAttached();
+  Bank paused(*this);
+  Bank other(*this);
+  BeforeMysql("XA COMMIT", [&](auto...) {
+    const std::string id = Root(
+        "SELECT trx_mysql_thread_id FROM information_schema.innodb_trx "
+        "WHERE trx_mysql_thread_id > 0 ORDER BY trx_started");
+    EXPECT_EQ(id, absl::StrCat(mysql_thread_id(paused.my.get())));
+    EXPECT_EQ(Root("KILL " + id), "");
+    Eventually([&] {
+      return Root("SELECT id FROM information_schema.processlist WHERE id = " +
+                  id)
+          .empty();
+    });
+    EXPECT_EQ(other.all.Recover(), absl::OkStatus());
+    ExpectMoved(1);
+  });
+  EXPECT_EQ(paused.Move().value().decision, Decision::kCommit);
+  ExpectMoved(1);
+}
+
+// The decision is deleted next, and kill -9 cannot tell a write from a sync.
+TEST(MariaDbTest, ABranchsCommitIsSyncedBeforeItsReply) {
+  const MysqlAndPostgres servers(MysqlServer::Product::kMariaDb);
+  const auto position = [&](const std::string& name) {
+    return std::stoull(servers.Root(
+        absl::StrCat("SELECT variable_value FROM information_schema.",
+                     "global_status WHERE variable_name = '", name, "'")));
+  };
+  uint64_t before = 0;
+  Bank bank(servers);
+  BeforeMysql("XA COMMIT",
+              [&](auto...) { before = position("Innodb_lsn_current"); });
+  EXPECT_EQ(bank.Move().value().reason, "");
+  EXPECT_GT(position("Innodb_lsn_flushed"), before);
 }
 
 TEST_P(MysqlDatabaseTest, AConnectionThatCannotFinishItsBranchIsClosed) {

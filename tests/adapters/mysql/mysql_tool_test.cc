@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/mysql/mysql_and_postgres.h"
@@ -13,6 +14,8 @@
 #include "tests/cli/txn/txn_tool.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/support/process.h"
+#include "trivet/adapters/mysql/mysql_database.h"
+#include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -20,6 +23,7 @@ namespace mysql_tool_test {
 namespace {
 
 using ::testing::HasSubstr;
+using ::testing::Not;
 
 struct MysqlToolTest : ::testing::TestWithParam<MysqlServer::Product>,
                        MysqlAndPostgres {
@@ -45,6 +49,19 @@ TEST_P(MysqlToolTest, TheToolListsAndResolves) {
   CrashBefore("XA COMMIT", MysqlRole::kCommitPoint);
   resolve(Decision::kAbort, "abort");
   ExpectMoved(1);
+}
+
+TEST_P(MysqlToolTest, TheToolNamesADatabaseThatItDidNotRead) {
+  MysqlSession(mysql).Must(
+      "CREATE DATABASE other; GRANT ALL ON other.* TO app");
+  MysqlOptions other = OptionsFor(mysql);
+  other.database = "other";
+  ASSERT_TRUE(MysqlDatabase::Open(other).ok());
+  CrashBefore("XA COMMIT");
+  const std::string url =
+      absl::StrReplaceAll(mysql.Url(), {{"/shop", "/other"}});
+  EXPECT_THAT(TxnTool({{url}}), HasSubstr("not read: the database shop next"));
+  EXPECT_THAT(TxnTool({{url, mysql.Url()}}), Not(HasSubstr("not read: ")));
 }
 
 // libmariadb ignores SIGPIPE, which a command would inherit.
