@@ -15,6 +15,8 @@ trivet_library(
           lock_backend.cc
           lock_client.cc
           observation.cc
+          once_mark.cc
+          shared_names.cc
   PUBLIC_DEPS trivet::host absl::any_invocable
               absl::status absl::statusor absl::time
   PRIVATE_DEPS absl::cord absl::flat_hash_map absl::strings absl::synchronization)

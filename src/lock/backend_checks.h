@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
 #include "trivet/config.h"
@@ -26,6 +27,18 @@ inline constexpr absl::Duration kStoreTtlMax = absl::Hours(24 * 365);
 
 // Starts the key of each register that holds a lease of CasLockBackend.
 inline constexpr char kLockRegisterPrefix[] = "trivet/lock/";
+
+// BreakLease gives a lease this id, so that its holder's requests miss it. It
+// is a stored format.
+inline constexpr char kBrokenLeaseId[] = "broken";
+
+// kResourceExhausted: ListHeld has found too many locks.
+inline absl::Status CheckListed(size_t count) {
+  if (count <= LockBackend::kListedMax) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat("more than ", LockBackend::kListedMax,
+                   " locks have this prefix; use a longer one"));
+}
 
 // These return kInvalidArgument for an argument outside the backend's limits.
 inline absl::Status CheckLockName(const LockBackendTraits& traits,

@@ -3,11 +3,14 @@
 #include "trivet/lock/lock_backend.h"
 
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -19,6 +22,18 @@ void LockBackend::Inspect(const LeaseKey&, MonotonicTime,
                           Done<std::optional<LeaseHolder>> done) {
   std::move(done)(absl::UnimplementedError(
       "this lock backend cannot report a lock's holder"));
+}
+
+void LockBackend::ListHeld(const std::string&, MonotonicTime,
+                           Done<std::vector<HeldLease>> done) {
+  std::move(done)(
+      absl::UnimplementedError("this backend cannot list its locks"));
+}
+
+void LockBackend::BreakLease(const LeaseKey&, FencingToken, MonotonicTime,
+                             Done<bool> done) {
+  std::move(done)(absl::UnimplementedError(
+      "this backend cannot end a lease and keep the lock until it expires"));
 }
 
 TRIVET_NAMESPACE_END

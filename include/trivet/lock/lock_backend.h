@@ -68,6 +68,15 @@ struct LeaseGrant {
 struct LeaseHolder {
   std::string owner;
   FencingToken token;
+  bool is_broken = false;  // See LockBackend::BreakLease.
+
+  // Until the lease expires without a renewal, if the backend knows that.
+  std::optional<absl::Duration> remaining = std::nullopt;
+};
+
+struct HeldLease {
+  std::string lock;
+  LeaseHolder holder;
 };
 
 // A backend's guarantees and limits. They are constant for its lifetime.
@@ -122,9 +131,10 @@ class TRIVET_EXPORT LockBackend {
                             absl::AnyInvocable<void() &&> done);
 
   // Reports the holder of `key.lock`, or nullopt if the lock is free. Ignores
-  // the other fields of `key`. Use the result for monitoring only: it may be
-  // stale on arrival, and a backend without a clock may report an expired
-  // lease. The default reports kUnimplemented.
+  // the other fields of `key`. The result may be stale on arrival, and a
+  // backend without a clock may report an expired lease. It must show every
+  // request that completed before this call, because LockOncePer relies on
+  // that. The default reports kUnimplemented.
   virtual void Inspect(const LeaseKey& key, MonotonicTime deadline,
                        Done<std::optional<LeaseHolder>> done);
 
@@ -132,6 +142,21 @@ class TRIVET_EXPORT LockBackend {
   // Redis that evicts keys. Log them. A backend with a server knows them once
   // it has answered a request. Never blocks. The default returns none.
   virtual std::vector<std::string> SafetyWarnings() const { return {}; }
+
+  // Reports the held locks whose names start with `prefix`, in any order, as
+  // Inspect would. The list is no snapshot. kResourceExhausted: there are more
+  // than kListedMax. The default reports kUnimplemented.
+  static constexpr size_t kListedMax = 10'000;
+  virtual void ListHeld(const std::string& prefix, MonotonicTime deadline,
+                        Done<std::vector<HeldLease>> done);
+
+  // Ends the lease on `key.lock` that has `token`, for an operator. The lease
+  // can no longer be renewed or released, so its holder loses it at the next
+  // renewal. It keeps the lock until it expires, as "Not before" demands.
+  // Reports false if no such lease holds the lock. Ignores the other fields of
+  // `key`. The default reports kUnimplemented.
+  virtual void BreakLease(const LeaseKey& key, FencingToken token,
+                          MonotonicTime deadline, Done<bool> done);
 };
 
 TRIVET_NAMESPACE_END

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The leases that make up a shared lock. These names are a stored format.
+//
+//   NAME#shared      the gate
+//   NAME#shared.0    the slots, up to NAME#shared.63. The owner of a slot's
+//                    lease is "TOKEN OWNER", with the token of its gate.
+
+#ifndef TRIVET_SRC_LOCK_SHARED_NAMES_H_
+#define TRIVET_SRC_LOCK_SHARED_NAMES_H_
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "trivet/config.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+inline constexpr char kSharedSuffix[] = "#shared";
+inline constexpr int kSlots = 64;
+inline constexpr int kNoSlot = -1;
+inline constexpr size_t kSlotSuffixMax = 3;  // ".63"
+
+// Whether `lock` can have shared holders in a store with these limits.
+TRIVET_EXPORT bool IsSharedName(std::string_view lock,
+                                const LockBackendTraits& traits = {});
+
+TRIVET_EXPORT std::string SlotName(std::string_view lock, int slot);
+TRIVET_EXPORT std::string SlotOwner(FencingToken gate, std::string_view owner);
+
+// Returns `lock`, and after it its slots if it has any.
+TRIVET_EXPORT std::vector<std::string> LeaseNamesOf(
+    std::string_view lock, const LockBackendTraits& traits);
+
+// A stored lease as its holder sees it.
+struct TRIVET_EXPORT Holding {
+  explicit Holding(HeldLease lease);
+
+  std::string lock;  // For a slot, the name of the gate.
+  int slot = kNoSlot;
+  LeaseHolder holder;  // For a slot, with the token of the gate.
+  HeldLease stored;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_LOCK_SHARED_NAMES_H_
