@@ -235,6 +235,13 @@ absl::Status HttpError(int status, const std::string& detail) {
                 : absl::InvalidArgumentError(text);
 }
 
+std::string PercentEncoded(const std::string& text) {
+  const std::unique_ptr<char, void (*)(void*)> escaped(
+      curl_easy_escape(nullptr, text.data(), static_cast<int>(text.size())),
+      &curl_free);
+  return escaped == nullptr ? "" : escaped.get();
+}
+
 bool FitsHttpHeader(const std::string& text) {
   return std::all_of(text.begin(), text.end(), absl::ascii_isgraph);
 }

@@ -78,6 +78,9 @@ absl::Status CheckHttpOrigin(const char* option, const std::string& url);
 // The error for a reply that failed. Only 408, 409, 429 and 5xx are retried.
 absl::Status HttpError(int status, const std::string& detail);
 
+// Escapes all but letters, digits and "-._~", for a value in a URL's query.
+std::string PercentEncoded(const std::string& text);
+
 // Whether `text` can stand in a header without ending it.
 bool FitsHttpHeader(const std::string& text);
 

@@ -6,6 +6,7 @@ trivet_library(
           cas_register.cc
           cas_watch.cc
           fencing_token.cc
+          inspect_all.cc
           leader_election.cc
           lease_machine.cc
           lease_options.cc

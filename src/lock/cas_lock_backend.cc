@@ -48,7 +48,7 @@ constexpr absl::Duration kTtlMax = absl::Nanoseconds(INT64_MAX);
 // How far clocks of the same name may differ; see Executor::ClockName.
 constexpr absl::Duration kSameClockError = absl::Seconds(1);
 
-enum class Method { kAcquire, kRenew, kRelease };
+enum class Method { kAcquire, kRenew, kRelease, kBreak };
 
 }  // namespace
 
@@ -66,7 +66,7 @@ class CasLockBackend::Impl
       : executor_(executor), store_(store) {}
 
   void Start(Method method, const LeaseKey& key, absl::Duration ttl,
-             MonotonicTime deadline, GrantDone done);
+             MonotonicTime deadline, GrantDone done, uint64_t token = 0);
   void Inspect(const LeaseKey& key, HolderDone done);
   void Close();
 
@@ -77,6 +77,7 @@ class CasLockBackend::Impl
     absl::Duration ttl;
     MonotonicTime deadline;
     std::string store_key;
+    uint64_t token = 0;  // Of the lease to break.
     int conflicts = 0;
     uint64_t number = 0;
 
@@ -134,12 +135,13 @@ class CasLockBackend::Impl
 
 void CasLockBackend::Impl::Start(Method method, const LeaseKey& key,
                                  absl::Duration ttl, MonotonicTime deadline,
-                                 GrantDone done) {
+                                 GrantDone done, uint64_t token) {
   const auto call = std::make_shared<Call>();
   call->method = method;
   call->key = key;
   call->ttl = ttl;
   call->deadline = deadline;
+  call->token = token;
   call->store_key = internal::CasRegisterKey(key.lock);
   call->done = std::move(done);
   Begin(call);
@@ -188,10 +190,18 @@ void CasLockBackend::Impl::OnRead(
   if (!lease.ok()) return Finish(call, lease.status());
   if (call->holder != nullptr) {
     if (!lease->IsFree() && content->age < lease->ttl)
-      *call->holder = LeaseHolder{lease->owner, {0, lease->token}};
+      *call->holder = lease->Holder();
     return Finish(call, std::nullopt);
   }
   const uint64_t version = content->version;
+  if (call->method == Method::kBreak) {
+    if (lease->IsFree() || lease->token != call->token || call->token == 0)
+      return Finish(call, std::nullopt);
+    // Contenders then watch the new version for the whole ttl.
+    lease->lease_id = internal::kBrokenLeaseId;
+    ++lease->beat;
+    return Write(call, version, *lease);
+  }
   const bool acquires = call->method == Method::kAcquire;
   if (version == 0) return acquires ? Create(call) : Finish(call, std::nullopt);
   // Count from the reply: the holder may have written after the read was sent.
@@ -384,6 +394,20 @@ void CasLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
   const absl::Status valid = internal::CheckLockName(Traits(), key.lock);
   if (!valid.ok()) return std::move(done)(valid);
   impl_->Inspect(key, std::move(done));
+}
+
+void CasLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
+                                MonotonicTime deadline, Done<bool> done) {
+  const absl::Status valid = internal::CheckLockName(Traits(), key.lock);
+  if (!valid.ok()) return std::move(done)(valid);
+  impl_->Start(
+      Method::kBreak, key, kTtlMax, deadline,
+      [done = std::move(done)](
+          const absl::StatusOr<std::optional<LeaseGrant>>& broken) mutable {
+        if (!broken.ok()) return std::move(done)(broken.status());
+        std::move(done)(broken->has_value());
+      },
+      token.value);
 }
 
 TRIVET_NAMESPACE_END

@@ -18,8 +18,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/lock/backend_checks.h"
 #include "trivet/config.h"
 #include "trivet/host/versioned_store.h"
+#include "trivet/lock/lock_backend.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -31,6 +33,9 @@ inline constexpr size_t kOwnerMax = 512;
 
 struct CasRegister {
   bool IsFree() const { return lease_id.empty(); }
+  LeaseHolder Holder() const {
+    return {owner, {0, token}, lease_id == kBrokenLeaseId};
+  }
 
   std::string lease_id;
   std::string owner;

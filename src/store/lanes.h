@@ -43,7 +43,7 @@ class Lanes : public ForkGuard {
   // Each lane calls `make` once, and destroys the result on its own thread.
   Lanes(size_t count, absl::Duration wait_max,
         std::function<std::unique_ptr<Session>()> make)
-      : wait_max_(wait_max), make_(std::move(make)), lanes_(count) {}
+      : wait_max_(wait_max), make_(std::move(make)), lanes_(count + 1) {}
 
   // Waits for the current calls, and fails the others with kUnavailable.
   ~Lanes() {
@@ -68,16 +68,13 @@ class Lanes : public ForkGuard {
   // thread; or with an error inside this call.
   template <typename Call, typename Done>
   void Add(std::string_view key, Call call, Done done) {
-    if (IsForked()) return std::move(done)(CheckNotForked());
-    Lane& lane = LaneOf(key);
-    absl::Status started;
-    {
-      const PlainLock lock(&mu_);
-      started = StartLane(&lane);
-      if (started.ok())
-        return lane.thread.Push(Wrap(&lane, std::move(call), std::move(done)));
-    }
-    std::move(done)(started);
+    AddTo(LaneOf(key), std::move(call), std::move(done));
+  }
+
+  // The same in a lane that no key uses, so that it delays none.
+  template <typename Call, typename Done>
+  void AddSlow(Call call, Done done) {
+    AddTo(lanes_.back(), std::move(call), std::move(done));
   }
 
  private:
@@ -103,7 +100,20 @@ class Lanes : public ForkGuard {
   }
 
   Lane& LaneOf(std::string_view key) {
-    return lanes_[std::hash<std::string_view>()(key) % lanes_.size()];
+    return lanes_[std::hash<std::string_view>()(key) % (lanes_.size() - 1)];
+  }
+
+  template <typename Call, typename Done>
+  void AddTo(Lane& lane, Call call, Done done) {
+    if (IsForked()) return std::move(done)(CheckNotForked());
+    absl::Status started;
+    {
+      const PlainLock lock(&mu_);
+      started = StartLane(&lane);
+      if (started.ok())
+        return lane.thread.Push(Wrap(&lane, std::move(call), std::move(done)));
+    }
+    std::move(done)(started);
   }
 
   absl::Status StartLane(Lane* lane) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {

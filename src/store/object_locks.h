@@ -10,7 +10,9 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -26,6 +28,7 @@
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/cas_lock_backend.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -88,6 +91,20 @@ class ObjectLocks final : public Backend {
                LockBackend::Done<std::optional<LeaseHolder>> done) override {
     if (lanes_.IsForked()) return std::move(done)(lanes_.CheckNotForked());
     leases_.Inspect(key, deadline, std::move(done));
+  }
+
+  void ListHeld(const std::string& prefix, MonotonicTime,
+                LockBackend::Done<std::vector<HeldLease>> done) override {
+    lanes_.AddSlow(
+        [prefix](ObjectSession& session) { return session.ListHeld(prefix); },
+        std::move(done));
+  }
+
+  void BreakLease(const LeaseKey& key, FencingToken token,
+                  MonotonicTime deadline,
+                  LockBackend::Done<bool> done) override {
+    if (lanes_.IsForked()) return std::move(done)(lanes_.CheckNotForked());
+    leases_.BreakLease(key, token, deadline, std::move(done));
   }
 
  private:

@@ -19,12 +19,11 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
+#include "src/internal/percent.h"
+#include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/io/http_client.h"
 #include "src/io/poll_loop.h"
@@ -32,6 +31,7 @@
 #include "src/lock/cas_register.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
+#include "trivet/lock/lock_backend.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -56,6 +56,14 @@ bool LooksHashed(const std::string& name) {
          absl::EndsWith(name.substr(0, dash + 1), "--");
 }
 
+std::string ReadablePart(const std::string& name) {
+  std::string readable = absl::AsciiStrToLower(name.substr(0, 60));
+  for (char& c : readable) {
+    if (!absl::ascii_isalnum(static_cast<unsigned char>(c))) c = '-';
+  }
+  return readable.empty() || readable[0] == '-' ? "x" + readable : readable;
+}
+
 }  // namespace
 
 std::string Sha256Hex(std::string_view bytes) {
@@ -70,23 +78,18 @@ std::string ObjectName(const std::string& name) {
   if (name.size() <= 253 && !LooksHashed(name) &&
       std::all_of(labels.begin(), labels.end(), IsLabel))
     return name;
-  std::string readable = absl::AsciiStrToLower(name.substr(0, 60));
-  for (char& c : readable) {
-    if (!absl::ascii_isalnum(static_cast<unsigned char>(c))) c = '-';
-  }
-  return absl::StrCat(readable.empty() || readable[0] == '-' ? "x" : "",
-                      readable, "--", Sha256Hex(name).substr(0, kHashDigits));
+  return ReadablePart(name) + "--" + Sha256Hex(name).substr(0, kHashDigits);
+}
+
+bool MayHavePrefix(const std::string& object, const std::string& prefix) {
+  return absl::StartsWith(object, prefix) ||
+         (LooksHashed(object) &&
+          absl::StartsWith(object, ReadablePart(prefix)));
 }
 
 std::optional<std::string> LockOfRegister(const std::string& key) {
-  const absl::string_view escaped = absl::StripPrefix(key, kLockRegisterPrefix);
-  std::string lock;
-  for (size_t i = 0; i < escaped.size(); ++i) {
-    int byte = static_cast<unsigned char>(escaped[i]);
-    if (byte == '%' && absl::SimpleHexAtoi(escaped.substr(i + 1, 2), &byte))
-      i += 2;
-    lock.push_back(static_cast<char>(byte));
-  }
+  std::string lock =
+      PercentDecoded(std::string(absl::StripPrefix(key, kLockRegisterPrefix)));
   if (CasRegisterKey(lock) != key) return std::nullopt;
   return lock;
 }
@@ -101,14 +104,36 @@ absl::StatusOr<VersionedValue> ObjectSession::Get(const std::string& key) {
   absl::StatusOr<Object> read = Read(key);
   if (absl::Status status = Record(key, kRead, read); !status.ok())
     return status;
-  // The server's times are rounded to seconds. Any age above 0 keeps
-  // CasLockBackend from writing a second object for each lock.
-  absl::Duration& age = read->content.age;
-  age = clock_skew_ == absl::InfiniteDuration() || read->content.version == 0
-            ? absl::ZeroDuration()
-            : std::max(age - clock_skew_ - absl::Seconds(1),
-                       absl::Nanoseconds(1));
+  read->content.age = SureAge(read->content);
   return std::move(read->content);
+}
+
+// The server's times are rounded to seconds. Any age above 0 keeps
+// CasLockBackend from writing a second object for each lock.
+absl::Duration ObjectSession::SureAge(const VersionedValue& content) const {
+  if (clock_skew_ == absl::InfiniteDuration() || content.version == 0)
+    return absl::ZeroDuration();
+  return std::max(content.age - clock_skew_ - absl::Seconds(1),
+                  absl::Nanoseconds(1));
+}
+
+absl::StatusOr<std::vector<HeldLease>> ObjectSession::ListHeld(
+    const std::string& prefix) {
+  std::vector<HeldLease> held;
+  const absl::Status status = VisitLocks(
+      prefix, [&](const std::string& lock, const VersionedValue& content) {
+        if (!absl::StartsWith(lock, prefix)) return absl::OkStatus();
+        const absl::StatusOr<CasRegister> lease = DecodeCasRegister(content);
+        if (!lease.ok()) return WithContext(Quoted(lock), lease.status());
+        if (lease->IsFree() || SureAge(content) >= lease->ttl)
+          return absl::OkStatus();
+        held.push_back({lock, lease->Holder()});
+        held.back().holder.remaining = std::clamp(
+            lease->ttl - content.age, absl::ZeroDuration(), lease->ttl);
+        return CheckListed(held.size());
+      });
+  if (!status.ok()) return WithContext(http_.target()->name, status);
+  return held;
 }
 
 absl::StatusOr<uint64_t> ObjectSession::CompareAndSet(

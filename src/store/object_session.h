@@ -16,7 +16,9 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -24,6 +26,7 @@
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
+#include "trivet/lock/lock_backend.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -35,6 +38,9 @@ std::string Sha256Hex(std::string_view bytes);
 // becomes a readable part, "--" and 128 bits of its SHA-256. The result needs
 // no escaping in a path or in JSON. It is a stored format.
 std::string ObjectName(const std::string& name);
+
+// Whether `object` may be the ObjectName of a name that starts with `prefix`.
+bool MayHavePrefix(const std::string& object, const std::string& prefix);
 
 // Returns the lock whose register has `key`; the inverse of CasRegisterKey.
 std::optional<std::string> LockOfRegister(const std::string& key);
@@ -56,6 +62,9 @@ class ObjectSession {
                                          uint64_t expected_version,
                                          const std::string& value);
 
+  // As in LockBackend.
+  absl::StatusOr<std::vector<HeldLease>> ListHeld(const std::string& prefix);
+
   HttpClient& http() { return http_; }
 
  protected:
@@ -76,6 +85,13 @@ class ObjectSession {
                                        const Object& before,
                                        const std::string& value) = 0;
 
+  // Calls `visit` for at least those locks whose names start with `prefix`, and
+  // stops at the first error.
+  using LockVisitor = absl::FunctionRef<absl::Status(const std::string& lock,
+                                                     const VersionedValue&)>;
+  virtual absl::Status VisitLocks(const std::string& prefix,
+                                  LockVisitor visit) = 0;
+
   static absl::Status Conflict(const HttpReply& reply);
 
  private:
@@ -88,6 +104,7 @@ class ObjectSession {
     std::optional<MonotonicTime> refused_since[kActions];
   };
 
+  absl::Duration SureAge(const VersionedValue& content) const;
   absl::Status Record(const std::string& key, Action action,
                       const absl::StatusOr<Object>& result);
 

@@ -42,6 +42,7 @@ if(TARGET trivet_lock)
        checkers/fencing_checker.cc
        checkers/grant_checker.cc
        conformance/lock_backend_suite.cc
+          conformance/lock_operator_promises.cc
        faults/faulty_lock_backend.cc
        simulator/sim_lock_backend.cc)
   list(APPEND modules trivet::lock)

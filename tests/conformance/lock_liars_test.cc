@@ -318,6 +318,33 @@ class ShowsWhoHasReleased final : public Liar {
   std::optional<LeaseHolder> last_;
 };
 
+class ReleasesABrokenLease final : public Liar {
+ public:
+  using Liar::Liar;
+  void Inspect(const LeaseKey& key, MonotonicTime deadline,
+               Done<std::optional<LeaseHolder>> done) override {
+    honest_.Inspect(key, deadline, std::move(done));
+  }
+  void BreakLease(const LeaseKey& key, FencingToken token,
+                  MonotonicTime deadline, Done<bool> done) override {
+    honest_.BreakLease(key, token, deadline, std::move(done));
+  }
+  void Release(const LeaseKey& key, MonotonicTime deadline,
+               Done<bool> done) override {
+    Liar::Release({key.lock, "broken", ""}, deadline, [](const auto&) {});
+    Liar::Release(key, deadline, std::move(done));
+  }
+};
+
+class IgnoresThePrefix final : public Liar {
+ public:
+  using Liar::Liar;
+  void ListHeld(const std::string&, MonotonicTime deadline,
+                Done<std::vector<HeldLease>> done) override {
+    honest_.ListHeld("", deadline, std::move(done));
+  }
+};
+
 class AnswersTwice final : public Liar {
  public:
   using Liar::Liar;
@@ -442,6 +469,9 @@ TEST(LyingBackends, AreCaughtByWhatTheyBreak) {
   EXPECT_THAT(Broken<ForgetsTheLine>(), ElementsAre("InLine"));
   EXPECT_THAT(Broken<ShowsWhoHasReleased>(), ElementsAre("ShowsTheHolder"));
   EXPECT_THAT(Broken<KeepsPlacesForEver>(), ElementsAre("InLineOnlyForATtl"));
+  EXPECT_THAT(Broken<ReleasesABrokenLease>(),
+              ElementsAre("ABrokenLeaseEndsAtItsExpiry"));
+  EXPECT_THAT(Broken<IgnoresThePrefix>(), ElementsAre("ListsWhatIsHeld"));
   EXPECT_THAT(Broken<CutsNames>(), ElementsAre("AnyName"));
 }
 

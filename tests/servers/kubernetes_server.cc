@@ -41,7 +41,7 @@ KubernetesServer::KubernetesServer() {
   Start();
   Eventually(
       [&] { return Call("GET", "/api/v1/namespaces/default").status == 200; });
-  Grant("app", "[get, create, update]");
+  Grant("app", "[get, create, update, list]");
 }
 
 std::string KubernetesServer::Url(int port, const std::string& user) const {

@@ -51,6 +51,7 @@
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -71,6 +72,8 @@ class TRIVET_EXPORT CasLockBackend : public LockBackend {
                Done<bool> done) override;
   void Inspect(const LeaseKey& key, MonotonicTime deadline,
                Done<std::optional<LeaseHolder>> done) override;
+  void BreakLease(const LeaseKey& key, FencingToken token,
+                  MonotonicTime deadline, Done<bool> done) override;
 
  private:
   class Impl;

@@ -29,6 +29,7 @@
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/testing/sim_host.h"
 
@@ -62,6 +63,10 @@ class TRIVET_EXPORT FaultyLockBackend : public LockBackend {
                     absl::AnyInvocable<void() &&> done) override;
   void Inspect(const LeaseKey& key, MonotonicTime deadline,
                Done<std::optional<LeaseHolder>> done) override;
+  void ListHeld(const std::string& prefix, MonotonicTime deadline,
+                Done<std::vector<HeldLease>> done) override;
+  void BreakLease(const LeaseKey& key, FencingToken token,
+                  MonotonicTime deadline, Done<bool> done) override;
 
  private:
   template <typename T, typename Send>

@@ -22,11 +22,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/testing/sim_host.h"
 
@@ -60,6 +62,10 @@ class TRIVET_EXPORT SimLockBackend : public LockBackend {
                     absl::AnyInvocable<void() &&> done) override;
   void Inspect(const LeaseKey& key, MonotonicTime deadline,
                Done<std::optional<LeaseHolder>> done) override;
+  void ListHeld(const std::string& prefix, MonotonicTime deadline,
+                Done<std::vector<HeldLease>> done) override;
+  void BreakLease(const LeaseKey& key, FencingToken token,
+                  MonotonicTime deadline, Done<bool> done) override;
 
  private:
   template <typename T, typename Invoke>

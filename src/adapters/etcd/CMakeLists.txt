@@ -13,6 +13,7 @@ trivet_library(
           etcd_lock_backend.cc
           etcd_log_store.cc
           etcd_notifications.cc
+          etcd_operator.cc
           etcd_queue.cc
           etcd_settings.cc
           etcd_versioned_store.cc

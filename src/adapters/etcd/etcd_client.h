@@ -53,6 +53,8 @@ class EtcdClient {
   static constexpr char kRange[] = "/etcdserverpb.KV/Range";
   static constexpr char kTxn[] = "/etcdserverpb.KV/Txn";
   static constexpr char kLeaseGrant[] = "/etcdserverpb.Lease/LeaseGrant";
+  static constexpr char kLeaseTimeToLive[] =
+      "/etcdserverpb.Lease/LeaseTimeToLive";
 
   // Whether a request may be sent again when its outcome is unknown.
   enum class Retry { kAllowed, kForbidden };

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -17,6 +18,7 @@
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/adapters/etcd/etcd_lease_pool.h"
 #include "src/adapters/etcd/etcd_notifications.h"
+#include "src/adapters/etcd/etcd_operator.h"
 #include "src/adapters/etcd/etcd_queue.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/poll_loop.h"
@@ -35,20 +37,14 @@ using internal::EtcdClient;
 using internal::EtcdLease;
 using internal::EtcdQueue;
 using internal::EtcdQueueEntry;
+using internal::EtcdTokenOf;
 using internal::EtcdTurn;
 using internal::PollLoop;
-using trivet_etcd::Header;
 using trivet_etcd::KeyValue;
 using trivet_etcd::RangeResponse;
 using trivet_etcd::TxnRequest;
 using trivet_etcd::TxnResponse;
 using Grant = std::optional<LeaseGrant>;
-
-// The generation is the low 63 bits of the cluster id, so that it fits a signed
-// SQL integer.
-FencingToken TokenOf(const Header& header, int64_t since) {
-  return {header.cluster_id() & INT64_MAX, static_cast<uint64_t>(since)};
-}
 
 // Returns the first key in response number `part` of `txn`, or null.
 const KeyValue* KeyIn(const TxnResponse& txn, int part) {
@@ -62,15 +58,16 @@ absl::Status ForeignValueError() {
       "etcd: the lease's key holds a value that trivet did not write");
 }
 
-// Returns a grant if `entry` holds the lock, and nullopt if it is null or still
-// waiting.
+// Returns a grant if `entry` holds the lock, and nullopt if it is null, broken
+// or still waiting.
 absl::StatusOr<Grant> GrantIn(const TxnResponse& txn, const KeyValue* entry,
                               absl::Duration left) {
   if (entry == nullptr) return std::nullopt;
   const EtcdQueueEntry read(*entry);
-  if (read.state == EtcdQueueEntry::kWaiting) return std::nullopt;
+  if (read.state == EtcdQueueEntry::kWaiting || read.is_broken)
+    return std::nullopt;
   if (read.state == EtcdQueueEntry::kHeld && read.since > 0) {
-    return LeaseGrant{TokenOf(txn.header(), read.since), left};
+    return LeaseGrant{EtcdTokenOf(txn.header(), read.since), left};
   }
   return ForeignValueError();
 }
@@ -99,10 +96,13 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
   void Await(const LeaseKey& key, absl::AnyInvocable<void() &&> done);
   void Inspect(const LeaseKey& key, Done<std::optional<LeaseHolder>> done);
 
- private:
+  EtcdClient* client() const { return client_.get(); }
+  const std::string& prefix() const { return prefix_; }
   EtcdQueue QueueOf(const LeaseKey& key) const {
     return EtcdQueue(prefix_, key.lock);
   }
+
+ private:
   std::string EntryKeyOf(const LeaseKey& key) const {
     return QueueOf(key).begin + key.lease_id;
   }
@@ -132,7 +132,7 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
                       Done<Grant> done) {
       if (txn.succeeded() && revision > 0) {
         return std::move(done)(
-            LeaseGrant{TokenOf(txn.header(), revision), lease.left});
+            LeaseGrant{EtcdTokenOf(txn.header(), revision), lease.left});
       }
       std::move(done)(GrantIn(txn, KeyIn(txn, 0), lease.left));
     };
@@ -211,7 +211,7 @@ void EtcdLockBackend::Impl::HandleEnqueued(const TxnResponse& txn,
   const int64_t revision = txn.header().revision();
   if (txn.succeeded() && revision > 0) {
     return std::move(done)(
-        LeaseGrant{TokenOf(txn.header(), revision), lease.left});
+        LeaseGrant{EtcdTokenOf(txn.header(), revision), lease.left});
   }
   const KeyValue* const entry = KeyIn(txn, 1);
   const KeyValue* const first = KeyIn(txn, 2);
@@ -254,7 +254,8 @@ void EtcdLockBackend::Impl::Leave(const std::string& entry, Done<bool> done) {
       EtcdClient::kTxn, internal::LeaveEtcdQueue(entry),
       [done = std::move(done)](const absl::StatusOr<TxnResponse>& txn) mutable {
         if (!txn.ok()) return std::move(done)(txn.status());
-        if (KeyIn(*txn, 0) != nullptr)
+        const KeyValue* const kept = KeyIn(*txn, 0);
+        if (kept != nullptr && !EtcdQueueEntry(*kept).is_broken)
           return std::move(done)(ForeignValueError());
         std::move(done)(true);
       });
@@ -272,17 +273,7 @@ void EtcdLockBackend::Impl::Inspect(const LeaseKey& key,
       [done = std::move(done)](
           const absl::StatusOr<RangeResponse>& first) mutable {
         if (!first.ok()) return std::move(done)(first.status());
-        if (first->kvs().empty()) return std::move(done)(std::nullopt);
-        const EtcdQueueEntry entry(first->kvs(0));
-        switch (entry.state) {
-          case EtcdQueueEntry::kForeign:
-            return std::move(done)(LeaseHolder());
-          case EtcdQueueEntry::kWaiting:  // Not promoted yet.
-            return std::move(done)(std::nullopt);
-          case EtcdQueueEntry::kHeld:
-            std::move(done)(LeaseHolder{std::string(entry.owner),
-                                        TokenOf(first->header(), entry.since)});
-        }
+        std::move(done)(internal::EtcdHolderIn(*first));
       });
 }
 
@@ -334,6 +325,21 @@ void EtcdLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
   absl::Status valid = impl_->CheckName(key.lock);
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Inspect(key, std::move(done));
+}
+
+void EtcdLockBackend::ListHeld(const std::string& prefix, MonotonicTime,
+                               Done<std::vector<HeldLease>> done) {
+  if (impl_->IsForked()) return std::move(done)(impl_->CheckNotForked());
+  internal::ListEtcdLeases(impl_->client(), impl_->prefix(), prefix,
+                           std::move(done));
+}
+
+void EtcdLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
+                                 MonotonicTime, Done<bool> done) {
+  absl::Status valid = impl_->CheckName(key.lock);
+  if (!valid.ok()) return std::move(done)(std::move(valid));
+  internal::BreakEtcdLease(impl_->client(), impl_->QueueOf(key), token,
+                           std::move(done));
 }
 
 TRIVET_NAMESPACE_END

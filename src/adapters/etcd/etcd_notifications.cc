@@ -69,6 +69,7 @@ void EtcdNotifications::ReadEntry(const Wait& wait) {
       [this, wait](const absl::StatusOr<RangeResponse>& own) {
         if (!own.ok()) return Fail(wait);
         if (own->kvs().empty()) return Notify(wait, {});  // Must rejoin.
+        if (EtcdQueueEntry(own->kvs(0)).is_broken) return Fail(wait);
         FindPredecessor(wait, own->kvs(0));
       });
 }

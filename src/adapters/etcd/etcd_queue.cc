@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,6 +13,8 @@
 #include "absl/strings/str_replace.h"
 #include "etcd_messages.pb.h"
 #include "src/internal/strings.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_backend.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -27,6 +30,7 @@ constexpr std::string_view kTrivetText = "trivet ";
 constexpr std::string_view kWaitingText = "trivet waiting ";
 constexpr std::string_view kSinceCreationText = "trivet since creation ";
 constexpr std::string_view kSinceText = "trivet since ";
+constexpr std::string_view kBrokenText = "broken ";
 
 bool ConsumeFront(std::string_view front, std::string_view* text) {
   if (text->substr(0, front.size()) != front) return false;
@@ -98,6 +102,7 @@ RangeRequest EtcdQueue::LastBefore(int64_t revision) const {
 
 EtcdQueueEntry::EtcdQueueEntry(const KeyValue& key_value)
     : owner(key_value.value()) {
+  is_broken = ConsumeFront(kBrokenText, &owner);
   if (ConsumeFront(kWaitingText, &owner)) {
     state = kWaiting;
   } else if (ConsumeFront(kSinceCreationText, &owner)) {
@@ -112,6 +117,20 @@ EtcdQueueEntry::EtcdQueueEntry(const KeyValue& key_value)
     state = kHeld;
     owner.remove_prefix(end + 1);
   }
+}
+
+FencingToken EtcdTokenOf(const trivet_etcd::Header& header, int64_t since) {
+  return {header.cluster_id() & INT64_MAX, static_cast<uint64_t>(since)};
+}
+
+std::optional<LeaseHolder> EtcdHolderIn(
+    const trivet_etcd::RangeResponse& first) {
+  if (first.kvs().empty()) return std::nullopt;
+  const EtcdQueueEntry entry(first.kvs(0));
+  if (entry.state == EtcdQueueEntry::kForeign) return LeaseHolder();
+  if (entry.state == EtcdQueueEntry::kWaiting) return std::nullopt;
+  return LeaseHolder{std::string(entry.owner),
+                     EtcdTokenOf(first.header(), entry.since), entry.is_broken};
 }
 
 TxnRequest JoinEtcdQueue(const EtcdQueue& queue, const std::string& entry,
@@ -154,6 +173,16 @@ TxnRequest ExtendEtcdEntry(const std::string& entry, int64_t lease) {
   put->set_lease(lease);
   txn.add_success()->mutable_range()->set_key(entry);
   txn.add_failure()->mutable_range()->set_key(entry);
+  return txn;
+}
+
+TxnRequest BreakEtcdEntry(const KeyValue& held) {
+  TxnRequest txn;
+  AddCreated(held.key(), held.create_revision(), &txn);
+  AddValue(held.key(), held.value(), &txn);
+  AddPut(held.key(), kBrokenText, held.value(), /*lease=*/0, &txn);
+  txn.mutable_success(0)->mutable_put()->set_ignore_lease(true);
+  txn.add_failure()->mutable_range()->set_key(held.key());
   return txn;
 }
 

@@ -8,6 +8,7 @@
 //   trivet since creation OWNER   holds the lock, found the queue empty
 //   trivet waiting OWNER          waits
 //   trivet since 1234 OWNER       holds the lock, was first at revision 1234
+//   broken trivet since ...       holds the lock until its etcd lease ends
 //
 // etcdctl lock, etcd's v3lock service and the Go client's concurrency.Mutex use
 // the same queue. They ignore the names and values of other entries. They name
@@ -25,11 +26,14 @@
 #define TRIVET_SRC_ADAPTERS_ETCD_ETCD_QUEUE_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "etcd_messages.pb.h"
 #include "trivet/config.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_backend.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -58,7 +62,16 @@ struct EtcdQueueEntry {
   State state = kForeign;
   int64_t since = 0;  // The token, if it is held.
   std::string_view owner;
+  bool is_broken = false;
 };
+
+// The generation is the low 63 bits of the cluster id, so that it fits a signed
+// SQL integer.
+FencingToken EtcdTokenOf(const trivet_etcd::Header& header, int64_t since);
+
+// Returns the holder in a response to EtcdQueue::First.
+std::optional<LeaseHolder> EtcdHolderIn(
+    const trivet_etcd::RangeResponse& first);
 
 // Acquires the lock if the queue is empty. Otherwise adds a waiting entry or
 // extends the existing one. In that case the second response is the entry and
@@ -81,6 +94,10 @@ trivet_etcd::TxnRequest PromoteEtcdEntry(const EtcdTurn& turn, int64_t lease);
 // response is the entry, if it exists.
 trivet_etcd::TxnRequest ExtendEtcdEntry(const std::string& entry,
                                         int64_t lease);
+
+// Gives a held entry a value that no release of trivet extends or deletes. If
+// the entry has changed, the response is its current state.
+trivet_etcd::TxnRequest BreakEtcdEntry(const trivet_etcd::KeyValue& held);
 
 // Deletes the entry. A value that trivet did not write is kept and returned in
 // the response.

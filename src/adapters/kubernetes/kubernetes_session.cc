@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -25,6 +26,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
+
+// The annotation with the name for which ObjectName gave a hash.
+constexpr char kName[] = "trivet/name";
 
 // Returns null for text that is no JSON object. Copying and printing recurse,
 // so it also refuses what could be nested deeply enough to overflow the stack.
@@ -91,21 +95,49 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Read(
     return absl::UnimplementedError("a Lease can hold only a lock");
   absl::StatusOr<Object> object = Call("get", ObjectName(FullName(key)), "");
   if (!object.ok()) return object;
-  if (!has_checked_namespace_ && object->handle.empty() && LacksNamespace()) {
-    return HttpError(404, absl::StrCat("namespaces \"", options_.name_space,
-                                       "\" not found"));
-  }
-  has_checked_namespace_ = true;
+  if (!object->handle.empty()) has_checked_namespace_ = true;
+  if (absl::Status exists = CheckNamespace(); !exists.ok()) return exists;
   return object;
 }
 
 // The server calls an object absent also if its namespace is. Most accounts may
 // not read a namespace, but their Role shows that it exists.
-bool KubernetesSession::LacksNamespace() {
+absl::Status KubernetesSession::CheckNamespace() {
+  if (has_checked_namespace_) return absl::OkStatus();
   const absl::StatusOr<HttpReply> reply =
       Send({"GET", "/api/v1/namespaces/" + options_.name_space});
-  return reply.ok() && reply->status == 404 &&
-         TextAt(ParseReply(reply->body), {"details", "kind"}) == "namespaces";
+  if (reply.ok() && reply->status == 404 &&
+      TextAt(ParseReply(reply->body), {"details", "kind"}) == "namespaces")
+    return ErrorOf(*reply, "");
+  has_checked_namespace_ = true;
+  return absl::OkStatus();
+}
+
+absl::Status KubernetesSession::VisitLocks(const std::string&,
+                                           LockVisitor visit) {
+  absl::Status status = CheckNamespace();
+  for (std::string next; status.ok();) {
+    const absl::StatusOr<HttpReply> reply = Send(
+        {"GET", collection_ + "?limit=50&continue=" + PercentEncoded(next)});
+    if (!reply.ok()) return reply.status();
+    const nlohmann::json page = ParseReply(reply->body);
+    if (TextAt(page, {"kind"}) != "LeaseList")
+      return ErrorOf(*reply, "the verb list");
+    for (const nlohmann::json& lease : JsonAt(page, {"items"})) {
+      std::string name;
+      absl::CUnescape(TextAt(lease, {"metadata", "annotations", kName}), &name);
+      if (ObjectName(name) != TextAt(lease, {"metadata", "name"}))
+        name = TextAt(lease, {"metadata", "name"});
+      const absl::StatusOr<std::string> value = kind_.decode(lease);
+      // The API server assigns some Leases itself.
+      if (!absl::StartsWith(name, options_.prefix) || !value.ok()) continue;
+      status.Update(visit(name.substr(options_.prefix.size()),
+                          {*value, 1, AgeOf(lease, reply->date)}));
+    }
+    next = TextAt(page, {"metadata", "continue"});
+    if (next.empty()) break;
+  }
+  return status;
 }
 
 // An update carries the object as it was read. Without its uid, it would create
@@ -121,8 +153,7 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Write(
     object["metadata"]["name"] = name;
   }
   if (name != FullName(key)) {
-    object["metadata"]["annotations"]["trivet/name"] =
-        absl::CHexEscape(FullName(key));
+    object["metadata"]["annotations"][kName] = absl::CHexEscape(FullName(key));
   }
   kind_.encode(value, before.date, &object);
   return Call(creates ? "create" : "update", name, object.dump());
@@ -155,6 +186,27 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Call(
       object.status());
 }
 
+// For a reply that is not the expected object. `verbs` are what a Role needs.
+absl::Status KubernetesSession::ErrorOf(const HttpReply& reply,
+                                        const char* verbs) const {
+  const nlohmann::json json = ParseReply(reply.body);
+  if (reply.status / 100 == 2 || TextAt(json, {"kind"}) != "Status") {
+    return HttpError(
+        reply.status,
+        absl::StrCat("the reply is not a ", kind_.name,
+                     " from an API server; check the address and the scheme"));
+  }
+  std::string detail = absl::StrReplaceAll(
+      absl::CHexEscape(TextAt(json, {"message"}).substr(0, 500)),
+      {{"\\\"", "\""}});
+  if (reply.status == 401) detail += "; check token_file, or cert and key";
+  if (reply.status == 403) {
+    absl::StrAppend(&detail, "; bind a Role with ", verbs, " on ",
+                    kind_.resource);
+  }
+  return HttpError(reply.status, detail);
+}
+
 absl::StatusOr<ObjectSession::Object> KubernetesSession::Interpret(
     const std::string& verb, const std::string& name,
     const HttpReply& reply) const {
@@ -168,28 +220,12 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Interpret(
   if (verb == "get" && is_absent) return object;
   if (verb != "get" && (is_absent || reply.status == 409))
     return Conflict(reply);
-  if (reply.status / 100 != 2 && TextAt(json, {"kind"}) == "Status") {
-    std::string detail = absl::StrReplaceAll(
-        absl::CHexEscape(TextAt(json, {"message"}).substr(0, 500)),
-        {{"\\\"", "\""}});
-    if (reply.status == 401) detail += "; check token_file, or cert and key";
-    if (reply.status == 403) {
-      absl::StrAppend(&detail,
-                      "; bind a Role with the verbs get, create and "
-                      "update on ",
-                      kind_.resource);
-    }
-    return HttpError(reply.status, detail);
-  }
   if (reply.status / 100 != 2 || TextAt(json, {"kind"}) != kind_.name ||
       !HasUsualShape(json) ||
       !absl::SimpleAtoi(TextAt(json, {"metadata", "resourceVersion"}),
                         &object.content.version) ||
       object.content.version == 0) {
-    return HttpError(
-        reply.status,
-        absl::StrCat("the reply is not a ", kind_.name,
-                     " from an API server; check the address and the scheme"));
+    return ErrorOf(reply, "the verbs get, create and update");
   }
   absl::StatusOr<std::string> value = kind_.decode(json);
   if (!value.ok()) return value.status();

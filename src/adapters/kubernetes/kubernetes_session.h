@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/adapters/kubernetes/kubernetes_kinds.h"
 #include "src/io/http_client.h"
@@ -36,9 +37,12 @@ class KubernetesSession final : public ObjectSession {
   absl::StatusOr<Object> Read(const std::string& key) override;
   absl::StatusOr<Object> Write(const std::string& key, const Object& before,
                                const std::string& value) override;
+  absl::Status VisitLocks(const std::string& prefix,
+                          LockVisitor visit) override;
 
   std::string FullName(const std::string& key) const;
-  bool LacksNamespace();
+  absl::Status CheckNamespace();
+  absl::Status ErrorOf(const HttpReply& reply, const char* verbs) const;
   absl::StatusOr<HttpReply> Send(HttpRequest request);
   absl::StatusOr<Object> Call(const std::string& verb, const std::string& name,
                               std::string body);

@@ -61,6 +61,14 @@ struct Lock {
     });
   }
 
+  std::optional<LeaseHolder> HolderAt(MonotonicTime now) const {
+    if (!holder.has_value() || holder->until <= now) return std::nullopt;
+    return LeaseHolder{holder->owner,
+                       {0, token},
+                       IsHeldBy(internal::kBrokenLeaseId),
+                       holder->until - now};
+  }
+
   // Returns when the next expiry may require a notification.
   MonotonicTime NextExpiry() const {
     if (queue.empty()) return MonotonicTime::InfiniteFuture();
@@ -82,6 +90,8 @@ class MemoryLockBackend::Impl
   void Release(const LeaseKey& key);
   void Await(const LeaseKey& key, Hint hint);
   std::optional<LeaseHolder> Inspect(const LeaseKey& key);
+  std::vector<HeldLease> ListHeld(const std::string& prefix);
+  bool Break(const LeaseKey& key, FencingToken token);
   void Close();
 
  private:
@@ -267,11 +277,33 @@ void MemoryLockBackend::Impl::Await(const LeaseKey& key, Hint hint) {
 std::optional<LeaseHolder> MemoryLockBackend::Impl::Inspect(
     const LeaseKey& key) {
   std::optional<LeaseHolder> holder;
-  Update(key.lock, [&](MonotonicTime, Lock& lock, Deferred&) {
-    if (!lock.holder.has_value()) return;
-    holder = LeaseHolder{lock.holder->owner, {0, lock.token}};
+  Update(key.lock, [&](MonotonicTime now, Lock& lock, Deferred&) {
+    holder = lock.HolderAt(now);
   });
   return holder;
+}
+
+std::vector<HeldLease> MemoryLockBackend::Impl::ListHeld(
+    const std::string& prefix) {
+  const MonotonicTime now = executor_->Now();
+  std::vector<HeldLease> held;
+  const internal::MutexLock guard(&mu_);
+  for (const auto& [name, lock] : locks_) {
+    const std::optional<LeaseHolder> holder = lock.HolderAt(now);
+    if (holder.has_value() && name.compare(0, prefix.size(), prefix) == 0)
+      held.push_back({name, *holder});
+  }
+  return held;
+}
+
+bool MemoryLockBackend::Impl::Break(const LeaseKey& key, FencingToken token) {
+  bool is_broken = false;
+  Update(key.lock, [&](MonotonicTime, Lock& lock, Deferred&) {
+    if (!lock.holder.has_value() || lock.token != token.value) return;
+    lock.holder->lease_id = internal::kBrokenLeaseId;
+    is_broken = true;
+  });
+  return is_broken;
 }
 
 void MemoryLockBackend::Impl::Close() {
@@ -337,6 +369,21 @@ void MemoryLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
   const absl::Status valid = internal::CheckLockName(Traits(), key.lock);
   if (!valid.ok()) return std::move(done)(valid);
   std::move(done)(impl_->Inspect(key));
+}
+
+void MemoryLockBackend::ListHeld(const std::string& prefix, MonotonicTime,
+                                 Done<std::vector<HeldLease>> done) {
+  std::vector<HeldLease> held = impl_->ListHeld(prefix);
+  const absl::Status fits = internal::CheckListed(held.size());
+  if (!fits.ok()) return std::move(done)(fits);
+  std::move(done)(std::move(held));
+}
+
+void MemoryLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
+                                   MonotonicTime, Done<bool> done) {
+  const absl::Status valid = internal::CheckLockName(Traits(), key.lock);
+  if (!valid.ok()) return std::move(done)(valid);
+  std::move(done)(impl_->Break(key, token));
 }
 
 TRIVET_NAMESPACE_END

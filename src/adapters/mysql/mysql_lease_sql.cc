@@ -4,9 +4,12 @@
 
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/substitute.h"
 #include "absl/time/time.h"
 #include "src/adapters/mysql/mysql_query.h"
+#include "src/lock/backend_checks.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -38,8 +41,13 @@ constexpr char kReleaseLease[] = R"sql(
 UPDATE trivet_lease SET lease_id = '', owner = '', expires = 0
 WHERE name = $1 AND lease_id = $2)sql";
 
-constexpr char kInspectLease[] =
-    "SELECT expires > $0, owner, token FROM trivet_lease WHERE name = $1";
+constexpr char kSelectLease[] =
+    "SELECT expires > $0, owner, token, lease_id, expires - $0, name "
+    "FROM trivet_lease WHERE ";
+
+constexpr char kBreakLease[] =
+    "UPDATE trivet_lease SET lease_id = $2 "
+    "WHERE name = $1 AND expires > $0 AND token = ";
 
 constexpr char kAddLock[] = R"sql(
 INSERT INTO trivet_lease VALUES ($1, 0, '', '', 0)
@@ -65,7 +73,17 @@ std::string MysqlReleaseSql(const LeaseKey& key) {
   return LeaseSql(kReleaseLease, key);
 }
 std::string MysqlInspectSql(const LeaseKey& key) {
-  return LeaseSql(kInspectLease, key);
+  return LeaseSql(absl::StrCat(kSelectLease, "name = $1"), key);
+}
+std::string MysqlListSql(const std::string& prefix) {
+  return LeaseSql(
+      absl::StrCat(kSelectLease, "expires > $0 AND name >= $1 AND LEFT(name, ",
+                   prefix.size(), ") = $1 LIMIT ", LockBackend::kListedMax + 1),
+      {prefix, "", ""});
+}
+std::string MysqlBreakSql(const std::string& lock, FencingToken token) {
+  return LeaseSql(absl::StrCat(kBreakLease, token.value),
+                  {lock, kBrokenLeaseId, ""});
 }
 std::string MysqlAddLockSql(const LeaseKey& key) {
   return LeaseSql(kAddLock, key);

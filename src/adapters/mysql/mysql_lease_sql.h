@@ -10,6 +10,7 @@
 
 #include "absl/time/time.h"
 #include "trivet/config.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -21,9 +22,12 @@ TRIVET_EXPORT std::string MysqlAcquireSql(const LeaseKey& key,
                                           absl::Duration ttl);
 std::string MysqlRenewSql(const LeaseKey& key, absl::Duration ttl);
 TRIVET_EXPORT std::string MysqlReleaseSql(const LeaseKey& key);
+std::string MysqlBreakSql(const std::string& lock, FencingToken token);
 
-// Returns whether the lock is held, its owner and its token; or no row.
+// A row has: whether the lock is held, the owner, the token, the lease id, the
+// remaining microseconds and the lock. A list has only held locks.
 std::string MysqlInspectSql(const LeaseKey& key);
+std::string MysqlListSql(const std::string& prefix);
 
 // Adds the row of a free lock, unless there is one.
 std::string MysqlAddLockSql(const LeaseKey& key);

@@ -3,6 +3,7 @@
 #include "trivet/adapters/mysql/mysql_lock_backend.h"
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "absl/functional/bind_front.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/mysql/mysql_connection.h"
@@ -47,6 +49,28 @@ absl::StatusOr<Grant> AcquireOn(MysqlConnection& mysql, const LeaseKey& key,
   if (!row.status.ok()) return row.status;
   if (row.Number(0) == 1) return std::nullopt;
   return GrantOf(mysql.Run(MysqlAddLockSql(key) + "; " + acquire), ttl);
+}
+
+// Reads the rows of MysqlInspectSql or MysqlListSql.
+absl::StatusOr<std::vector<HeldLease>> HeldIn(const MysqlReply& reply) {
+  if (!reply.status.ok()) return reply.status;
+  if (absl::Status fits = CheckListed(reply.rows.size()); !fits.ok())
+    return fits;
+  std::vector<HeldLease> held;
+  for (const std::vector<std::string>& row : reply.rows) {
+    uint64_t token = 0;
+    int64_t left = 0;
+    if (row.size() != 6 || !absl::SimpleAtoi(row[2], &token) ||
+        !absl::SimpleAtoi(row[4], &left))
+      return absl::DataLossError("trivet_lease has an invalid row");
+    if (left <= 0) continue;
+    held.push_back({row[5],
+                    {row[1],
+                     {0, token},
+                     row[3] == kBrokenLeaseId,
+                     absl::Microseconds(left)}});
+  }
+  return held;
 }
 
 class MysqlLocks final : public MysqlLockBackend {
@@ -93,10 +117,29 @@ class MysqlLocks final : public MysqlLockBackend {
     Add(CheckLockName(Traits(), key.lock), key, std::move(done),
         [&key](MysqlConnection& mysql)
             -> absl::StatusOr<std::optional<LeaseHolder>> {
-          const MysqlReply row = mysql.Run(MysqlInspectSql(key));
-          if (!row.status.ok()) return row.status;
-          if (row.Number(0) == 0) return std::nullopt;
-          return LeaseHolder{row.Text(1), {0, row.Number(2)}};
+          const auto held = HeldIn(mysql.Run(MysqlInspectSql(key)));
+          if (!held.ok()) return held.status();
+          if (held->empty()) return std::nullopt;
+          return held->front().holder;
+        });
+  }
+
+  void ListHeld(const std::string& prefix, MonotonicTime,
+                Done<std::vector<HeldLease>> done) override {
+    lanes_.AddSlow(
+        [prefix](MysqlConnection& mysql) {
+          return HeldIn(mysql.Run(MysqlListSql(prefix)));
+        },
+        std::move(done));
+  }
+
+  void BreakLease(const LeaseKey& key, FencingToken token, MonotonicTime,
+                  Done<bool> done) override {
+    Add(CheckLockName(Traits(), key.lock), key, std::move(done),
+        [&key, token](MysqlConnection& mysql) -> absl::StatusOr<bool> {
+          const MysqlReply reply = mysql.Run(MysqlBreakSql(key.lock, token));
+          if (!reply.status.ok()) return reply.status;
+          return reply.changed > 0;
         });
   }
 

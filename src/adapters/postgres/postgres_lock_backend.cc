@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -20,6 +21,7 @@
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/poll_loop.h"
+#include "src/lock/backend_checks.h"
 #include "src/lock/lease_timing.h"
 #include "src/store/lease_checks.h"
 #include "trivet/adapters/postgres/postgres_options.h"
@@ -54,13 +56,32 @@ absl::StatusOr<Grant> ParseGrant(const PostgresResult& result,
   return LeaseGrant{{0, static_cast<uint64_t>(*token)}, ttl};
 }
 
+absl::StatusOr<std::vector<HeldLease>> ParseHeld(const PostgresResult& result) {
+  std::vector<HeldLease> held;
+  for (int row = 0; row < result.rows(); ++row) {
+    const std::optional<std::string_view> lock = result.Bytes(0, row);
+    const std::optional<std::string_view> owner = result.Bytes(1, row);
+    const std::optional<int64_t> token = result.Int(2, row);
+    if (!lock.has_value() || !owner.has_value() || !token.has_value())
+      return InvalidRowError();
+    LeaseHolder holder = {std::string(*owner),
+                          {0, static_cast<uint64_t>(*token)},
+                          result.Bytes(3, row) == internal::kBrokenLeaseId};
+    if (const std::optional<int64_t> left = result.Int(4, row))
+      holder.remaining = absl::Microseconds(*left);
+    held.push_back({std::string(*lock), std::move(holder)});
+  }
+  const absl::Status fits = internal::CheckListed(held.size());
+  if (!fits.ok()) return fits;
+  return held;
+}
+
 absl::StatusOr<std::optional<LeaseHolder>> ParseHolder(
     const PostgresResult& result) {
-  if (!result.has_row()) return std::nullopt;
-  const std::optional<std::string_view> owner = result.Bytes(0);
-  const std::optional<int64_t> token = result.Int(1);
-  if (!owner.has_value() || !token.has_value()) return InvalidRowError();
-  return LeaseHolder{std::string(*owner), {0, static_cast<uint64_t>(*token)}};
+  const absl::StatusOr<std::vector<HeldLease>> held = ParseHeld(result);
+  if (!held.ok()) return held.status();
+  if (held->empty()) return std::nullopt;
+  return held->front().holder;
 }
 
 }  // namespace
@@ -171,6 +192,26 @@ void PostgresLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
   impl_->client().RunIfValid(
       impl_->CheckName(key.lock), {{impl_->sql().inspect.c_str(), {key.lock}}},
       PostgresClient::Durability::kAsync, ParseHolder, std::move(done));
+}
+
+void PostgresLockBackend::ListHeld(const std::string& prefix, MonotonicTime,
+                                   Done<std::vector<HeldLease>> done) {
+  impl_->client().RunIfValid(
+      impl_->CheckNotForked(),
+      {{impl_->sql().list.c_str(), {prefix, int64_t{kListedMax + 1}}}},
+      PostgresClient::Durability::kAsync, ParseHeld, std::move(done));
+}
+
+void PostgresLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
+                                     MonotonicTime, Done<bool> done) {
+  impl_->client().RunIfValid(
+      impl_->CheckName(key.lock),
+      {{impl_->sql().break_lease.c_str(),
+        {key.lock, static_cast<int64_t>(token.value),
+         std::string(internal::kBrokenLeaseId)}}},
+      PostgresClient::Durability::kSync,
+      [](const PostgresResult& result) { return result.has_row(); },
+      std::move(done));
 }
 
 TRIVET_NAMESPACE_END

@@ -64,19 +64,21 @@ PostgresArguments::PostgresArguments(const std::vector<PostgresValue>& values)
   }
 }
 
-std::optional<std::string_view> PostgresResult::Bytes(int column) const {
+std::optional<std::string_view> PostgresResult::Bytes(int column,
+                                                      int row) const {
   const PGresult* const result = result_.get();
-  if (!has_row() || column >= PQnfields(result) ||
-      PQgetisnull(result, 0, column) != 0 ||
+  if (row >= rows() || column >= PQnfields(result) ||
+      PQgetisnull(result, row, column) != 0 ||
       PQfformat(result, column) != kBinary) {
     return std::nullopt;
   }
-  return std::string_view(PQgetvalue(result, 0, column),
-                          static_cast<size_t>(PQgetlength(result, 0, column)));
+  return std::string_view(
+      PQgetvalue(result, row, column),
+      static_cast<size_t>(PQgetlength(result, row, column)));
 }
 
-std::optional<int64_t> PostgresResult::Int(int column) const {
-  const std::optional<std::string_view> bytes = Bytes(column);
+std::optional<int64_t> PostgresResult::Int(int column, int row) const {
+  const std::optional<std::string_view> bytes = Bytes(column, row);
   if (!bytes.has_value() || bytes->size() != sizeof(int64_t)) {
     return std::nullopt;
   }

@@ -55,17 +55,18 @@ struct PostgresArguments {
   std::vector<int> formats;
 };
 
-// Owns a statement's result. The accessors read only the first row.
+// Owns a statement's result.
 class PostgresResult {
  public:
   explicit PostgresResult(PGresult* result) : result_(result, PQclear) {}
 
   PGresult* get() const { return result_.get(); }
-  bool has_row() const { return PQntuples(result_.get()) > 0; }
+  int rows() const { return PQntuples(result_.get()); }
+  bool has_row() const { return rows() > 0; }
 
   // Return nullopt if the column is missing, NULL or in the wrong format.
-  std::optional<int64_t> Int(int column) const;
-  std::optional<std::string_view> Bytes(int column) const;
+  std::optional<int64_t> Int(int column, int row = 0) const;
+  std::optional<std::string_view> Bytes(int column, int row = 0) const;
 
  private:
   std::unique_ptr<PGresult, void (*)(PGresult*)> result_;

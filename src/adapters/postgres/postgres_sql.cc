@@ -100,9 +100,17 @@ WITH freed AS (
   WHERE lock = $1 AND lease_id = $2 RETURNING lock)
 SELECT pg_notify('trivet_' || $3, '') FROM freed)sql";
 
-constexpr char kInspect[] = R"sql(
-SELECT owner, token FROM {lease}
-WHERE lock = $1 AND lease_id <> '' AND (clock <> {clock} OR until > {now}))sql";
+// After a restart, the remaining time starts again with the next request.
+constexpr char kSelectHeld[] = R"sql(
+SELECT lock, owner, token, lease_id,
+  CASE WHEN clock = {clock} THEN greatest(until - {now}, 0) END
+FROM {lease} WHERE lease_id <> '' AND (clock <> {clock} OR until > {now}))sql";
+
+constexpr char kBreak[] = R"sql(
+UPDATE {lease} SET lease_id = $3
+WHERE lock = $1 AND token = $2 AND lease_id <> ''
+  AND (clock <> {clock} OR until > {now})
+RETURNING token)sql";
 
 constexpr char kPollLease[] = R"sql(
 SELECT until - {now} FROM {lease}
@@ -148,7 +156,9 @@ PostgresSql::PostgresSql(std::string_view schema) {
   acquire = sql(kAcquire);
   renew = sql(kRenew);
   release = sql(kRelease);
-  inspect = sql(kInspect);
+  inspect = sql(kSelectHeld) + " AND lock = $1";
+  list = sql(kSelectHeld) + " AND position($1 IN lock) = 1 LIMIT $2";
+  break_lease = sql(kBreak);
   poll = sql(kPollLease);
   read = sql(kRead);
   create = sql(kCreate);

@@ -35,8 +35,11 @@ struct PostgresSql {
   std::string acquire;  // $2 lease id, $3 owner, $4 ttl. Token, if granted.
   std::string renew;    // $2 lease id, $3 ttl. Token, if renewed.
   std::string release;  // $2 lease id, $3 number of the channel to notify.
-  std::string inspect;  // Owner and token of the holder, if any.
-  std::string poll;     // The lease's remaining time. No row: try `acquire`.
+  std::string
+      inspect;       // Lock, owner, token, lease id, remaining time; if held.
+  std::string list;  // The same for the prefix $1, in up to $2 rows.
+  std::string break_lease;  // $2 token, $3 new lease id. Token, if broken.
+  std::string poll;  // The lease's remaining time. No row: try `acquire`.
 
   // $1 is the key.
   std::string read;    // Version, value.

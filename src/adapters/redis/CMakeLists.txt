@@ -14,6 +14,7 @@ trivet_library(
           redis_notifications.cc
           redis_reply.cc
           redis_router.cc
+          redis_scan.cc
           redis_scripts.cc
           redis_settings.cc
           redis_topology.cc

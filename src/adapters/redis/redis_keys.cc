@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -51,14 +52,35 @@ int RedisSlotOf(std::string_view key) {
 
 std::vector<std::string> RedisKeys::Of(const std::string& lock,
                                        size_t count) const {
-  std::string prefix = kRedisPrefix;
-  if (cluster) absl::StrAppend(&prefix, "{", TagOf(RedisSlotOf(lock)), "}:");
+  const std::string prefix = PrefixIn(cluster ? RedisSlotOf(lock) : 0);
   std::vector<std::string> keys(count);
   keys[0] = plain ? lock : absl::StrCat(prefix, "lease:", lock);
   keys[1] = absl::StrCat(prefix, plain ? "plain-fence:" : "fence:", lock);
   if (count > 2) keys[2] = absl::StrCat(prefix, "generation");
   if (count > 3) keys[3] = absl::StrCat(prefix, "high-water");
   return keys;
+}
+
+// In the plain layout, a lease's key looks like any of the application's.
+std::string RedisKeys::PatternOf(const std::string& prefix) const {
+  std::string pattern = absl::StrCat(kRedisPrefix, cluster ? "{*}:" : "",
+                                     plain ? "plain-fence:" : "lease:");
+  for (const char byte : prefix) pattern += {'\\', byte};
+  return pattern + "*";
+}
+
+std::optional<std::string> RedisKeys::LockOf(std::string_view key) const {
+  const std::string_view kind = plain ? ":plain-fence:" : ":lease:";
+  const size_t at = key.find(kind);
+  if (at == key.npos) return std::nullopt;
+  std::string lock(key.substr(at + kind.size()));
+  if (lock.empty() || Of(lock, 2)[plain ? 1 : 0] != key) return std::nullopt;
+  return lock;
+}
+
+std::string RedisKeys::PrefixIn(int slot) const {
+  if (!cluster) return kRedisPrefix;
+  return absl::StrCat(kRedisPrefix, "{", TagOf(slot), "}:");
 }
 
 std::string RedisKeys::ChannelPrefix() const {

@@ -10,6 +10,7 @@
 #define TRIVET_SRC_ADAPTERS_REDIS_REDIS_KEYS_H_
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,6 +31,14 @@ struct TRIVET_EXPORT RedisKeys {
   // Returns the first `count` of: lease, fence, generation, high-water mark.
   // REQUIRES: `count` is 2 to 4.
   std::vector<std::string> Of(const std::string& lock, size_t count) const;
+
+  // A SCAN pattern for one key of each lock that starts with `prefix` and may
+  // be held, and the lock of such a key.
+  std::string PatternOf(const std::string& prefix) const;
+  std::optional<std::string> LockOf(std::string_view key) const;
+
+  // Starts the keys of the locks in `slot`.
+  std::string PrefixIn(int slot) const;
 
   // The lock's name follows this.
   std::string ChannelPrefix() const;

@@ -24,6 +24,7 @@
 #include "src/adapters/redis/redis_notifications.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_router.h"
+#include "src/adapters/redis/redis_scan.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/internal/fork_generation.h"
@@ -32,6 +33,7 @@
 #include "src/io/background_log.h"
 #include "src/io/poll_loop.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/inspect_all.h"
 #include "src/lock/lease_timing.h"
 #include "src/store/lease_checks.h"
 #include "trivet/adapters/redis/redis_options.h"
@@ -90,14 +92,19 @@ absl::StatusOr<std::optional<LeaseHolder>> ParseHolder(
   const int64_t held = internal::IntOf(*parts[0]).value_or(-1);
   if (held == 0) return std::nullopt;
   if (held == 1 && parts.size() == 1) return LeaseHolder();  // Foreign client.
-  if (held != 1 || parts.size() != 4) return InvalidReplyError();
+  if (held != 1 || parts.size() != 6) return InvalidReplyError();
   const std::optional<uint64_t> token = internal::NumberIn(*parts[1]);
   const std::optional<uint64_t> generation = internal::NumberIn(*parts[2]);
   const std::optional<std::string_view> owner = internal::TextOf(*parts[3]);
   if (!token.has_value() || !generation.has_value() || !owner.has_value()) {
     return InvalidReplyError();
   }
-  return LeaseHolder{std::string(*owner), {*generation, *token}};
+  LeaseHolder holder = {std::string(*owner),
+                        {*generation, *token},
+                        /*is_broken=*/internal::IntOf(*parts[4]) == 1};
+  const int64_t left = internal::IntOf(*parts[5]).value_or(-1);
+  if (left >= 0) holder.remaining = absl::Milliseconds(left);
+  return holder;
 }
 
 }  // namespace
@@ -245,7 +252,29 @@ void RedisLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                Done<std::optional<LeaseHolder>> done) {
   impl_->Run<std::optional<LeaseHolder>>(
       impl_->CheckName(key.lock), internal::InspectScript(), key.lock,
-      {/*lease_id=*/""}, ParseHolder, std::move(done));
+      {internal::kBrokenLeaseId}, ParseHolder, std::move(done));
+}
+
+void RedisLockBackend::ListHeld(const std::string& prefix,
+                                MonotonicTime deadline,
+                                Done<std::vector<HeldLease>> done) {
+  if (impl_->IsForked()) return std::move(done)(impl_->CheckNotForked());
+  internal::ScanRedisLocks(
+      &impl_->router(), &impl_->keys(), prefix,
+      internal::ThenInspectAll(this, deadline, std::move(done)));
+}
+
+void RedisLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
+                                  MonotonicTime, Done<bool> done) {
+  impl_->Run<bool>(
+      impl_->CheckName(key.lock), internal::BreakScript(), key.lock,
+      {internal::kBrokenLeaseId, absl::StrCat(token.value)},
+      [](const redisReply& reply) -> absl::StatusOr<bool> {
+        const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
+        if (parts.size() != 1) return InvalidReplyError();
+        return internal::IntOf(*parts[0]) == 1;
+      },
+      std::move(done));
 }
 
 TRIVET_NAMESPACE_END

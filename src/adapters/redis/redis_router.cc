@@ -9,6 +9,7 @@
 #include <iterator>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -214,6 +215,17 @@ std::vector<RedisRouter::ClientPointer> RedisRouter::Adopt(
     }
   }
   return retired;
+}
+
+std::vector<int> RedisRouter::SlotOfEachMaster() {
+  std::vector<int> slots;
+  std::set<std::string> masters;
+  const MutexLock lock(&mu_);
+  for (const auto& [last, range] : topology_.ranges) {
+    if (masters.insert(range.master.ToString()).second)
+      slots.push_back(range.first);
+  }
+  return slots;
 }
 
 std::vector<std::string> RedisRouter::warnings() {

@@ -62,6 +62,10 @@ class RedisRouter {
            std::vector<std::string> arguments, absl::Duration timeout,
            RedisClient::Done done);
 
+  // One slot of each master, starting with slot 0. It is complete once a
+  // request has been answered.
+  std::vector<int> SlotOfEachMaster();
+
   std::vector<std::string> warnings();
 
  private:

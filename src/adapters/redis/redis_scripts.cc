@@ -110,15 +110,36 @@ return {1}
     /*keys=*/2};
 
 constexpr RedisScript kInspectScript = {
-    "cbc7605622890a7df7f59cb1bcf8e4aee30e7de2",
+    "53e8cded313a926311093afa504b13c893bf6c84",
     R"lua(#!lua flags=no-writes
 local holder = redis.call('GET', KEYS[1])
 if not holder then return {0} end
 local fence = redis.call('HMGET', KEYS[2], 'token', 'generation', 'owner', 'lease')
 if fence[4] ~= holder then return {1} end
-return {1, fence[1], fence[2], fence[3]}
+return {1, fence[1], fence[2], fence[3], holder == ARGV[1] and 1 or 0,
+        redis.call('PTTL', KEYS[1])}
 )lua",
     /*keys=*/2};
+
+constexpr RedisScript kBreakScript = {
+    "3c34feb2d19bdea66b6b52daeee64ade1e3d4029",
+    R"lua(#!lua flags=allow-oom
+local fence = redis.call('HMGET', KEYS[2], 'token', 'lease')
+if fence[1] ~= ARGV[2] or fence[2] ~= redis.call('GET', KEYS[1]) then
+  return {0}
+end
+redis.call('SET', KEYS[1], ARGV[1], 'KEEPTTL')
+redis.call('HSET', KEYS[2], 'lease', ARGV[1])
+return {1}
+)lua",
+    /*keys=*/2};
+
+constexpr RedisScript kScanScript = {"8547cd83229682fa430ebf0f84d992bd691b2eb5",
+                                     R"lua(#!lua flags=no-writes
+local page = redis.call('SCAN', ARGV[2], 'MATCH', ARGV[3], 'COUNT', 500)
+return {page[1], unpack(page[2])}
+)lua",
+                                     /*keys=*/1};
 
 }  // namespace
 
@@ -126,6 +147,8 @@ const RedisScript& AcquireScript() { return kAcquireScript; }
 const RedisScript& RenewScript() { return kRenewScript; }
 const RedisScript& ReleaseScript() { return kReleaseScript; }
 const RedisScript& InspectScript() { return kInspectScript; }
+const RedisScript& BreakScript() { return kBreakScript; }
+const RedisScript& ScanScript() { return kScanScript; }
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

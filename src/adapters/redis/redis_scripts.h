@@ -41,9 +41,18 @@ TRIVET_EXPORT const RedisScript& RenewScript();
 // Arguments: the channel to publish on, fence retention. Returns {1}.
 TRIVET_EXPORT const RedisScript& ReleaseScript();
 
-// Read-only. Returns {1, token, generation, owner}, {1} if a foreign client
-// holds the lock, or {0} if it is free.
+// Read-only. Returns {1, token, generation, owner, 1 if the holder has this
+// lease id or else 0, its remaining ms}, {1} if a foreign client holds the
+// lock, or {0} if it is free.
 TRIVET_EXPORT const RedisScript& InspectScript();
+
+// Argument: a token. Gives the lease with that token this lease id. Returns
+// {1}, or {0} if there is no such lease.
+TRIVET_EXPORT const RedisScript& BreakScript();
+
+// Read-only. Its key only chooses the server. Arguments: a cursor and a
+// pattern, as for SCAN. Returns {the next cursor, keys...}.
+TRIVET_EXPORT const RedisScript& ScanScript();
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

@@ -5,12 +5,14 @@
 #include <cstddef>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "src/adapters/s3/s3_settings.h"
 #include "src/io/http_client.h"
 #include "src/store/object_session.h"
@@ -30,6 +32,26 @@ std::string ErrorField(const HttpReply& reply, const std::string& name) {
   return absl::CHexEscape(rest.substr(0, rest.find('<')));
 }
 
+std::string FullKey(const S3Options& options, const std::string& name) {
+  return options.prefix.empty() ? name : options.prefix + "/" + name;
+}
+
+absl::StatusOr<HttpReply> SendSigned(HttpClient& http, const S3Options& options,
+                                     HttpRequest request) {
+  absl::StatusOr<S3Credentials> credentials = LoadS3Credentials(options);
+  if (!credentials.ok()) return credentials.status();
+  request.sigv4 = "aws:amz:" + options.region + ":s3";
+  request.user = std::move(credentials->access_key_id);
+  request.password = std::move(credentials->secret_access_key);
+  // libcurl 7.88 does not add this header.
+  request.headers.push_back("x-amz-content-sha256: " + Sha256Hex(request.body));
+  if (!credentials->session_token.empty()) {
+    request.headers.push_back("x-amz-security-token: " +
+                              credentials->session_token);
+  }
+  return http.Send(request);
+}
+
 }  // namespace
 
 HttpRequest ConditionalPut(const std::string& name, const std::string& etag,
@@ -43,20 +65,9 @@ HttpRequest ConditionalPut(const std::string& name, const std::string& etag,
 
 absl::StatusOr<HttpReply> SendToS3(HttpClient& http, const S3Options& options,
                                    HttpRequest request) {
-  absl::StatusOr<S3Credentials> credentials = LoadS3Credentials(options);
-  if (!credentials.ok()) return credentials.status();
-  request.path = absl::StrCat(options.prefix.empty() ? "" : "/", options.prefix,
-                              "/", request.path);
-  request.sigv4 = "aws:amz:" + options.region + ":s3";
-  request.user = std::move(credentials->access_key_id);
-  request.password = std::move(credentials->secret_access_key);
-  // libcurl 7.88 does not add this header.
-  request.headers.push_back("x-amz-content-sha256: " + Sha256Hex(request.body));
-  if (!credentials->session_token.empty()) {
-    request.headers.push_back("x-amz-security-token: " +
-                              credentials->session_token);
-  }
-  absl::StatusOr<HttpReply> reply = http.Send(request);
+  request.path = "/" + FullKey(options, request.path);
+  absl::StatusOr<HttpReply> reply =
+      SendSigned(http, options, std::move(request));
   if (!reply.ok() || reply->status != 200) return reply;
   if (reply->etag.empty() || !FitsHttpHeader(reply->etag) ||
       absl::StartsWith(reply->etag, "W/")) {
@@ -65,6 +76,26 @@ absl::StatusOr<HttpReply> SendToS3(HttpClient& http, const S3Options& options,
         "compresses replies");
   }
   return reply;
+}
+
+absl::StatusOr<std::vector<std::string>> ListS3Folder(
+    HttpClient& http, const S3Options& options, const std::string& folder,
+    const std::string& after) {
+  const std::string prefix = FullKey(options, folder);
+  // libcurl 7.88 signs the query as it is, so it must be sorted and escaped.
+  const absl::StatusOr<HttpReply> reply = SendSigned(
+      http, options,
+      {"GET", absl::StrCat("/?list-type=2&prefix=", PercentEncoded(prefix),
+                           "&start-after=", PercentEncoded(prefix + after))});
+  if (!reply.ok()) return reply.status();
+  if (reply->status != 200 ||
+      !absl::StrContains(reply->body, "<ListBucketResult"))
+    return S3Error(*reply);
+  std::vector<std::string> names =
+      absl::StrSplit(reply->body, "<Key>" + prefix);
+  names.erase(names.begin());
+  for (std::string& name : names) name = name.substr(0, name.find('<'));
+  return names;
 }
 
 bool IsNoSuchKey(const HttpReply& reply) {

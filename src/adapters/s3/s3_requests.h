@@ -6,6 +6,7 @@
 #define TRIVET_SRC_ADAPTERS_S3_S3_REQUESTS_H_
 
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -28,6 +29,13 @@ absl::StatusOr<HttpReply> SendToS3(HttpClient& http, const S3Options& options,
                                    HttpRequest request);
 
 // A missing bucket is a 404 too, but does not count.
+// Returns the next names in `folder`, in ascending order, or none at the end.
+// They are XML text, which leaves the names of trivet's objects as they are.
+absl::StatusOr<std::vector<std::string>> ListS3Folder(HttpClient& http,
+                                                      const S3Options& options,
+                                                      const std::string& folder,
+                                                      const std::string& after);
+
 bool IsNoSuchKey(const HttpReply& reply);
 
 absl::Status S3Error(const HttpReply& reply);

@@ -46,6 +46,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
+constexpr char kLocksFolder[] = "locks/";
+
 struct S3Settings {
   S3Options options;
   std::shared_ptr<const HttpTarget> target;
@@ -54,7 +56,7 @@ struct S3Settings {
 
 std::string PathOf(const std::string& key) {
   const std::optional<std::string> lock = LockOfRegister(key);
-  return lock.has_value() ? "locks/" + ObjectName(*lock)
+  return lock.has_value() ? kLocksFolder + ObjectName(*lock)
                           : "registers/" + ObjectName(key);
 }
 
@@ -68,12 +70,37 @@ class S3Session final : public ObjectSession {
 
  private:
   absl::StatusOr<Object> Read(const std::string& key) override {
-    const auto reply = SendToS3(http(), options_, {"GET", PathOf(key)});
+    std::string stored_key;
+    return ReadAt(PathOf(key), &stored_key);
+  }
+
+  absl::Status VisitLocks(const std::string& prefix,
+                          LockVisitor visit) override {
+    for (std::string after;;) {
+      const auto names = ListS3Folder(http(), options_, kLocksFolder, after);
+      if (!names.ok()) return names.status();
+      if (names->empty() || names->back() <= after) return absl::OkStatus();
+      for (const std::string& name : *names) {
+        if (!MayHavePrefix(name, prefix) || PercentEncoded(name) != name)
+          continue;
+        std::string key;
+        const absl::StatusOr<Object> object = ReadAt(kLocksFolder + name, &key);
+        if (!object.ok()) return object.status();
+        absl::Status status =
+            visit(LockOfRegister(key).value_or(""), object->content);
+        if (!status.ok()) return status;
+      }
+      after = names->back();
+    }
+  }
+
+  absl::StatusOr<Object> ReadAt(const std::string& path, std::string* key) {
+    const auto reply = SendToS3(http(), options_, {"GET", path});
     if (!reply.ok()) return reply.status();
     Object object = ObjectOf(*reply);
     if (IsNoSuchKey(*reply)) return object;
     if (reply->status != 200)
-      return WithContext("GET " + PathOf(key), S3Error(*reply));
+      return WithContext("GET " + path, S3Error(*reply));
     const size_t end = reply->body.find('\n');
     const std::vector<std::string> words =
         absl::StrSplit(reply->body.substr(0, end), absl::MaxSplits(' ', 3));
@@ -82,10 +109,11 @@ class S3Session final : public ObjectSession {
         !absl::SimpleAtoi(words[1], &object.content.version) ||
         object.content.version == 0) {
       return absl::DataLossError(
-          PathOf(key) +
+          path +
           " is not trivet's, or has a newer format, and will not be "
           "overwritten; use another prefix");
     }
+    absl::CUnescape(words[3], key);
     object.content.value = reply->body.substr(end + 1);
     if (reply->last_modified != absl::InfinitePast())
       object.content.age = reply->date - reply->last_modified;

@@ -7,7 +7,9 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -16,6 +18,7 @@
 #include "src/adapters/sqlite/machine_clock.h"
 #include "src/adapters/sqlite/tables.h"
 #include "src/lock/backend_checks.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -192,8 +195,46 @@ absl::StatusOr<std::optional<LeaseHolder>> SqliteLeases::Inspect(
   auto found = database_->Run("SELECT owner FROM trivet_lease WHERE lock = ?1",
                               {key.lock});
   if (!found.ok()) return found.status();
-  return LeaseHolder{found->found() ? found->Bytes(0) : "",
-                     {0, static_cast<uint64_t>(row->token)}};
+  LeaseHolder holder = {found->found() ? found->Bytes(0) : "",
+                        {0, static_cast<uint64_t>(row->token)},
+                        row->lease_id == kBrokenLeaseId};
+  if (UsesLocalClock(*row))
+    holder.remaining = absl::Nanoseconds(row->until) - clock_->Now();
+  return holder;
+}
+
+absl::StatusOr<std::vector<HeldLease>> SqliteLeases::ListHeld(
+    const std::string& prefix) {
+  std::vector<HeldLease> held;
+  for (std::string lock = prefix; CheckListed(held.size()).ok(); lock += '\0') {
+    auto next = database_->Run(
+        "SELECT lock FROM trivet_lease WHERE lock >= ?1 AND "
+        "length(lease_id) > 0 ORDER BY lock LIMIT 1",
+        {lock});
+    if (!next.ok()) return next.status();
+    if (!next->found()) return held;
+    lock = next->Bytes(0);
+    if (lock.compare(0, prefix.size(), prefix) != 0) return held;
+    const auto holder = Inspect({lock, "", ""});
+    if (!holder.ok()) return holder.status();
+    if (const std::optional<LeaseHolder>& live = *holder)
+      held.push_back({lock, *live});
+  }
+  return CheckListed(held.size());
+}
+
+absl::StatusOr<bool> SqliteLeases::Break(const LeaseKey& key,
+                                         FencingToken token) {
+  const auto holder = Inspect(key);
+  if (!holder.ok()) return holder.status();
+  const std::optional<LeaseHolder>& live = *holder;
+  if (!live.has_value() || live->token != token) return false;
+  const absl::Status written = database_->Execute(
+      "UPDATE trivet_lease SET lease_id = ?2, version = version + 1 "
+      "WHERE lock = ?1",
+      {key.lock, std::string_view(kBrokenLeaseId)});
+  if (!written.ok()) return written;
+  return true;
 }
 
 bool SqliteLeases::IsFree(const std::string& lock) {

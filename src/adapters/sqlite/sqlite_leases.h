@@ -11,6 +11,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -19,6 +20,7 @@
 #include "src/adapters/sqlite/machine_clock.h"
 #include "src/adapters/sqlite/waiter_table.h"
 #include "trivet/config.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -56,6 +58,8 @@ class SqliteLeases {
   absl::StatusOr<Grant> Renew(const LeaseKey& key, absl::Duration ttl);
   absl::StatusOr<bool> Release(const LeaseKey& key);
   absl::StatusOr<std::optional<LeaseHolder>> Inspect(const LeaseKey& key);
+  absl::StatusOr<std::vector<HeldLease>> ListHeld(const std::string& prefix);
+  absl::StatusOr<bool> Break(const LeaseKey& key, FencingToken token);
 
   // Returns false also if the row cannot be read.
   bool IsFree(const std::string& lock);

@@ -206,5 +206,28 @@ void SqliteLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
       std::move(done));
 }
 
+void SqliteLockBackend::ListHeld(const std::string& prefix, MonotonicTime,
+                                 Done<std::vector<HeldLease>> done) {
+  if (impl_->IsForked()) return std::move(done)(impl_->CheckNotForked());
+  impl_->worker().Add<std::vector<HeldLease>>(
+      /*durable=*/false,
+      [this, prefix](SqliteConnection*) {
+        return impl_->leases().ListHeld(prefix);
+      },
+      std::move(done));
+}
+
+void SqliteLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
+                                   MonotonicTime, Done<bool> done) {
+  absl::Status valid = impl_->CheckName(key.lock);
+  if (!valid.ok()) return std::move(done)(std::move(valid));
+  impl_->worker().Add<bool>(
+      /*durable=*/true,
+      [this, &key, token](SqliteConnection*) {
+        return impl_->leases().Break(key, token);
+      },
+      std::move(done));
+}
+
 TRIVET_NAMESPACE_END
 }  // namespace trivet

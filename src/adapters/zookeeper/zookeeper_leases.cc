@@ -457,6 +457,20 @@ void ZooKeeperLeases::OnDeleted(Lease* lease,
 
 // --- Inspecting --------------------------------------------------------------
 
+void ZooKeeperLeases::ListLocks(const std::string& prefix,
+                                Done<std::vector<std::string>> done) {
+  effects_.requests.push_back(
+      {Kind::kList, base_.empty() ? "/" : base_, "",
+       [this, prefix,
+        done = std::move(done)](const ZooKeeperResponse& response) mutable {
+         const bool is_new = response.code == ZooKeeperResponse::kNoNode;
+         Complete<std::vector<std::string>>(
+             std::move(done), is_new || response.status.ok()
+                                  ? LocksAmong(response.children, prefix)
+                                  : response.status);
+       }});
+}
+
 void ZooKeeperLeases::Inspect(const std::string& lock, Done<Holder> done) {
   Inspect(QueueOf(lock), 0, std::move(done));
 }

@@ -79,6 +79,10 @@ class TRIVET_EXPORT ZooKeeperLeases {
   void AwaitRelease(const LeaseKey& key, Hint hint);
   void Inspect(const std::string& lock, Done<Holder> done);
 
+  // Reports the locks that start with `prefix` and have a node.
+  void ListLocks(const std::string& prefix,
+                 Done<std::vector<std::string>> done);
+
   // Changed reports that the watch on `path` fired or could not be set.
   // WatchesLost reports that all watches have ended.
   void Changed(std::string_view path);

@@ -4,7 +4,9 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -16,6 +18,7 @@
 #include "src/adapters/zookeeper/zookeeper_leases.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/background_log.h"
+#include "src/lock/inspect_all.h"
 #include "src/lock/lease_timing.h"
 #include "src/store/lease_checks.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
@@ -127,6 +130,24 @@ void ZooKeeperLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
       [&](ZooKeeperLeases* leases, Done<std::optional<LeaseHolder>> callback) {
         leases->Inspect(key.lock, std::move(callback));
       });
+}
+
+void ZooKeeperLockBackend::ListHeld(const std::string& prefix,
+                                    MonotonicTime deadline,
+                                    Done<std::vector<HeldLease>> done) {
+  impl_->Do(
+      impl_->CheckNotForked(),
+      internal::ThenInspectAll(this, deadline, std::move(done)),
+      [&](ZooKeeperLeases* leases, Done<std::vector<std::string>> callback) {
+        leases->ListLocks(prefix, std::move(callback));
+      });
+}
+
+void ZooKeeperLockBackend::BreakLease(const LeaseKey&, FencingToken,
+                                      MonotonicTime, Done<bool> done) {
+  std::move(done)(absl::UnimplementedError(
+      "ZooKeeper cannot break a lease: deleting its entry would admit the next "
+      "holder while this one still works; stop the holder's process instead"));
 }
 
 TRIVET_NAMESPACE_END

@@ -9,12 +9,20 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/internal/percent.h"
 #include "src/internal/random.h"
 #include "src/internal/strings.h"
+#include "src/lock/backend_checks.h"
+#include "trivet/lock/lock_backend.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -47,6 +55,19 @@ std::string LockNode(std::string_view lock) {
     plain = true;
   }
   return node;
+}
+
+absl::StatusOr<std::vector<std::string>> LocksAmong(
+    const std::vector<std::string>& nodes, const std::string& prefix) {
+  std::vector<std::string> locks;
+  for (const std::string& node : nodes) {
+    std::string lock = PercentDecoded(node);
+    if (absl::StartsWith(lock, prefix) && LockNode(lock) == node &&
+        lock.size() <= LockBackendTraits().lock_name_max)
+      locks.push_back(std::move(lock));
+  }
+  if (absl::Status fits = CheckListed(locks.size()); !fits.ok()) return fits;
+  return locks;
 }
 
 std::string NewEntryName() {

@@ -17,7 +17,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "absl/status/statusor.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -28,6 +30,11 @@ namespace internal {
 // ASCII and the first byte of a reserved name as %xx. Different locks get
 // different names.
 TRIVET_EXPORT std::string LockNode(std::string_view lock);
+
+// Returns the locks that start with `prefix` and have one of these nodes. Fails
+// like LockBackend::ListHeld.
+absl::StatusOr<std::vector<std::string>> LocksAmong(
+    const std::vector<std::string>& nodes, const std::string& prefix);
 
 // Returns a globally unique entry name, without the sequence number.
 TRIVET_EXPORT std::string NewEntryName();

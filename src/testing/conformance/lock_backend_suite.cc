@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/testing/conformance/lock_operator_promises.h"
 #include "src/testing/conformance/lock_trial.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -523,6 +524,9 @@ const std::vector<Promise<LockBackendSubject>>& LockBackendSuite::Promises() {
            On<EveryMethodMayBeCalledInsideDone>},
           {"ARaceHasOneWinner", On<ARaceHasOneWinner>},
           {"EndsForAProcessThatTriesOnce", On<EndsForAProcessThatTriesOnce>},
+          {"ListsWhatIsHeld", On<internal::ListsWhatIsHeld>},
+          {"ABrokenLeaseEndsAtItsExpiry",
+           On<internal::ABrokenLeaseEndsAtItsExpiry>},
       };
   return *promises;
 }

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -17,6 +18,7 @@
 #include "src/testing/conformance/trial.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/testing/conformance/lock_backend_suite.h"
 
@@ -125,6 +127,18 @@ class LockTrial : public Trial {
   absl::StatusOr<std::optional<LeaseHolder>> Inspect(const std::string& lock) {
     auto request = New<std::optional<LeaseHolder>>(lock, "");
     backend().Inspect(request->key, Deadline(), CallbackOf(request));
+    return Wait(request);
+  }
+
+  absl::StatusOr<std::vector<HeldLease>> ListHeld(const std::string& prefix) {
+    auto request = New<std::vector<HeldLease>>(prefix, "");
+    backend().ListHeld(prefix, Deadline(), CallbackOf(request));
+    return Wait(request);
+  }
+
+  absl::StatusOr<bool> Break(const std::string& lock, FencingToken token) {
+    auto request = New<bool>(lock, "");
+    backend().BreakLease(request->key, token, Deadline(), CallbackOf(request));
     return Wait(request);
   }
 

@@ -17,6 +17,7 @@
 #include "src/testing/faults/pending_calls.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/testing/fault_options.h"
 #include "trivet/testing/sim_host.h"
@@ -132,6 +133,26 @@ void FaultyLockBackend::Inspect(const LeaseKey& key, MonotonicTime deadline,
                                      Done<std::optional<LeaseHolder>> reply) {
         backend->Inspect(k, deadline, std::move(reply));
       });
+}
+
+void FaultyLockBackend::ListHeld(const std::string& prefix,
+                                 MonotonicTime deadline,
+                                 Done<std::vector<HeldLease>> done) {
+  Call<std::vector<HeldLease>>(
+      {prefix, "", ""}, std::move(done),
+      [backend = backend_, deadline](const LeaseKey& k,
+                                     Done<std::vector<HeldLease>> reply) {
+        backend->ListHeld(k.lock, deadline, std::move(reply));
+      });
+}
+
+void FaultyLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
+                                   MonotonicTime deadline, Done<bool> done) {
+  Call<bool>(key, std::move(done),
+             [backend = backend_, token, deadline](const LeaseKey& k,
+                                                   Done<bool> reply) {
+               backend->BreakLease(k, token, deadline, std::move(reply));
+             });
 }
 
 // The notification is only a hint, so it may be delayed or lost.

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -14,6 +15,7 @@
 #include "absl/time/time.h"
 #include "src/testing/faults/pending_calls.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/testing/sim_host.h"
 
@@ -86,6 +88,24 @@ void SimLockBackend::Release(const LeaseKey& key, MonotonicTime,
   Call<bool>(key, std::move(done),
              [backend = backend_](const LeaseKey& k, auto answer) {
                backend->Release(k, kNoDeadline, std::move(answer));
+             });
+}
+
+void SimLockBackend::ListHeld(const std::string& prefix, MonotonicTime,
+                              Done<std::vector<HeldLease>> done) {
+  Call<std::vector<HeldLease>>(
+      {prefix, "", ""}, std::move(done),
+      [backend = backend_](const LeaseKey& k,
+                           Done<std::vector<HeldLease>> reply) {
+        backend->ListHeld(k.lock, kNoDeadline, std::move(reply));
+      });
+}
+
+void SimLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
+                                MonotonicTime, Done<bool> done) {
+  Call<bool>(key, std::move(done),
+             [backend = backend_, token](const LeaseKey& k, Done<bool> reply) {
+               backend->BreakLease(k, token, kNoDeadline, std::move(reply));
              });
 }
 

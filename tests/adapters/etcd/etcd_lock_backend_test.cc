@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <fstream>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
@@ -223,6 +224,27 @@ TEST_F(EtcdLockBackendTest, SomebodyElsesKeyIsLeftAlone) {
                          HasSubstr("\"Lease\" : 0")));
   EXPECT_EQ(server_.Run({"put", "job/lease a", "trivet since ever x"}), "OK");
   EXPECT_TRUE(absl::IsDataLoss(Renew(backend_.get(), a_, kTtl).status()));
+}
+
+// The value is golden, and earlier releases neither extend nor delete it.
+TEST_F(EtcdLockBackendTest, ABrokenEntryKeepsItsLeaseAndOtherKeysAreNotListed) {
+  const LeaseKey key = {"job", "a", "host"};
+  ASSERT_NE(TokenOf(Acquire(backend_.get(), key, kTtl)), 0U);
+  server_.Run({"put", "config/color", "red"});
+  const std::string lease = LeaseOf("job/a");
+  Awaiter<absl::StatusOr<bool>> broken;
+  backend_->BreakLease(key, Inspect("job").value().value().token,
+                       MonotonicTime::InfiniteFuture(), broken.Done());
+  EXPECT_TRUE(broken.Wait().value());
+  EXPECT_EQ(LeaseOf("job/a"), lease);
+  std::ifstream file("tests/golden/shared_locks_v1.txt");
+  const std::string golden((std::istreambuf_iterator<char>(file)), {});
+  EXPECT_NE(golden.find("etcd-broken " +
+                        server_.Run({"get", "job/a", "--print-value-only"})),
+            golden.npos);
+  Awaiter<absl::StatusOr<std::vector<HeldLease>>> held;
+  backend_->ListHeld("", MonotonicTime::InfiniteFuture(), held.Done());
+  EXPECT_EQ(held.Wait().value().size(), 1U);
 }
 
 TEST_F(EtcdLockBackendTest, AShorterTtlShortensNothing) {

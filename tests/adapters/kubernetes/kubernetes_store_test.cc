@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -23,6 +24,8 @@
 #include "tests/support/real_time.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/connection_log.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
@@ -68,6 +71,22 @@ TEST_F(KubernetesTest, AMissingNamespaceDoesNotReadAsFree) {
   EXPECT_TRUE(Says(HolderOf(wrong.locks(), "job").status(), Code::kNotFound,
                    {"namespaces \"defualt\" not found"}));
   EXPECT_FALSE(HolderOf(StoreClient(url).locks(), "job").value().has_value());
+}
+
+TEST_F(KubernetesTest, AListNeedsItsVerbAndReadsEveryPage) {
+  const auto list = [](const StoreClient& client) {
+    Awaiter<absl::StatusOr<std::vector<HeldLease>>> held;
+    client.locks()->ListHeld("", MonotonicTime::InfiniteFuture(), held.Done());
+    return held.Wait();
+  };
+  StoreClient holder(url + "&prefix=ours-");
+  for (int i = 0; i < 60; ++i)
+    ASSERT_NE(TokenOf(holder.Take(absl::StrCat("Job ", i))), 0U);
+  ASSERT_NE(TokenOf(StoreClient(url).Take("theirs")), 0U);
+  server.Grant("nobody", "[get]");
+  EXPECT_TRUE(Says(list(StoreClient(server.Url(0, "nobody"))).status(),
+                   Code::kPermissionDenied, {"the verb list"}));
+  EXPECT_EQ(list(holder).value().size(), 60U);
 }
 
 TEST_F(KubernetesTest, BrokenConnectionsLimitsAndFork) {

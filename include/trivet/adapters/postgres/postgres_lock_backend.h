@@ -51,6 +51,8 @@
 
 #include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -58,6 +60,7 @@
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -87,6 +90,10 @@ class TRIVET_EXPORT PostgresLockBackend : public LockBackend {
                     absl::AnyInvocable<void() &&> done) override;
   void Inspect(const LeaseKey& key, MonotonicTime deadline,
                Done<std::optional<LeaseHolder>> done) override;
+  void ListHeld(const std::string& prefix, MonotonicTime deadline,
+                Done<std::vector<HeldLease>> done) override;
+  void BreakLease(const LeaseKey& key, FencingToken token,
+                  MonotonicTime deadline, Done<bool> done) override;
 
  private:
   class Impl;

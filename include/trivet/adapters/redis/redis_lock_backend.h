@@ -60,6 +60,7 @@
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -91,6 +92,10 @@ class TRIVET_EXPORT RedisLockBackend : public LockBackend {
                     absl::AnyInvocable<void() &&> done) override;
   void Inspect(const LeaseKey& key, MonotonicTime deadline,
                Done<std::optional<LeaseHolder>> done) override;
+  void ListHeld(const std::string& prefix, MonotonicTime deadline,
+                Done<std::vector<HeldLease>> done) override;
+  void BreakLease(const LeaseKey& key, FencingToken token,
+                  MonotonicTime deadline, Done<bool> done) override;
 
  private:
   class Impl;

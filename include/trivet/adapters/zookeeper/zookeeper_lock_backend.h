@@ -44,6 +44,8 @@
 
 #include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -51,6 +53,7 @@
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -82,6 +85,12 @@ class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
                     absl::AnyInvocable<void() &&> done) override;
   void Inspect(const LeaseKey& key, MonotonicTime deadline,
                Done<std::optional<LeaseHolder>> done) override;
+  void ListHeld(const std::string& prefix, MonotonicTime deadline,
+                Done<std::vector<HeldLease>> done) override;
+
+  // Reports kUnimplemented: an entry does not expire while its session lives.
+  void BreakLease(const LeaseKey& key, FencingToken token,
+                  MonotonicTime deadline, Done<bool> done) override;
 
  private:
   class Impl;

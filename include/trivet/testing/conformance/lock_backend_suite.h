@@ -19,6 +19,8 @@
 //   Hints        Notifies, NotifiesAtMostOnce, NotifiesNobodyWhoReleased
 //                (where Traits().notifies)
 //   Inspect      ShowsTheHolder                (where it is implemented)
+//   ListHeld     ListsWhatIsHeld               (the same)
+//   BreakLease   ABrokenLeaseEndsAtItsExpiry   (the same)
 //
 // The suite cannot test that a backend has no timers or retries of its own, or
 // the state of a lock after an error.

@@ -60,7 +60,8 @@ TEST_F(RedisLockBackendTest, KnowsItsScriptsByTheNamesThatRedisGivesThem) {
   Connection other(server_.port());
   for (const auto* script :
        {&internal::AcquireScript(), &internal::RenewScript(),
-        &internal::ReleaseScript(), &internal::InspectScript()}) {
+        &internal::ReleaseScript(), &internal::InspectScript(),
+        &internal::BreakScript(), &internal::ScanScript()}) {
     EXPECT_EQ(other.Run({"SCRIPT", "LOAD", std::string(script->text)}),
               script->sha1);
   }

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/etcd/etcd_operator.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "etcd_messages.pb.h"
+#include "src/adapters/etcd/etcd_client.h"
+#include "src/adapters/etcd/etcd_queue.h"
+#include "src/internal/percent.h"
+#include "src/lock/backend_checks.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+using trivet_etcd::LeaseTimeToLiveResponse;
+using trivet_etcd::RangeResponse;
+
+// Reads the keys page by page, and then each lock's holder and its time.
+struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
+  template <typename Response, typename Request>
+  void Send(const char* method, const Request& request,
+            void (EtcdListing::*handler)(const Response&)) {
+    client->Send<Response>(method, request,
+                           [self = shared_from_this(),
+                            handler](const absl::StatusOr<Response>& response) {
+                             if (!response.ok())
+                               return std::move(self->done)(response.status());
+                             ((*self).*handler)(*response);
+                           });
+  }
+
+  void ReadKeys(const std::string& from) {
+    trivet_etcd::RangeRequest request;
+    request.set_key(from.empty() ? std::string(1, '\0') : from);
+    request.set_range_end(end);
+    request.set_keys_only(true);
+    request.set_limit(1000);
+    Send(EtcdClient::kRange, request, &EtcdListing::OnKeys);
+  }
+
+  // An entry is NAME/ID and has a lease. Other keys are not of a lock.
+  void OnKeys(const RangeResponse& page) {
+    for (const trivet_etcd::KeyValue& entry : page.kvs()) {
+      const std::string queue =
+          entry.key().substr(0, entry.key().rfind('/') + 1);
+      if (entry.lease() == 0 || queue.size() <= root.size() + 1) continue;
+      std::string lock = PercentDecoded(
+          queue.substr(root.size(), queue.size() - root.size() - 1));
+      if (EtcdQueue(root, lock).begin == queue) locks.insert(std::move(lock));
+    }
+    if (absl::Status fits = CheckListed(locks.size()); !fits.ok())
+      return std::move(done)(fits);
+    if (!page.more() || page.kvs().empty()) return ReadHolder();
+    ReadKeys(page.kvs().rbegin()->key() + '\0');
+  }
+
+  void ReadHolder() {
+    if (locks.empty()) return std::move(done)(std::move(held));
+    Send(EtcdClient::kRange, EtcdQueue(root, *locks.begin()).First(),
+         &EtcdListing::OnHolder);
+  }
+
+  void OnHolder(const RangeResponse& first) {
+    std::string lock = std::move(locks.extract(locks.begin()).value());
+    const std::optional<LeaseHolder> holder = EtcdHolderIn(first);
+    if (!holder.has_value()) return ReadHolder();
+    held.push_back({std::move(lock), *holder});
+    trivet_etcd::LeaseTimeToLiveRequest request;
+    request.set_id(first.kvs(0).lease());
+    Send(EtcdClient::kLeaseTimeToLive, request, &EtcdListing::OnTime);
+  }
+
+  void OnTime(const LeaseTimeToLiveResponse& time) {
+    held.back().holder.remaining =
+        absl::Seconds(std::max<int64_t>(time.ttl(), 0));
+    ReadHolder();
+  }
+
+  EtcdClient* client = nullptr;
+  std::string root;
+  std::string end;
+  LockBackend::Done<std::vector<HeldLease>> done;
+  std::set<std::string> locks;
+  std::vector<HeldLease> held;
+};
+
+// Returns the range_end for all keys that start with `prefix`.
+std::string EndOfPrefix(std::string prefix) {
+  prefix.erase(prefix.find_last_not_of('\xff') + 1);
+  if (prefix.empty()) return std::string(1, '\0');  // To the last key.
+  prefix.back() = static_cast<char>(prefix.back() + 1);
+  return prefix;
+}
+
+}  // namespace
+
+void ListEtcdLeases(EtcdClient* client, const std::string& root,
+                    const std::string& prefix,
+                    LockBackend::Done<std::vector<HeldLease>> done) {
+  std::string begin = EtcdQueue(root, prefix).begin;
+  begin.pop_back();  // The slash after a whole name.
+  const auto listing = std::make_shared<EtcdListing>();
+  listing->client = client;
+  listing->root = root;
+  listing->end = EndOfPrefix(begin);
+  listing->done = std::move(done);
+  listing->ReadKeys(begin);
+}
+
+void BreakEtcdLease(EtcdClient* client, const EtcdQueue& queue,
+                    FencingToken token, LockBackend::Done<bool> done) {
+  client->Send<RangeResponse>(
+      EtcdClient::kRange, queue.First(),
+      [client, token, done = std::move(done)](
+          const absl::StatusOr<RangeResponse>& first) mutable {
+        if (!first.ok()) return std::move(done)(first.status());
+        const LeaseHolder holder = EtcdHolderIn(*first).value_or(LeaseHolder());
+        if (holder.token != token || token == FencingToken())
+          return std::move(done)(false);
+        if (holder.is_broken) return std::move(done)(true);
+        client->Send<trivet_etcd::TxnResponse>(
+            EtcdClient::kTxn, BreakEtcdEntry(first->kvs(0)),
+            [done = std::move(done)](
+                const absl::StatusOr<trivet_etcd::TxnResponse>& txn) mutable {
+              if (!txn.ok()) return std::move(done)(txn.status());
+              // A repeated request finds its own write.
+              std::move(done)(txn->succeeded() ||
+                              (txn->responses_size() == 1 &&
+                               EtcdHolderIn(txn->responses(0).range())
+                                   .value_or(LeaseHolder())
+                                   .is_broken));
+            });
+      });
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/lock/inspect_all.h"
+
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+struct Inspection {
+  static constexpr size_t kBatch = 128;
+  using Answer = absl::StatusOr<std::optional<LeaseHolder>>;
+
+  LockBackend* backend = nullptr;
+  MonotonicTime deadline;
+  LockBackend::Done<std::vector<HeldLease>> done;
+  std::vector<LeaseKey> keys;
+  std::vector<Answer> answers;  // Each callback writes its own.
+  std::atomic<size_t> unanswered{0};
+  std::vector<HeldLease> held;
+};
+
+// Collects the answers from `collected` to `begin`, and asks for the next ones.
+void ContinueInspection(const std::shared_ptr<Inspection>& all,
+                        size_t collected, size_t begin) {
+  for (size_t i = collected; i < begin; ++i) {
+    if (!all->answers[i].ok())
+      return std::move(all->done)(all->answers[i].status());
+    const std::optional<LeaseHolder>& holder = *all->answers[i];
+    if (holder.has_value()) all->held.push_back({all->keys[i].lock, *holder});
+  }
+  const size_t end = std::min(begin + Inspection::kBatch, all->keys.size());
+  if (begin == end) return std::move(all->done)(std::move(all->held));
+  all->unanswered = end - begin;
+  for (size_t i = begin; i < end; ++i) {
+    all->backend->Inspect(all->keys[i], all->deadline,
+                          [all, i, begin, end](Inspection::Answer answer) {
+                            all->answers[i] = std::move(answer);
+                            if (--all->unanswered == 0)
+                              ContinueInspection(all, begin, end);
+                          });
+  }
+}
+
+}  // namespace
+
+void InspectAll(LockBackend* backend, const std::vector<std::string>& locks,
+                MonotonicTime deadline,
+                LockBackend::Done<std::vector<HeldLease>> done) {
+  const auto all = std::make_shared<Inspection>();
+  all->backend = backend;
+  all->deadline = deadline;
+  all->done = std::move(done);
+  for (const std::string& lock : locks) all->keys.push_back({lock, "", ""});
+  all->answers.resize(locks.size());
+  ContinueInspection(all, 0, 0);
+}
+
+LockBackend::Done<std::vector<std::string>> ThenInspectAll(
+    LockBackend* backend, MonotonicTime deadline,
+    LockBackend::Done<std::vector<HeldLease>> done) {
+  return [backend, deadline, done = std::move(done)](
+             const absl::StatusOr<std::vector<std::string>>& locks) mutable {
+    if (!locks.ok()) return std::move(done)(locks.status());
+    InspectAll(backend, *locks, deadline, std::move(done));
+  };
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
