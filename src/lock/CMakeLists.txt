@@ -8,6 +8,7 @@ trivet_library(
           fencing_token.cc
           inspect_all.cc
           leader_election.cc
+          lease_group.cc
           lease_machine.cc
           lease_options.cc
           lease_session.cc
@@ -15,8 +16,11 @@ trivet_library(
           lease_table.cc
           lock_backend.cc
           lock_client.cc
+          lock_client_modes.cc
           observation.cc
+          once_machine.cc
           once_mark.cc
+          shared_machine.cc
           shared_names.cc
   PUBLIC_DEPS trivet::host absl::any_invocable
               absl::status absl::statusor absl::time

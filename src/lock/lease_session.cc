@@ -14,8 +14,10 @@
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/lock/lease_group.h"
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_client_impl.h"
+#include "src/lock/shared_names.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -26,6 +28,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+using internal::LeaseGroup;
 using internal::LeaseTable;
 
 namespace {
@@ -71,6 +74,12 @@ FencingToken Lease::Session::token() const {
   if (IsForked()) return FencingToken();  // Every gate refuses token 0.
   const internal::MutexLock lock(&mu_);
   return token_;
+}
+
+int Lease::Session::slot() const {
+  if (IsForked()) return internal::kNoSlot;
+  const internal::MutexLock lock(&mu_);
+  return slot_;
 }
 
 // Reads the clock, because after a pause the machine may not have ticked yet.
@@ -160,6 +169,27 @@ absl::Status Lease::Session::BlockingRelease() {
       executor_, [this](ReleaseDone done) { Release(std::move(done)); });
 }
 
+void Lease::Session::MarkDone(ReleaseDone done) {
+  const auto client = OpenClient();
+  if (client == nullptr)
+    return std::move(done)(IsForked() ? CheckHeld() : ClosedError());
+  absl::Status ended;
+  {
+    const internal::MutexLock lock(&mu_);
+    ended = end_reason_;
+    if (ended.ok()) markings_.push_back(std::exchange(done, nullptr));
+  }
+  if (!ended.ok())
+    return client->CallBack(BindStatus(std::move(done), WithLockName(ended)));
+  client->Enqueue(LeaseTable::GroupEvent{id, LeaseGroup::kWhole,
+                                         LeaseGroup::MarkDoneRequested{}});
+}
+
+absl::Status Lease::Session::BlockingMarkDone() {
+  return internal::BlockOn<absl::Status>(
+      executor_, [this](ReleaseDone done) { MarkDone(std::move(done)); });
+}
+
 void Lease::Session::CountAsLost(absl::Status why) {
   if (const auto client = OpenClient())
     client->Enqueue(LeaseTable::CountedAsLost{id, std::move(why)});
@@ -190,23 +220,21 @@ std::vector<Lease::Session::Callback> Lease::Session::Apply(
       return callbacks;
     case LeaseState::kHeld:
       token_ = change.token;
+      slot_ = change.slot;
       if (!released_) {
         valid_until_ = change.valid_until;
         end_reason_ = absl::OkStatus();
       }
       if (acquired_ != nullptr) {
         callbacks.push_back(
-            [self = shared_from_this(), done = std::move(acquired_)]() mutable {
+            [self = shared_from_this(),
+             done = std::exchange(acquired_, nullptr)]() mutable {
               self->Deliver(std::move(done));
             });
       }
       break;
     case LeaseState::kReleasing:
       valid_until_ = MonotonicTime::InfinitePast();
-      if (acquired_ != nullptr) {
-        callbacks.push_back(
-            BindStatus(std::move(acquired_), WithLockName(change.why)));
-      }
       break;
     case LeaseState::kLost:
     case LeaseState::kReleased:
@@ -225,10 +253,26 @@ std::vector<Lease::Session::Callback> Lease::Session::Apply(
                        lost_ ? absl::OkStatus() : WithLockName(change.why)));
       }
       releases_.clear();
+      for (ReleaseDone& marking : std::exchange(markings_, {})) {
+        callbacks.push_back(
+            BindStatus(std::move(marking), WithLockName(end_reason_)));
+      }
       unneeded = std::exchange(on_lost_, nullptr);
       break;
   }
-  acquired_ = nullptr;  // It may have been moved from.
+  if (acquired_ != nullptr) {
+    callbacks.push_back(BindStatus(std::exchange(acquired_, nullptr),
+                                   WithLockName(change.why)));
+  }
+  return callbacks;
+}
+
+std::vector<Lease::Session::Callback> Lease::Session::OnMarkedDone(
+    const absl::Status& status) {
+  std::vector<Callback> callbacks;
+  const internal::MutexLock lock(&mu_);
+  for (ReleaseDone& marking : std::exchange(markings_, {}))
+    callbacks.push_back(BindStatus(std::move(marking), WithLockName(status)));
   return callbacks;
 }
 
@@ -251,7 +295,9 @@ void Lease::Session::Orphan() {
     }
     std::swap(acquired, acquired_);
     std::swap(unneeded, on_lost_);
-    releases.swap(releases_);
+    releases.swap(markings_);
+    for (ReleaseDone& release : std::exchange(releases_, {}))
+      releases.push_back(std::move(release));
   }
   if (acquired != nullptr) std::move(acquired)(ClosedError());
   for (ReleaseDone& release : releases) std::move(release)(ClosedError());
@@ -286,6 +332,10 @@ FencingToken Lease::fencing_token() const {
   return session_ == nullptr ? FencingToken() : session_->token();
 }
 
+int Lease::slot() const {
+  return session_ == nullptr ? internal::kNoSlot : session_->slot();
+}
+
 absl::Status Lease::CheckHeld() const {
   return session_ == nullptr ? MovedFrom() : session_->CheckHeld();
 }
@@ -305,6 +355,15 @@ void Lease::OnLost(absl::AnyInvocable<void(absl::Status) &&> on_lost) {
 void Lease::CountAsLost(absl::Status why) {
   TRIVET_INVARIANT(!why.ok(), "REQUIRES: an error");
   if (session_ != nullptr) session_->CountAsLost(std::move(why));
+}
+
+void Lease::MarkDoneAsync(absl::AnyInvocable<void(absl::Status) &&> done) {
+  if (session_ == nullptr) return std::move(done)(MovedFrom());
+  session_->MarkDone(std::move(done));
+}
+
+absl::Status Lease::MarkDone() {
+  return session_ == nullptr ? MovedFrom() : session_->BlockingMarkDone();
 }
 
 void Lease::ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done) {

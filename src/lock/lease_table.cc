@@ -11,9 +11,12 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
+#include "src/lock/lease_group.h"
 #include "src/lock/observation.h"
+#include "src/lock/shared_names.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lease_machine.h"
+#include "trivet/lock/lock_backend.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -33,6 +36,7 @@ bool IsWait(LeaseState state) {
 void LeaseTable::Effects::Clear() {
   changes.clear();
   requests.clear();
+  marked_done.clear();
   removed.clear();
   observations.clear();
 }
@@ -48,15 +52,24 @@ void LeaseTable::Step(MonotonicTime now, Event&& event, Effects* effects) {
     entry->index = wakeups_.size();
     wakeups_.push_back(entry);
     entry->since = now;
+    entry->group = std::move(opened->group);
     Observe({entry->session, Observation::Kind::kWait}, effects);
     StepEntry(now, entry, opened->started, effects);
   } else if (auto* const routed = std::get_if<SessionEvent>(&event)) {
     const auto found = entries_.find(routed->session);
     if (found == entries_.end()) return;
-    if (found->second->machine.state() == LeaseState::kHeld) {
-      ObserveRenewal(now, *routed, effects);
+    if (found->second->state == LeaseState::kHeld) {
+      ObserveRenewal(routed->session, routed->event, now - routed->sent_at,
+                     effects);
     }
     StepEntry(now, found->second.get(), std::move(routed->event), effects);
+  } else if (auto* const grouped = std::get_if<GroupEvent>(&event)) {
+    const auto found = entries_.find(grouped->session);
+    if (found != entries_.end() && found->second->group != nullptr) {
+      StepGroup(now, found->second.get(), std::move(*grouped), effects);
+    } else if (found != entries_.end()) {  // A plain lock has no period.
+      effects->marked_done.push_back({grouped->session, absl::OkStatus()});
+    }
   } else if (auto* const counted = std::get_if<CountedAsLost>(&event)) {
     const auto found = entries_.find(counted->session);
     if (found != entries_.end()) found->second->loss = std::move(counted->why);
@@ -75,31 +88,78 @@ MonotonicTime LeaseTable::NextWakeup() const {
 absl::Status LeaseTable::WaitStatus(SessionId session) const {
   const auto found = entries_.find(session);
   if (found == entries_.end()) return absl::OkStatus();
-  return found->second->machine.wait_status();
+  return found->second->With(
+      [](const auto& machine) { return machine.wait_status(); });
 }
 
 absl::Status LeaseTable::RenewalStatus(SessionId session) const {
   const auto found = entries_.find(session);
   if (found == entries_.end()) return absl::OkStatus();
-  return found->second->machine.renewal_status();
+  return found->second->With(
+      [](const auto& machine) { return machine.renewal_status(); });
+}
+
+std::vector<std::shared_ptr<const LeaseKey>> LeaseTable::GroupKeys() const {
+  std::vector<std::shared_ptr<const LeaseKey>> all;
+  for (const Entry* const entry : wakeups_) {
+    if (entry->group == nullptr) continue;
+    const auto keys = std::visit(
+        [](const LeaseGroup& group) { return group.Keys(); }, *entry->group);
+    all.insert(all.end(), keys.begin(), keys.end());
+  }
+  return all;
 }
 
 void LeaseTable::StepEntry(MonotonicTime now, Entry* entry,
                            LeaseMachine::Event&& event, Effects* effects) {
-  LeaseMachine& machine = entry->machine;
-  const LeaseState state_before = machine.state();
-  const MonotonicTime valid_before = machine.valid_until();
+  if (entry->group != nullptr) {
+    return StepGroup(now, entry,
+                     {entry->session, LeaseGroup::kWhole, std::move(event)},
+                     effects);
+  }
   scratch_.Clear();
-  machine.Step(now, std::move(event), &scratch_);
+  entry->machine.Step(now, std::move(event), &scratch_);
   for (const LeaseMachine::Request& request : scratch_.requests) {
     effects->requests.push_back({entry->session, request, now});
   }
-  ObserveChange(now, entry, state_before, effects);
-  if (machine.state() != state_before ||
-      machine.valid_until() != valid_before) {
+  AfterStep(now, entry, entry->machine, kNoSlot, std::move(scratch_.why),
+            effects);
+}
+
+void LeaseTable::StepGroup(MonotonicTime now, Entry* entry, GroupEvent&& event,
+                           Effects* effects) {
+  const auto step = [&](auto& group) {
+    const auto* const plain = std::get_if<LeaseMachine::Event>(&event.event);
+    if (entry->state == LeaseState::kHeld && event.part == group.kept() &&
+        plain != nullptr) {
+      ObserveRenewal(entry->session, *plain, now - event.sent_at, effects);
+    }
+    LeaseGroup::Effects own;
+    group.Step(now, event.part, std::move(event.event), &own);
+    for (auto& [request, target] : own.requests) {
+      effects->requests.push_back(
+          {entry->session, request, now, std::move(target)});
+    }
+    if (own.marked_done.has_value())
+      effects->marked_done.push_back({entry->session, *own.marked_done});
+    AfterStep(now, entry, group, group.slot(), std::move(own.why), effects);
+  };
+  std::visit(step, *entry->group);
+}
+
+// May destroy `entry` and `machine`.
+template <typename Machine>
+void LeaseTable::AfterStep(MonotonicTime now, Entry* entry,
+                           const Machine& machine, int slot, absl::Status why,
+                           Effects* effects) {
+  if (machine.state() != entry->state ||
+      machine.valid_until() != entry->valid_until) {
     effects->changes.push_back({entry->session, machine.state(),
                                 machine.fencing_token(), machine.valid_until(),
-                                std::move(scratch_.why)});
+                                std::move(why), slot});
+    ObserveChange(now, entry, effects->changes.back(), effects);
+    entry->state = machine.state();
+    entry->valid_until = machine.valid_until();
   }
   if (machine.Finished()) {
     effects->removed.push_back(entry->session);
@@ -116,23 +176,24 @@ void LeaseTable::Observe(Observation observation, Effects* effects) {
   effects->observations.push_back(std::move(observation));
 }
 
-void LeaseTable::ObserveRenewal(MonotonicTime now, const SessionEvent& event,
-                                Effects* effects) {
-  const auto* const renewed = std::get_if<LeaseMachine::Renewed>(&event.event);
+void LeaseTable::ObserveRenewal(SessionId session,
+                                const LeaseMachine::Event& event,
+                                absl::Duration latency, Effects* effects) {
+  const auto* const renewed = std::get_if<LeaseMachine::Renewed>(&event);
   if (renewed == nullptr) return;
   absl::Status result = renewed->reply.status();
   if (result.ok() && !renewed->reply->has_value()) {
     result = absl::FailedPreconditionError("the store has ended the lease");
   }
-  Observe({event.session, Observation::Kind::kRenewal, now - event.sent_at,
-           std::move(result)},
+  Observe({session, Observation::Kind::kRenewal, latency, std::move(result)},
           effects);
 }
 
 void LeaseTable::ObserveChange(MonotonicTime now, Entry* entry,
-                               LeaseState before, Effects* effects) {
+                               const Change& change, Effects* effects) {
   using Kind = Observation::Kind;
-  const LeaseState after = entry->machine.state();
+  const LeaseState before = entry->state;
+  const LeaseState after = change.state;
   const bool wait_ended = IsWait(before) && !IsWait(after);
   const bool lease_ended = before == LeaseState::kHeld && after != before;
   if (!wait_ended && !lease_ended) return;
@@ -140,8 +201,7 @@ void LeaseTable::ObserveChange(MonotonicTime now, Entry* entry,
   if (after == LeaseState::kHeld) kind = Kind::kGrant;
   if (after == LeaseState::kLost || !entry->loss.ok()) kind = Kind::kLoss;
   Observe({entry->session, kind, now - std::exchange(entry->since, now),
-           scratch_.why.ok() ? entry->loss : scratch_.why,
-           entry->machine.fencing_token()},
+           change.why.ok() ? entry->loss : change.why, change.token},
           effects);
 }
 
@@ -150,12 +210,12 @@ std::vector<Observation> LeaseTable::FinalObservations(
   std::vector<Observation> all;
   for (const Entry* const entry : wakeups_) {
     const absl::Duration duration = now - entry->since;
-    if (entry->machine.state() == LeaseState::kHeld) {
+    if (entry->state == LeaseState::kHeld) {
       all.push_back({entry->session,
                      entry->loss.ok() ? Observation::Kind::kRelease
                                       : Observation::Kind::kLoss,
                      duration, entry->loss});
-    } else if (IsWait(entry->machine.state())) {
+    } else if (IsWait(entry->state)) {
       all.push_back({entry->session, Observation::Kind::kGiveUp, duration,
                      absl::CancelledError("the LockClient was destroyed")});
     }

@@ -6,8 +6,9 @@
 //   SessionEvent{7, Renewed} --> steps session 7 --> its requests and changes
 //   Ticked                   --> steps the sessions that are due
 //
-// Opened adds a session. When its machine has finished, the table removes it
-// and lists it in `removed`. Events for a removed session are dropped.
+// Opened adds a session, with a LeaseMachine or with a group's machine. When
+// its machine has finished, the table removes it and lists it in `removed`.
+// Events for a removed session are dropped.
 //
 // Thread safety: thread-compatible.
 
@@ -22,12 +23,18 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/lock/lease_group.h"
 #include "src/lock/observation.h"
+#include "src/lock/once_machine.h"
+#include "src/lock/shared_machine.h"
+#include "src/lock/shared_names.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lease_machine.h"
 #include "trivet/lock/lease_options.h"
+#include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_observer.h"
 
 namespace trivet {
@@ -37,30 +44,40 @@ namespace internal {
 class TRIVET_EXPORT LeaseTable {
  public:
   using SessionId = uint64_t;
+  using Group = std::variant<SharedMachine, OnceMachine>;
 
   // --- Events ----------------------------------------------------------------
   struct Opened {  // REQUIRES: `session` was never used before.
     SessionId session;
     uint64_t jitter_seed;
     LeaseMachine::Started started;
+    std::unique_ptr<Group> group = nullptr;  // Null for a plain lock.
   };
   struct SessionEvent {
     SessionId session;
     LeaseMachine::Event event;
     MonotonicTime sent_at = {};  // For a reply: Request::sent_at.
   };
+  struct GroupEvent {
+    SessionId session;
+    LeaseGroup::PartId part;
+    LeaseGroup::Event event;
+    MonotonicTime sent_at = {};
+  };
   struct CountedAsLost {  // See Lease::CountAsLost.
     SessionId session;
     absl::Status why;
   };
   struct Ticked {};
-  using Event = std::variant<Opened, SessionEvent, CountedAsLost, Ticked>;
+  using Event =
+      std::variant<Opened, SessionEvent, GroupEvent, CountedAsLost, Ticked>;
 
   // --- Effects ---------------------------------------------------------------
   struct Request {
     SessionId session;
     LeaseMachine::Request request;
     MonotonicTime sent_at;
+    LeaseGroup::Target target = {};  // Without a key, that of the session.
   };
   // A session's new state, after a step that changed its state or validity.
   struct Change {
@@ -69,10 +86,16 @@ class TRIVET_EXPORT LeaseTable {
     FencingToken token;
     MonotonicTime valid_until;
     absl::Status why;  // As in LeaseMachine::Effects.
+    int slot = kNoSlot;
+  };
+  struct MarkedDone {  // Answers LeaseGroup::MarkDoneRequested.
+    SessionId session;
+    absl::Status status;
   };
   struct Effects {
     std::vector<Change> changes;
     std::vector<Request> requests;
+    std::vector<MarkedDone> marked_done;
     std::vector<SessionId> removed;
     std::vector<Observation> observations;
 
@@ -92,6 +115,9 @@ class TRIVET_EXPORT LeaseTable {
   absl::Status WaitStatus(SessionId session) const;
   absl::Status RenewalStatus(SessionId session) const;
 
+  // The leases of all groups that the store may still have.
+  std::vector<std::shared_ptr<const LeaseKey>> GroupKeys() const;
+
   // How each open wait and lease ends if the client is destroyed at `now`.
   std::vector<Observation> FinalObservations(MonotonicTime now) const;
 
@@ -100,8 +126,17 @@ class TRIVET_EXPORT LeaseTable {
     Entry(SessionId s, const LeaseOptions& options, uint64_t jitter_seed)
         : session(s), machine(options, jitter_seed) {}
 
+    // Returns what `read` returns for the machine that is in use.
+    template <typename Read>
+    auto With(Read read) const {
+      return group == nullptr ? read(machine) : std::visit(read, *group);
+    }
+
     SessionId session;
     LeaseMachine machine;
+    std::unique_ptr<Group> group;
+    LeaseState state = LeaseState::kAcquiring;  // After the latest step.
+    MonotonicTime valid_until = MonotonicTime::InfinitePast();
     MonotonicTime wakeup = MonotonicTime::InfiniteFuture();
     MonotonicTime since;  // When the wait or the lease began.
     size_t index = 0;     // In wakeups_.
@@ -110,11 +145,16 @@ class TRIVET_EXPORT LeaseTable {
 
   void StepEntry(MonotonicTime now, Entry* entry, LeaseMachine::Event&& event,
                  Effects* effects);
+  void StepGroup(MonotonicTime now, Entry* entry, GroupEvent&& event,
+                 Effects* effects);
+  template <typename Machine>
+  void AfterStep(MonotonicTime now, Entry* entry, const Machine& machine,
+                 int slot, absl::Status why, Effects* effects);
   void Remove(Entry* entry);
   void Observe(Observation observation, Effects* effects);
-  void ObserveRenewal(MonotonicTime now, const SessionEvent& event,
-                      Effects* effects);
-  void ObserveChange(MonotonicTime now, Entry* entry, LeaseState before,
+  void ObserveRenewal(SessionId session, const LeaseMachine::Event& event,
+                      absl::Duration latency, Effects* effects);
+  void ObserveChange(MonotonicTime now, Entry* entry, const Change& change,
                      Effects* effects);
 
   // wakeups_ is a binary min-heap of all entries. Each entry stores its index,

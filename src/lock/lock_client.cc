@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -23,9 +24,12 @@
 #include "src/internal/pump.h"
 #include "src/internal/random.h"
 #include "src/internal/wait.h"
+#include "src/lock/lease_group.h"
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_client_impl.h"
 #include "src/lock/observation.h"
+#include "src/lock/shared_machine.h"
+#include "src/lock/shared_names.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -48,6 +52,7 @@ absl::Status ForkedClientError() {
 
 }  // namespace
 
+using internal::LeaseGroup;
 using internal::LeaseTable;
 
 // --- Impl --------------------------------------------------------------------
@@ -63,6 +68,8 @@ class LockClient::Impl::Reply {
         const LeaseTable::Request& request)
       : impl_(std::move(impl)),
         session_(std::move(session)),
+        key_(request.target.key),
+        part_(request.target.part),
         request_(request.request.id),
         sent_at_(request.sent_at) {}
   Reply(Reply&&) noexcept = default;
@@ -79,15 +86,30 @@ class LockClient::Impl::Reply {
     const auto session = std::exchange(session_, nullptr);
     const auto impl = impl_.lock();
     if (impl == nullptr) return;
-    impl->Enqueue(LeaseTable::SessionEvent{
-        session->id, ReplyEvent{request_, std::move(result)}, sent_at_});
+    impl->Deliver(session->id, part_, ReplyEvent{request_, std::move(result)},
+                  sent_at_);
   }
 
   std::weak_ptr<Impl> impl_;
   std::shared_ptr<Lease::Session> session_;
+  std::shared_ptr<const LeaseKey> key_;  // For a part of a group.
+  const LeaseGroup::PartId part_;
   const uint64_t request_;
   const MonotonicTime sent_at_;
 };
+
+template <typename MachineEvent>
+void LockClient::Impl::Deliver(Lease::Session::Id session,
+                               LeaseGroup::PartId part, MachineEvent event,
+                               MonotonicTime sent_at) {
+  if constexpr (std::is_constructible_v<LeaseMachine::Event, MachineEvent>) {
+    if (part == LeaseGroup::kWhole) {
+      return Enqueue(
+          LeaseTable::SessionEvent{session, std::move(event), sent_at});
+    }
+  }
+  Enqueue(LeaseTable::GroupEvent{session, part, std::move(event), sent_at});
+}
 
 // The jitter seed is deterministic so that simulations are reproducible.
 LockClient::Impl::Impl(Executor* executor, LockBackend* backend,
@@ -96,8 +118,7 @@ LockClient::Impl::Impl(Executor* executor, LockBackend* backend,
       backend_(backend),
       observer_(options.observer),
       owner_(std::move(owner)),
-      ttl_(options.lease.ttl),
-      request_timeout_(options.lease.request_timeout),
+      options_(options.lease),
       traits_(backend->Traits()),
       jitter_seed_(uint64_t{internal::Crc32c(owner_)} << 32) {}
 
@@ -105,8 +126,37 @@ absl::Status LockClient::Impl::CheckName(std::string_view lock) const {
   return internal::CheckSize("lock name", lock, 1, traits_.lock_name_max);
 }
 
+LockClient::Waiting LockClient::Impl::Start(absl::Status valid,
+                                            std::string_view lock,
+                                            absl::Duration timeout,
+                                            MakeGroup make_group,
+                                            LockDone done) {
+  valid.Update(CheckName(lock));
+  if (timeout < absl::ZeroDuration()) {
+    valid.Update(internal::InvalidValue(
+        "timeout", absl::FormatDuration(timeout), "0 or more"));
+  }
+  if (cancels_waits_)
+    valid = absl::CancelledError("the LockClient is shutting down");
+  if (!IsOpen())
+    valid = absl::CancelledError("the LockClient is being destroyed");
+  if (IsForked()) valid = ForkedClientError();
+  if (!valid.ok()) {
+    Refuse(std::move(valid), std::move(done));
+    return Waiting();
+  }
+  LeaseMachine::Started started{MonotonicTime::InfiniteFuture(),
+                                /*wait=*/false};
+  if (timeout > absl::ZeroDuration()) {
+    started = {executor()->Now() + timeout, /*wait=*/true,
+               /*finish_first_attempt=*/true};
+  }
+  return Waiting(Open(lock, started, make_group, std::move(done)));
+}
+
 std::shared_ptr<Lease::Session> LockClient::Impl::Open(
-    std::string_view lock, LeaseMachine::Started started, LockDone done) {
+    std::string_view lock, LeaseMachine::Started started, MakeGroup make_group,
+    LockDone done) {
   const int64_t nanos =
       absl::ToInt64Nanoseconds(executor()->Now() - MonotonicTime());
   const auto self = std::static_pointer_cast<Impl>(shared_from_this());
@@ -121,7 +171,8 @@ std::shared_ptr<Lease::Session> LockClient::Impl::Open(
   }
   const uint64_t seed = internal::SplitMix64::Mix(jitter_seed_ ^ session->id ^
                                                   static_cast<uint64_t>(nanos));
-  Enqueue(LeaseTable::Opened{session->id, seed, started});
+  Enqueue(LeaseTable::Opened{session->id, seed, started,
+                             make_group(session->key, seed)});
   if (cancels_waits_)
     session->Cancel();  // CancelWaits may have come too early.
   return session;
@@ -147,6 +198,11 @@ void LockClient::Impl::Perform(LeaseTable::Effects& effects) {
       });
     }
   }
+  for (const auto& [session, status] : effects.marked_done) {
+    for (auto& callback : Find(session)->OnMarkedDone(status)) {
+      CallBack(std::move(callback));
+    }
+  }
   for (const LeaseTable::Change& change : effects.changes) {
     for (auto& callback : Find(change.session)->Apply(change)) {
       CallBack(std::move(callback));
@@ -168,16 +224,23 @@ void LockClient::Impl::Perform(LeaseTable::Effects& effects) {
 void LockClient::Impl::Send(const LeaseTable::Request& request) {
   const auto self = std::static_pointer_cast<Impl>(shared_from_this());
   auto session = Find(request.session);
-  const LeaseKey& key = session->key;
+  const LeaseGroup::Target& target = request.target;
+  const LeaseKey& key = target.key == nullptr ? session->key : *target.key;
+  const absl::Duration ttl = target.key == nullptr ? options_.ttl : target.ttl;
   const MonotonicTime deadline = request.request.deadline;
+  if (target.inspects) {
+    return backend_->Inspect(
+        key, deadline,
+        Reply<LeaseGroup::Inspected>(self, std::move(session), request));
+  }
   switch (request.request.method) {
     case LeaseMachine::Method::kAcquire:
       return backend_->Acquire(
-          key, ttl_, deadline,
+          key, ttl, deadline,
           Reply<LeaseMachine::Acquired>(self, std::move(session), request));
     case LeaseMachine::Method::kRenew:
       return backend_->Renew(
-          key, ttl_, deadline,
+          key, ttl, deadline,
           Reply<LeaseMachine::Renewed>(self, std::move(session), request));
     case LeaseMachine::Method::kRelease:
       return backend_->Release(
@@ -186,11 +249,10 @@ void LockClient::Impl::Send(const LeaseTable::Request& request) {
     case LeaseMachine::Method::kAwaitRelease:
       if (!traits_.notifies) return;  // L6: the retry timer polls.
       return backend_->AwaitRelease(
-          key, [weak = std::weak_ptr<Impl>(self), session] {
+          key, [weak = std::weak_ptr<Impl>(self), session, target] {
             const auto impl = weak.lock();
             if (impl == nullptr) return;
-            impl->Enqueue(LeaseTable::SessionEvent{session->id,
-                                                   LeaseMachine::MaybeFreed{}});
+            impl->Deliver(session->id, target.part, LeaseMachine::MaybeFreed{});
           });
   }
 }
@@ -224,10 +286,17 @@ void LockClient::Impl::Shutdown() {
       seen.ReportTo(observer_, Find(seen.session)->key.lock);
     }
   }
+  const auto release = [this](const std::shared_ptr<const LeaseKey>& key) {
+    backend_->Release(*key, executor()->Now() + options_.request_timeout,
+                      [key](const absl::StatusOr<bool>&) {});
+  };
   for (const auto& session : AllSessions()) {
     session->Orphan();
-    backend_->Release(session->key, executor()->Now() + request_timeout_,
-                      [session](const absl::StatusOr<bool>&) {});
+    release({session, &session->key});
+  }
+  for (const auto& key :
+       Inspect([](const LeaseTable& table) { return table.GroupKeys(); })) {
+    release(key);
   }
 }
 
@@ -285,27 +354,15 @@ void LockClient::CancelWaits() {
 LockClient::Waiting LockClient::LockAsync(std::string_view lock,
                                           absl::Duration timeout,
                                           LockDone done) {
-  absl::Status valid = impl_->CheckName(lock);
-  if (timeout < absl::ZeroDuration()) {
-    valid.Update(internal::InvalidValue(
-        "timeout", absl::FormatDuration(timeout), "0 or more"));
-  }
-  if (impl_->cancels_waits())
-    valid = absl::CancelledError("the LockClient is shutting down");
-  if (!impl_->IsOpen())
-    valid = absl::CancelledError("the LockClient is being destroyed");
-  if (impl_->IsForked()) valid = ForkedClientError();
-  if (!valid.ok()) {
-    impl_->Refuse(std::move(valid), std::move(done));
-    return Waiting();
-  }
-  LeaseMachine::Started started{MonotonicTime::InfiniteFuture(),
-                                /*wait=*/false};
-  if (timeout > absl::ZeroDuration()) {
-    started = {impl_->executor()->Now() + timeout, /*wait=*/true,
-               /*finish_first_attempt=*/true};
-  }
-  return Waiting(impl_->Open(lock, started, std::move(done)));
+  const auto make_group =
+      [this](const LeaseKey& key,
+             uint64_t seed) -> std::unique_ptr<LeaseTable::Group> {
+    if (!internal::IsSharedName(key.lock, impl_->traits())) return nullptr;
+    return std::make_unique<LeaseTable::Group>(internal::SharedMachine(
+        key, internal::SharedMachine::kExclusive, impl_->options(), seed));
+  };
+  return impl_->Start(absl::OkStatus(), lock, timeout, make_group,
+                      std::move(done));
 }
 
 absl::StatusOr<Lease> LockClient::Lock(std::string_view lock,

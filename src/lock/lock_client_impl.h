@@ -23,16 +23,20 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/pump.h"
+#include "src/lock/lease_group.h"
 #include "src/lock/lease_table.h"
+#include "src/lock/shared_names.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lease_options.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 #include "trivet/lock/lock_observer.h"
@@ -54,12 +58,15 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
 
   // --- For the Lease ---------------------------------------------------------
   FencingToken token() const;
+  int slot() const;
   absl::Status CheckHeld() const;
   absl::Duration ValidFor() const;
   absl::Status RenewalStatus() const;
   void OnLost(LostDone on_lost);
   void Release(ReleaseDone done);  // `done` may be null.
   absl::Status BlockingRelease();
+  void MarkDone(ReleaseDone done);
+  absl::Status BlockingMarkDone();
   void CountAsLost(absl::Status why);
   void Cancel();
   absl::Status WaitStatus() const;
@@ -67,6 +74,7 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   // --- For the client --------------------------------------------------------
   // Applies `change` and returns the callbacks to run.
   std::vector<Callback> Apply(const internal::LeaseTable::Change& change);
+  std::vector<Callback> OnMarkedDone(const absl::Status& status);
 
   // Completes pending callbacks with kCancelled when the client shuts down.
   void Orphan();
@@ -89,6 +97,7 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   MonotonicTime valid_until_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
   FencingToken token_ ABSL_GUARDED_BY(mu_);
+  int slot_ ABSL_GUARDED_BY(mu_) = internal::kNoSlot;
   absl::Status end_reason_ ABSL_GUARDED_BY(mu_);  // OK while held.
   bool released_ ABSL_GUARDED_BY(mu_) = false;    // By the user.
   bool lost_ ABSL_GUARDED_BY(mu_) = false;
@@ -96,6 +105,7 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   LockClient::LockDone acquired_ ABSL_GUARDED_BY(mu_);
   LostDone on_lost_ ABSL_GUARDED_BY(mu_);
   std::vector<ReleaseDone> releases_ ABSL_GUARDED_BY(mu_);
+  std::vector<ReleaseDone> markings_ ABSL_GUARDED_BY(mu_);
 };
 
 // Thread safety: thread-safe.
@@ -104,20 +114,26 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   Impl(Executor* executor, LockBackend* backend, std::string owner,
        const LockClientOptions& options);
 
-  // Starts an acquisition.
-  std::shared_ptr<Lease::Session> Open(std::string_view lock,
-                                       LeaseMachine::Started started,
-                                       LockDone done);
+  // Returns the machine for an acquisition with this key and jitter seed, or
+  // null for a plain lock.
+  using MakeGroup =
+      absl::FunctionRef<std::unique_ptr<internal::LeaseTable::Group>(
+          const LeaseKey&, uint64_t)>;
+
+  // Starts an acquisition, unless `valid` or a common check fails.
+  Waiting Start(absl::Status valid, std::string_view lock,
+                absl::Duration timeout, MakeGroup make_group, LockDone done);
 
   // Calls `done` with `status` on the executor. In a forked child or during
   // destruction, calls it inline instead.
   void Refuse(absl::Status status, LockDone done);
 
   void CancelWaits();
-  bool cancels_waits() const { return cancels_waits_; }
   void Shutdown();
 
   absl::Status CheckName(std::string_view lock) const;
+  const LeaseOptions& options() const { return options_; }
+  const LockBackendTraits& traits() const { return traits_; }
   using Pump::CallBack;
   using Pump::executor;
   using Pump::Inspect;
@@ -127,6 +143,12 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   template <typename ReplyEvent>
   class Reply;
 
+  std::shared_ptr<Lease::Session> Open(std::string_view lock,
+                                       LeaseMachine::Started started,
+                                       MakeGroup make_group, LockDone done);
+  template <typename MachineEvent>
+  void Deliver(Lease::Session::Id session, internal::LeaseGroup::PartId part,
+               MachineEvent event, MonotonicTime sent_at = {});
   void Perform(internal::LeaseTable::Effects& effects) override;
   void Send(const internal::LeaseTable::Request& request);
   std::shared_ptr<Lease::Session> Find(Lease::Session::Id id);
@@ -135,8 +157,7 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   LockBackend* const backend_;
   LockObserver* const observer_;  // May be null.
   const std::string owner_;
-  const absl::Duration ttl_;
-  const absl::Duration request_timeout_;
+  const LeaseOptions options_;
   const LockBackendTraits traits_;
   const uint64_t jitter_seed_;
   std::atomic<bool> cancels_waits_{false};

@@ -474,6 +474,8 @@ TEST_F(LeaderObserverTest, TellsEachChangeOnce) {
 }
 
 TEST_F(LeaderObserverTest, ABackendThatCannotTellIsAskedOnce) {
+  flaky_.lost = absl::UnimplementedError("no Inspect");
+  flaky_.fate = [](FlakyBackend::Op) { return Fate::kLoseRequest; };
   const auto observer = Observe(&flaky_);
   executor_.AdvanceBy(absl::Seconds(10));
   EXPECT_THAT(seen_, ElementsAre("UNIMPLEMENTED"));

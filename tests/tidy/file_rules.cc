@@ -191,10 +191,17 @@ Violations CheckMachines(const Source& source) {
 Violations CheckForbiddenWords(const Source& source) {
   if (!IsLibrary(source)) return {};
   std::vector<std::string> words = {
-      R"(\bthrow\b)",          R"(\b(u|nano)?sleep(_for|_until)?\s*\()",
-      R"(\babsl::SleepFor\b)", R"(\babsl::Now\b)",
-      R"(\bsystem_clock\b)",   R"(\bCLOCK_REALTIME\b)",
-      R"(\bgettimeofday\b)",   R"(\b(std::)?time\((nullptr|NULL|0|&\w+)\))"};
+      R"(\bthrow\b)",
+      R"(\b(u|nano)?sleep(_for|_until)?\s*\()",
+      R"(\babsl::SleepFor\b)",
+      R"(\bsystem_clock\b)",
+      R"(\bCLOCK_REALTIME\b)",
+      R"(\bgettimeofday\b)",
+      R"(\b(std::)?time\((nullptr|NULL|0|&\w+)\))"};
+  // A job's period is a time of day, and its caller reads that.
+  if (source.path != "include/trivet/lock/once_options.h") {
+    words.push_back(R"(\babsl::Now\b)");
+  }
   if (!source.IsBelow("src/cli")) {
     words.push_back(R"(\bstd::(cout|cerr|clog)\b)");
   }

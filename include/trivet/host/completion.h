@@ -90,8 +90,8 @@ class Await {
 #endif
 
 #ifdef __cpp_lib_jthread
-// For LockAsync and LockAllAsync: a stop request ends the wait with kCancelled.
-// It does not release a lock that was already granted.
+// For the calls that wait for a lock: a stop request ends the wait with
+// kCancelled. It does not release a lock that was already granted.
 template <typename Token>
 class Cancellable {
  public:

@@ -52,9 +52,13 @@
 #include "trivet/lock/lease_options.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_observer.h"
+#include "trivet/lock/once_options.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
+
+// The largest limit of a shared lock.
+inline constexpr int kSharedHoldersMax = 64;
 
 // Holds a lock until released, lost or destroyed. Move-only; a moved-from Lease
 // holds nothing. Renews itself. Must not outlive its LockClient.
@@ -70,6 +74,10 @@ class TRIVET_EXPORT Lease {
 
   std::string_view lock_name() const;
   FencingToken fencing_token() const;
+
+  // For a lease from LockShared, a number below its limit that no other holder
+  // has. Otherwise -1.
+  int slot() const;
 
   // CheckHeld returns OK if the lease is certainly held now, and otherwise
   // kFailedPrecondition with the reason. ValidFor returns how long the lease
@@ -91,6 +99,14 @@ class TRIVET_EXPORT Lease {
   // lease stays held and renewed. REQUIRES: !why.ok().
   void CountAsLost(absl::Status why);
 
+  // Records that the period's work has succeeded, for a lease from LockOncePer
+  // with `until_success`. Call it before the release. For any other held lease
+  // it does nothing. Retries for up to a ttl, and fails with kUnavailable, the
+  // backend's permanent error, or kFailedPrecondition if the lease has ended.
+  // After an error, another caller may repeat the work.
+  void MarkDoneAsync(absl::AnyInvocable<void(absl::Status) &&> done);
+  absl::Status MarkDone();  // REQUIRES: executor->MayBlock().
+
   // Releases the lease, which no longer counts as held after this call. `done`
   // receives OK, also if the lease had already ended. If the backend does not
   // confirm the release, `done` receives kUnavailable or the backend's
@@ -99,7 +115,12 @@ class TRIVET_EXPORT Lease {
   void ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status Release();  // REQUIRES: executor->MayBlock().
 
-  // Returns a future or an awaitable; see trivet/host/completion.h.
+  // These return a future or an awaitable; see trivet/host/completion.h.
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto MarkDoneAsync(const Token& token) {
+    return token.template Start<absl::Status>(
+        [this](auto done) { this->MarkDoneAsync(std::move(done)); });
+  }
   template <typename Token, typename = typename Token::IsCompletionToken>
   auto ReleaseAsync(const Token& token) {
     return token.template Start<absl::Status>(
@@ -129,7 +150,7 @@ class TRIVET_EXPORT LockClient {
   using TryLockDone =
       absl::AnyInvocable<void(absl::StatusOr<std::optional<Lease>>) &&>;
 
-  // A handle that cancels a LockAsync call, which then fails with kCancelled.
+  // A handle that cancels a waiting call, which then fails with kCancelled.
   // Cancel does nothing once the call has completed. May outlive the client.
   class TRIVET_EXPORT Waiting {
    public:
@@ -165,7 +186,8 @@ class TRIVET_EXPORT LockClient {
   //   kInvalidArgument   The name is not 1 to Traits().lock_name_max bytes, or
   //                      `timeout` is negative.
   // A permanent backend error, such as kPermissionDenied or kDataLoss, ends the
-  // wait at once and keeps its code.
+  // wait at once and keeps its code. If the name ends in "#shared", the call
+  // also waits for the holders from LockShared, and admits no new ones.
   Waiting LockAsync(std::string_view lock, absl::Duration timeout,
                     LockDone done);
   absl::StatusOr<Lease> Lock(std::string_view lock, absl::Duration timeout);
@@ -174,6 +196,37 @@ class TRIVET_EXPORT LockClient {
   // Other errors are those of LockAsync.
   void TryLockAsync(std::string_view lock, TryLockDone done);
   absl::StatusOr<std::optional<Lease>> TryLock(std::string_view lock);
+
+  // Waits up to `timeout` to share `lock` with at most `limit` - 1 others,
+  // while no lease from LockAsync holds it. If callers pass different limits,
+  // the largest bounds their total. The call waits at least a second for other
+  // callers that are being admitted. It fails like LockAsync, and:
+  //   kInvalidArgument   The name does not end in "#shared", or `limit` is not
+  //                      1 to kSharedHoldersMax.
+  Waiting LockSharedAsync(std::string_view lock, absl::Duration timeout,
+                          LockDone done, int limit = kSharedHoldersMax);
+  absl::StatusOr<Lease> LockShared(std::string_view lock,
+                                   absl::Duration timeout,
+                                   int limit = kSharedHoldersMax);
+
+  // Takes `lock` for a job that runs once in each `period`. The result is
+  // nullopt if that period is done; an observer sees a wait that gave up with
+  // kAlreadyExists. The call waits up to `timeout` for the lock, but at least a
+  // second, and then up to a ttl for the job's record. It fails like LockAsync,
+  // and:
+  //   kInvalidArgument   `period` is not whole seconds from 1 s to 364 days, or
+  //                      the name ends in "#shared".
+  //   kUnimplemented     The backend lacks Inspect, fencing tokens, or leases
+  //                      of more than a day.
+  //   kOutOfRange        The period is older than the job's record.
+  //   kAborted           The record's write has an unknown outcome, so the
+  //                      period may be used up. A cancellation can do that too.
+  Waiting LockOncePerAsync(std::string_view lock, absl::Duration period,
+                           absl::Duration timeout, TryLockDone done,
+                           const OnceOptions& options = {});
+  absl::StatusOr<std::optional<Lease>> LockOncePer(
+      std::string_view lock, absl::Duration period, absl::Duration timeout,
+      const OnceOptions& options = {});
 
   // These return a future or an awaitable; see trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
@@ -189,6 +242,25 @@ class TRIVET_EXPORT LockClient {
     return token.template Start<absl::StatusOr<std::optional<Lease>>>(
         [this, name = std::string(lock)](TryLockDone done) {
           TryLockAsync(name, std::move(done));
+        });
+  }
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto LockSharedAsync(std::string_view lock, absl::Duration timeout,
+                       const Token& token, int limit = kSharedHoldersMax) {
+    return token.template Start<absl::StatusOr<Lease>>(
+        [this, name = std::string(lock), timeout, limit](LockDone done) {
+          return LockSharedAsync(name, timeout, std::move(done), limit);
+        });
+  }
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto LockOncePerAsync(std::string_view lock, absl::Duration period,
+                        absl::Duration timeout, const Token& token,
+                        const OnceOptions& options = {}) {
+    return token.template Start<absl::StatusOr<std::optional<Lease>>>(
+        [this, name = std::string(lock), period, timeout,
+         options](TryLockDone done) {
+          return LockOncePerAsync(name, period, timeout, std::move(done),
+                                  options);
         });
   }
 

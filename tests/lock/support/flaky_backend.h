@@ -28,7 +28,7 @@ namespace trivet {
 
 class FlakyBackend final : public LockBackend {
  public:
-  enum class Op { kAcquire, kRenew, kRelease, kAwait };
+  enum class Op { kAcquire, kRenew, kRelease, kAwait, kInspect };
   struct Call {
     Op op;
     LeaseKey key;
@@ -80,6 +80,15 @@ class FlakyBackend final : public LockBackend {
         {Op::kRelease, key, deadline},
         [this, key, deadline](auto reply) {
           behind_->Release(key, deadline, std::move(reply));
+        },
+        std::move(done));
+  }
+  void Inspect(const LeaseKey& key, MonotonicTime deadline,
+               Done<std::optional<LeaseHolder>> done) override {
+    Meet<std::optional<LeaseHolder>>(
+        {Op::kInspect, key, deadline},
+        [this, key, deadline](auto reply) {
+          behind_->Inspect(key, deadline, std::move(reply));
         },
         std::move(done));
   }

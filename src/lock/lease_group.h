@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// LeaseGroup: the base of the machines whose acquisition takes several leases.
+//
+// Each lease is a *part*, with a LeaseMachine and a key of its own. The derived
+// machine starts parts and drops them, and in the end keeps one or gives up. To
+// its LeaseTable the group looks like one LeaseMachine:
+//
+//   kAcquiring --Hold--> kHeld, as long as the kept part is --> kLost
+//       | GiveUp           | release
+//       v                  v
+//      kReleasing, until all parts have ended --> kReleased
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_LOCK_LEASE_GROUP_H_
+#define TRIVET_SRC_LOCK_LEASE_GROUP_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/internal/backoff.h"
+#include "src/lock/shared_names.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lease_machine.h"
+#include "trivet/lock/lease_options.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class LeaseGroup {
+ public:
+  using PartId = uint64_t;
+  static constexpr PartId kWhole = 0;  // For events that are no replies.
+
+  // --- Events ----------------------------------------------------------------
+  struct Inspected {
+    uint64_t request;
+    absl::StatusOr<std::optional<LeaseHolder>> reply;
+  };
+  struct MarkDoneRequested {};
+  using Event = std::variant<LeaseMachine::Event, Inspected, MarkDoneRequested>;
+
+  // --- Effects ---------------------------------------------------------------
+  // What a request of a group has in addition to that of a plain lease.
+  struct Target {
+    PartId part = kWhole;
+    std::shared_ptr<const LeaseKey> key = nullptr;
+    absl::Duration ttl = {};
+    bool inspects = false;  // In place of the request's method.
+  };
+  struct Request {
+    LeaseMachine::Request request;
+    Target target;
+  };
+  struct Effects {
+    std::vector<Request> requests;
+    absl::Status why;  // Why the wait or the lease ended.
+    std::optional<absl::Status> marked_done;  // Answers MarkDoneRequested.
+  };
+
+  // As in LeaseMachine.
+  LeaseState state() const { return state_; }
+  FencingToken fencing_token() const { return token_; }
+  MonotonicTime valid_until() const;
+  absl::Status renewal_status() const;
+  MonotonicTime NextWakeup() const;
+  bool Finished() const;
+
+  PartId kept() const { return kept_; }
+  int slot() const { return slot_; }
+
+  // Of all parts that the store may still have.
+  std::vector<std::shared_ptr<const LeaseKey>> Keys() const;
+
+ protected:
+  struct Part {
+    bool IsWaiting() const;
+    bool IsHeld() const { return machine.state() == LeaseState::kHeld; }
+
+    std::shared_ptr<const LeaseKey> key;
+    LeaseMachine machine;
+    absl::Status why = {};  // Why its wait or its lease ended.
+  };
+
+  LeaseGroup(LeaseKey key, const LeaseOptions& options, uint64_t jitter_seed);
+
+  // A step is BeginStep, then Deliver, then the derived machine's decisions,
+  // then EndStep. BeginStep fires the parts' timers, so that a part which
+  // IsHeld is valid now. A part that has just ended still exists until EndStep.
+  void BeginStep(MonotonicTime now, Effects* effects);
+  void Deliver(PartId part, Event&& event);
+  void EndStep();
+
+  // Starts a part that waits until `give_up_at`. It makes at least one attempt.
+  PartId StartPart(std::string lock, std::string owner,
+                   MonotonicTime give_up_at);
+  const Part& Of(PartId part) const { return parts_.at(part); }
+  void Drop(PartId part);
+
+  // Both drop all other parts. REQUIRES: IsPending().
+  void Hold(PartId part, FencingToken token, int slot = kNoSlot);
+  void GiveUp(absl::Status why);
+
+  // For requests that belong to no LeaseMachine.
+  PartId NewPartId() { return ++last_part_; }
+  std::string LeaseIdOf(PartId part) const;
+  void WakeAt(MonotonicTime when) { wakeup_ = when; }
+
+  // The deadline of the wait, but at least a second from now. It is for a lock
+  // that other callers hold only briefly, which must not fail a single try.
+  MonotonicTime PatientDeadline() const;
+
+  bool IsPending() const { return state_ == LeaseState::kAcquiring; }
+  bool HasTimeLeft() const { return now_ < give_up_at_; }
+  MonotonicTime give_up_at() const { return give_up_at_; }
+  MonotonicTime now() const { return now_; }
+  const LeaseKey& key() const { return key_; }
+  const LeaseOptions& options() const { return options_; }
+  Effects& effects() { return *effects_; }
+  uint64_t Random() { return random_.Next(); }
+
+ private:
+  void OnWhole(const LeaseMachine::Event& event);
+  void StepPart(PartId id, Part* part, LeaseMachine::Event&& event);
+  void DropAllBut(PartId kept);
+
+  LeaseKey key_;
+  LeaseOptions options_;
+  SplitMix64 random_;
+
+  LeaseState state_ = LeaseState::kAcquiring;
+  std::map<PartId, Part> parts_;
+  PartId last_part_ = kWhole;
+  PartId kept_ = kWhole;
+  FencingToken token_;
+  int slot_ = kNoSlot;
+  absl::Status released_;  // How the kept part's release ended.
+  MonotonicTime give_up_at_;
+  MonotonicTime wakeup_ = MonotonicTime::InfiniteFuture();
+
+  // Of the current step.
+  MonotonicTime now_;
+  Effects* effects_ = nullptr;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_LOCK_LEASE_GROUP_H_

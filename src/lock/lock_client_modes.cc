@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The calls of LockClient for shared locks and once-per-period jobs.
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/quoted.h"
+#include "src/internal/strings.h"
+#include "src/internal/wait.h"
+#include "src/lock/backend_checks.h"
+#include "src/lock/lease_table.h"
+#include "src/lock/lock_client_impl.h"
+#include "src/lock/once_machine.h"
+#include "src/lock/once_mark.h"
+#include "src/lock/shared_machine.h"
+#include "src/lock/shared_names.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
+#include "trivet/lock/once_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+static_assert(kSlots == kSharedHoldersMax);
+
+absl::Status CheckShared(std::string_view lock, int limit,
+                         const LockBackendTraits& traits) {
+  if (!absl::EndsWith(Sv(lock), kSharedSuffix)) {
+    return InvalidValue(
+        "the name of a shared lock", Quoted(lock),
+        absl::StrCat("one that ends in \"", kSharedSuffix,
+                     "\", and exclusive holders must use it too"));
+  }
+  absl::Status valid = CheckLimit("limit", limit, 1, kSlots);
+  valid.Update(CheckSize("the name of a shared lock", lock, 1,
+                         traits.lock_name_max - kSlotSuffixMax));
+  return valid;
+}
+
+absl::Status CheckOnce(std::string_view lock, absl::Duration period,
+                       absl::Time at, const LockBackendTraits& traits) {
+  if (traits.ttl_max <= kMarkRetention) {
+    return absl::UnimplementedError(absl::StrCat(
+        "this store cannot run a job once per period: its leases last at most ",
+        absl::FormatDuration(traits.ttl_max),
+        ", and the record of a run must outlive its process by a day"));
+  }
+  if (traits.fence == FenceStrength::kNone) {
+    return absl::UnimplementedError(
+        "this store cannot run a job once per period: it has no fencing "
+        "tokens, which order the records of the runs");
+  }
+  absl::Status valid =
+      CheckDuration("period", period, absl::Seconds(1),
+                    std::min(traits.ttl_max, kStoreTtlMax) - kMarkRetention);
+  if (period != absl::Trunc(period, absl::Seconds(1))) {
+    valid.Update(
+        InvalidValue("period", absl::FormatDuration(period), "whole seconds"));
+  }
+  constexpr absl::Time kYear10000 = absl::FromUnixSeconds(253'402'300'800);
+  if (at < absl::UnixEpoch() || at >= kYear10000) {
+    valid.Update(InvalidValue("OnceOptions.at",
+                              absl::FormatTime(at, absl::UTCTimeZone()),
+                              "in the years 1970 to 9999"));
+  }
+  if (absl::EndsWith(Sv(lock), kSharedSuffix)) {
+    valid.Update(InvalidValue("the name of a job", Quoted(lock),
+                              "one that does not end in \"#shared\""));
+  }
+  valid.Update(
+      CheckSize("the name of a job", lock, 1,
+                traits.lock_name_max - MarkName("", period, 0).size()));
+  return valid;
+}
+
+}  // namespace
+}  // namespace internal
+
+LockClient::Waiting LockClient::LockSharedAsync(std::string_view lock,
+                                                absl::Duration timeout,
+                                                LockDone done, int limit) {
+  const auto make_group = [&](const LeaseKey& key, uint64_t seed) {
+    return std::make_unique<internal::LeaseTable::Group>(
+        internal::SharedMachine(key, limit, impl_->options(), seed));
+  };
+  return impl_->Start(internal::CheckShared(lock, limit, impl_->traits()), lock,
+                      timeout, make_group, std::move(done));
+}
+
+absl::StatusOr<Lease> LockClient::LockShared(std::string_view lock,
+                                             absl::Duration timeout,
+                                             int limit) {
+  return internal::BlockOn<absl::StatusOr<Lease>>(
+      impl_->executor(), [&](LockDone done) {
+        LockSharedAsync(lock, timeout, std::move(done), limit);
+      });
+}
+
+LockClient::Waiting LockClient::LockOncePerAsync(std::string_view lock,
+                                                 absl::Duration period,
+                                                 absl::Duration timeout,
+                                                 TryLockDone done,
+                                                 const OnceOptions& options) {
+  const auto make_group = [&](const LeaseKey& key, uint64_t seed) {
+    const internal::OnceMachine::Job job = {
+        period, (options.at - absl::UnixEpoch()) / period,
+        options.until_success};
+    return std::make_unique<internal::LeaseTable::Group>(
+        internal::OnceMachine(key, job, impl_->options(), seed));
+  };
+  return impl_->Start(
+      internal::CheckOnce(lock, period, options.at, impl_->traits()), lock,
+      timeout, make_group,
+      [done = std::move(done)](absl::StatusOr<Lease> lease) mutable {
+        if (absl::IsAlreadyExists(lease.status()))
+          return std::move(done)(std::optional<Lease>());
+        if (!lease.ok()) return std::move(done)(lease.status());
+        std::move(done)(std::optional<Lease>(*std::move(lease)));
+      });
+}
+
+absl::StatusOr<std::optional<Lease>> LockClient::LockOncePer(
+    std::string_view lock, absl::Duration period, absl::Duration timeout,
+    const OnceOptions& options) {
+  return internal::BlockOn<absl::StatusOr<std::optional<Lease>>>(
+      impl_->executor(), [&](TryLockDone done) {
+        LockOncePerAsync(lock, period, timeout, std::move(done), options);
+      });
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,273 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Once-per-period jobs. The labels are those of once_machine.h.
+
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/lock/support/fate.h"
+#include "tests/lock/support/modes_fixture.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_client.h"
+#include "trivet/lock/once_options.h"
+
+namespace trivet {
+namespace once_per_test {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+constexpr absl::Duration kHour = absl::Hours(1);
+
+class OncePerTest : public ModesFixture {
+ protected:
+  Tried Begin(double hours, absl::Duration timeout = absl::Minutes(5)) {
+    const auto result =
+        std::make_shared<std::optional<absl::StatusOr<std::optional<Lease>>>>();
+    client_->LockOncePerAsync(
+        name_, period_, timeout,
+        [result](absl::StatusOr<std::optional<Lease>> lease) {
+          *result = std::move(lease);
+        },
+        {until_success_, absl::UnixEpoch() + hours * kHour});
+    return result;
+  }
+  bool Runs(double hours) {
+    const bool runs = Await(Begin(hours)).value().has_value();
+    executor_.RunUntilIdle();
+    return runs;
+  }
+  Lease Running(double hours) {
+    // NOLINTNEXTLINE(bugprone-unchecked-optional-access): it fails the test.
+    return Await(Begin(hours)).value().value();
+  }
+  absl::Status MarkDone(Lease& lease) {
+    const auto result = std::make_shared<std::optional<absl::Status>>();
+    lease.MarkDoneAsync(
+        [result](absl::Status done) { *result = std::move(done); });
+    return Await(result);
+  }
+  // Lets each request of that kind for a mark meet `fate`.
+  void ForMarks(Op kind, Fate fate) {
+    flaky_.fate = [this, kind, fate](Op op) {
+      const bool is_mark =
+          absl::StrContains(flaky_.calls.back().key.lock, "#once.");
+      return op == kind && is_mark ? fate : Fate::kAnswer;
+    };
+  }
+
+  std::string name_ = "report";
+  absl::Duration period_ = kHour;
+  bool until_success_ = false;
+};
+
+TEST_F(OncePerTest, APeriodIsTheTimeRoundedDown) {
+  EXPECT_TRUE(Runs(100.99));
+  EXPECT_FALSE(Runs(100));
+  EXPECT_TRUE(Runs(101));
+  period_ = 24 * kHour;
+  EXPECT_TRUE(Runs(101)) << "another length is another job";
+}
+
+TEST_F(OncePerTest, O1_LateAndEarlyHostsNeitherRepeatNorBlockAPeriod) {
+  for (int hour = 100; hour < 200; ++hour) EXPECT_TRUE(Runs(hour));
+  EXPECT_FALSE(Runs(100));
+  EXPECT_TRUE(Runs(9000));
+  EXPECT_TRUE(Runs(200));
+  EXPECT_TRUE(Runs(3));
+  for (const int hour : {3, 150, 200, 9000}) EXPECT_FALSE(Runs(hour));
+}
+
+TEST_F(OncePerTest, O1_APeriodBeforeTheRecordIsAnError) {
+  for (int day = 1; day <= 13; ++day) EXPECT_TRUE(Runs(24 * day));
+  const absl::Status error = Await(Begin(24)).status();
+  EXPECT_TRUE(absl::IsOutOfRange(error));
+  EXPECT_THAT(error.message(), HasSubstr("begins at 1970-01-02T01:00:00Z"));
+  EXPECT_FALSE(Runs(48));
+}
+
+TEST_F(OncePerTest, AJobUsesFourNamesHoweverLongItRuns) {
+  for (int hour = 0; hour < 1000; hour += 1 + hour % 3) EXPECT_TRUE(Runs(hour));
+  std::set<std::string> names;
+  for (const auto& call : flaky_.calls) names.insert(call.key.lock);
+  EXPECT_THAT(names, SizeIs(4));
+  EXPECT_THAT(Held(), SizeIs(1));
+}
+
+TEST_F(OncePerTest, TheRecordOutlastsADay) {
+  EXPECT_TRUE(Runs(100));
+  executor_.AdvanceBy(24.9 * kHour);
+  EXPECT_FALSE(Runs(100));
+  executor_.AdvanceBy(kHour);
+  EXPECT_THAT(Held(), IsEmpty());
+}
+
+TEST_F(OncePerTest, OthersSkipWhileTheJobStillRuns) {
+  const Lease running = Running(100);
+  const MonotonicTime start = executor_.Now();
+  EXPECT_FALSE(Runs(100));
+  EXPECT_EQ(executor_.Now(), start);
+  EXPECT_TRUE(absl::IsDeadlineExceeded(
+      Await(Begin(101, absl::ZeroDuration())).status()));
+  EXPECT_FALSE(IsFree("report")) << "a plain lock excludes the job";
+}
+
+TEST_F(OncePerTest, ATryThatLosesTheRaceSkips) {
+  ForMarks(Op::kAcquire, Fate::kHoldRequest);
+  const Tried winner = Begin(100, absl::ZeroDuration());
+  const Tried loser = Begin(100, absl::ZeroDuration());
+  executor_.AdvanceBy(absl::Milliseconds(999));
+  flaky_.DeliverHeld();
+  EXPECT_FALSE(Await(loser).value().has_value());
+  EXPECT_TRUE(Await(winner).value().has_value());
+}
+
+TEST_F(OncePerTest, O4_ALostReplyDoesNotLoseTheRun) {
+  ForMarks(Op::kAcquire, Fate::kLoseReply);
+  const Tried call = Begin(100, absl::ZeroDuration());
+  executor_.AdvanceBy(absl::Seconds(5));
+  flaky_.fate = nullptr;
+  EXPECT_TRUE(Await(call).value().has_value());
+}
+
+TEST_F(OncePerTest, AnUnknownWriteIsReportedAndAFailedReadUsesUpNothing) {
+  ForMarks(Op::kInspect, Fate::kLoseRequest);
+  EXPECT_TRUE(absl::IsUnavailable(Await(Begin(100)).status()));
+  ForMarks(Op::kAcquire, Fate::kLoseReply);
+  const absl::Status unknown = Await(Begin(100)).status();
+  EXPECT_TRUE(absl::IsAborted(unknown));
+  EXPECT_THAT(unknown.message(), HasSubstr("may count as done"));
+}
+
+TEST_F(OncePerTest, O2_AFormerHoldersLateWriteNeitherRunsNorErasesARun) {
+  EXPECT_TRUE(Runs(99));
+  ForMarks(Op::kAcquire, Fate::kHoldRequest);
+  const Tried paused = Begin(100);
+  executor_.RunUntilIdle();
+  executor_.JumpBy(absl::Seconds(20));
+  flaky_.fate = nullptr;
+  EXPECT_TRUE(Runs(101));
+  EXPECT_TRUE(Runs(102));
+  EXPECT_TRUE(Runs(103));
+  flaky_.DeliverHeld();
+  EXPECT_TRUE(absl::IsAborted(Await(paused).status()));
+  for (const int hour : {99, 101, 102, 103}) EXPECT_FALSE(Runs(hour));
+}
+
+TEST_F(OncePerTest, O3_OldMarksThatRemainAreEvicted) {
+  ForMarks(Op::kRelease, Fate::kLoseRequest);
+  for (int hour = 100; hour < 103; ++hour) EXPECT_TRUE(Runs(hour));
+  EXPECT_THAT(Held(), SizeIs(3));
+  ForMarks(Op::kAcquire, Fate::kLoseRequest);
+  EXPECT_FALSE(Await(Begin(103)).ok());
+  flaky_.fate = nullptr;
+  EXPECT_FALSE(Runs(102));
+  EXPECT_TRUE(Runs(103));
+  EXPECT_THAT(Held(), SizeIs(1));
+}
+
+// A crashed writer can leave its place in a fair store's queue.
+TEST_F(OncePerTest, ABlockedPlaceIsAvoided) {
+  const auto block = [&](const std::string& place) {
+    const std::string lock = "report#once.3600s." + place;
+    for (const char* const id : {"holder", "waiter"})
+      memory_.Acquire({lock, id, ""}, 25 * kHour, {}, [](const auto&) {});
+    memory_.Release({lock, "holder", ""}, {}, [](const auto&) {});
+  };
+  block("2");
+  for (int hour = 100; hour < 104; ++hour) EXPECT_TRUE(Runs(hour));
+  EXPECT_FALSE(Runs(100));
+  ASSERT_EQ(Held().front(), "report#once.3600s.0");
+  block("1");
+  EXPECT_THAT(Await(Begin(104)).status().message(), HasSubstr("block"));
+}
+
+TEST_F(OncePerTest, UntilSuccessRepeatsOnlyAFailedRun) {
+  until_success_ = true;
+  EXPECT_TRUE(Runs(100));
+  std::optional<Lease> second = Running(100);
+  const Tried third = Begin(100);
+  executor_.AdvanceBy(absl::Minutes(1));
+  EXPECT_FALSE(third->has_value());
+  EXPECT_EQ(MarkDone(*second), absl::OkStatus());
+  EXPECT_EQ(MarkDone(*second), absl::OkStatus());
+  second.reset();
+  EXPECT_FALSE(Await(third).value().has_value());
+}
+
+TEST_F(OncePerTest, MarkDoneAlwaysAnswers) {
+  Lease plain = Take(*client_);
+  EXPECT_EQ(MarkDone(plain), absl::OkStatus());
+  until_success_ = true;
+  Lease lease = Running(100);
+  ForMarks(Op::kAcquire, Fate::kLoseRequest);
+  EXPECT_TRUE(absl::IsUnavailable(MarkDone(lease)));
+  flaky_.fate = [](Op) { return Fate::kLoseRequest; };
+  executor_.AdvanceBy(absl::Seconds(6));
+  EXPECT_FALSE(MarkDone(lease).ok());
+  EXPECT_TRUE(absl::IsFailedPrecondition(MarkDone(lease)));
+}
+
+TEST_F(OncePerTest, CostsWhatTheGuideSays) {
+  EXPECT_TRUE(Runs(100));
+  flaky_.calls.clear();
+  EXPECT_TRUE(Runs(101));
+  EXPECT_THAT(std::exchange(flaky_.calls, {}), SizeIs(7));
+  EXPECT_FALSE(Runs(101));
+  EXPECT_THAT(flaky_.calls, SizeIs(5));
+}
+
+TEST_F(OncePerTest, AnUnfitStoreSaysSoAtOnce) {
+  const auto error = [&] {
+    absl::Status status;
+    const auto client = MakeClient();
+    client->LockOncePerAsync("report", kHour, kHour, [&](const auto& lease) {
+      status = lease.status();
+    });
+    executor_.RunUntilIdle();
+    return status;
+  };
+  flaky_.lost = absl::UnimplementedError("no Inspect");
+  ForMarks(Op::kInspect, Fate::kLoseRequest);
+  EXPECT_TRUE(absl::IsUnimplemented(error()));
+  flaky_.traits.fence = FenceStrength::kNone;
+  EXPECT_THAT(error().message(), HasSubstr("no fencing tokens"));
+  flaky_.traits.ttl_max = absl::Seconds(15);
+  EXPECT_THAT(error().message(), HasSubstr("last at most 15s"));
+}
+
+TEST_F(OncePerTest, BadArgumentsAreNamed) {
+  const auto error = [&](double hours = 1) {
+    return std::string(Await(Begin(hours)).status().message());
+  };
+  EXPECT_THAT(error(-1), HasSubstr("years 1970 to 9999"));
+  name_ = "job#shared";
+  EXPECT_THAT(error(), HasSubstr("does not end in"));
+  name_ = std::string(500, 'x');
+  EXPECT_THAT(error(), HasSubstr("it must have 1 to 499"));
+  period_ = absl::Milliseconds(1500);
+  EXPECT_EQ(error(), "period is 1.5s; it must be whole seconds");
+  for (const absl::Duration period :
+       {absl::ZeroDuration(), absl::Milliseconds(999),
+        absl::InfiniteDuration()}) {
+    period_ = period;
+    EXPECT_THAT(error(), HasSubstr("it must be 1s to 8736h"));
+  }
+  EXPECT_THAT(flaky_.calls, IsEmpty());
+}
+
+}  // namespace
+}  // namespace once_per_test
+}  // namespace trivet
