@@ -56,6 +56,10 @@ class DrainingBackend final : public LockBackend {
                     absl::AnyInvocable<void() &&> done) override {
     backend_->AwaitRelease(key, std::move(done));
   }
+  void Inspect(const LeaseKey& key, MonotonicTime deadline,
+               Done<std::optional<LeaseHolder>> done) override {
+    backend_->Inspect(key, deadline, std::move(done));
+  }
   void Release(const LeaseKey& key, MonotonicTime deadline,
                Done<bool> done) override {
     {

@@ -20,7 +20,7 @@ namespace internal {
 // Returns "HOST:PID".
 TRIVET_EXPORT std::string DefaultOwner();
 
-// If `error` is kDeadlineExceeded, appends the current holder of `lock` to its
+// If `error` is kDeadlineExceeded, appends the current holders of `lock` to its
 // message. Blocks for at most a second, and appends nothing without an answer.
 TRIVET_EXPORT absl::Status WithHolder(const absl::Status& error,
                                       std::string_view lock,

@@ -22,6 +22,7 @@
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
+#include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "src/lock/lease_timing.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
@@ -31,6 +32,7 @@
 #include "trivet/lock/lease_options.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/lock/once_options.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -141,6 +143,15 @@ absl::StatusOr<std::optional<Lease>> Locks::TryLock(std::string_view lock) {
   return impl_->Run([&] { return client()->TryLock(lock); });
 }
 
+absl::StatusOr<Lease> Locks::LockShared(std::string_view lock,
+                                        absl::Duration timeout, int limit) {
+  return impl_->Run([&]() -> absl::StatusOr<Lease> {
+    absl::StatusOr<Lease> lease = client()->LockShared(lock, timeout, limit);
+    if (lease.ok()) return lease;
+    return internal::WithHolder(lease.status(), lock, backend(), *executor());
+  });
+}
+
 absl::Status Locks::RunLocked(std::string_view lock, absl::Duration timeout,
                               Work work) {
   return impl_->Run([&] {
@@ -151,8 +162,36 @@ absl::Status Locks::RunLocked(std::string_view lock, absl::Duration timeout,
   });
 }
 
+absl::Status Locks::RunShared(std::string_view lock, absl::Duration timeout,
+                              Work work, int limit) {
+  return impl_->Run([&] {
+    absl::StatusOr<Lease> lease = LockShared(lock, timeout, limit);
+    if (!lease.ok()) return lease.status();
+    const auto stop = std::make_shared<internal::StopState>(executor());
+    return RunWithLease(*std::move(lease), *stop, work);
+  });
+}
+
+absl::StatusOr<bool> Locks::RunOncePer(std::string_view lock,
+                                       absl::Duration period,
+                                       absl::Duration timeout, Work work,
+                                       const OnceOptions& options) {
+  return impl_->Run([&]() -> absl::StatusOr<bool> {
+    auto taken = client()->LockOncePer(lock, period, timeout, options);
+    if (!taken.ok())
+      return internal::WithHolder(taken.status(), lock, backend(), *executor());
+    std::optional<Lease>& lease = *taken;
+    if (!lease.has_value()) return false;
+    const auto stop = std::make_shared<internal::StopState>(executor());
+    const absl::Status result =
+        RunWithLease(*std::move(lease), *stop, work, options.until_success);
+    if (!result.ok()) return result;
+    return true;
+  });
+}
+
 absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
-                                 Work work) {
+                                 Work work, bool marks_done) {
   const LeaseOptions& timing = impl_->options.client.lease;
   // The second term covers a store that grants less than the ttl.
   stop.Attach(&lease, std::min(internal::StopMarginFor(
@@ -185,7 +224,10 @@ absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
     return absl::AbortedError(
         absl::StrCat("the work lost its lease: ", held.message()));
   }
-  return stop.requested() ? stopped() : result;
+  if (stop.requested()) return stopped();
+  if (!marks_done) return result;
+  return internal::WithContext("the work succeeded, but may run again",
+                               lease.MarkDone());
 }
 
 TRIVET_NAMESPACE_END

@@ -20,6 +20,7 @@
 #include "trivet/host/completion.h"
 #include "trivet/lock/lease_set.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/lock/once_options.h"
 
 namespace trivet {
 namespace cpp20_test {
@@ -57,6 +58,19 @@ Task LockAndRelease(Locks* locks, std::function<void(absl::Status)> done) {
   done(co_await both.value().ReleaseAsync(resume));
 }
 
+Task ShareAndRunOnce(Locks* locks, std::function<void(absl::Status)> done) {
+  const Await resume(locks->executor());
+  LockClient& client = *locks->client();
+  const auto permit =
+      co_await client.LockSharedAsync("gpu#shared", kPatience, resume, 1);
+  EXPECT_EQ(permit.value().slot(), 0);
+  const OnceOptions options = {/*until_success=*/true};
+  auto taken = co_await client.LockOncePerAsync("job", absl::Hours(1),
+                                                kPatience, resume, options);
+  if (std::optional<Lease>& lease = taken.value())
+    done(co_await lease->MarkDoneAsync(resume));
+}
+
 struct Cpp20Test : ::testing::Test {
   Event proceed;
   Awaiter<absl::Status> result;
@@ -65,6 +79,11 @@ struct Cpp20Test : ::testing::Test {
 
 TEST_F(Cpp20Test, ACoroutineLocksAndReleases) {
   LockAndRelease(locks.get(), result.Done());
+  EXPECT_EQ(result.Wait(), absl::OkStatus());
+}
+
+TEST_F(Cpp20Test, ACoroutineSharesAndRunsOnce) {
+  ShareAndRunOnce(locks.get(), result.Done());
   EXPECT_EQ(result.Wait(), absl::OkStatus());
 }
 

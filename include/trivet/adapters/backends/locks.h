@@ -35,6 +35,7 @@
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/lock/once_options.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -52,6 +53,7 @@ class TRIVET_EXPORT HeldLock {
   // As in Lease. Pass the token to every resource that you write to.
   FencingToken fencing_token() const { return lease_.fencing_token(); }
   absl::Status CheckHeld() const { return lease_.CheckHeld(); }
+  int slot() const { return lease_.slot(); }
 
   // Whether the work should return now: its lease is lost or about to expire,
   // Locks::RequestStop was called, or its Locks or LockedWorker is being
@@ -102,8 +104,8 @@ class TRIVET_EXPORT Locks {
   static absl::StatusOr<std::unique_ptr<Locks>> Open(
       std::unique_ptr<LockBackend> backend, LocksOptions options = {});
 
-  // Calls RequestStop, and waits until other threads have returned from Lock,
-  // TryLock and RunLocked. Then waits up to a second for the store to confirm
+  // Calls RequestStop, and waits until other threads have returned from the
+  // blocking methods. Then waits up to a second for the store to confirm
   // outstanding releases.
   // REQUIRES: no Lease, LockedWorker or suspended coroutine still uses this.
   ~Locks();
@@ -115,6 +117,9 @@ class TRIVET_EXPORT Locks {
   // finding the holder, and names it in the error.
   absl::StatusOr<Lease> Lock(std::string_view lock, absl::Duration timeout);
   absl::StatusOr<std::optional<Lease>> TryLock(std::string_view lock);
+  absl::StatusOr<Lease> LockShared(std::string_view lock,
+                                   absl::Duration timeout,
+                                   int limit = kSharedHoldersMax);
 
   // Waits up to `timeout` for `lock`, runs `work` on this thread, and releases
   // the lock, also if `work` throws. Returns the error of Lock or of `work`. If
@@ -122,6 +127,18 @@ class TRIVET_EXPORT Locks {
   // returns kAborted, because the work may be incomplete.
   absl::Status RunLocked(std::string_view lock, absl::Duration timeout,
                          Work work);
+
+  // The same with LockShared: up to `limit` callers work at a time, but none
+  // beside RunLocked. The name must end in "#shared".
+  absl::Status RunShared(std::string_view lock, absl::Duration timeout,
+                         Work work, int limit = kSharedHoldersMax);
+
+  // Like RunLocked, but of all callers only one runs `work` in each `period`.
+  // Returns whether this one did. Also fails like LockClient::LockOncePer, and
+  // with `until_success` like Lease::MarkDone.
+  absl::StatusOr<bool> RunOncePer(std::string_view lock, absl::Duration period,
+                                  absl::Duration timeout, Work work,
+                                  const OnceOptions& options = {});
 
   // For SIGTERM: ends all waits with kCancelled, fails later ones the same way,
   // and asks all work to stop, also that of LockedWorkers. Work keeps its lock
@@ -140,7 +157,8 @@ class TRIVET_EXPORT Locks {
   friend class LockedWorker;
   struct Impl;
   explicit Locks(std::shared_ptr<Impl> impl);
-  absl::Status RunWithLease(Lease lease, internal::StopState& stop, Work work);
+  absl::Status RunWithLease(Lease lease, internal::StopState& stop, Work work,
+                            bool marks_done = false);
 
   std::shared_ptr<Impl> impl_;
 };
