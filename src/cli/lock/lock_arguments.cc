@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <iostream>
 #include <memory>
+#include <optional>
 #include <ostream>
 #include <string>
 #include <utility>
@@ -12,89 +13,67 @@
 
 #include "CLI/CLI.hpp"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/time/time.h"
+#include "src/cli/lock/lock_break.h"
+#include "src/cli/lock/lock_help.h"
 #include "src/cli/lock/lock_run.h"
 #include "src/cli/lock/lock_status.h"
 #include "src/cli/lock/store.h"
 #include "src/cli/subcommand.h"
 #include "src/cli/text.h"
 #include "src/facades/backends/stores.h"
+#include "src/lock/shared_names.h"
+#include "trivet/lock/lock_client.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
-constexpr char kRunFooter[] = R"(
-  trivet lock run nightly -- ./nightly.sh
-  trivet lock run --backend redis://redis.internal -n nightly -- ./nightly.sh
-
-trivet's options end at the first word of COMMAND. A DURATION is a number of
-seconds, or a number with ms, s, m or h.
-
-COMMAND receives TRIVET_FENCING_TOKEN ("GENERATION.TOKEN") in its environment.
-Pass the token to every resource that COMMAND writes to.
-
-If the lease cannot be renewed, trivet stops COMMAND before the lease expires.
-It sends SIGTERM when the remaining time falls to --grace or a third of --ttl,
-whichever is shorter, and then SIGKILL. These and forwarded signals also go to
-COMMAND's descendants. kill -9 of trivet kills COMMAND, but not its descendants.
-)";
-
-constexpr char kDefaultStore[] = R"(
-Percent-encode reserved characters. Without --backend, the URL comes from
-TRIVET_LOCK_BACKEND, which keeps a password out of the process list. Without
-that, the store is trivet/locks.db in $XDG_STATE_HOME or ~/.local/state, and a
-lock excludes only this user's processes. --all-users selects locks.db in
-$TRIVET_SHARED_DIR or /var/lib/trivet, which root's first use creates.
-)";
-
 std::string StoreHelp() {
   return "\nBackends:\n" + internal::BackendUrlHelp() + kDefaultStore;
 }
 
-constexpr char kStatusFooter[] = R"(
-Prints one line per lock: 'NAME: free', or
-'NAME: held, token GENERATION.TOKEN, by OWNER'. A lock held through another
-client library shows no token or owner.
-
-Exit status:
-  0      success
-  1      error; the reason is on standard error
-  69     the backend is unavailable
-  >100   invalid arguments
-)";
-
-constexpr char kRunStatus[] = R"(
-Exit status: that of COMMAND, or:
-  1      error; the reason is on standard error
-  69     the backend stayed unavailable for --wait (without --wait: for 10s or
-         --ttl, whichever is shorter)
-  75     another owner held the lock until the wait ended
-  76     the lock was lost
-  126    COMMAND cannot be executed
-  127    COMMAND was not found
-  128+N  signal N ended COMMAND or the wait
-Invalid arguments give a status above 100, and COMMAND does not run.)";
+bool ReadDuration(const std::string& name, const std::string& text,
+                  absl::Duration* into) {
+  const bool has_unit = text.find_first_not_of("0123456789.") != text.npos;
+  if (absl::ParseDuration(has_unit ? text : text + "s", into) &&
+      *into >= absl::ZeroDuration()) {
+    return true;
+  }
+  std::cerr << name << " " << Shown(WithoutPassword(text))
+            << ": use seconds (30) or a number with ms, s, m or h (1.5h)\n";
+  return false;
+}
 
 void AddDuration(CLI::App* app, const std::string& name,
                  const std::string& help, absl::Duration* into) {
   const auto take = [name, into](const std::vector<std::string>& texts) {
-    const std::string& text = texts.back();
-    const bool has_unit = text.find_first_not_of("0123456789.") != text.npos;
-    if (absl::ParseDuration(has_unit ? text : text + "s", into) &&
-        *into >= absl::ZeroDuration()) {
-      return true;
-    }
-    std::cerr << name << " " << Shown(WithoutPassword(text))
-              << ": use seconds (30) or a number with ms, s, m or h (1.5h)\n";
-    return false;
+    return ReadDuration(name, texts.back(), into);
   };
   app->add_option(name, take, help)
       ->type_name("DURATION")
       ->default_str(*into == absl::InfiniteDuration()
                         ? "forever"
                         : absl::FormatDuration(*into));
+}
+
+CLI::Option* AddNumber(CLI::App* app, const std::string& name,
+                       const std::string& help, int min, int max,
+                       std::optional<int>* into) {
+  const auto take = [=](const std::vector<std::string>& texts) {
+    int& number = into->emplace();
+    if (absl::SimpleAtoi(texts.back(), &number) && number >= min &&
+        number <= max) {
+      return true;
+    }
+    std::cerr << name << " " << Shown(WithoutPassword(texts.back()))
+              << ": use a number from " << min << " to " << max << "\n";
+    return false;
+  };
+  return app->add_option(name, take, help)->type_name("N");
 }
 
 void AddBackend(CLI::App* app, StoreChoice* store) {
@@ -156,6 +135,54 @@ void TakeCommand(const CLI::App& parser, std::vector<std::string>* arguments,
   }
 }
 
+void AddModes(CLI::App* command, LockRun* run) {
+  CLI::Option* const shared = command->add_flag_callback(
+      "-s,--shared",
+      [run] { run->limit = run->limit.value_or(kSharedHoldersMax); },
+      "Share the lock with other runs that pass this");
+  CLI::Option* const limit =
+      AddNumber(command, "--limit", "Share it among at most N holders", 1,
+                kSharedHoldersMax, &run->limit);
+  command->add_flag("-x,--exclusive", "Do not share it; the default")
+      ->excludes(shared, limit);
+  const auto take_period = [run](const std::vector<std::string>& texts) {
+    absl::Duration& period = run->once_per.emplace();
+    if (!ReadDuration("--once-per", texts.back(), &period)) return false;
+    if (period >= absl::Seconds(1) && period <= absl::Hours(24 * 364) &&
+        period == absl::Trunc(period, absl::Seconds(1))) {
+      return true;
+    }
+    std::cerr << "--once-per " << Shown(texts.back())
+              << ": use whole seconds from 1s to 8736h (364 days)\n";
+    return false;
+  };
+  CLI::Option* const once =
+      command
+          ->add_option("--once-per", take_period,
+                       "Run once in each period, on one of all hosts")
+          ->type_name("DURATION")
+          ->excludes(shared, limit);
+  command
+      ->add_flag("--until-success", run->once.until_success,
+                 "Let others repeat a run that fails")
+      ->needs(once);
+}
+
+std::string CheckRun(const LockRun& run) {
+  if (run.command.empty()) return "expected NAME -- COMMAND";
+  if (std::string error = CheckBackend(run.store, {run.lock}); !error.empty())
+    return error;
+  const bool has_suffix = absl::EndsWith(run.lock, internal::kSharedSuffix);
+  if (run.limit.has_value() && !has_suffix) {
+    return "the name of a shared lock must end in #shared; use " +
+           Brief(run.lock + internal::kSharedSuffix) +
+           ", also for exclusive runs";
+  }
+  return run.once_per.has_value() && has_suffix
+             ? "--once-per needs a name that does not end in #shared"
+             : "";
+}
+
 void AddRun(CLI::App* lock, std::vector<Subcommand>* commands) {
   const auto run = std::make_shared<LockRun>();
   CLI::App* command = lock->add_subcommand(
@@ -174,13 +201,9 @@ void AddRun(CLI::App* lock, std::vector<Subcommand>* commands) {
       "Exit with status 75 if the lock is held");
   AddDuration(command, "--grace", "Time between SIGTERM and SIGKILL",
               &run->grace);
+  AddModes(command, run.get());
   command->footer(std::string(kRunFooter) + StoreHelp() + kRunStatus);
-  commands->push_back({command,
-                       [run] {
-                         return run->command.empty()
-                                    ? "expected NAME -- COMMAND"
-                                    : CheckBackend(run->store, {run->lock});
-                       },
+  commands->push_back({command, [run] { return CheckRun(*run); },
                        [run](std::ostream&) { return RunUnderLock(*run); },
                        [run, command](std::vector<std::string>* arguments) {
                          TakeCommand(*command, arguments, &run->command);
@@ -190,26 +213,63 @@ void AddRun(CLI::App* lock, std::vector<Subcommand>* commands) {
 void AddStatus(CLI::App* lock, std::vector<Subcommand>* commands) {
   const auto status = std::make_shared<LockStatus>();
   CLI::App* command =
-      lock->add_subcommand("status", "Show the current holder of each lock");
+      lock->add_subcommand("status", "Show the current holders of each lock");
   AddRepeatable(command, "name", status->locks, "Names of the locks")
       ->expected(1, -1)
       ->allow_extra_args()
       ->required();
   AddBackend(command, &status->store);
-  command->footer(std::string(kStatusFooter) + StoreHelp());
+  command->footer(std::string(kStatusFooter) + kQueryStatus + StoreHelp());
   commands->push_back(
       {command, [status] { return CheckBackend(status->store, status->locks); },
        [status](std::ostream& out) { return ShowLocks(*status, out); }});
+}
+
+void AddList(CLI::App* lock, std::vector<Subcommand>* commands) {
+  const auto list = std::make_shared<LockList>();
+  CLI::App* command = lock->add_subcommand("list", "Show all held locks");
+  command->add_option("prefix", list->prefix,
+                      "Only names that start with this");
+  command->add_flag("--json", list->json, "Print JSON");
+  AddBackend(command, &list->store);
+  command->footer(std::string(kListFooter) + kQueryStatus + StoreHelp());
+  commands->push_back(
+      {command, [list] { return CheckBackend(list->store, {list->prefix}); },
+       [list](std::ostream& out) { return ListLocks(*list, out); }});
+}
+
+void AddBreak(CLI::App* lock, std::vector<Subcommand>* commands) {
+  const auto order = std::make_shared<LockBreak>();
+  CLI::App* command =
+      lock->add_subcommand("break", "Take a lock away from its holders");
+  command->add_option("name", order->lock, "Name of the lock")->required();
+  AddNumber(command, "--slot", "Only this holder of a shared lock", 0,
+            kSharedHoldersMax - 1, &order->slot);
+  command->add_flag("--yes", order->yes, "Do not ask");
+  AddBackend(command, &order->store);
+  command->footer(std::string(kBreakFooter) + kQueryStatus + StoreHelp());
+  commands->push_back({command,
+                       [order] {
+                         return order->slot.has_value() &&
+                                        !internal::IsSharedName(order->lock)
+                                    ? "--slot needs a name that ends in #shared"
+                                    : CheckBackend(order->store, {order->lock});
+                       },
+                       [order](std::ostream& out) {
+                         return BreakLock(*order, std::cin, out, std::cerr);
+                       }});
 }
 
 }  // namespace
 
 void AddLock(CLI::App* app, std::vector<Subcommand>* commands) {
   CLI::App* lock = app->add_subcommand(
-      "lock", "Run a command under a lock, or inspect locks");
+      "lock", "Run a command under a lock, or inspect and break locks");
   lock->require_subcommand(1);
   AddRun(lock, commands);
   AddStatus(lock, commands);
+  AddList(lock, commands);
+  AddBreak(lock, commands);
 }
 
 }  // namespace cli

@@ -10,19 +10,16 @@
 #include <utility>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/cli/lock/child.h"
 #include "src/cli/lock/reporter.h"
 #include "src/cli/lock/store.h"
+#include "src/cli/lock/waiter.h"
 #include "src/cli/text.h"
 #include "src/facades/backends/holder.h"
-#include "src/internal/mutex_lock.h"
 #include "src/lock/lease_timing.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/executor.h"
@@ -35,8 +32,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
-
-constexpr absl::Duration kBackendTimeoutMax = absl::Seconds(10);
 
 LockClientOptions OptionsOf(const LockRun& run) {
   LockClientOptions options;
@@ -52,105 +47,35 @@ class Supervisor {
       : run_(run),
         signals_(signals),
         executor_(*executor),
-        reporter_(*reporter) {}
+        reporter_(*reporter),
+        waiter_(run, signals, executor, reporter) {}
 
   int Run(LockBackend& backend, LockClient* locks) {
-    absl::StatusOr<Lease> lease = Lock(locks);
+    Waiter::Taken taken = waiter_.Take(locks);
     reporter_.PrintWarnings(backend);
-    if (ended_by_ != 0) return 128 + ended_by_;  // ~LockClient cancels.
-    if (lease.ok()) return RunWith(*std::move(lease));
-    const int status = ReportError(
-        reporter_,
-        internal::WithHolder(lease.status(), run_.lock, &backend, executor_));
-    return absl::IsDeadlineExceeded(lease.status()) ? kLockTimedOut : status;
+    if (waiter_.ended_by() != 0)
+      return 128 + waiter_.ended_by();  // ~LockClient cancels.
+    if (!taken.ok()) {
+      const int status = ReportError(
+          reporter_,
+          internal::WithHolder(taken.status(), run_.lock, &backend, executor_));
+      return absl::IsDeadlineExceeded(taken.status()) ? kLockTimedOut : status;
+    }
+    if (std::optional<Lease>& lease = *taken) return RunWith(*std::move(lease));
+    if (run_.store.verbose) reporter_.Print("skipped: this period is done");
+    return 0;
   }
 
  private:
-  static bool IsTerminating(int number) {
-    return number != 0 && number != SIGCHLD && number != SIGUSR1 &&
-           number != SIGUSR2;
-  }
-
-  // Calls `start` with a callback, and waits for another thread to invoke it.
-  // Returns the callback's argument, or nullopt after a terminating signal or
-  // the timeout. Calls `poll` at least once a second meanwhile.
-  template <typename T, typename Start>
-  std::optional<T> Await(
-      absl::Duration timeout, Start start,
-      absl::FunctionRef<void()> poll = [] {}) {
-    struct Result {
-      absl::Mutex mu;
-      std::optional<T> value ABSL_GUARDED_BY(mu);
-    };
-    const auto result = std::make_shared<Result>();  // May outlive this call.
-    start([result, &signals = signals_](T value) {
-      {
-        const internal::MutexLock lock(&result->mu);
-        result->value.emplace(std::move(value));
-      }
-      signals.Wake();
-    });
-    const MonotonicTime end = executor_.Now() + timeout;
-    while (true) {
-      {
-        const internal::MutexLock lock(&result->mu);
-        if (result->value.has_value()) return std::move(result->value);
-      }
-      const absl::Duration left = end - executor_.Now();
-      if (left <= absl::ZeroDuration()) return std::nullopt;
-      poll();
-      const int number = signals_.Next(std::min(left, absl::Seconds(1))).number;
-      if (!IsTerminating(number)) continue;
-      ended_by_ = number;
-      return std::nullopt;
-    }
-  }
-
-  // An unlimited wait applies only to a held lock. The backend must first
-  // answer once, so that an unreachable backend is reported.
-  absl::StatusOr<Lease> Lock(LockClient* locks) {
-    if (run_.wait < absl::InfiniteDuration()) return Lock(locks, run_.wait);
-    absl::StatusOr<Lease> lease = Lock(locks, absl::ZeroDuration());
-    if (absl::IsUnavailable(lease.status()))
-      lease = Lock(locks, BackendTimeout());
-    if (absl::IsDeadlineExceeded(lease.status())) {
-      lease = Lock(locks, run_.wait);
-    }
-    return lease;
-  }
-  absl::StatusOr<Lease> Lock(LockClient* locks, absl::Duration wait) {
-    LockClient::Waiting waiting;
-    const auto start = [&](LockClient::LockDone done) {
-      waiting = locks->LockAsync(run_.lock, wait, std::move(done));
-    };
-    const auto poll = [&] { ReportOutage(waiting.status()); };
-    return Await<absl::StatusOr<Lease>>(absl::InfiniteDuration(), start, poll)
-        .value_or(absl::CancelledError());
-  }
-
-  // Prints once for each outage. Short ones stay silent, because cron mails any
-  // output.
-  void ReportOutage(const absl::Status& attempt) {
-    const MonotonicTime now = executor_.Now();
-    if (!absl::IsUnavailable(attempt)) {
-      report_outage_at_ = now + BackendTimeout();
-    } else if (now >= report_outage_at_) {
-      report_outage_at_ = MonotonicTime::InfiniteFuture();
-      reporter_.Print(absl::StrCat(attempt.message(), "; still waiting"));
-    }
-  }
-
-  // How long to wait for a backend that does not answer.
-  absl::Duration BackendTimeout() const {
-    return std::min(run_.ttl, kBackendTimeoutMax);
-  }
-
   int RunWith(Lease lease) {
     lease.OnLost(
         [&signals = signals_](const absl::Status&) { signals.Wake(); });
-    absl::StatusOr<Child> child = Child::Start(
-        run_.command,
-        {"TRIVET_FENCING_TOKEN=" + ToString(lease.fencing_token())}, signals_);
+    std::vector<std::string> variables = {"TRIVET_FENCING_TOKEN=" +
+                                          ToString(lease.fencing_token())};
+    if (run_.limit.has_value())
+      variables.push_back(absl::StrCat("TRIVET_SLOT=", lease.slot()));
+    absl::StatusOr<Child> child =
+        Child::Start(run_.command, variables, signals_);
     int status = 0;
     if (child.ok()) {
       status = Watch(lease, *std::move(child));
@@ -159,16 +84,18 @@ class Supervisor {
       ReportError(reporter_, child.status());
       status = absl::IsNotFound(child.status()) ? kNoCommand : kCannotRun;
     }
-    const absl::Status released =
-        Await<absl::Status>(BackendTimeout(), [&](auto done) {
-          lease.ReleaseAsync(std::move(done));
-        }).value_or(absl::UnavailableError("the backend does not answer"));
-    if (!released.ok()) {
-      reporter_.Print(
-          absl::StrCat("the lock could not be released and will expire: ",
-                       released.message()));
+    if (status == 0 && run_.once.until_success) {
+      Warn("the command succeeded, but may run again",
+           waiter_.MarkDone(&lease));
     }
+    Warn("the lock could not be released and will expire",
+         waiter_.Release(&lease));
     return status;
+  }
+
+  void Warn(const char* effect, const absl::Status& status) const {
+    if (!status.ok())
+      reporter_.Print(absl::StrCat(effect, ": ", status.message()));
   }
 
   // Forwards signals and monitors the lease until the command exits.
@@ -176,11 +103,15 @@ class Supervisor {
     // Send SIGTERM this early, so the command can exit before the lease does.
     const absl::Duration early = internal::StopMarginFor(run_.ttl, run_.grace);
     std::optional<MonotonicTime> kill_at;  // Set once SIGTERM was sent.
+    MonotonicTime valid_until;  // At least, before a refused renewal ends it.
     while (true) {
       const std::optional<int> ended = child.TryWait(kill_at.has_value());
       if (ended.has_value() && kill_at.has_value()) return kLockLost;
       if (ended.has_value()) return CheckLeaseAfterExit(lease, *ended);
-      absl::Duration timeout = lease.ValidFor() - early;
+      const MonotonicTime now = executor_.Now();
+      const absl::Duration valid_for = lease.ValidFor();
+      valid_until = std::max(valid_until, now + valid_for);
+      absl::Duration timeout = valid_for - early;
       if (!kill_at.has_value() && timeout <= absl::ZeroDuration()) {
         child.Send({SIGTERM, false});
         const absl::Status held = lease.CheckHeld();
@@ -190,10 +121,11 @@ class Supervisor {
                          held.ok() ? "it could not be renewed" : held.message(),
                          renewal.ok() ? "" : ": ", renewal.message(),
                          "; stopping the command"));
-        // If the lease is still valid, kill the command before it expires.
+        // If the lease has not expired yet, kill the command before it does.
+        const absl::Duration left = valid_until - now;
         kill_at =
-            executor_.Now() +
-            (held.ok() ? std::min(run_.grace, lease.ValidFor()) : run_.grace);
+            now + (left > absl::ZeroDuration() ? std::min(run_.grace, left)
+                                               : run_.grace);
       }
       if (kill_at.has_value()) {
         timeout = *kill_at - executor_.Now();
@@ -228,8 +160,7 @@ class Supervisor {
   const Signals& signals_;
   Executor& executor_;
   Reporter& reporter_;
-  int ended_by_ = 0;  // The signal that interrupted Await, or 0.
-  MonotonicTime report_outage_at_ = MonotonicTime::InfiniteFuture();
+  Waiter waiter_;
 };
 
 }  // namespace

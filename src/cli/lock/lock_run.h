@@ -10,6 +10,7 @@
 #ifndef TRIVET_SRC_CLI_LOCK_LOCK_RUN_H_
 #define TRIVET_SRC_CLI_LOCK_LOCK_RUN_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,7 @@
 #include "src/cli/lock/reporter.h"
 #include "src/cli/lock/store.h"
 #include "trivet/config.h"
+#include "trivet/lock/once_options.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -30,6 +32,9 @@ struct LockRun {
   absl::Duration ttl = absl::Seconds(15);
   absl::Duration wait = absl::InfiniteDuration();
   absl::Duration grace = absl::Seconds(5);
+  std::optional<int> limit;  // For a shared lock.
+  std::optional<absl::Duration> once_per;
+  OnceOptions once;
 };
 
 // trivet's own exit statuses. They follow <sysexits.h> and the shell.

@@ -2,22 +2,17 @@
 
 #include "src/cli/lock/lock_status.h"
 
-#include <memory>
-#include <optional>
 #include <ostream>
 #include <string>
-#include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/cli/lock/lock_run.h"
-#include "src/cli/lock/reporter.h"
-#include "src/cli/lock/store.h"
+#include "src/cli/json_text.h"
+#include "src/cli/lock/holders.h"
 #include "src/cli/text.h"
-#include "src/internal/wait.h"
-#include "trivet/adapters/thread/thread_executor.h"
-#include "trivet/host/executor.h"
+#include "src/lock/shared_names.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -26,48 +21,75 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
-constexpr absl::Duration kInspectTimeout = absl::Seconds(10);
+const char* ModeOf(const ShownHolder& shown) {
+  if (shown.slot != internal::kNoSlot) return "shared";
+  return shown.is_waiting ? "waiting" : "exclusive";
+}
 
-using Holder = absl::StatusOr<std::optional<LeaseHolder>>;
+std::string WholeSeconds(absl::Duration time) {
+  if (time <= absl::ZeroDuration()) return "0s";
+  return absl::FormatDuration(absl::Ceil(time, absl::Seconds(1)));
+}
 
-Holder HolderOf(const std::string& lock, LockBackend* backend,
-                Executor* executor) {
-  const LeaseKey key = {lock, "", ""};
-  return internal::BlockOn<Holder>(
-      executor, [&](LockBackend::Done<std::optional<LeaseHolder>> done) {
-        backend->Inspect(key, executor->Now() + kInspectTimeout,
-                         std::move(done));
-      });
+std::string TableOf(const std::vector<ShownHolder>& holders) {
+  if (holders.empty()) return "no lock is held\n";
+  std::vector<std::vector<std::string>> rows = {
+      {"LOCK", "MODE", "TOKEN", "REMAINING", "HOLDER"}};
+  for (const ShownHolder& shown : holders) {
+    const LeaseHolder& holder = shown.holder;
+    std::string mode = ModeOf(shown);
+    if (shown.slot != internal::kNoSlot)
+      absl::StrAppend(&mode, ", slot ", shown.slot);
+    if (holder.is_broken) mode += ", broken";
+    rows.push_back(
+        {Shown(shown.lock), mode,
+         shown.is_foreign() ? "-" : ToString(holder.token),
+         holder.remaining.has_value() ? WholeSeconds(*holder.remaining) : "-",
+         shown.is_foreign() ? "a foreign client" : Shown(holder.owner)});
+  }
+  return Columns(rows);
+}
+
+std::string JsonOf(const std::vector<ShownHolder>& holders) {
+  Json all = Json::array();
+  for (const ShownHolder& shown : holders) {
+    const LeaseHolder& holder = shown.holder;
+    all.push_back(Json{
+        {"lock", JsonText(shown.lock)},
+        {"mode", ModeOf(shown)},
+        {"slot", shown.slot == internal::kNoSlot ? Json() : Json(shown.slot)},
+        {"holder", shown.is_foreign() ? Json() : JsonText(holder.owner)},
+        {"token", shown.is_foreign() ? Json() : Json(ToString(holder.token))},
+        {"remaining_seconds",
+         holder.remaining.has_value()
+             ? Json(absl::ToDoubleSeconds(
+                   absl::Trunc(*holder.remaining, absl::Milliseconds(1))))
+             : Json()},
+        {"broken", holder.is_broken}});
+  }
+  return all.dump(2) + "\n";
 }
 
 }  // namespace
 
 int ShowLocks(const LockStatus& status, std::ostream& out) {
-  Reporter reporter;
-  const absl::StatusOr<std::unique_ptr<ThreadExecutor>> executor =
-      ThreadExecutor::Create({1});
-  if (!executor.ok()) return ReportError(reporter, executor.status());
-  const absl::StatusOr<std::unique_ptr<LockBackend>> backend =
-      OpenStore(status.store, executor->get(), &reporter);
-  if (!backend.ok()) return ReportError(reporter, backend.status());
-  for (const std::string& lock : status.locks) {
-    const Holder answer = HolderOf(lock, backend->get(), executor->get());
-    if (!answer.ok()) return ReportError(reporter, answer.status());
-    const std::optional<LeaseHolder>& holder = *answer;
-    out << Shown(lock) << ": ";
-    if (!holder.has_value()) {
-      out << "free\n";
-    } else if (holder->token == FencingToken()) {
-      out << "held by a foreign client\n";
-    } else {
-      out << "held, token " << ToString(holder->token) << ", by "
-          << Shown(holder->owner) << "\n";
+  return HolderStore::With(status.store, out, [&](const HolderStore& store) {
+    for (const std::string& lock : status.locks) {
+      const auto holders = store.Of(lock);
+      if (!holders.ok()) return holders.status();
+      if (holders->empty()) out << Shown(lock) << ": free\n";
+      for (const ShownHolder& holder : *holders) out << holder.Line();
     }
-  }
-  reporter.PrintWarnings(**backend);
-  if (out.flush()) return 0;
-  return ReportError(reporter,
-                     absl::DataLossError("the output could not be written"));
+    return absl::OkStatus();
+  });
+}
+
+int ListLocks(const LockList& list, std::ostream& out) {
+  return HolderStore::With(list.store, out, [&](const HolderStore& store) {
+    const auto holders = store.Under(list.prefix);
+    if (holders.ok()) out << (list.json ? JsonOf(*holders) : TableOf(*holders));
+    return holders.status();
+  });
 }
 
 }  // namespace cli

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `trivet lock status` shows the current holder of each lock.
+// `trivet lock status` and `trivet lock list` show the holders of locks.
 
 #ifndef TRIVET_SRC_CLI_LOCK_LOCK_STATUS_H_
 #define TRIVET_SRC_CLI_LOCK_LOCK_STATUS_H_
@@ -21,9 +21,15 @@ struct LockStatus {
   std::vector<std::string> locks;
 };
 
-// Prints a line for each lock and returns the exit status. Errors go to
-// standard error.
+struct LockList {
+  StoreChoice store;
+  std::string prefix;
+  bool json = false;
+};
+
+// Both return the exit status. Errors go to standard error.
 int ShowLocks(const LockStatus& status, std::ostream& out);
+int ListLocks(const LockList& list, std::ostream& out);
 
 }  // namespace cli
 TRIVET_NAMESPACE_END

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_test(NAME cli_lock_run_test
-            SOURCES lock_arguments_test.cc lock_run_test.cc
+            SOURCES lock_arguments_test.cc lock_modes_test.cc lock_run_test.cc
             DEPS trivet::lock absl::strings)
 target_compile_definitions(cli_lock_run_test
                            PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>"

@@ -18,20 +18,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-class LockArgumentsTest : public LockRunTest {
- protected:
-  // Runs `trivet lock WORDS...` and returns its output.
-  std::string Lock(Words words, int status = 0) {
-    words.insert(words.begin(),
-                 {"/usr/bin/env", "TRIVET_LOCK_BACKEND=" + backend_,
-                  "TRIVET_SHARED_DIR=" + shared_, TRIVET_TOOL, "lock"});
-    Process process(words);
-    EXPECT_EQ(process.Status(), status) << process.said();
-    return process.said();
-  }
-
-  std::string shared_ = folder_.Sub("shared");
-};
+using LockArgumentsTest = LockToolTest;
 
 TEST_F(LockArgumentsTest, EveryByteAfterTheFirstWordIsTheCommands) {
   const Words arguments = {R"([{"a":1,"b":2}])",

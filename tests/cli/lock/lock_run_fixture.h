@@ -90,6 +90,26 @@ class LockRunTest : public ::testing::Test {
   const std::string backend_ = "sqlite://" + folder_.Sub("locks.db");
 };
 
+class LockToolTest : public LockRunTest {
+ protected:
+  // Starts `trivet lock WORDS...`.
+  std::unique_ptr<Process> Start(Words words) const {
+    words.insert(words.begin(),
+                 {"/usr/bin/env", "TRIVET_LOCK_BACKEND=" + backend_,
+                  "TRIVET_SHARED_DIR=" + shared_, TRIVET_TOOL, "lock"});
+    return std::make_unique<Process>(std::move(words));
+  }
+
+  // Runs it to its end, and returns its output.
+  std::string Lock(Words words, int status = 0) const {
+    const std::unique_ptr<Process> process = Start(std::move(words));
+    EXPECT_EQ(process->Status(), status) << process->said();
+    return process->said();
+  }
+
+  std::string shared_ = folder_.Sub("shared");
+};
+
 }  // namespace trivet
 
 #endif  // TRIVET_TESTS_CLI_LOCK_LOCK_RUN_FIXTURE_H_

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What `trivet lock status`, `list` and `break` have in common.
+
+#ifndef TRIVET_SRC_CLI_LOCK_HOLDERS_H_
+#define TRIVET_SRC_CLI_LOCK_HOLDERS_H_
+
+#include <ostream>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/cli/lock/store.h"
+#include "src/lock/shared_names.h"
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace cli {
+
+struct ShownHolder : internal::Holding {
+  using Holding::Holding;
+
+  bool is_foreign() const { return holder.token == FencingToken(); }
+
+  // Returns its line in `trivet lock status`.
+  std::string Line() const;
+
+  bool is_waiting = false;  // It has the gate, while others have slots.
+};
+
+// An open store, with blocking calls. The holders are sorted by lock and slot.
+class HolderStore {
+ public:
+  // Opens the store and calls `use`. Prints any error and the store's warnings
+  // to standard error, and returns the exit status.
+  static int With(const StoreChoice& choice, std::ostream& out,
+                  absl::FunctionRef<absl::Status(const HolderStore&)> use);
+
+  absl::StatusOr<std::vector<ShownHolder>> Of(const std::string& lock) const;
+
+  // Leaves out the marks of once-per-period jobs, which are no locks.
+  absl::StatusOr<std::vector<ShownHolder>> Under(
+      const std::string& prefix) const;
+
+  // As LockBackend::BreakLease.
+  absl::StatusOr<bool> Break(const HeldLease& lease) const;
+
+ private:
+  HolderStore(LockBackend* backend, Executor* executor)
+      : backend_(backend), executor_(executor) {}
+
+  template <typename T, typename Start>
+  absl::StatusOr<T> Call(Start start) const;
+
+  LockBackend* const backend_;
+  Executor* const executor_;
+};
+
+}  // namespace cli
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLI_LOCK_HOLDERS_H_

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/cli/lock/lock_break.h"
+
+#include <istream>
+#include <ostream>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/cli/lock/holders.h"
+#include "src/cli/text.h"
+#include "src/lock/once_mark.h"
+#include "src/lock/shared_names.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace cli {
+namespace {
+
+absl::Status CheckBreakable(const HolderStore& store,
+                            const std::vector<ShownHolder>& holders) {
+  for (const ShownHolder& holder : holders) {
+    if (internal::IsMarkName(holder.lock)) {
+      return absl::FailedPreconditionError(
+          Brief(holder.lock) +
+          " is the record of a job's runs, and no lock; to run the job again, "
+          "leave out --once-per");
+    }
+    if (holder.is_foreign()) {
+      return absl::FailedPreconditionError(
+          "a client other than trivet holds " + Brief(holder.stored.lock) +
+          ", and would not notice a broken lease; stop that client instead");
+    }
+  }
+  // No lease has this token, so it only tests the store's support and rights.
+  return store.Break({holders.front().stored.lock, {}}).status();
+}
+
+absl::Status Confirm(const std::vector<ShownHolder>& holders, std::istream& in,
+                     std::ostream& err) {
+  for (const ShownHolder& holder : holders) err << holder.Line();
+  err << "A broken lease stops its holder's work at the next renewal.\n"
+         "Type break to go on: "
+      << std::flush;
+  std::string answer;
+  if (in >> answer && answer == "break") return absl::OkStatus();
+  return absl::CancelledError(
+      "not confirmed, so nothing was changed; scripts can pass --yes");
+}
+
+absl::Status BreakAll(const HolderStore& store,
+                      std::vector<ShownHolder> holders, std::ostream& out) {
+  absl::Status status;
+  for (ShownHolder& holder : holders) {
+    const absl::StatusOr<bool> broken = store.Break(holder.stored);
+    if (!broken.ok()) return broken.status();
+    holder.holder.is_broken = *broken;
+    if (*broken) {
+      out << holder.Line();
+    } else {
+      status = absl::AbortedError("the lease of " + Shown(holder.holder.owner) +
+                                  " has ended meanwhile; look again");
+    }
+  }
+  if (status.ok())
+    out << "Each broken lease blocks the lock until it expires.\n";
+  return status;
+}
+
+}  // namespace
+
+int BreakLock(const LockBreak& command, std::istream& in, std::ostream& out,
+              std::ostream& err) {
+  return HolderStore::With(command.store, out, [&](const HolderStore& store) {
+    const auto holders =
+        store.Of(command.slot.has_value()
+                     ? internal::SlotName(command.lock, *command.slot)
+                     : command.lock);
+    if (!holders.ok()) return holders.status();
+    if (holders->empty()) {
+      out << Shown(command.lock) << ": ";
+      if (command.slot.has_value()) out << "slot " << *command.slot << " is ";
+      out << "free\n";
+      return absl::OkStatus();
+    }
+    absl::Status status = CheckBreakable(store, *holders);
+    if (status.ok() && !command.yes) status = Confirm(*holders, in, err);
+    return status.ok() ? BreakAll(store, *holders, out) : status;
+  });
+}
+
+}  // namespace cli
+TRIVET_NAMESPACE_END
+}  // namespace trivet

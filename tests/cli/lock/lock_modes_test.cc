@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Shared locks and once-per-period jobs in the tool, and `list` and `break`.
+
+#include <csignal>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/cli/lock/lock_run_fixture.h"
+
+namespace trivet {
+namespace lock_modes_test {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::MatchesRegex;
+
+constexpr char kLongPeriod[] = "8000h";  // No test crosses its end.
+
+class LockModesTest : public LockToolTest {
+ protected:
+  // Holds a lock until it is stopped.
+  std::unique_ptr<Process> Hold(Words words) const {
+    words.insert(words.begin(), "run");
+    words.insert(words.end(),
+                 {"sh", "-c", "echo slot $TRIVET_SLOT.; exec sleep 1000"});
+    auto process = Start(std::move(words));
+    process->AwaitSaying(".\n");
+    return process;
+  }
+};
+
+TEST_F(LockModesTest, OneOfSixSimultaneousTriesRunsAndTheOthersAreSilent) {
+  Lock({"status", "job"});  // Creates the store.
+  std::vector<std::unique_ptr<Process>> hosts;
+  hosts.reserve(6);
+  for (int i = 0; i < 6; ++i)
+    hosts.push_back(
+        Start({"run", "--once-per", kLongPeriod, "job", "echo", "ran"}));
+  std::string said;
+  for (const auto& host : hosts) {
+    EXPECT_EQ(host->Status(), 0);
+    said += host->said();
+  }
+  EXPECT_EQ(said, "ran\n");
+  EXPECT_EQ(Lock({"list"}), "no lock is held\n");
+  EXPECT_THAT(Lock({"break", "--yes", "job#once.28800000s.2"}, 1),
+              HasSubstr("leave out --once-per"));
+}
+
+TEST_F(LockModesTest, ACrashUsesUpThePeriodUnlessOnlySuccessCounts) {
+  Hold({"--once-per", kLongPeriod, "a"})->Send(SIGKILL);
+  EXPECT_EQ(Lock({"run", "-n", "--once-per", kLongPeriod, "a", "false"}), "");
+  const auto run = [&](const char* command, int status) {
+    Lock({"run", "--once-per", kLongPeriod, "--until-success", "b", command},
+         status);
+  };
+  run("false", 1);
+  run("false", 1);
+  run("true", 0);
+  run("false", 0);
+}
+
+TEST_F(LockModesTest, HoldersLearnTheirSlotsAndAreShown) {
+  const auto first = Hold({"--limit", "1", "gpu#shared"});
+  const auto second = Hold({"-s", "--limit=2", "gpu#shared"});
+  const auto plain = Hold({"gpus and more"});
+  EXPECT_EQ(first->said() + second->said(), "slot 0.\nslot 1.\n");
+  EXPECT_THAT(
+      Lock({"run", "-n", "--limit", "2", "gpu#shared", "true"}, 75),
+      HasSubstr(absl::StrCat(":", second->pid(), "\", token 0.2, slot 1")));
+  Lock({"run", "-n", "-x", "gpu#shared", "true"}, 75);
+  EXPECT_THAT(
+      Lock({"status", "gpu#shared"}),
+      MatchesRegex("gpu#shared: shared, slot 0, token 0.1, by [^\n]*\n"
+                   "gpu#shared: shared, slot 1, token 0.2, by [^\n]*\n"));
+  EXPECT_THAT(
+      Lock({"list", "gpus"}),
+      MatchesRegex("LOCK +MODE +TOKEN +REMAINING +HOLDER\n"
+                   "\"gpus and more\" +exclusive +0.1 +1?[0-9]s +[^\n]*\n"));
+  EXPECT_THAT(Lock({"list", "--json", "gpu#"}),
+              HasSubstr("\"mode\": \"shared\",\n    \"slot\": 1,"));
+  EXPECT_EQ(Lock({"list", "--json", "none"}), "[]\n");
+  Lock({"run", "-n", "--shared", "gpu#shared", "true"});
+}
+
+TEST_F(LockModesTest, BreakAsksFirstAndStopsTheHolderBeforeTheNextStarts) {
+  const auto holder = Hold({"--ttl", "3s", "job"});
+  EXPECT_THAT(Lock({"break", "job"}, 1), HasSubstr("not confirmed"));
+  EXPECT_FALSE(holder->HasEnded());
+  Process answered({"/bin/sh", "-c", "echo break | \"$0\" \"$@\"", TRIVET_TOOL,
+                    "lock", "break", "--backend", backend_, "job"});
+  EXPECT_EQ(answered.Status(), 0);
+  EXPECT_THAT(answered.said(), HasSubstr("(broken)"));
+  Lock({"run", "job", "true"});
+  EXPECT_EQ(holder->Status(), 76);
+  EXPECT_EQ(Lock({"break", "job"}), "job: free\n");
+}
+
+TEST_F(LockModesTest, BreakEndsOneSlotOrAll) {
+  const auto first = Hold({"--ttl", "3s", "--limit", "1", "a#shared"});
+  const auto second = Hold({"--ttl", "3s", "--limit", "2", "a#shared"});
+  Lock({"break", "--yes", "--slot", "1", "a#shared"});
+  EXPECT_EQ(second->Status(), 76);
+  EXPECT_FALSE(first->HasEnded());
+  const auto third = Hold({"--ttl", "3s", "--limit", "2", "a#shared"});
+  Lock({"break", "--yes", "a#shared"});
+  EXPECT_EQ(first->Status() + third->Status(), 2 * 76);
+}
+
+TEST_F(LockModesTest, EachMistakeIsNamedAndNothingRuns) {
+  const std::vector<std::pair<Words, std::string>> mistakes = {
+      {{"--limit", "0", "a#shared"}, "--limit 0: use a number from 1 to 64"},
+      {{"--limit", "65", "a#shared"}, "--limit 65: use a number"},
+      {{"--limit", "two", "a#shared"}, "--limit two: use a number"},
+      {{"-s", "a"}, "use \"a#shared\""},
+      {{"-s", "-x", "a#shared"}, "excludes"},
+      {{"--limit", "2", "-x", "a#shared"}, "excludes"},
+      {{"--once-per", "1h", "-s", "a#shared"}, "excludes"},
+      {{"--once-per", "1h", "a#shared"}, "does not end in #shared"},
+      {{"--once-per", "0", "a"}, "whole seconds from 1s"},
+      {{"--once-per", "999ms", "a"}, "whole seconds from 1s"},
+      {{"--once-per", "1d", "a"}, "ms, s, m or h"},
+      {{"--until-success", "a"}, "requires --once-per"}};
+  for (auto [words, message] : mistakes) {
+    words.insert(words.begin(), "run");
+    words.emplace_back("true");
+    const auto process = Start(words);
+    EXPECT_GT(process->Status(), 100);
+    EXPECT_THAT(process->said(), HasSubstr(message));
+  }
+}
+
+}  // namespace
+}  // namespace lock_modes_test
+}  // namespace trivet
