@@ -154,7 +154,7 @@ sim() {
     case $scenario in
       txn | txn_on_files) goal=300000 ;;  # Together 2,000,000 crashes.
       long_*) goal=2000 batch=100 ;;
-      torn_* | keyed_*) goal=20000 ;;
+      torn_* | keyed_* | shared_*) goal=20000 ;;
       ring) goal=50000 ;;  # Each with hundreds of rings.
       *) goal=200000 ;;
     esac

@@ -15,6 +15,7 @@
 #include <iostream>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -50,6 +51,22 @@ MonotonicTime Now() {
   timespec now{};
   clock_gettime(CLOCK_BOOTTIME, &now);
   return MonotonicTime::FromOrigin(absl::DurationFromTimespec(now));
+}
+
+// Each plain lock protects one resource, and the shared lock one for each slot.
+constexpr int kResources = kNemesisSharedLock + kNemesisLimit;
+
+std::string NameOfResource(int resource) {
+  if (resource < kNemesisSharedLock) return NemesisLock(resource);
+  return absl::StrCat(NemesisLock(kNemesisSharedLock), ".",
+                      resource - kNemesisSharedLock);
+}
+
+std::vector<int> ResourcesOf(const NemesisMessage& message) {
+  static_assert(kNemesisLimit == 2);
+  if (message.lock != kNemesisSharedLock) return {message.lock};
+  if (message.slot < 0) return {message.lock, message.lock + 1};
+  return {message.lock + message.slot};
 }
 
 // What one lock protects, and what the clients believe of it.
@@ -120,7 +137,13 @@ class Run {
     }
     for (Client& client : clients_) Start(&client);
     const MonotonicTime ready_by = Now() + kEndsWithin;
-    while (result_.admitted == 0 && Now() < ready_by) ServeFor(kFaultMin);
+    while (std::min({result_.admitted, result_.permits, result_.writers}) ==
+               0 &&
+           Now() < ready_by) {
+      ServeFor(kFaultMin);
+    }
+    if (result_.permits == 0 || result_.writers == 0)
+      result_.violations.Add("Alive", "the shared lock is never granted");
     const MonotonicTime end = Now() + duration;
     while (Now() < end && !failed_) {
       ServeFor(Random(absl::ZeroDuration(), kPauseMax));
@@ -133,10 +156,13 @@ class Run {
       result_.violations.Add("Alive", "a client does not end");
       KillAll();
     }
-    for (int i = 0; i < kNemesisLocks; ++i) {
-      resources_[i].Check(NemesisLock(i), losses_, &result_.violations);
-      CheckFree(NemesisLock(i));
+    for (int i = 0; i < kResources; ++i) {
+      resources_[i].Check(NameOfResource(i), losses_, &result_.violations);
+      CheckFree(NameOfResource(i));
     }
+    CheckFree(NemesisLock(kNemesisSharedLock));
+    if (losses_.empty() && result_.periods != static_cast<int>(periods_.size()))
+      result_.violations.Add("Once", "a period ran twice");
     return std::move(result_);
   }
 
@@ -147,7 +173,7 @@ class Run {
     int socket = -1;
     int grant = 0;        // The latest: it has one lease at a time,
     bool has_it = false;  // until it asks again.
-    std::optional<FencingToken> before[kNemesisLocks];  // When it asked.
+    std::optional<FencingToken> before[kResources];  // When it asked.
   };
 
   absl::Duration Random(absl::Duration min, absl::Duration max) {
@@ -201,27 +227,38 @@ class Run {
     NemesisMessage message;
     const ssize_t got = recv(client->socket, &message, sizeof message, 0);
     if (got != sizeof message) return Reap(client);
+    if (message.slot >= kNemesisLimit)
+      return result_.violations.Add("Exclusion", "a slot is above the limit");
     const std::string lock = NemesisLock(message.lock);
-    Resource& resource = resources_[message.lock];
     NemesisAnswer answer = NemesisAnswer::kGoOn;
     switch (message.kind) {
       case NemesisMessage::kAsks:
         client->has_it = false;
-        client->before[message.lock] = fencing_.Latest(lock);
+        for (const int i : ResourcesOf(message))
+          client->before[i] = fencing_.Latest(NameOfResource(i));
         if (ending_) answer = NemesisAnswer::kEnd;
         break;
       case NemesisMessage::kHas:
         client->grant = ++result_.grants;
         client->has_it = true;
+        if (message.lock == kNemesisSharedLock)
+          ++(message.slot < 0 ? result_.writers : result_.permits);
         if (!IsFenced()) return;
-        fencing_.Granted(lock, message.token, client->before[message.lock]);
+        for (const int i : ResourcesOf(message))
+          fencing_.Granted(NameOfResource(i), message.token, client->before[i]);
         return;
       case NemesisMessage::kHolds:
-        resource.Believes(client->grant, message);
+        for (const int i : ResourcesOf(message))
+          resources_[i].Believes(client->grant, message);
         [[fallthrough]];
       case NemesisMessage::kWrites:
-        Write(lock, message.token, &resource.gate);
+        for (const int i : ResourcesOf(message))
+          Write(NameOfResource(i), message.token, &resources_[i].gate);
         break;
+      case NemesisMessage::kRuns:
+        ++result_.periods;
+        periods_.insert(message.period);
+        return;
       case NemesisMessage::kLost:
         ++result_.lost;
         result_.told_late = std::max(result_.told_late, message.late);
@@ -347,7 +384,8 @@ class Run {
   internal::SplitMix64 random_;
   NemesisResult result_;
   testing::FencingChecker fencing_;
-  Resource resources_[kNemesisLocks];
+  Resource resources_[kResources];
+  std::set<int64_t> periods_;
   std::vector<Client> clients_;
   std::vector<Resource::Belief> losses_;  // Of data.
   size_t own_faults_tried_ = 0;
@@ -358,11 +396,12 @@ class Run {
 }  // namespace
 
 std::string NemesisResult::ToString() const {
-  std::string text =
-      absl::StrCat(grants, " grants, ", admitted, " writes admitted, ", refused,
-                   " refused, ", violations.count(), " violations\n  ", lost,
-                   " x a lease is lost, told ", absl::FormatDuration(told_late),
-                   " late at most\n");
+  std::string text = absl::StrCat(
+      grants, " grants, ", admitted, " writes admitted, ", refused,
+      " refused, ", violations.count(), " violations\n  ", lost,
+      " x a lease is lost, told ", absl::FormatDuration(told_late),
+      " late at most\n  ", permits, " permits and ", writers,
+      " writers of the shared lock, ", periods, " periods of the job\n");
   for (const auto& [name, times] : faults) {
     absl::StrAppend(&text, "  ", times, " x ", name, "\n");
   }

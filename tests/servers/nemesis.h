@@ -10,7 +10,9 @@
 //   this process: the resource, behind a gate, and the checkers
 //
 //   Exclusion  Two clients never believed at one moment that they hold a lock.
-//              All are on one machine, with one clock.
+//              All are on one machine, with one clock. In a shared lock this
+//              holds for each slot, and a writer counts in all of them.
+//   Once       No period of a job runs twice, unless the store has lost data.
 //   Fence..    FencingChecker's, of what was granted and written; where the
 //              backend has no fence, the resource has no gate.
 //   Told       Whoever does not hold its lease any more is told so.
@@ -73,6 +75,9 @@ constexpr absl::Duration kNemesisTtl = absl::Seconds(1);
 struct NemesisResult {
   testing::Violations violations;
   int grants = 0;
+  int permits = 0;  // Of these grants, the shared lock's in a slot,
+  int writers = 0;  // and its exclusive ones.
+  int periods = 0;
   int admitted = 0;  // Writes.
   int refused = 0;
   int lost = 0;              // Leases,

@@ -48,8 +48,12 @@ class Client {
         case Heard::kGoOn:
           break;
       }
+      if (OneOf(4)) RunJob();
+      const absl::Duration wait = absl::Milliseconds(700);
       absl::StatusOr<Lease> lease =
-          locks_->Lock(NemesisLock(lock), absl::Milliseconds(700));
+          lock == kNemesisSharedLock && !OneOf(5)
+              ? locks_->LockShared(NemesisLock(lock), wait, kNemesisLimit)
+              : locks_->Lock(NemesisLock(lock), wait);
       if (lease.ok() && !Use(lock, *std::move(lease))) return false;
     }
   }
@@ -57,6 +61,17 @@ class Client {
  private:
   static constexpr int kThreads = 2;  // Of the executor.
   enum class Heard { kGoOn, kEnd, kNothing };
+
+  // As a host whose clock is up to three periods ahead. Some stores refuse it.
+  void RunJob() {
+    NemesisMessage message = {NemesisMessage::kRuns, 0};
+    message.period = absl::ToInt64Seconds(executor_->Now() - MonotonicTime()) +
+                     static_cast<int64_t>(random_.Next() % 4);
+    const auto lease =
+        locks_->LockOncePer("job", absl::Seconds(1), absl::ZeroDuration(),
+                            {false, absl::FromUnixSeconds(message.period)});
+    if (lease.ok() && lease->has_value()) Tell(message);
+  }
 
   // Writes a few times, or for longer than a lease lasts without renewal;
   // sometimes without a look at whether it still holds it, as who is stopped
@@ -66,7 +81,8 @@ class Client {
     const auto reported = std::make_shared<Event>();
     lease.OnLost([reported](absl::Status) { reported->Notify(); });
     const FencingToken token = lease.fencing_token();
-    Tell({NemesisMessage::kHas, lock, token});
+    const int slot = lease.slot();
+    Tell({NemesisMessage::kHas, lock, token, {}, {}, slot});
     const bool looks = !OneOf(8);
     const uint64_t writes = random_.Next() % (OneOf(4) ? 200 : 6);
     for (uint64_t i = 0; i < writes; ++i) {
@@ -78,7 +94,8 @@ class Client {
       }
       const auto kind =
           looks ? NemesisMessage::kHolds : NemesisMessage::kWrites;
-      if (Ask({kind, lock, token, looked_at}) == Heard::kNothing) return false;
+      if (Ask({kind, lock, token, looked_at, {}, slot}) == Heard::kNothing)
+        return false;
       Work(absl::Microseconds(random_.Next() % 20'000));
     }
     // Sometimes without waiting for the answer.
@@ -139,7 +156,10 @@ class Client {
 
 }  // namespace
 
-std::string NemesisLock(int lock) { return absl::StrCat("lock ", lock); }
+std::string NemesisLock(int lock) {
+  return absl::StrCat("lock ", lock,
+                      lock == kNemesisSharedLock ? "#shared" : "");
+}
 
 bool RunNemesisClient(LockBackend* backend, int socket, uint64_t seed) {
   return Client(backend, socket, seed).Run();

@@ -24,14 +24,21 @@ struct NemesisMessage {
     kHolds,   // Has just looked whether it holds it, and writes. Answered.
     kWrites,  // Has not looked, and writes. Answered.
     kLost,    // Does not hold it any more.
+    kRuns,    // Was granted a period of the job. Its number is in `period`.
   };
   Kind kind;
   uint8_t lock;  // 0 to kNemesisLocks - 1.
   FencingToken token = {};
   MonotonicTime at = {};     // Of kHolds: just before it looked.
   absl::Duration late = {};  // Of kLost: until it was told, or kToldWithin.
+  int slot = -1;             // Of a shared holder.
+  int64_t period = 0;
 };
-constexpr int kNemesisLocks = 3;
+constexpr int kNemesisLocks = 4;
+
+// The last lock is shared. Writers take it too.
+constexpr int kNemesisSharedLock = kNemesisLocks - 1;
+constexpr int kNemesisLimit = 2;
 
 // How long a lease that is lost may take to say so, in time in which the client
 // runs. Its timer is due by then: there are only a few tasks to be run, in turn

@@ -109,6 +109,18 @@ constexpr Line kBugs[] = {
     {"loss_not_told", "lock", 5000},
     {"cas_token_only_unique", "lock", 5000},
     {"validity_from_delivery", "lock", 5000},
+    {"shared_gate_not_checked", "shared_lock", 5000},
+    {"shared_writer_misses_slots", "shared_lock", 5000},
+    {"shared_limit_ignored", "shared_lock", 5000},
+    {"shared_token_of_slot", "shared_lock", 5000},
+    {"shared_writer_does_not_wait", "shared_lock", 5000},
+    {"break_frees_lock", "shared_lock", 5000},
+    {"cas_break_shortens", "shared_lock", 5000},
+    {"once_forgets_periods", "once_lock", 5000},
+    {"once_reads_before_lock", "once_lock", 5000},
+    {"once_evicts_newest", "once_lock", 5000},
+    {"once_late_write_wins", "once_lock", 5000},
+    {"once_marks_before_success", "once_lock", 5000},
     {"ring_in_order_of_arrival", "ring", 5000},
     {"ring_keeps_points_of_lighter", "ring", 5000},
     {"ring_owners_not_shifted", "ring", 5000},
@@ -126,7 +138,10 @@ bool IsThere(std::string_view scenario) {
   }
 #endif
 #ifdef TRIVET_SIM_LOCK
-  if (scenario == "lock") return true;
+  if (scenario == "lock" || scenario == "shared_lock" ||
+      scenario == "once_lock") {
+    return true;
+  }
 #endif
 #ifdef TRIVET_SIM_RING
   if (scenario == "ring") return true;

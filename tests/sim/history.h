@@ -35,6 +35,10 @@ History RunTxnOnFilesHistory(const HistoryOptions& options);
 // clock of its own or over registers with compare-and-set.
 History RunLockHistory(const HistoryOptions& options);
 
+// The same with shared locks, and with a job that runs once per period.
+History RunSharedLockHistory(const HistoryOptions& options);
+History RunOnceLockHistory(const HistoryOptions& options);
+
 // Hosts that tell each other of changes of a ring's members.
 History RunRingHistory(const HistoryOptions& options);
 

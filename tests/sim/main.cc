@@ -31,6 +31,8 @@ std::vector<testing::Scenario> Scenarios() {
 #endif
 #ifdef TRIVET_SIM_LOCK
       {"lock", RunLockHistory},
+      {"shared_lock", RunSharedLockHistory},
+      {"once_lock", RunOnceLockHistory},
 #endif
 #ifdef TRIVET_SIM_RING
       {"ring", RunRingHistory},

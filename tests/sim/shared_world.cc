@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Writers, readers and permits on one lock, whose leases are sometimes broken.
+//
+//   Exclusion  A writer holds the lock alone, and no two holders have one slot.
+//   Limit      A slot is below its holder's limit.
+//   Fence      A token is above those granted before its holder asked.
+
+#include <iterator>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "tests/sim/history.h"
+#include "tests/sim/modes_world.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+namespace sim {
+namespace {
+
+constexpr char kSharedLock[] = "a#shared";
+
+class SharedWorld final : public ModesWorld {
+ public:
+  explicit SharedWorld(const HistoryOptions& options) : ModesWorld(options) {}
+
+ private:
+  void Contend(Process* process) override {
+    constexpr int kLimits[] = {0, 0, 1, 2, 2, 6, 64};  // 0 is a writer.
+    const int limit = kLimits[Draw("limit", std::size(kLimits))];
+    auto done = [this, process, limit,
+                 before = latest_](absl::StatusOr<Lease> lease) {
+      if (!GoesOn(*process, lease.status())) return;
+      if (!lease.ok()) return Rest(process);
+      process->lease = std::make_shared<Lease>(*std::move(lease));
+      OnGranted(process, limit, before);
+    };
+    if (limit == 0) {
+      process->client->LockAsync(kSharedLock, DrawTimeout(), done);
+    } else {
+      process->client->LockSharedAsync(kSharedLock, DrawTimeout(), done, limit);
+    }
+  }
+
+  void OnGranted(Process* process, int limit, FencingToken before) {
+    const int slot = process->lease->slot();
+    const FencingToken token = process->lease->fencing_token();
+    const std::string who = absl::StrCat(std::string(process->host->name()),
+                                         " in slot ", slot, " of ", limit);
+    sim().Note(who + " has the token " + ToString(token));
+    if (slot >= limit || (slot < 0 && limit > 0))
+      violations().Add("Limit", who);
+    if (token.value <= before.value) violations().Add("Fence", who);
+    if (token.value > latest_.value) latest_ = token;
+    holders_[who] = process->lease;
+    HadTurn(*process);
+    if (!is_calm() && Draw("break", 6) == 0) Break(process, slot);
+    process->After(UpTo(2 * plan().lease.ttl),
+                   [this, process] { Rest(process); });
+  }
+
+  static void Break(Process* process, int slot) {
+    const auto key = std::make_shared<LeaseKey>();
+    key->lock = slot < 0 ? kSharedLock : absl::StrCat(kSharedLock, ".", slot);
+    LockBackend* const backend = process->backend.get();
+    const MonotonicTime never = MonotonicTime::InfiniteFuture();
+    backend->Inspect(
+        *key, never,
+        [=](const absl::StatusOr<std::optional<LeaseHolder>>& answer) {
+          if (const auto holder = answer.value_or(std::nullopt))
+            backend->BreakLease(*key, holder->token, never,
+                                [key](const auto&) {});
+        });
+  }
+
+  void CheckAfterEvent() override {
+    std::map<int, std::string> by_slot;
+    for (auto at = holders_.begin(); at != holders_.end();) {
+      const std::shared_ptr<Lease> lease = at->second.lock();
+      if (lease == nullptr || !lease->CheckHeld().ok()) {
+        at = holders_.erase(at);
+        continue;
+      }
+      const auto [other, is_new] = by_slot.emplace(lease->slot(), at->first);
+      if (!is_new)
+        violations().Add("Exclusion", at->first + "; " + other->second);
+      ++at;
+    }
+    if (by_slot.size() > 1 && by_slot.count(-1) > 0) {
+      violations().Add("Exclusion",
+                       by_slot[-1] + "; " + by_slot.rbegin()->second);
+    }
+  }
+
+  std::map<std::string, std::weak_ptr<Lease>> holders_;
+  FencingToken latest_;
+};
+
+}  // namespace
+
+History RunSharedLockHistory(const HistoryOptions& options) {
+  return SharedWorld(options).Run();
+}
+
+}  // namespace sim
+}  // namespace trivet
