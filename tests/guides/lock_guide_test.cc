@@ -70,6 +70,17 @@ absl::Status RunJob(const std::string& url, sqlite3* db) {
   // [/take]
 }
 
+// [read]
+absl::Status ReadReport(sqlite3* db, FencingToken token) {
+  absl::Status status = Exec(db, "BEGIN IMMEDIATE");
+  if (!status.ok()) return status;
+  status = Exec(db, "SELECT * FROM report");
+  if (status.ok()) status = AdmitInSqlite(db, "report", token);
+  status.Update(Exec(db, "ROLLBACK"));  // A commit would refuse other readers.
+  return status;
+}
+// [/read]
+
 absl::Status RunOneStep(const Lease& lease, sqlite3* db) {
   // [check]
   if (absl::Status held = lease.CheckHeld(); !held.ok()) return held;
@@ -112,6 +123,56 @@ TEST_F(LockGuideTest, JobWritesAndReleases) {
   EXPECT_EQ(RunJob(url, db), absl::OkStatus());
   EXPECT_EQ(ReportLines(), 1);
   EXPECT_NE(locks.TryLock("report").value(), std::nullopt);
+}
+
+TEST_F(LockGuideTest, AJobRunsOnce) {
+  const auto work = [this](const HeldLock& held) {
+    return WriteReport(db, held.fencing_token());
+  };
+  // [once]
+  const absl::StatusOr<bool> ran_here =
+      locks.RunOncePer("report", absl::Hours(1), absl::Minutes(5), work);
+  // [/once]
+  EXPECT_TRUE(ran_here.value());
+  EXPECT_EQ(ReportLines(), 1);
+}
+
+TEST_F(LockGuideTest, APermitFencesOnlyItsSlot) {
+  const auto use_gpu = [this](int slot, FencingToken token) {
+    absl::Status status = Exec(db, "BEGIN IMMEDIATE");
+    status.Update(AdmitInSqlite(db, "gpu " + std::to_string(slot), token));
+    status.Update(Exec(db, "COMMIT"));
+    return status;
+  };
+  const Lease earlier = locks.LockShared("gpu#shared", kTimeout, 4).value();
+  // [permit]
+  const auto train = [&](const HeldLock& held) {
+    return use_gpu(held.slot(), held.fencing_token());  // 0 to 3.
+  };
+  const absl::Status status =
+      locks.RunShared("gpu#shared", absl::Minutes(5), train, /*limit=*/4);
+  // [/permit]
+  EXPECT_EQ(status, absl::OkStatus());
+  EXPECT_EQ(use_gpu(earlier.slot(), earlier.fencing_token()), absl::OkStatus());
+}
+
+TEST_F(LockGuideTest, AWriterFencesEarlierReadersAndReadersDoNot) {
+  const auto read = [this](const HeldLock& held) {
+    return ReadReport(db, held.fencing_token());
+  };
+  const auto write = [this](const HeldLock& held) {
+    return WriteReport(db, held.fencing_token());
+  };
+  const FencingToken paused =
+      locks.LockShared("report#shared", kTimeout).value().fencing_token();
+  EXPECT_EQ(locks.RunShared("report#shared", kTimeout, read), absl::OkStatus());
+  EXPECT_EQ(ReadReport(db, paused), absl::OkStatus());
+  // [readers]
+  absl::Status status = locks.RunShared("report#shared", kTimeout, read);
+  if (status.ok()) status = locks.RunLocked("report#shared", kTimeout, write);
+  // [/readers]
+  EXPECT_EQ(status, absl::OkStatus());
+  EXPECT_TRUE(absl::IsFailedPrecondition(ReadReport(db, paused)));
 }
 
 TEST_F(LockGuideTest, LocalFileHasNoSafetyWarnings) {

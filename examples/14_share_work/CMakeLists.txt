@@ -1,0 +1,8 @@
+# SPDX-License-Identifier: Apache-2.0
+cmake_minimum_required(VERSION 3.22)
+project(share_work LANGUAGES CXX)
+
+find_package(trivet 0.6 CONFIG REQUIRED COMPONENTS backends sqlite)
+
+add_executable(share_work main.cc)
+target_link_libraries(share_work PRIVATE trivet::backends)
