@@ -80,6 +80,13 @@ TEST(SharedFormatTest, O1_AMarkNeverForgetsInSilenceAndFitsIntoAnOwner) {
   EXPECT_GT(mark.first_known, 0);
 }
 
+TEST(OnceMarkTest, AFormerHoldersMarkIsOlderThanItsSuccessors) {
+  const OnceMark late = {2, 7, "a", 0, {}};
+  const OnceMark successor = {2, 8, "b", 0, {}};
+  EXPECT_TRUE(late.IsOlderThan(successor));
+  EXPECT_FALSE(successor.IsOlderThan(late));
+}
+
 }  // namespace
 }  // namespace shared_format_test
 }  // namespace trivet

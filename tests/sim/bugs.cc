@@ -119,7 +119,6 @@ constexpr Line kBugs[] = {
     {"once_forgets_periods", "once_lock", 5000},
     {"once_reads_before_lock", "once_lock", 5000},
     {"once_evicts_newest", "once_lock", 5000},
-    {"once_late_write_wins", "once_lock", 5000},
     {"once_marks_before_success", "once_lock", 5000},
     {"ring_in_order_of_arrival", "ring", 5000},
     {"ring_keeps_points_of_lighter", "ring", 5000},

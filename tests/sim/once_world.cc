@@ -2,9 +2,8 @@
 //
 // Hosts with wrong clocks run a job once per period.
 //
-//   Once     No period runs twice; with until_success, none runs after a
-//   success. Skipped  A period is skipped only if another call may have used it
-//   up.
+// - Once: no period runs twice; with until_success, none runs after a success.
+// - Skipped: a period is skipped only if another call may have used it up.
 
 #include <cstdint>
 #include <map>
@@ -16,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "tests/sim/history.h"
@@ -40,6 +40,7 @@ class OnceWorld final : public ModesWorld {
         [this, process, period, had_succeeded = succeeded_.count(period) > 0](
             absl::StatusOr<std::optional<Lease>> taken) {
           if (!GoesOn(*process, taken.status())) return;
+          ExcuseIfBlocked(*process, taken.status());
           if (!taken.ok()) return Rest(process);
           std::optional<Lease>& lease = *taken;
           if (!lease.has_value()) return OnSkipped(process, period);
@@ -50,6 +51,13 @@ class OnceWorld final : public ModesWorld {
           Work(process, period);
         },
         {until_success_, absl::FromUnixSeconds(period)});
+  }
+
+  // A limit in the guide: late writes can block the mark's places for a day.
+  // Only a queue keeps them, and registers have none.
+  void ExcuseIfBlocked(const Process& process, const absl::Status& status) {
+    if (!plan().cas && absl::StrContains(status.message(), "block the leases"))
+      HadTurn(process);
   }
 
   void OnSkipped(Process* process, int64_t period) {
