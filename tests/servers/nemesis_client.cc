@@ -50,10 +50,12 @@ class Client {
       }
       if (OneOf(4)) RunJob();
       const absl::Duration wait = absl::Milliseconds(700);
+      const absl::Duration writer_wait = 4 * wait;  // For its 130 requests.
       absl::StatusOr<Lease> lease =
           lock == kNemesisSharedLock && !OneOf(5)
               ? locks_->LockShared(NemesisLock(lock), wait, kNemesisLimit)
-              : locks_->Lock(NemesisLock(lock), wait);
+              : locks_->Lock(NemesisLock(lock),
+                             lock == kNemesisSharedLock ? writer_wait : wait);
       if (lease.ok() && !Use(lock, *std::move(lease))) return false;
     }
   }

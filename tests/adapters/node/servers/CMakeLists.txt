@@ -7,6 +7,7 @@ trivet_test(NAME node_servers_test
                  trivet_test_servers PostgreSQL::PostgreSQL SQLite3::SQLite3
             LABELS servers TIMEOUT 900)
 target_compile_definitions(node_servers_test
-                           PRIVATE TRIVET_PROGRAMS="$<TARGET_FILE_DIR:standby>")
-add_dependencies(node_servers_test standby)
+                           PRIVATE TRIVET_PROGRAMS="$<TARGET_FILE_DIR:standby>"
+                                   TRIVET_BANK="$<TARGET_FILE:bank>")
+add_dependencies(node_servers_test standby bank)
 add_dependencies(servers node_servers_test)

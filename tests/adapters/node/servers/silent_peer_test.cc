@@ -41,9 +41,9 @@ TEST(SilentPeerTest, AConnectionThatDropsEverythingIsReplaced) {
 
 TEST(SilentPeerTest, AStoppedProcessIsNoticed) {
   const TempDir folder;
-  const ForeignClient bank({TRIVET_PROGRAMS "/bank", folder.path(), "create"});
+  const ForeignClient bank({TRIVET_BANK, folder.path(), "create"});
   const GrpcSide a("a", Impatient());
-  a.net->SetPeer("bank", "unix:" + folder.Sub("bank.sock"));
+  a.net->SetPeer("bank", "unix:" + folder.Sub("bank.1"));
   for (const int signal : {SIGCONT, SIGSTOP, SIGCONT}) {
     kill(bank.pid(), signal);
     EXPECT_TRUE(Eventually([&] {
