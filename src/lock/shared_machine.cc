@@ -63,7 +63,7 @@ void SharedMachine::Advance() {
   }
   if (IsPending()) AskForSlots();
   if (!IsPending() || !slots_.empty()) return;
-  if (limit_ != kExclusive) return GiveUp(SlotsAreHeld());
+  if (limit_ != kExclusive || was_refused_) return GiveUp(SlotsAreHeld());
   Hold(gate_, Of(gate_).machine.fencing_token());
 }
 
@@ -72,6 +72,7 @@ void SharedMachine::TakeGate() {
   gate_ = StartPart(key().lock, key().owner,
                     is_shared ? PatientDeadline() : give_up_at());
   asked_ = 0;
+  was_refused_ = false;
   single_tries_ = limit_ > 1 ? std::min(limit_, kSingleTriesMax) : 0;
   first_slot_ = static_cast<int>(Random() % kSlots);
 }
@@ -97,7 +98,9 @@ void SharedMachine::OnSlotEnded(PartId part, int slot) {
     return Hold(part, Of(gate_).machine.fencing_token(), slot);  // G5
   }
   if (absl::IsDeadlineExceeded(why)) {
-    if (limit_ == kExclusive) GiveUp(SlotsAreHeld());
+    // The other slots are still tried: some stores start to expire a dead
+    // holder's lease only when a caller has seen it.
+    was_refused_ = true;
     return;
   }
   if (IsPermanent(why) || !IsTryingSingly() || !HasTimeLeft())

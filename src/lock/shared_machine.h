@@ -61,6 +61,7 @@ class SharedMachine : public LeaseGroup {
   int first_slot_ = 0;
   int single_tries_ = 0;  // These come first, one at a time, and do not wait.
   int asked_ = 0;         // Parts for slots since the gate was taken.
+  bool was_refused_ = false;  // One of them has given up.
 };
 
 }  // namespace internal

@@ -107,6 +107,15 @@ TEST_F(SharedLockTest, G3_AWriterWaitsForAReaderInAnySlot) {
   }
 }
 
+TEST_F(SharedLockTest, AWriterThatIsRefusedStillTriesEverySlot) {
+  const Lease reader = Await(Share()).value();
+  flaky_.calls.clear();
+  EXPECT_FALSE(Await(Write(kNoWait)).ok());
+  std::set<std::string> tried;
+  for (const auto& call : flaky_.calls) tried.insert(call.key.lock);
+  EXPECT_EQ(tried.size(), 65U);
+}
+
 TEST_F(SharedLockTest, G1_G5_ReadersDoNotStarveAWriterAndTokensRise) {
   std::optional<Lease> early = Await(Share()).value();
   EXPECT_EQ(early->lock_name(), kLock);

@@ -17,6 +17,7 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <ctime>
 #include <filesystem>
 #include <fstream>
@@ -32,7 +33,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 
 namespace trivet {
@@ -119,6 +122,13 @@ std::map<pid_t, pid_t> Parents() {
     }
   }
   return parents;
+}
+
+absl::Status CannotStart(const std::string& program, int error) {
+  const bool absent = error == ENOENT || error == ENOTDIR;
+  return Failed(absent ? absl::StatusCode::kNotFound
+                       : absl::StatusCode::kPermissionDenied,
+                program, error);
 }
 
 }  // namespace
@@ -221,10 +231,25 @@ absl::StatusOr<Child> Child::Start(const std::vector<std::string>& words,
   }
   if (!failed) return Child(pid, std::move(inherited));
   waitpid(pid, nullptr, 0);
-  const bool absent = error == ENOENT || error == ENOTDIR;
-  return Failed(absent ? absl::StatusCode::kNotFound
-                       : absl::StatusCode::kPermissionDenied,
-                words[0], error);
+  return CannotStart(words[0], error);
+}
+
+absl::Status Child::CheckProgram(const std::string& program) {
+  std::vector<std::string> folders = {""};
+  if (!absl::StrContains(program, '/')) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): the tool never sets a variable.
+    const char* const path = std::getenv("PATH");
+    if (path == nullptr) return absl::OkStatus();
+    folders = absl::StrSplit(path, ':');
+  }
+  int error = ENOENT;
+  for (const std::string& folder : folders) {
+    const std::string file =
+        folder.empty() ? program : absl::StrCat(folder, "/", program);
+    if (access(file.c_str(), X_OK) == 0) return absl::OkStatus();
+    if (errno == EACCES) error = EACCES;
+  }
+  return CannotStart(program, error);
 }
 
 std::optional<pid_t> Child::Send(Signals::Signal signal) const {

@@ -77,6 +77,9 @@ class Child {
                                      const std::vector<std::string>& variables,
                                      const Signals& signals);
 
+  // Returns the error that Start would, as far as it shows without starting.
+  static absl::Status CheckProgram(const std::string& program);
+
   // Signals the command and its descendants. If one cannot be signalled because
   // it runs as another user (sudo), returns its pid.
   // REQUIRES: TryWait has not returned a status.

@@ -232,6 +232,7 @@ void AddList(CLI::App* lock, std::vector<Subcommand>* commands) {
                       "Only names that start with this");
   command->add_flag("--json", list->json, "Print JSON");
   AddBackend(command, &list->store);
+  list->store.must_exist = true;
   command->footer(std::string(kListFooter) + kQueryStatus + StoreHelp());
   commands->push_back(
       {command, [list] { return CheckBackend(list->store, {list->prefix}); },
@@ -247,6 +248,7 @@ void AddBreak(CLI::App* lock, std::vector<Subcommand>* commands) {
             kSharedHoldersMax - 1, &order->slot);
   command->add_flag("--yes", order->yes, "Do not ask");
   AddBackend(command, &order->store);
+  order->store.must_exist = true;
   command->footer(std::string(kBreakFooter) + kQueryStatus + StoreHelp());
   commands->push_back({command,
                        [order] {

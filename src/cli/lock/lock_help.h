@@ -29,7 +29,9 @@ number below the limit that no other holder has.
 
 With --once-per, periods count from the start of 1970 in UTC. If this period's
 run has started anywhere, trivet exits silently with status 0. With
---until-success, only a run that has exited with 0 counts.
+--until-success, only a run counts that has exited with 0, and that trivet has
+not passed SIGTERM or SIGINT. -v reports a skip. To repeat a run, leave out
+--once-per.
 
 If the lease cannot be renewed, trivet stops COMMAND before the lease expires.
 It sends SIGTERM when the remaining time falls to --grace or a third of --ttl,
@@ -56,13 +58,14 @@ inline constexpr char kListFooter[] = R"(
 Prints a row for each holder. REMAINING is the time until its lease expires
 without a renewal. With --json, each has lock, mode (exclusive, shared or
 waiting), slot, holder, token, remaining_seconds and broken; what is unknown is
-null. The limit is 10000 locks.
+null. A name that is not UTF-8 is {"hex": "..."}. The limit is 10000 locks.
 )";
 
 inline constexpr char kBreakFooter[] = R"(
 Shows the holders and asks. A holder loses a broken lease at its next renewal.
 The lock stays blocked until that lease expires, so the next holder never
 overlaps with it. A dead holder needs no break: its lease expires by itself.
+Without --slot, the first waiter of a shared lock loses its place and retries.
 )";
 
 inline constexpr char kQueryStatus[] = R"(

@@ -19,6 +19,7 @@
 #include "src/cli/lock/store.h"
 #include "src/cli/lock/waiter.h"
 #include "src/cli/text.h"
+#include "src/facades/backends/draining_backend.h"
 #include "src/facades/backends/holder.h"
 #include "src/lock/lease_timing.h"
 #include "trivet/adapters/thread/thread_executor.h"
@@ -51,6 +52,11 @@ class Supervisor {
         waiter_(run, signals, executor, reporter) {}
 
   int Run(LockBackend& backend, LockClient* locks) {
+    if (run_.once_per
+            .has_value()) {  // A typing error must not use up a period.
+      const absl::Status found = Child::CheckProgram(run_.command[0]);
+      if (!found.ok()) return ReportStartError(found);
+    }
     Waiter::Taken taken = waiter_.Take(locks);
     reporter_.PrintWarnings(backend);
     if (waiter_.ended_by() != 0)
@@ -81,16 +87,20 @@ class Supervisor {
       status = Watch(lease, *std::move(child));
       if (status == kLockLost) return status;
     } else {
-      ReportError(reporter_, child.status());
-      status = absl::IsNotFound(child.status()) ? kNoCommand : kCannotRun;
+      status = ReportStartError(child.status());
     }
-    if (status == 0 && run_.once.until_success) {
+    if (status == 0 && run_.once.until_success && !was_interrupted_) {
       Warn("the command succeeded, but may run again",
            waiter_.MarkDone(&lease));
     }
     Warn("the lock could not be released and will expire",
          waiter_.Release(&lease));
     return status;
+  }
+
+  int ReportStartError(const absl::Status& error) const {
+    ReportError(reporter_, error);
+    return absl::IsNotFound(error) ? kNoCommand : kCannotRun;
   }
 
   void Warn(const char* effect, const absl::Status& status) const {
@@ -143,6 +153,8 @@ class Supervisor {
       }
       const Signals::Signal signal = signals_.Next(timeout);
       if (signal.number != 0 && signal.number != SIGCHLD) child.Send(signal);
+      if (signal.number == SIGTERM || signal.number == SIGINT)
+        was_interrupted_ = true;
     }
   }
 
@@ -161,6 +173,8 @@ class Supervisor {
   Executor& executor_;
   Reporter& reporter_;
   Waiter waiter_;
+  bool was_interrupted_ =
+      false;  // The command may exit with 0, but unfinished.
 };
 
 }  // namespace
@@ -178,15 +192,17 @@ int RunUnderLock(const LockRun& run) {
   const absl::StatusOr<std::unique_ptr<ThreadExecutor>> executor =
       ThreadExecutor::Create({1});
   if (!executor.ok()) return ReportError(reporter, executor.status());
-  const absl::StatusOr<std::unique_ptr<LockBackend>> backend =
+  absl::StatusOr<std::unique_ptr<LockBackend>> store =
       OpenStore(run.store, executor->get(), &reporter);
-  if (!backend.ok()) return ReportError(reporter, backend.status());
-  const absl::StatusOr<std::unique_ptr<LockClient>> locks =
-      LockClient::Create(executor->get(), backend->get(),
-                         internal::DefaultOwner(), OptionsOf(run));
+  if (!store.ok()) return ReportError(reporter, store.status());
+  internal::DrainingBackend backend(*std::move(store));
+  const absl::StatusOr<std::unique_ptr<LockClient>> locks = LockClient::Create(
+      executor->get(), &backend, internal::DefaultOwner(), OptionsOf(run));
   if (!locks.ok()) return ReportError(reporter, locks.status());
-  return Supervisor(run, *signals, executor->get(), &reporter)
-      .Run(**backend, locks->get());
+  const int status = Supervisor(run, *signals, executor->get(), &reporter)
+                         .Run(*backend.inner(), locks->get());
+  backend.Close();
+  return status;
 }
 
 }  // namespace cli

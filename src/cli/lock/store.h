@@ -22,6 +22,7 @@ struct StoreChoice {
   std::string url;  // --backend
   bool all_users = false;
   bool verbose = false;
+  bool must_exist = false;  // A mistyped SQLite file is not created.
 };
 
 // Returns the store's URL, or "" if none is chosen and there is no home folder.

@@ -121,6 +121,7 @@ Locks::~Locks() {
   if (impl_->IsForked()) return;
   RequestStop();
   impl_->calls.Close();
+  impl_->backend->Close();
 }
 
 void Locks::RequestStop() { impl_->shutdown.Request(); }

@@ -3,6 +3,7 @@
 // Shared locks and once-per-period jobs in the tool, and `list` and `break`.
 
 #include <csignal>
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/cli/lock/lock_run_fixture.h"
+#include "tests/support/temp_dir.h"
 
 namespace trivet {
 namespace lock_modes_test {
@@ -64,6 +66,32 @@ TEST_F(LockModesTest, ACrashUsesUpThePeriodUnlessOnlySuccessCounts) {
   run("false", 1);
   run("true", 0);
   run("false", 0);
+}
+
+TEST_F(LockModesTest, ATypingErrorOrAnInterruptedRunLeavesThePeriod) {
+  for (const char* const typo : {"/no/such", "no-such-program"})
+    Lock({"run", "--once-per", kLongPeriod, "a", typo}, 127);
+  Lock({"run", "--once-per", kLongPeriod, "a", "/etc/passwd"}, 126);
+  EXPECT_EQ(Lock({"run", "--once-per", kLongPeriod, "a", "echo", "ran"}),
+            "ran\n");
+
+  const auto stopped = Start(
+      {"run", "--once-per", kLongPeriod, "--until-success", "b", "sh", "-c",
+       "trap 'exit 0' TERM; echo began; while :; do sleep 1; done"});
+  stopped->AwaitSaying("began");
+  stopped->Send(SIGTERM);
+  EXPECT_EQ(stopped->Status(), 0);
+  EXPECT_EQ(Lock({"run", "--once-per", kLongPeriod, "--until-success", "b",
+                  "echo", "ran"}),
+            "ran\n");
+}
+
+TEST_F(LockModesTest, ListAndBreakCreateNoFile) {
+  const TempDir folder;
+  const std::string url = "--backend=sqlite://" + folder.Sub("typo.db");
+  EXPECT_THAT(Lock({"list", url}, 1), HasSubstr("typo.db does not exist"));
+  Lock({"break", url, "a"}, 1);
+  EXPECT_TRUE(std::filesystem::is_empty(folder.path()));
 }
 
 TEST_F(LockModesTest, HoldersLearnTheirSlotsAndAreShown) {

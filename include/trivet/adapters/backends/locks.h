@@ -105,8 +105,8 @@ class TRIVET_EXPORT Locks {
       std::unique_ptr<LockBackend> backend, LocksOptions options = {});
 
   // Calls RequestStop, and waits until other threads have returned from the
-  // blocking methods. Then waits up to a second for the store to confirm
-  // outstanding releases.
+  // blocking methods. Then waits for the store to confirm outstanding
+  // releases, until it has been silent for a second.
   // REQUIRES: no Lease, LockedWorker or suspended coroutine still uses this.
   ~Locks();
 
