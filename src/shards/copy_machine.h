@@ -3,6 +3,9 @@
 // CopyMachine: the state of one shard on one node. A new epoch leads to
 // kClosed.
 //
+//                                             kSendingAhead
+//                                                  | ^
+//                                                  v |
 //   kIdle -> kReceiving -> kClosed -> kOpening -> kOpen <------- failure
 //     ^                       |                     |               |
 //   kDropping <- kLeftover <--' not listed       kSealed -> kSending
@@ -33,7 +36,8 @@ class TRIVET_EXPORT CopyMachine {
   // Takes all possible steps towards the table's row.
   void Advance(const StepContext& context);
 
-  void OnCallDone(MonotonicTime now, bool ok);
+  // `more` is the answer of SendAhead.
+  void OnCallDone(MonotonicTime now, bool ok, bool more = false);
   void OnDrained(uint64_t drain) {
     drained_ = drained_ || (drain == drain_ && !GivesPasses(access_));
   }
@@ -51,6 +55,7 @@ class TRIVET_EXPORT CopyMachine {
     kClosed,
     kOpening,
     kOpen,
+    kSendingAhead,
     kSealed,
     kSending,
     kSent,
@@ -58,6 +63,8 @@ class TRIVET_EXPORT CopyMachine {
     kLeftover,
     kDropping
   };
+  // What the receiver has of the shard.
+  enum class Progress { kNothing, kSome, kNearlyAll };
   using RowChange = void (ShardTable::*)(ShardRow*) const;
 
   static bool GivesPasses(ShardAccess access) {
@@ -81,6 +88,8 @@ class TRIVET_EXPORT CopyMachine {
   uint64_t drain_ = 0;
   bool drained_ = true;  // No pass exists, and the gate gives none.
   bool move_seen_ = false;
+  Progress progress_ = Progress::kNothing;
+  bool kept_session_ = false;  // Since the latest Open began.
   int failures_ = 0;
   MonotonicTime retry_at_ = MonotonicTime::InfinitePast();
   MonotonicTime give_up_at_ =

@@ -32,10 +32,9 @@ HostCalls::HostCalls(const ShardOptions& options, std::string self)
       forget_after_(2 * options.avoid_for + options.poll + options.ttl) {}
 
 void HostCalls::OnCall(MonotonicTime now, const ShardEffects::Call& call) {
-  Attempt attempt = {call.kind == ShardEffects::Call::kSend   ? Kind::kSend
-                     : call.kind == ShardEffects::Call::kDrop ? Kind::kDrop
-                                                              : Kind::kOpen,
-                     now};
+  constexpr std::array kKinds = {Kind::kOpen, Kind::kOpen, Kind::kSend,
+                                 Kind::kDrop, Kind::kSendAhead};
+  Attempt attempt = {kKinds[call.kind], now};
   for (const std::string& node : call.nodes) {
     if (node != self_) attempt.peers.push_back(node);
   }
@@ -46,13 +45,18 @@ void HostCalls::OnCallDone(MonotonicTime now, ShardId shard,
                            const absl::Status& status) {
   std::optional<Attempt> attempt = Take(shard);
   if (!attempt.has_value()) return;
+  // The passes that overlapped a SendAhead may outlast it.
+  if (attempt->drain != 0)
+    running_.emplace(shard, Attempt{Kind::kPass, now, {}, attempt->drain});
   const auto kind = static_cast<size_t>(attempt->kind);
-  ++*std::array{&counters_.opens, &counters_.sends, &counters_.drops}[kind];
+  ++*std::array{&counters_.opens, &counters_.sends, &counters_.drops,
+                &counters_.pieces}[kind];
   if (!status.ok()) {
     ++*std::array{&counters_.failed_opens, &counters_.failed_sends,
-                  &counters_.failed_drops}[kind];
+                  &counters_.failed_drops, &counters_.failed_pieces}[kind];
     return Fail(now, shard, *std::move(attempt), status);
   }
+  if (attempt->kind == Kind::kSendAhead) return;  // The move may yet fail.
   // A failed move is cancelled, and the Open that follows does not mend it.
   const auto failure = failed_.find(shard);
   if (failure != failed_.end() &&
@@ -76,8 +80,9 @@ void HostCalls::OnGate(MonotonicTime now, const ShardEffects::Gate& gate) {
 
 void HostCalls::OnDrained(ShardId shard, uint64_t drain) {
   const auto wait = running_.find(shard);
-  if (wait != running_.end() && wait->second.drain == drain)
-    running_.erase(wait);
+  if (wait == running_.end() || wait->second.drain != drain) return;
+  wait->second.drain = 0;
+  if (wait->second.kind == Kind::kPass) running_.erase(wait);
 }
 
 std::optional<HostCalls::Attempt> HostCalls::Take(ShardId shard) {
@@ -116,11 +121,12 @@ std::vector<ShardHostError> HostCalls::Errors(MonotonicTime now) const {
 
   std::vector<ShardHostError> errors;
   for (const auto& [shard, attempt] : found) {
-    const char* const call = std::array{
-        "Open", "Send", "Drop", "Pass"}[static_cast<size_t>(attempt->kind)];
+    const char* const call =
+        std::array{"Open", "Send", "Drop", "SendAhead",
+                   "Pass"}[static_cast<size_t>(attempt->kind)];
     std::string text = absl::StrCat(call, " of shard ", shard);
     if (!attempt->peers.empty()) {
-      absl::StrAppend(&text, attempt->kind == Kind::kSend ? " to " : " with ",
+      absl::StrAppend(&text, attempt->kind == Kind::kOpen ? " with " : " to ",
                       NodesText(attempt->peers));
     }
     const std::string age = AgeText(now - attempt->began);

@@ -39,7 +39,7 @@ class TRIVET_EXPORT HostCalls {
   const ShardCounters& counters() const { return counters_; }
 
  private:
-  enum class Kind { kOpen, kSend, kDrop, kPass };
+  enum class Kind { kOpen, kSend, kDrop, kSendAhead, kPass };
   struct Attempt {
     Kind kind;
     MonotonicTime began;  // For a failure, the first one in a row.

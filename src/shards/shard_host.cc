@@ -17,6 +17,10 @@ void ShardHost::Send(const ShardStamp&, std::string, Done done) {
 }
 
 void ShardHost::Tell(std::string, uint64_t) {}
+
+void ShardHost::SendAhead(const ShardStamp&, std::string, bool, More done) {
+  std::move(done)(false);
+}
 // NOLINTEND(performance-unnecessary-value-param)
 
 TRIVET_NAMESPACE_END

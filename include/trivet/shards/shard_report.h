@@ -62,8 +62,8 @@ struct ShardReport {
 // A call of the host that failed, or has taken longer than ShardOptions::ttl.
 struct ShardHostError {
   ShardId shard = 0;
-  // "Open", "Send" or "Drop". "Pass" if a ShardNode::Pass is held for so long
-  // that it blocks those calls.
+  // "Open", "SendAhead", "Send" or "Drop". "Pass" if a ShardNode::Pass is held
+  // for so long that it blocks those calls.
   std::string call;
   std::vector<std::string> peers;  // The receiver, or the other copies.
   absl::Duration age;              // Since the first failure in a row.
@@ -82,6 +82,8 @@ struct ShardCounters {
   uint64_t failed_opens = 0;
   uint64_t failed_sends = 0;
   uint64_t failed_drops = 0;
+  uint64_t pieces = 0;  // Calls of SendAhead.
+  uint64_t failed_pieces = 0;
 };
 
 TRIVET_NAMESPACE_END

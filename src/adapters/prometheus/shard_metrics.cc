@@ -36,6 +36,7 @@ class ShardScrape : public internal::Scrape {
     Sample("copies", "Shards that this node has.", counters.copies);
     Sample("leads", "Shards that this node leads.", counters.leads);
     AddCalls("Open", counters.opens, counters.failed_opens);
+    AddCalls("SendAhead", counters.pieces, counters.failed_pieces);
     AddCalls("Send", counters.sends, counters.failed_sends);
     AddCalls("Drop", counters.drops, counters.failed_drops);
     AddErrors(node.HostErrors());
