@@ -25,6 +25,7 @@ namespace {
 
 constexpr std::string_view kMarkMagic = "TVM1";
 constexpr std::string_view kStatusMagic = "TVN1";
+constexpr std::string_view kZonesMagic = "TVZ1";
 
 template <typename Value, typename ReadBody>
 absl::StatusOr<Value> DecodeRegister(std::string_view magic,
@@ -50,6 +51,8 @@ std::string MarkKey(const std::string& table, const std::string& id) {
 std::string StatusKey(const std::string& table, const std::string& id) {
   return table + "/status/" + id;
 }
+
+std::string ZonesKey(const std::string& table) { return table + "/zones"; }
 
 std::string EncodeMark(const DiskMark& mark) {
   std::string bytes(kMarkMagic);
@@ -106,6 +109,29 @@ absl::StatusOr<NodeStatus> DecodeStatus(const VersionedValue& stored) {
           const auto shard = ReadBelow<ShardId>(kShardsMax + 1, &reader);
           if (shard > 0) note.shard = shard - 1;
           note.text = reader.Bytes(SIZE_MAX);
+        }
+      });
+}
+
+std::string EncodeZones(const NodeZones& zones) {
+  std::string bytes(kZonesMagic);
+  ByteWriter writer(&bytes);
+  writer.Varint(zones.size());
+  for (const auto& [id, zone] : zones) {
+    writer.Bytes(id);
+    writer.Bytes(zone);
+  }
+  return WithChecksum(std::move(bytes));
+}
+
+absl::StatusOr<NodeZones> DecodeZones(const VersionedValue& stored) {
+  return DecodeRegister<NodeZones>(
+      kZonesMagic, stored, [](ByteReader& reader, NodeZones& zones) {
+        const auto count = ReadBelow<size_t>(reader.remaining() + 1, &reader);
+        for (size_t i = 0; i < count; ++i) {
+          const std::string id(reader.Bytes(kMemberIdSizeMax));
+          if (i > 0 && id <= zones.rbegin()->first) reader.Fail();
+          zones[id] = reader.Bytes(kZoneSizeMax);
         }
       });
 }

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The two registers of each node, version 1 (tests/golden/shard_node_v1.txt).
+// The two registers of each node (tests/golden/shard_node_v1.txt), and the one
+// with the zones of all (tests/golden/shard_zones_v1.txt). All are version 1.
 //
 //   mark    "TVM1" | table | id | u64 series | count | table_version
 //                  | is_accepted | must_yield | crc
 //   status  "TVN1" | drain | twin_beats | u64 process | short_runs
 //                  | count, notes | crc
 //   note    kind | shard + 1, or 0 | text
+//   zones   "TVZ1" | count, pairs of id and zone in the order of the ids | crc
 //
 // Numbers are varints unless marked, and a string follows its size. See frame.h
 // for `crc`.
@@ -14,7 +16,9 @@
 #ifndef TRIVET_SRC_SHARDS_NODE_FORMAT_H_
 #define TRIVET_SRC_SHARDS_NODE_FORMAT_H_
 
+#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -61,19 +65,27 @@ struct NodeStatus {
   std::vector<Note> notes = {};
 };
 
+// Stored in TABLE/zones: the zone of each id. See zone_machine.h.
+using NodeZones = std::map<std::string, std::string>;
+inline constexpr size_t kZoneSizeMax = 255;
+
 inline constexpr char kLocalMarkKey[] = "shard-mark";
 TRIVET_EXPORT std::string MarkKey(const std::string& table,
                                   const std::string& id);
 TRIVET_EXPORT std::string StatusKey(const std::string& table,
                                     const std::string& id);
+TRIVET_EXPORT std::string ZonesKey(const std::string& table);
 
 TRIVET_EXPORT std::string EncodeMark(const DiskMark& mark);
 TRIVET_EXPORT std::string EncodeStatus(const NodeStatus& status);
+TRIVET_EXPORT std::string EncodeZones(const NodeZones& zones);
 
 // A register that was never written gives the default value.
 // kDataLoss: damaged. kUnimplemented: a later version.
 TRIVET_EXPORT absl::StatusOr<DiskMark> DecodeMark(const VersionedValue& stored);
 TRIVET_EXPORT absl::StatusOr<NodeStatus> DecodeStatus(
+    const VersionedValue& stored);
+TRIVET_EXPORT absl::StatusOr<NodeZones> DecodeZones(
     const VersionedValue& stored);
 
 // Adds the register's key to an error.

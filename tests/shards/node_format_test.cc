@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The stored forms of a node's mark and status.
+// The stored forms of a node's mark and status, and of the zones.
 
 #include "src/shards/node_format.h"
 
@@ -24,6 +24,8 @@ struct ShardNodeFormatTest : ::testing::Test {
     std::ifstream("tests/golden/shard_node_v1.txt") >> mark >> status;
     mark = BytesFromHex(mark);
     status = BytesFromHex(status);
+    std::ifstream("tests/golden/shard_zones_v1.txt") >> zones;
+    zones = BytesFromHex(zones);
   }
 
   template <typename Decode, typename Encode>
@@ -45,6 +47,7 @@ struct ShardNodeFormatTest : ::testing::Test {
 
   std::string mark;
   std::string status;
+  std::string zones;
 };
 
 TEST_F(ShardNodeFormatTest, HasTheGoldenKeysAndBytes) {
@@ -55,11 +58,14 @@ TEST_F(ShardNodeFormatTest, HasTheGoldenKeysAndBytes) {
   NodeStatus value = {NodeStatus::Drain::kLasting, 5, 7, 3};
   value.notes = {{"no_local", "x"}, {"host_error", "y", 0}};
   EXPECT_EQ(internal::EncodeStatus(value), status);
+  EXPECT_EQ(internal::ZonesKey("t"), "t/zones");
+  EXPECT_EQ(internal::EncodeZones({{"a", "east"}, {"b", "west"}}), zones);
 }
 
 TEST_F(ShardNodeFormatTest, RefusesEveryTruncationAndFlippedBit) {
   Damage(mark, internal::DecodeMark, internal::EncodeMark);
   Damage(status, internal::DecodeStatus, internal::EncodeStatus);
+  Damage(zones, internal::DecodeZones, internal::EncodeZones);
 }
 
 }  // namespace
