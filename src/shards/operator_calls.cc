@@ -31,19 +31,21 @@ namespace {
 // A node writes its status at most a few times in a row.
 constexpr int kDrainAttempts = 16;
 
-// The reads of all status registers. The last one to end makes the report.
+// The reads of the zones and all status registers. The last one to end makes
+// the report.
 struct Survey {
   void EndRead() {
     if (--reads > 0) return;
-    ShardReport report = Summarize(table);
-    report.notes = NotesOf(table, statuses);
+    ShardReport report = Summarize(table, zones.value_or(NodeZones()));
+    report.notes = NotesOf(table, statuses, zones);
     std::move(done)(std::move(report));
   }
 
   ShardTable table;
   std::vector<absl::StatusOr<NodeStatus>> statuses;
+  absl::StatusOr<NodeZones> zones;
   VersionedStore::Done<ShardReport> done;
-  std::atomic<size_t> reads{1};
+  std::atomic<size_t> reads{1};  // That of the zones starts last.
 };
 
 absl::Status UnknownNodeError(const ShardTable& table, const std::string& id) {
@@ -89,7 +91,14 @@ void OperatorCalls::Diagnose(VersionedStore::Done<ShardReport> done) const {
             survey->EndRead();
           });
     }
-    survey->EndRead();
+    const std::string key = ZonesKey(calls.name);
+    calls.store->Get(
+        key, [survey, key](const absl::StatusOr<VersionedValue>& stored) {
+          survey->zones = stored.ok() ? DecodeZones(*stored) : stored.status();
+          if (!survey->zones.ok())
+            survey->zones = OfRegister(key, survey->zones.status());
+          survey->EndRead();
+        });
   });
 }
 

@@ -14,6 +14,7 @@
 #include "src/shards/message_text.h"
 #include "src/shards/node_format.h"
 #include "src/shards/shard_table.h"
+#include "src/shards/zones.h"
 #include "trivet/shards/shard_host.h"
 #include "trivet/shards/shard_report.h"
 
@@ -122,11 +123,15 @@ class Diagnosis {
 
 }  // namespace
 
-ShardReport Summarize(const ShardTable& table) {
+ShardReport Summarize(const ShardTable& table, const NodeZones& zones) {
   ShardReport report = {
       table.version, table.rows.size(), table.replicas, {}, {}, {}};
-  for (const ShardMember& member : table.members)
+  for (const ShardMember& member : table.members) {
     report.nodes.push_back({member.id, member.weight, member.session != 0});
+    if (const auto zone = zones.find(member.id); zone != zones.end())
+      report.nodes.back().zone = zone->second;
+  }
+  const Zones shared(table, zones);
   for (ShardId shard = 0; shard < table.rows.size(); ++shard) {
     const ShardRow& row = table.rows[shard];
     for (const MemberIndex copy : row.copies) ++report.nodes[copy].copies;
@@ -136,6 +141,7 @@ ShardReport Summarize(const ShardTable& table) {
           {shard, table.members[row.leader()].id, table.members[row.to].id});
     if (const size_t live = table.LiveCopies(row); live < table.replicas)
       report.short_of_copies[shard] = live;
+    if (shared.IsCrowded(table, row)) report.crowded.push_back(shard);
     if (!table.IsLost(row)) continue;
     std::vector<std::string> dead = table.IdsOf(row);
     std::sort(dead.begin(), dead.end());
@@ -148,11 +154,24 @@ ShardReport Summarize(const ShardTable& table) {
 
 std::vector<ShardReport::Note> NotesOf(
     const ShardTable& table,
-    const std::vector<absl::StatusOr<NodeStatus>>& statuses) {
+    const std::vector<absl::StatusOr<NodeStatus>>& statuses,
+    const absl::StatusOr<NodeZones>& zones) {
   const Diagnosis diagnosis(table, statuses);
   std::vector<ShardReport::Note> notes;
   for (size_t node = 0; node < table.members.size(); ++node)
     diagnosis.AddNotes(static_cast<MemberIndex>(node), &notes);
+  for (const ShardMember& member : table.members) {
+    if (!zones.ok()) {
+      notes.push_back(
+          {member.id, kNoZoneNote,
+           absl::StrCat("the zones are unknown: ", zones.status().message())});
+    } else if (member.session != 0 && !zones->empty() &&
+               zones->count(member.id) == 0) {
+      notes.push_back({member.id, kNoZoneNote,
+                       "has no zone, so it counts as a zone of its own; set "
+                       "ShardOptions::spread_over_zones on every node"});
+    }
+  }
   std::stable_sort(
       notes.begin(), notes.end(),
       [](const auto& a, const auto& b) { return a.node < b.node; });

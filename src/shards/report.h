@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Builds a ShardReport from the table and the nodes' status registers.
+// Builds a ShardReport from the table and the registers of status and zones.
 
 #ifndef TRIVET_SRC_SHARDS_REPORT_H_
 #define TRIVET_SRC_SHARDS_REPORT_H_
@@ -21,14 +21,18 @@ namespace internal {
 inline constexpr char kNoLocalNote[] = "no_local";
 inline constexpr char kNotJoinedNote[] = "not_joined";
 inline constexpr char kHostErrorNote[] = "host_error";
+inline constexpr char kReadOnlyNote[] = "read_only";
+inline constexpr char kNoZoneNote[] = "no_zone";
 
 // Fills in all but the notes.
-ShardReport Summarize(const ShardTable& table);
+TRIVET_EXPORT ShardReport Summarize(const ShardTable& table,
+                                    const NodeZones& zones);
 
 // `statuses` has one entry for each member.
 std::vector<ShardReport::Note> NotesOf(
     const ShardTable& table,
-    const std::vector<absl::StatusOr<NodeStatus>>& statuses);
+    const std::vector<absl::StatusOr<NodeStatus>>& statuses,
+    const absl::StatusOr<NodeZones>& zones);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

@@ -108,6 +108,12 @@ bool ShardMachine::LacksLocal() const {
          !options_.begin_anew;
 }
 
+std::string ShardMachine::ZonesErrorText() const {
+  return absl::StrCat(
+      "cannot publish or read zones, so copies may share one: ",
+      OfRegister(ZonesKey(options_.table), zones_.error()).message());
+}
+
 std::vector<std::string> ShardMachine::SafetyWarnings() const {
   std::vector<std::string> warnings;
   if (LacksLocal()) warnings.push_back(Quoted(self_.id) + " " + kNoLocalText);
@@ -117,6 +123,8 @@ std::vector<std::string> ShardMachine::SafetyWarnings() const {
         OfRegister(StatusKey(options_.table, self_.id), status_.error())
             .message()));
   }
+  if (!zones_.error().ok())
+    warnings.push_back(Quoted(self_.id) + " " + ZonesErrorText());
   return warnings;
 }
 
@@ -124,11 +132,17 @@ ShardCounters ShardMachine::Counters() const {
   ShardCounters counters = host_.counters();
   for (const ShardRow& row : table_.rows)
     counters.copies += row.Has(me_) ? 1U : 0U;
-  counters.leads = LedShards().size();
+  for (const ShardId shard : LedShards()) {
+    ++counters.leads;
+    if (table_.LiveCopies(table_.rows[shard]) < options_.min_copies)
+      ++counters.read_only;
+  }
   return counters;
 }
 
-ShardReport ShardMachine::Report() const { return Summarize(table_); }
+ShardReport ShardMachine::Report() const {
+  return Summarize(table_, zones_.zones());
+}
 
 std::vector<NodeStatus::Note> ShardMachine::Notes() const {
   std::vector<NodeStatus::Note> notes;
@@ -143,6 +157,15 @@ std::vector<NodeStatus::Note> ShardMachine::Notes() const {
   } else if (mark_.is_behind() || mark_.must_yield() ||
              status_.is_in_crash_loop()) {
     notes.push_back({kNotJoinedNote, WhyNoMember()});
+  }
+  if (!zones_.error().ok()) notes.push_back({kNoZoneNote, ZonesErrorText()});
+  if (const size_t shards = Counters().read_only; shards > 0) {
+    notes.push_back(
+        {kReadOnlyNote,
+         absl::StrCat("refuses writes for ", CountText(shards, "shard"),
+                      " with fewer live copies than min_copies, which is ",
+                      options_.min_copies,
+                      "; if no move is under way, start or add a node")});
   }
   size_t errors = 0;
   for (const ShardHostError& error : HostErrors()) {

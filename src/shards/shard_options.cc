@@ -23,6 +23,8 @@ absl::Status ShardOptions::Validate() const {
       {internal::CheckSize("table", table, 1, 128),
        CheckLimit("shards", shards, 1, internal::kShardsMax),
        CheckLimit("replicas", replicas, 1, internal::kReplicasMax),
+       CheckLimit("min_copies", min_copies, 1, replicas),
+       CheckDuration("rebuild_after", rebuild_after, {}, day),
        CheckLimit("moves", moves, 1, 1024),
        CheckLimit("moves_per_node", moves_per_node, 1, 1024),
        CheckDuration("ttl", ttl, absl::Milliseconds(100), day),

@@ -34,6 +34,8 @@ struct ShardMember {
 };
 
 struct ShardRow {
+  using Copies = absl::InlinedVector<MemberIndex, kReplicasMax + 1>;
+
   bool Has(MemberIndex member) const {
     return std::find(copies.begin(), copies.end(), member) != copies.end();
   }
@@ -44,7 +46,7 @@ struct ShardRow {
 
   uint64_t epoch = 0;
   // Each has every acknowledged write.
-  absl::InlinedVector<MemberIndex, kReplicasMax + 1> copies = {};
+  Copies copies = {};
   MemberIndex to = kNoMember;       // Gets a copy from the leader,
   MemberIndex instead = kNoMember;  // which replaces this one.
 };

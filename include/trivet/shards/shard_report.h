@@ -27,6 +27,7 @@ struct ShardReport {
     bool is_live = false;
     size_t copies = 0;
     size_t leads = 0;
+    std::string zone = {};  // Empty if it has published none.
   };
   struct Move {
     ShardId shard = 0;
@@ -41,6 +42,8 @@ struct ShardReport {
   //   duplicate_id  A second process has its id.
   //   host_error    A call of its host fails or hangs.
   //   no_shards     It is a member, and waits for its first shards.
+  //   read_only     It leads shards with fewer than ShardOptions::min_copies.
+  //   no_zone       Others have a zone and it has none, or it cannot read them.
   //   drain         Its weight is 0. Says what the remaining copies wait for.
   struct Note {
     std::string node;
@@ -57,6 +60,9 @@ struct ShardReport {
   // For each set of dead nodes, the number of shards that have no other copy.
   std::map<std::vector<std::string>, size_t> waiting_for = {};
   std::vector<Note> notes = {};  // Only from ShardRouter::Diagnose.
+  // The shards with several copies in one zone, although another zone has room.
+  // This and the nodes' zones are missing from ShardRouter::Report.
+  std::vector<ShardId> crowded = {};
 };
 
 // A call of the host that failed, or has taken longer than ShardOptions::ttl.
@@ -84,6 +90,8 @@ struct ShardCounters {
   uint64_t failed_drops = 0;
   uint64_t pieces = 0;  // Calls of SendAhead.
   uint64_t failed_pieces = 0;
+  // Of `leads`, those with fewer live copies than ShardOptions::min_copies.
+  size_t read_only = 0;
 };
 
 TRIVET_NAMESPACE_END

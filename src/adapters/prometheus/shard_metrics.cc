@@ -35,6 +35,8 @@ class ShardScrape : public internal::Scrape {
     const ShardCounters counters = node.Counters();
     Sample("copies", "Shards that this node has.", counters.copies);
     Sample("leads", "Shards that this node leads.", counters.leads);
+    Sample("read_only", "Of those, the shards with fewer than min_copies.",
+           counters.read_only);
     AddCalls("Open", counters.opens, counters.failed_opens);
     AddCalls("SendAhead", counters.pieces, counters.failed_pieces);
     AddCalls("Send", counters.sends, counters.failed_sends);
@@ -70,6 +72,8 @@ class ShardScrape : public internal::Scrape {
     Sample("cluster_moves", "Moves under way.", report.moves.size());
     Sample("cluster_short_of_copies", "Shards with too few live copies.",
            report.short_of_copies.size());
+    Sample("cluster_crowded", "Shards that could be spread over more zones.",
+           report.crowded.size());
     Sample("cluster_waiting", "Shards with copies only on dead nodes.", lost);
   }
 };

@@ -2,6 +2,7 @@
 
 #include "src/cli/shards/report_text.h"
 
+#include <algorithm>
 #include <cmath>
 #include <cstddef>
 #include <map>
@@ -22,6 +23,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
+constexpr size_t kShardsShownMax = 20;
+
 const char* StateOf(const ShardReport::Member& node) {
   return !node.is_live ? "dead" : node.weight == 0 ? "leaving" : "live";
 }
@@ -29,6 +32,21 @@ const char* StateOf(const ShardReport::Member& node) {
 double ShareOf(const ShardReport& report, const ShardReport::Member& node) {
   return static_cast<double>(node.copies) /
          static_cast<double>(report.shards * report.replicas);
+}
+
+bool HasZones(const ShardReport& report) {
+  return std::any_of(report.nodes.begin(), report.nodes.end(),
+                     [](const auto& node) { return !node.zone.empty(); });
+}
+
+void PrintCrowdedShards(const ShardReport& report, std::ostream& out) {
+  const size_t count = report.crowded.size();
+  out << "crowded in a zone: " << count << "\n";
+  if (count == 0) return;
+  out << (count == 1 ? "  shard" : "  shards");
+  for (size_t i = 0; i < std::min(count, kShardsShownMax); ++i)
+    out << " " << report.crowded[i];
+  out << (count > kShardsShownMax ? " ... --json lists all\n" : "\n");
 }
 
 void PrintLostShards(const ShardReport& report, std::ostream& out) {
@@ -80,14 +98,16 @@ void PrintShardsJson(const ShardReport& report, std::ostream& out) {
       {"version", report.version},    {"shards", report.shards},
       {"replicas", report.replicas},  {"nodes", Json::array()},
       {"moves", Json::array()},       {"short_of_copies", Json::array()},
-      {"waiting_for", Json::array()}, {"notes", Json::array()}};
+      {"waiting_for", Json::array()}, {"notes", Json::array()},
+      {"crowded", report.crowded}};
   for (const auto& node : report.nodes) {
     all["nodes"].push_back({{"id", JsonText(node.id)},
                             {"state", StateOf(node)},
                             {"weight", node.weight},
                             {"copies", node.copies},
                             {"leads", node.leads},
-                            {"share", ShareOf(report, node)}});
+                            {"share", ShareOf(report, node)},
+                            {"zone", JsonText(node.zone)}});
   }
   for (const auto& move : report.moves)
     all["moves"].push_back({{"shard", move.shard},
@@ -110,11 +130,14 @@ void PrintShardsJson(const ShardReport& report, std::ostream& out) {
 void PrintShardsText(const ShardReport& report, std::ostream& out) {
   std::vector<std::vector<std::string>> rows = {
       {"node", "state", "weight", "copies", "leads", "share"}};
+  if (HasZones(report)) rows[0].emplace_back("zone");
   for (const auto& node : report.nodes) {
     rows.push_back(
         {Shown(node.id), StateOf(node), absl::StrCat(node.weight),
          absl::StrCat(node.copies), absl::StrCat(node.leads),
          absl::StrCat(std::round(1000 * ShareOf(report, node)) / 10, "%")});
+    if (HasZones(report))
+      rows.back().push_back(node.zone.empty() ? "-" : Shown(node.zone));
   }
   out << "shards: " << report.shards << ", replicas: " << report.replicas
       << "\n\n"
@@ -126,14 +149,15 @@ void PrintShardsText(const ShardReport& report, std::ostream& out) {
   std::multimap<size_t, ShardId> worst_first;
   for (const auto& [shard, live] : report.short_of_copies)
     worst_first.emplace(live, shard);
-  int shown = 0;
+  size_t shown = 0;
   for (const auto& [live, shard] : worst_first) {
-    if (++shown > 20) {
+    if (++shown > kShardsShownMax) {
       out << "  ... --json lists all\n";
       break;
     }
     out << "  shard " << shard << ": " << live << " live\n";
   }
+  if (HasZones(report)) PrintCrowdedShards(report, out);
   PrintLostShards(report, out);
   PrintNotes(report, out);
 }
