@@ -1,23 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Gateway: keeps the latest meter reading of each device, in one file per
-// shard. The files survive kill -9. To survive a power loss, they would need
-// fsync.
+// Gateway: keeps the latest meter reading of each device. It passes the node's
+// calls and all requests to the right Shard.
 
 #ifndef TRIVET_EXAMPLES_11_IOT_GATEWAYS_GATEWAY_H_
 #define TRIVET_EXAMPLES_11_IOT_GATEWAYS_GATEWAY_H_
 
-#include <algorithm>
-#include <array>
-#include <cerrno>
+#include <cstddef>
 #include <cstdint>
-#include <cstdio>
-#include <cstdlib>
-#include <fstream>
-#include <iostream>
+#include <deque>
 #include <istream>
-#include <map>
-#include <mutex>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -25,8 +17,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "rpc.h"
+#include "shard.h"
 #include "trivet/host/executor.h"
 #include "trivet/shards/shard_host.h"
 #include "trivet/shards/shard_node.h"
@@ -34,34 +25,46 @@
 class Gateway final : public trivet::ShardHost {
  public:
   static constexpr trivet::ShardId kShards = 32;
+  static constexpr size_t kNameSizeMax =
+      32;  // A piece must fit into a request.
 
-  // `folder` has the sockets of all gateways, and `disk` this one's data.
-  Gateway(std::string folder, std::string disk, trivet::Executor* threads)
-      : folder_(std::move(folder)), disk_(std::move(disk)), threads_(threads) {}
+  // `disk` is the folder with this gateway's data.
+  Gateway(std::string id, const std::string& disk, Call call,
+          trivet::Executor* threads)
+      : id_(std::move(id)), call_(std::move(call)), threads_(threads) {
+    for (trivet::ShardId shard = 0; shard < kShards; ++shard)
+      shards_.emplace_back(absl::StrCat(disk, "/", shard), call_);
+  }
 
-  void Open(const trivet::ShardStamp&, std::vector<std::string>,
+  void Open(const trivet::ShardStamp& stamp, std::vector<std::string> copies,
             Done done) override {
-    std::move(done)(absl::OkStatus());
+    Run(std::move(done), [this, stamp, copies] {
+      Shard& shard = shards_[stamp.shard];
+      shard.copy.Reset(/*drop=*/false);
+      return copies[0] != id_ ||
+             shard.Lead(stamp, {copies.begin() + 1, copies.end()});
+    });
+  }
+  void SendAhead(const trivet::ShardStamp& stamp, std::string to, bool first,
+                 More done) override {
+    threads_->Post([this, stamp, to, first, done = std::move(done)]() mutable {
+      std::move(done)(shards_[stamp.shard].SendAhead(stamp, to, first));
+    });
   }
   void Send(const trivet::ShardStamp& stamp, std::string to,
             Done done) override {
-    threads_->Post([this, stamp, to, done = std::move(done)]() mutable {
-      const bool copied = Copy(stamp, to, Load(stamp.shard));
-      std::move(done)(copied ? absl::OkStatus()
-                             : absl::UnavailableError("refused or timed out"));
-    });
+    Run(std::move(done),
+        [this, stamp, to] { return shards_[stamp.shard].Send(stamp, to); });
   }
   void Drop(trivet::ShardId shard, Done done) override {
-    threads_->Post([this, shard, done = std::move(done)]() mutable {
-      const std::scoped_lock lock(mutexes_[shard]);
-      std::remove(FileOf(shard).c_str());
-      std::move(done)(absl::OkStatus());
+    Run(std::move(done), [this, shard] {
+      shards_[shard].copy.Reset(/*drop=*/true);
+      return true;
     });
   }
   void Tell(std::string to, uint64_t version) override {
-    threads_->Post([this, to, version] {
-      Rpc(folder_ + to, absl::StrCat("heard ", version));
-    });
+    threads_->Post(
+        [this, to, version] { call_(to, absl::StrCat("heard ", version)); });
   }
 
   std::string Handle(const std::string& request) {
@@ -70,85 +73,54 @@ class Gateway final : public trivet::ShardHost {
     uint64_t number = 0;
     if (!(in >> verb >> number)) return "";
     if (verb == "put" || verb == "get") return Serve(verb, number, in);
-    if (verb == "copy" && number < kShards)
-      return Install({static_cast<trivet::ShardId>(number)}, in);
+    if (trivet::ShardStamp stamp;
+        number < kShards && in >> stamp.epoch >> stamp.order) {
+      stamp.shard = static_cast<trivet::ShardId>(number);
+      return shards_[stamp.shard].Answer(*node, verb, stamp, in);
+    }
     if (verb == "health") return node->Health().ToString();
-    if (verb == "heard") node->Heard(number);
-    if (verb == "weight") node->SetWeight(static_cast<uint32_t>(number));
+    if (verb == "heard") {
+      node->Heard(number);
+    } else if (verb == "weight") {
+      node->SetWeight(static_cast<uint32_t>(number));
+    } else {
+      return "";
+    }
     return node->HasLeft() ? "left" : "ok";
   }
+
+  Shard& shard(trivet::ShardId id) { return shards_[id]; }
 
   trivet::ShardNode* node = nullptr;
 
  private:
-  using Readings = std::map<std::string, uint64_t>;
+  // The node's calls must not block.
+  template <typename Work>
+  void Run(Done done, Work work) {
+    threads_->Post([work = std::move(work), done = std::move(done)]() mutable {
+      std::move(done)(work() ? absl::OkStatus() : Shard::Refused());
+    });
+  }
 
+  // After "", the client refreshes its route and retries.
   std::string Serve(const std::string& verb, uint64_t seen, std::istream& in) {
     std::string device;
     uint64_t reading = 0;
     if (!(in >> device) || (verb == "put" && !(in >> reading))) return "";
-    const trivet::ShardId shard = node->ShardOf(device);
-    const std::scoped_lock lock(mutexes_[shard]);
-    if (verb == "get")
-      return node->Read(device, seen).ok() ? absl::StrCat(Load(shard)[device])
-                                           : "";
-    const auto pass = node->Write(device, seen);
-    if (!pass.ok()) return "";  // The client refreshes its route and retries.
-    Readings readings = Load(shard);
-    readings[device] = std::max(readings[device], reading);
-    for (const std::string& other : pass->others()) {
-      if (!Copy(pass->NextStamp(), other, readings)) return "";
-    }
-    return Save(shard, readings);
+    if (device.size() > kNameSizeMax)
+      return absl::StrCat("error: a name has at most ", kNameSizeMax, " bytes");
+    Shard& shard = shards_[node->ShardOf(device)];
+    if (verb == "put")
+      return shard.Put(*node, seen, device, reading) ? "ok" : "";
+    const auto found =
+        shard.copy.Get(device, [&] { return node->Read(device, seen).ok(); });
+    return found.has_value() ? absl::StrCat(*found) : "";
   }
 
-  bool Copy(const trivet::ShardStamp& stamp, const std::string& to,
-            const Readings& readings) const {
-    return Rpc(folder_ + to,
-               absl::StrCat("copy ", stamp.shard, " ", stamp.epoch, " ",
-                            stamp.order, " ", Format(readings))) == "ok";
-  }
-  std::string Install(trivet::ShardStamp stamp, std::istream& in) {
-    in >> stamp.epoch >> stamp.order;
-    const std::scoped_lock lock(mutexes_[stamp.shard]);
-    const auto pass = node->Admit(stamp);
-    return pass.ok() ? Save(stamp.shard, Parse(in)) : "";
-  }
-
-  static std::string Format(const Readings& readings) {
-    return absl::StrJoin(readings, "\n", absl::PairFormatter(" "));
-  }
-  static Readings Parse(std::istream& in) {
-    Readings readings;
-    for (std::string device; in >> device;) in >> readings[device];
-    return readings;
-  }
-  std::string FileOf(trivet::ShardId shard) const {
-    return absl::StrCat(disk_, "/", shard);
-  }
-  // A read error ends the gateway. Going on would overwrite the good copy.
-  Readings Load(trivet::ShardId shard) const {
-    std::ifstream file(FileOf(shard));
-    if (!file && errno == ENOENT) return {};
-    Readings readings = Parse(file);
-    if (file.eof()) return readings;
-    std::cerr << "cannot read " << FileOf(shard) << "\n";
-    std::_Exit(1);
-  }
-  // So does a write error. Otherwise the gateway would block its shards.
-  std::string Save(trivet::ShardId shard, const Readings& readings) const {
-    const std::string draft = FileOf(shard) + ".new";
-    if ((std::ofstream(draft) << Format(readings)).flush() &&
-        std::rename(draft.c_str(), FileOf(shard).c_str()) == 0)
-      return "ok";
-    std::cerr << "cannot write " << FileOf(shard) << "\n";
-    std::_Exit(1);
-  }
-
-  const std::string folder_;
-  const std::string disk_;
+  const std::string id_;
+  const Call call_;
   trivet::Executor* const threads_;
-  std::array<std::mutex, kShards> mutexes_;
+  std::deque<Shard> shards_;
 };
 
 #endif  // TRIVET_EXAMPLES_11_IOT_GATEWAYS_GATEWAY_H_

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# sh run.sh PROGRAM [URL]: kills one of three gateways under load, and adds one.
+# sh run.sh PROGRAM [URL]: kills one of three zones under load.
 set -eu
 iot=${1:?usage: sh run.sh PROGRAM [URL]}
 folder=$(mktemp -d)/
@@ -14,17 +14,19 @@ start() {
   pids="$pids $!"
 }
 
-start a
-start b && victim=$!
-start c
+start a1 a
+start a2 a
+start b1 b && victims=$!
+start b2 b && victims="$victims $!"
+start c1 c
+start c2 c
 mkfifo "$folder/report"
 "$iot" "$url" "$folder" >"$folder/report" &
 pids="$pids $!"
 exec <"$folder/report"
 read -r line
 echo "$line"
-echo "killing b, starting d"
-kill -9 "$victim"
-start d
+echo "killing zone b"
+kill -9 $victims
 read -r line
 echo "$line"

@@ -64,7 +64,7 @@ if(TARGET trivet_txn)
   list(APPEND modules trivet::txn)
 endif()
 if(TARGET trivet_shards)
-  list(APPEND sources conformance/shard_host_suite.cc)
+  list(APPEND sources conformance/shard_host_suite.cc conformance/shard_hosts.cc)
   list(APPEND modules trivet::shards)
 endif()
 trivet_library(

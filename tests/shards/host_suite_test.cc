@@ -86,7 +86,7 @@ std::vector<std::string> BrokenBy(Flaw flaw) {
   std::vector<std::string> names;
   for (const auto& tried : testing::TryAll<testing::ShardHostSuite>(
            [&] { return std::make_unique<Maps>(flaw); })) {
-    if (tried.finding.kind != testing::Finding::kKept)
+    if (tried.finding.kind == testing::Finding::kBroken)
       names.emplace_back(tried.name);
   }
   return names;
@@ -100,7 +100,7 @@ TEST(ShardHostSuiteTest, FindsEachFlaw) {
   EXPECT_THAT(BrokenBy(Flaw::kSkipsAdmit),
               ElementsAre("LateOrderIsRefused", "OtherEpochIsRefused"));
   EXPECT_THAT(BrokenBy(Flaw::kNeverDrops),
-              ElementsAre("DropDeletesAndMayRepeat"));
+              ElementsAre("DropDeletesAndMayRepeat", "FirstPieceStartsAnew"));
 }
 
 }  // namespace

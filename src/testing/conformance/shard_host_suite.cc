@@ -2,22 +2,16 @@
 
 #include "trivet/testing/conformance/shard_host_suite.h"
 
+#include <cstddef>
 #include <cstdint>
-#include <map>
+#include <functional>
 #include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "absl/time/time.h"
-#include "src/testing/conformance/memory_registers.h"
-#include "src/testing/conformance/trial.h"
-#include "trivet/lock/cas_lock_backend.h"
+#include "src/testing/conformance/shard_hosts.h"
 #include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_node.h"
-#include "trivet/shards/shard_options.h"
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {
@@ -25,154 +19,209 @@ TRIVET_NAMESPACE_BEGIN
 namespace testing {
 namespace {
 
-// A leader and a follower of one shard. Their nodes call this object, so that
-// the hosts under test get only the calls of the promise.
-class HostPair final : public ShardHost {
- public:
-  explicit HostPair(ShardHostSubject* subject)
-      : trial(subject->pace()),
-        subject_(*subject),
-        locks_(subject->executor(), &store_) {
-    ShardOptions options;
-    options.create_table = true;
-    options.shards = 1;
-    options.replicas = 2;
-    options.ttl = absl::Hours(1);
-    options.steady = options.poll = absl::Milliseconds(10);
-    for (const char* const id : {"a", "b"}) {
-      nodes_[id] = *ShardNode::Join(subject->executor(), &store_, &locks_, this,
-                                    {id, 1, ""}, options);
-      hosts_[id] = subject->AddHost(id, nodes_[id].get());
-    }
-    for (absl::Duration waited; !IsReady(); waited += options.poll) {
-      if (!trial.Expect(waited < trial.pace().patience(),
-                        "the nodes did not start; does the executor run?"))
-        return;
-      trial.pace().Pass(options.poll);
-    }
-    OpenBoth();
-  }
-  ~HostPair() override { nodes_.clear(); }
+using internal::ShardHosts;
+using Deliver = std::function<void()>;
 
-  void Open(const ShardStamp&, std::vector<std::string>, Done done) override {
-    std::move(done)(absl::OkStatus());
-  }
-  void Drop(ShardId, Done done) override { std::move(done)(absl::OkStatus()); }
-
-  void OpenBoth() {
-    for (const std::string& id : {follower, leader}) {
-      trial.Expect(
-          Call([&](Done done) {
-            hosts_[id]->Open(stamp, {leader, follower}, std::move(done));
-          }),
-          "Open failed");
-    }
-    ++stamp.order;
-  }
-  bool SendWith(const ShardStamp& with) {
-    return Call([&](Done done) {
-      hosts_[leader]->Send(with, follower, std::move(done));
-    });
-  }
-  void SendNext() {
-    ++stamp.order;
-    trial.Expect(SendWith(stamp), "Send failed");
-  }
-  void DropFollower() {
-    trial.Expect(
-        Call([&](Done done) { hosts_[follower]->Drop(0, std::move(done)); }),
-        "Drop failed");
-  }
-  void Expect(const std::string& id, const char* key, uint64_t value,
-              const char* failure) {
-    trial.Expect(subject_.Get(id, key) == value, failure);
-  }
-
-  internal::Trial trial;
-  std::string leader = "a";
-  std::string follower = "b";
-  ShardStamp stamp;
-
- private:
-  bool IsReady() {
-    leader.swap(follower);
-    const auto pass = nodes_[leader]->Write("", 0);
-    if (!pass.ok() || pass->others().empty()) return false;
-    stamp = pass->NextStamp();
-    return nodes_[follower]->Admit(stamp).ok();
-  }
-
-  // Returns whether the call succeeded.
-  bool Call(absl::FunctionRef<void(Done)> start) {
-    if (!trial.ok()) return false;
-    const auto call = std::make_shared<internal::TrialCall<absl::Status>>();
-    start(trial.CallbackOf(call));
-    return trial.ResultOf(*call, absl::UnknownError("no answer")).ok();
-  }
-
-  ShardHostSubject& subject_;
-  internal::MemoryRegisters store_;
-  CasLockBackend locks_;
-  std::map<std::string, ShardHost*> hosts_;
-  std::map<std::string, std::unique_ptr<ShardNode>> nodes_;
-};
+Finding Lacks(const char* method) {
+  return Finding::NotChecked(std::string("the subject does not implement ") +
+                             method);
+}
 
 Finding OpenKeepsTheData(ShardHostSubject& subject) {
-  HostPair pair(&subject);
+  ShardHosts pair(&subject);
   for (const char* const id : {"a", "b"}) subject.Put(id, "k", 1);
-  pair.OpenBoth();
+  pair.OpenAll();
   for (const char* const id : {"a", "b"})
     pair.Expect(id, "k", 1, "Open lost data");
   return pair.trial.Result();
 }
 
 Finding SendReplaces(ShardHostSubject& subject) {
-  HostPair pair(&subject);
-  subject.Put(pair.leader, "k", 1);
-  subject.Put(pair.follower, "k", 2);
-  subject.Put(pair.follower, "extra", 3);
-  pair.SendNext();
-  pair.Expect(pair.follower, "k", 1, "the receiver lacks the sender's value");
-  pair.Expect(pair.follower, "extra", 0,
+  ShardHosts pair(&subject);
+  subject.Put(pair.leader(), "k", 1);
+  subject.Put(pair.follower(), "k", 2);
+  subject.Put(pair.follower(), "extra", 3);
+  pair.SendAll();
+  pair.Expect(pair.follower(), "k", 1, "the receiver lacks the sender's value");
+  pair.Expect(pair.follower(), "extra", 0,
               "the receiver kept a key that the sender lacks");
-  pair.Expect(pair.leader, "k", 1, "the sender lost its data before Drop");
+  pair.Expect(pair.leader(), "k", 1, "the sender lost its data before Drop");
   return pair.trial.Result();
 }
 
 Finding SendOfNothingClears(ShardHostSubject& subject) {
-  HostPair pair(&subject);
-  subject.Put(pair.follower, "k", 1);
-  pair.SendNext();
-  pair.Expect(pair.follower, "k", 0, "an empty shard did not replace old data");
+  ShardHosts pair(&subject);
+  subject.Put(pair.follower(), "k", 1);
+  pair.SendAll();
+  pair.Expect(pair.follower(), "k", 0,
+              "an empty shard did not replace old data");
   return pair.trial.Result();
 }
 
 template <uint64_t ShardStamp::*Field>
 Finding LowerStampIsRefused(ShardHostSubject& subject) {
-  HostPair pair(&subject);
-  pair.SendNext();
-  subject.Put(pair.follower, "k", 2);
-  subject.Put(pair.leader, "k", 1);
-  --(pair.stamp.*Field);
+  ShardHosts pair(&subject);
+  ShardStamp stale = pair.NextStamp();
+  pair.SendAll();
+  subject.Put(pair.follower(), "k", 2);
+  subject.Put(pair.leader(), "k", 1);
+  if (Field == &ShardStamp::epoch) stale = pair.NextStamp();
+  --(stale.*Field);
   pair.trial.Expect(
-      !pair.SendWith(pair.stamp),
+      !pair.SendAllWith(stale),
       "Send with a stale stamp succeeded; call Admit and return its error");
-  pair.Expect(pair.follower, "k", 2, "a refused Send changed data");
+  pair.Expect(pair.follower(), "k", 2, "a refused Send changed data");
   return pair.trial.Result();
 }
 
 Finding DropDeletesAndMayRepeat(ShardHostSubject& subject) {
-  HostPair pair(&subject);
+  ShardHosts pair(&subject);
   for (const char* const id : {"a", "b"}) subject.Put(id, "k", 1);
-  pair.DropFollower();
-  pair.Expect(pair.follower, "k", 0, "Drop left data");
-  pair.DropFollower();
-  pair.SendNext();
-  pair.Expect(pair.follower, "k", 1, "a dropped shard could not return");
+  pair.DropOn(pair.follower());
+  pair.Expect(pair.follower(), "k", 0, "Drop left data");
+  pair.DropOn(pair.follower());
+  pair.SendAll();
+  pair.Expect(pair.follower(), "k", 1, "a dropped shard could not return");
   return pair.trial.Result();
 }
 
+Finding FirstPieceStartsAnew(ShardHostSubject& subject) {  // S21
+  ShardHosts pair(&subject);
+  subject.Put(pair.leader(), "old", 1);
+  pair.SendPieces(/*first=*/true);
+  pair.DropOn(pair.leader());
+  for (const char* const key : {"k", "l", "m"})
+    subject.Put(pair.leader(), key, 1);
+  pair.SendAll();
+  pair.Expect(pair.follower(), "old", 0,
+              "the receiver kept a piece from before `first`");
+  subject.Put(pair.leader(), "k", 2);
+  pair.SendPieces(/*first=*/true);
+  pair.DropOn(pair.follower());
+  pair.SendAll();
+  pair.Expect(pair.follower(), "k", 2, "`first` did not send every key again");
+  return pair.trial.Result();
+}
+
+Finding LatePieceIsRefused(ShardHostSubject& subject) {  // S19
+  ShardHosts pair(&subject);
+  if (!pair.has_wire()) return Lacks("SetWire");
+  const auto requests = std::make_shared<std::vector<Deliver>>();
+  pair.Tap([requests, pace = subject.pace()](const std::string&,
+                                             const Deliver& deliver) {
+    pace.Update([&] { requests->push_back(deliver); });
+    deliver();
+    return true;
+  });
+  subject.Put(pair.leader(), "k", 1);
+  pair.SendPieces(/*first=*/true);
+  pair.Tap(nullptr);
+  if (!pair.trial.ok()) return pair.trial.Result();
+  subject.Put(pair.leader(), "k", 2);
+  pair.SendPieces(/*first=*/false);
+  for (const Deliver& late : *requests) late();
+  pair.SendRest();
+  for (const Deliver& late : *requests) late();
+  pair.Expect(
+      pair.follower(), "k", 2,
+      "a late piece replaced newer data; pass each piece's own stamp to Admit");
+  return pair.trial.Result();
+}
+
+Finding WriteDuringAPieceIsSent(ShardHostSubject& subject) {  // S20
+  ShardHosts pair(&subject);
+  if (!pair.has_wire()) return Lacks("SetWire");
+  subject.Put(pair.leader(), "k", 1);
+  const auto write_and_deliver = [&subject, leader = pair.leader()](
+                                     const std::string&,
+                                     const Deliver& deliver) {
+    subject.Put(leader, "k", subject.Get(leader, "k") + 1);
+    deliver();
+    return true;
+  };
+  // A write during a later piece would mark the key again, and hide the loss.
+  for (int pieces = 1; pieces <= 3; ++pieces) {
+    pair.Tap(write_and_deliver);
+    for (int i = 0; i < pieces; ++i) pair.SendPiece(/*first=*/i == 0);
+    pair.Tap(nullptr);
+    pair.SendPieces(/*first=*/false);
+    pair.SendRest();
+    pair.Expect(
+        pair.follower(), "k", subject.Get(pair.leader(), "k"),
+        "a write during a piece was lost; unmark a key when it is read");
+  }
+  return pair.trial.Result();
+}
+
+// Runs `check` on three hosts that have one write.
+template <void (*Check)(ShardHostSubject&, ShardHosts&)>
+Finding WithThreeCopies(ShardHostSubject& subject) {
+  ShardHosts trio(&subject, 3);
+  if (!trio.has_wire()) return Lacks("SetWire");
+  if (!trio.trial.ok()) return trio.trial.Result();
+  const absl::Status written = subject.Write(trio.leader(), "k", 1);
+  if (absl::IsUnimplemented(written)) return Lacks("Write");
+  if (trio.trial.Expect(written.ok(), "Write failed")) Check(subject, trio);
+  return trio.trial.Result();
+}
+
+void InterruptWrites(ShardHostSubject& subject, ShardHosts& trio) {  // S22
+  for (size_t cut = 0; cut < 2; ++cut) {
+    trio.Tap([lost = trio.follower(cut), pace = subject.pace(),
+              count = std::make_shared<int>()](const std::string& to,
+                                               const Deliver& deliver) {
+      bool is_lost = false;
+      pace.Update([&] { is_lost = to == lost && ++*count <= 3; });
+      if (!is_lost) deliver();
+      return !is_lost;
+    });
+    // It may fail, or succeed by retries.
+    subject.Write(trio.leader(), "k", 2 + cut).IgnoreError();
+    trio.Tap(nullptr);
+    trio.trial.Expect(subject.Write(trio.leader(), "next", 2 + cut).ok(),
+                      "the write after an interrupted one failed");
+    for (const std::string& id : trio.ids()) {
+      trio.Expect(id, "next", 2 + cut, "a copy lacks an acknowledged write");
+      trio.Expect(
+          id, "k", subject.Get(trio.leader(), "k"),
+          "the copies differ; finish an interrupted write before the next");
+    }
+  }
+}
+
+void OpenUnequalCopies(ShardHostSubject& subject, ShardHosts& trio) {  // S23
+  uint64_t value = 1;
+  const auto open = [&](const char* failure) {
+    trio.OpenAll();
+    for (const std::string& id : trio.ids())
+      trio.Expect(id, "k", value, failure);
+  };
+  for (const std::string& ahead : trio.ids()) {
+    subject.Put(ahead, "k", ++value);
+    open("Open did not give every copy a write that one of them had");
+  }
+  for (const std::string& behind : trio.ids()) {
+    for (const char* const key : {"missed", "k"}) {
+      ++value;
+      for (const std::string& id : trio.ids()) {
+        if (id != behind) subject.Put(id, key, value);
+      }
+    }
+    open("Open did not mend a copy that lacked two writes, as a backup does");
+    trio.Expect(behind, "missed", value - 1,
+                "Open sent only the last write to a copy that lacked two");
+  }
+}
+
 }  // namespace
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep it.
+bool ShardHostSubject::SetWire(Wire) { return false; }
+
+absl::Status ShardHostSubject::Write(const std::string&, const std::string&,
+                                     uint64_t) {
+  return absl::UnimplementedError("the subject has no Write");
+}
 
 const std::vector<Promise<ShardHostSubject>>& ShardHostSuite::Promises() {
   static const auto* const promises =
@@ -183,10 +232,16 @@ const std::vector<Promise<ShardHostSubject>>& ShardHostSuite::Promises() {
           {"LateOrderIsRefused", LowerStampIsRefused<&ShardStamp::order>},
           {"OtherEpochIsRefused", LowerStampIsRefused<&ShardStamp::epoch>},
           {"DropDeletesAndMayRepeat", DropDeletesAndMayRepeat},
+          {"FirstPieceStartsAnew", FirstPieceStartsAnew},
+          {"LatePieceIsRefused", LatePieceIsRefused},
+          {"WriteDuringAPieceIsSent", WriteDuringAPieceIsSent},
+          {"InterruptedWriteIsFinished", WithThreeCopies<InterruptWrites>},
+          {"OpenSpreadsTheHighestWrite", WithThreeCopies<OpenUnequalCopies>},
       };
   return *promises;
 }
 
 }  // namespace testing
+
 TRIVET_NAMESPACE_END
 }  // namespace trivet

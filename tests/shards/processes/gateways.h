@@ -8,6 +8,7 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -15,6 +16,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "examples/11_iot_gateways/rpc.h"
 #include "gtest/gtest.h"
 #include "src/shards/key_hash.h"
@@ -34,13 +36,15 @@ struct Gateways {
   static constexpr size_t kShards = 32;
 
   // Without a URL, the store is a SQLite file.
-  explicit Gateways(const std::string& store_url = "")
-      : url(store_url.empty() ? "sqlite://" + folder + "db" : store_url) {}
+  explicit Gateways(const std::string& store_url = "", size_t replicas = 2)
+      : url(store_url.empty() ? "sqlite://" + folder + "db" : store_url),
+        copies(replicas) {}
 
-  void Start(const std::string& id,
-             const std::string& program = TRIVET_PROGRAMS "/iot") {
+  // The first letter of an id is its zone.
+  void Start(const std::string& id) {
     running.erase(id);
-    running.try_emplace(id, Words{program, url, folder, id});
+    running.try_emplace(id, Words{TRIVET_PROGRAMS "/iot", url, folder, id,
+                                  id.substr(0, 1), absl::StrCat(copies)});
   }
   void AwaitHealthy(const std::string& id) const {
     Eventually([&] { return Rpc(folder + id, "health 0") == "OK"; });
@@ -58,8 +62,8 @@ struct Gateways {
   }
 
   ShardReport Report() {
-    router.Refresh(kFuture).wait();
-    return router.Report();
+    return router.Diagnose(kFuture).get().value_or(
+        ShardReport{0, 0, 0, {}, {}, {{0, 0}}});  // Short of copies.
   }
   // Waits until the running gateways share all copies.
   void Settle() {
@@ -67,9 +71,10 @@ struct Gateways {
       const ShardReport report = Report();
       size_t full = 0;
       for (const ShardReport::Member& node : report.nodes)
-        full += node.copies >= 2 * kShards / running.size() ? 1U : 0U;
+        full += node.copies >= copies * kShards / running.size() ? 1U : 0U;
       return full == running.size() && report.nodes.size() == full &&
-             report.moves.empty() && report.short_of_copies.empty();
+             report.moves.empty() && report.short_of_copies.empty() &&
+             report.crowded.empty();
     });
   }
 
@@ -104,25 +109,28 @@ struct Gateways {
   int ReadingOn(const std::string& id, size_t device) const {
     std::ifstream file(absl::StrCat(
         DiskOf(id), "/", internal::ShardOfKey(absl::StrCat(device), kShards)));
-    size_t name = 0;
-    for (int reading = 0; file >> name >> reading;) {
-      if (name == device) return reading;
+    int reading = 0;
+    for (std::string line; std::getline(file, line);) {
+      // Each release's lines end with the device and its reading.
+      const Words words = absl::StrSplit(line, ' ');
+      if (words.size() >= 2 && words[words.size() - 2] == absl::StrCat(device))
+        reading = std::atoi(words.back().c_str());
     }
-    return 0;
+    return reading;
   }
   size_t CopiesOf(size_t device) const {
-    size_t copies = 0;
+    size_t found = 0;
     for (const auto& [id, process] : running)
-      copies += ReadingOn(id, device) >= acknowledged[device] ? 1U : 0U;
-    return copies;
+      found += ReadingOn(id, device) >= acknowledged[device] ? 1U : 0U;
+    return found;
   }
-  // Each acknowledged reading can be read, and is on two disks.
+  // Each acknowledged reading can be read, and is on one disk for each copy.
   void Audit() {
     Settle();
     for (size_t device = 0; device < kDevices; ++device) {
       ASSERT_TRUE(Eventually([&] {
         return Check(device) &&
-               (acknowledged[device] == 0 || CopiesOf(device) == 2);
+               (acknowledged[device] == 0 || CopiesOf(device) == copies);
       }));
     }
   }
@@ -130,6 +138,7 @@ struct Gateways {
   const TempDir temp{WhereSyncsAreCheap()};
   const std::string folder = temp.path() + "/";  // Also the table's name.
   const std::string url;
+  const size_t copies;
   const std::unique_ptr<VersionedStore> store = OpenVersionedStore(url).value();
   ShardRouter router{store.get(), folder};
   std::map<std::string, Process> running;

@@ -50,7 +50,7 @@ class Nemesis : private Gateways {
     const uint64_t seed = internal::RandomSeed();
     SCOPED_TRACE(seed);
     internal::SplitMix64 random(seed);
-    for (int i = 0; i < 5; ++i) Start(absl::StrCat("first", i));
+    for (const char* const id : {"a1", "a2", "b1", "b2", "c1", "c2"}) Start(id);
     std::vector<std::thread> devices(kDevices / kDevicesPerThread);
     for (size_t i = 0; i < devices.size(); ++i)
       devices[i] = std::thread([this, i] { Load(i * kDevicesPerThread); });
@@ -58,13 +58,17 @@ class Nemesis : private Gateways {
          ++fault) {
       Eventually([this, goal = writes_ + 10] { return writes_ >= goal; });
       const std::string victim =
-          std::next(running.begin(), static_cast<int>(random.Next() % 5))
+          std::next(running.begin(), static_cast<int>(random.Next() % 6))
               ->first;
       // Shorter or longer than a lease.
       const absl::Duration down =
           absl::Milliseconds(random.Next() % (fault % 3 == 0 ? 4000 : 300));
-      if (const uint64_t kind = random.Next() % 10; kind < 1) {
-        Replace(victim, absl::StrCat("later", fault));
+      // The only copy must keep its disk.
+      const uint64_t kind = random.Next() % (copies > 1 ? 10 : 7);
+      if (fault % 25 == 24) {
+        LoseZone(victim[0]);
+      } else if (kind < 1) {
+        Replace(victim, absl::StrCat(victim.substr(0, 1), "-", fault));
       } else if (kind < 4) {
         running.erase(victim);
         CopyDisk(victim, victim + "-backup");
@@ -82,7 +86,10 @@ class Nemesis : private Gateways {
     for (std::thread& thread : devices) thread.join();
     Audit();
     std::cout << "acknowledged writes: " << writes_ << ", wipes: " << wipes_
-              << ", restores: " << restores_ << "\n";
+              << ", restores: " << restores_ << ", zones lost: " << zones_lost_
+              << "\n";
+    if (copies == 1) return;
+    EXPECT_GT(zones_lost_, 0);
     EXPECT_GT(wipes_, 0);
     EXPECT_GT(restores_, 0);
   }
@@ -109,6 +116,27 @@ class Nemesis : private Gateways {
     AwaitHealthy(id);
   }
 
+  // Kills a zone. Unless it has a shard's last copy, its disks are lost too,
+  // and it returns only once the other zones have all copies.
+  void LoseZone(char zone) {
+    Settle();
+    Words victims;
+    for (const auto& [id, process] : running) {
+      if (id[0] == zone) victims.push_back(id);
+    }
+    for (const std::string& id : victims) running.erase(id);
+    // An overloaded machine may have cost the other zones a lease meanwhile.
+    const ShardReport report = Report();
+    if (copies > 1 && report.short_of_copies.empty() &&
+        report.crowded.empty()) {
+      ++zones_lost_;
+      for (const std::string& id : victims) CopyDisk("none", id);
+      Settle();
+    }
+    for (const std::string& id : victims) Start(id);
+    for (const std::string& id : victims) AwaitHealthy(id);
+  }
+
   void Load(size_t first) {
     for (size_t i = 0; !done_; ++i, LetTimePass(absl::Milliseconds(20))) {
       if (Write(first + i % kDevicesPerThread)) ++writes_;
@@ -117,22 +145,26 @@ class Nemesis : private Gateways {
 
   std::atomic<int> writes_{0};
   std::atomic<bool> done_{false};
+  int zones_lost_ = 0;
   int wipes_ = 0;
   int restores_ = 0;
 };
 
-TEST(ShardKillTest, OnSqlite) { Nemesis().Run(); }
+TEST(ShardKillTest, OnSqliteWithOneCopy) { Nemesis("", 1).Run(); }
+TEST(ShardKillTest, OnSqliteWithTwoCopies) { Nemesis("", 2).Run(); }
+TEST(ShardKillTest, OnSqliteWithThreeCopies) { Nemesis("", 3).Run(); }
 
 TEST(ShardKillTest, OnPostgres) {
-  const PostgresServer server({"max_connections=60"});
+  const PostgresServer server({"max_connections=80"});
   Nemesis(absl::StrCat("postgres://postgres@127.0.0.1:", server.port(),
-                       "/postgres?sslmode=disable"))
+                       "/postgres?sslmode=disable"),
+          3)
       .Run();
 }
 
 TEST(ShardKillTest, OnEtcd) {
   const EtcdServer server;
-  Nemesis(absl::StrCat("etcd://127.0.0.1:", server.ports()[0])).Run();
+  Nemesis(absl::StrCat("etcd://127.0.0.1:", server.ports()[0]), 3).Run();
 }
 
 TEST(ShardKillTest, OnMariaDb) {
@@ -150,7 +182,9 @@ TEST(ShardKillTest, OnMinio) {
   Nemesis(server.Url()).Run();
 }
 
-// The release's example has no folder for each gateway, and no "health".
+// The old nodes are the example of 7c834a0, with that library. It has no folder
+// for each gateway, and no "health". The new nodes have today's library, and
+// the last example that speaks the same protocol: a host without SendAhead.
 struct ShardUpgradeTest : ::testing::Test, Gateways {
   void Restart(const std::string& id, bool is_old) {
     running.erase(id);
@@ -162,7 +196,9 @@ struct ShardUpgradeTest : ::testing::Test, Gateways {
       std::filesystem::rename(is_old ? new_file : old_file,
                               is_old ? old_file : new_file, absent);
     }
-    Start(id, is_old ? TRIVET_PROGRAMS "/release/iot" : TRIVET_PROGRAMS "/iot");
+    running.try_emplace(id, Words{is_old ? TRIVET_PROGRAMS "/release/iot"
+                                         : TRIVET_PROGRAMS "/released_iot",
+                                  url, folder, id});
     if (!is_old) AwaitHealthy(id);
   }
   void Proceed() {

@@ -2,21 +2,27 @@
 //
 // ShardHostSuite: tests a ShardHost that copies data between nodes.
 //
-//   Open   OpenKeepsTheData
-//   Send   SendReplaces, SendOfNothingClears, LateOrderIsRefused,
-//          OtherEpochIsRefused
-//   Drop   DropDeletesAndMayRepeat
+//   Open       OpenKeepsTheData
+//   Send       SendReplaces, SendOfNothingClears, LateOrderIsRefused,
+//              OtherEpochIsRefused
+//   Drop       DropDeletesAndMayRepeat
+//   SendAhead  FirstPieceStartsAnew, LatePieceIsRefused,
+//              WriteDuringAPieceIsSent
+//   3 copies   InterruptedWriteIsFinished, OpenSpreadsTheHighestWrite
 //
-// The suite runs two nodes with one shard, and calls their hosts itself. It
-// does not test durability, or what a leader of three copies sends in Open.
+// The suite runs two or three nodes with one shard, and calls their hosts
+// itself. The last four promises need SetWire, and the last two also Write. It
+// does not test durability. See src/shards/REPLICATION.md for the rules.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_SHARD_HOST_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_SHARD_HOST_SUITE_H_
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/shards/shard_host.h"
@@ -28,7 +34,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
-// Two hosts that can reach each other as "a" and "b".
+// Hosts that can reach each other as "a" and "b", and with SetWire also as "c".
 class TRIVET_EXPORT ShardHostSubject {
  public:
   virtual ~ShardHostSubject() = default;
@@ -40,11 +46,28 @@ class TRIVET_EXPORT ShardHostSubject {
   // is destroyed before the subject, after all calls have completed.
   virtual ShardHost* AddHost(const std::string& id, ShardNode* node) = 0;
 
-  // Access shard 0 of one host directly, without replication. Get returns 0 for
-  // a missing key.
+  // Access shard 0 of one host directly, without replication. Put is a write
+  // that only this copy gets: SendAhead must notice it, and it has the next
+  // write number. Get returns 0 for a missing key.
   virtual void Put(const std::string& id, const std::string& key,
                    uint64_t value) = 0;
   virtual uint64_t Get(const std::string& id, const std::string& key) = 0;
+
+  // Carries one request to the host `to`. `deliver` hands it over and waits for
+  // its answer. The wire may call it later, again or never, so it must own the
+  // request. If the wire returns false, the sender gets an error.
+  using Wire =
+      std::function<bool(const std::string& to, std::function<void()> deliver)>;
+
+  // Optional. Passes every request between the hosts through `wire`, and
+  // returns true. It is called before AddHost. During SendAhead the wire may
+  // call Put.
+  virtual bool SetWire(Wire wire);
+
+  // Optional, for hosts that support three copies. Serves a client's write on
+  // the leader `id`, with ShardNode::Write. The default returns kUnimplemented.
+  virtual absl::Status Write(const std::string& id, const std::string& key,
+                             uint64_t value);
 };
 
 struct TRIVET_EXPORT ShardHostSuite {

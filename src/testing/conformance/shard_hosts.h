@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ShardHosts: the hosts of a ShardHostSubject, as the copies of one shard.
+// Their nodes call this object, so that the hosts get only the calls of a
+// promise.
+
+#ifndef TRIVET_SRC_TESTING_CONFORMANCE_SHARD_HOSTS_H_
+#define TRIVET_SRC_TESTING_CONFORMANCE_SHARD_HOSTS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "src/testing/conformance/memory_registers.h"
+#include "src/testing/conformance/trial.h"
+#include "trivet/config.h"
+#include "trivet/lock/cas_lock_backend.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_node.h"
+#include "trivet/testing/conformance/shard_host_suite.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class ShardHosts final : public ShardHost {
+ public:
+  using Wire = testing::ShardHostSubject::Wire;
+
+  // A subject without a wire gets two hosts, whatever `replicas` is.
+  explicit ShardHosts(testing::ShardHostSubject* subject,
+                      uint32_t replicas = 2);
+  ~ShardHosts() override { nodes_.clear(); }
+
+  void Open(const ShardStamp&, std::vector<std::string>, Done done) override;
+  void Drop(ShardId, Done done) override;
+
+  const std::string& leader() const { return ids_[0]; }
+  const std::string& follower(size_t index = 0) const {
+    return ids_[1 + index];
+  }
+  const std::vector<std::string>& ids() const { return ids_; }
+  ShardStamp NextStamp();
+
+  bool has_wire() const { return has_wire_; }
+  // Without a tap, the wire delivers each request once.
+  void Tap(Wire tap) {
+    trial.pace().Update([&] { *tap_ = std::move(tap); });
+  }
+
+  // These call the hosts, and fail the trial after an error. Data goes from the
+  // leader to the first follower.
+  void OpenAll();
+  void DropOn(const std::string& id);
+  bool SendPiece(bool first);  // Returns whether more follow.
+  void SendPieces(bool first);
+  void SendRest();
+  void SendAll();
+
+  // Returns whether all calls succeed, each with this stamp.
+  bool SendAllWith(const ShardStamp& stamp);
+
+  void Expect(const std::string& id, const char* key, uint64_t value,
+              const char* failure);
+
+  Trial trial;
+
+ private:
+  bool IsReady();
+  // These return whether the call succeeded, or its answer.
+  bool Call(const std::function<void(Done)>& start);
+  absl::StatusOr<bool> CallSendAhead(const ShardStamp& stamp, bool first);
+  bool CallSend(const ShardStamp& stamp);
+
+  testing::ShardHostSubject& subject_;
+  const std::shared_ptr<Wire> tap_ = std::make_shared<Wire>();
+  bool has_wire_ = false;
+  MemoryRegisters store_;
+  CasLockBackend locks_;
+  std::vector<std::string> ids_;  // The leader first.
+  std::map<std::string, ShardHost*> hosts_;
+  std::map<std::string, std::unique_ptr<ShardNode>> nodes_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_TESTING_CONFORMANCE_SHARD_HOSTS_H_

@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ShardHostSuite accepts example 11, and finds a host that breaks one of the
+// rules S19 to S23.
+
+#include <cstddef>
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "examples/11_iot_gateways/gateway.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/support/manual_executor.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/host/executor.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_node.h"
+#include "trivet/testing/conformance/pace.h"
+#include "trivet/testing/conformance/promise.h"
+#include "trivet/testing/conformance/shard_host_suite.h"
+
+namespace trivet {
+namespace replication_suite_test {
+namespace {
+
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+class Subject : public testing::ShardHostSubject {
+ public:
+  Executor* executor() override { return &executor_; }
+  testing::Pace pace() const override { return pace_; }
+
+ private:
+  ManualExecutor executor_;
+  const testing::Pace pace_{
+      [this](absl::Duration span) { executor_.AdvanceBy(span); }};
+};
+
+class Gateways final : public Subject {
+ public:
+  // [subject]
+  bool SetWire(Wire wire) override {
+    wire_ = std::move(wire);
+    return true;
+  }
+  ShardHost* AddHost(const std::string& id, ShardNode* node) override {
+    const auto call = [this](const std::string& to,
+                             const std::string& request) {
+      const auto reply = std::make_shared<std::string>();
+      const auto deliver = [this, to, request, reply] {
+        *reply = gateways_.at(to).Handle(request);
+      };
+      return wire_(to, deliver) ? *reply : "";
+    };
+    std::filesystem::create_directory(folder_.Sub(id));
+    Gateway& gateway =
+        gateways_.try_emplace(id, id, folder_.Sub(id), call, executor())
+            .first->second;
+    gateway.node = node;
+    return &gateway;
+  }
+  absl::Status Write(const std::string& id, const std::string& key,
+                     uint64_t value) override {
+    Gateway& leader = gateways_.at(id);
+    return leader.shard(0).Put(*leader.node, 0, key, value) ? absl::OkStatus()
+                                                            : Shard::Refused();
+  }
+  // [/subject]
+
+  void Put(const std::string& id, const std::string& key,
+           uint64_t value) override {
+    Copy& copy = gateways_.at(id).shard(0).copy;
+    // Different writes never share both an epoch and a number.
+    const uint64_t epoch =
+        epochs_.try_emplace({key, value}, 1000 + epochs_.size()).first->second;
+    copy.Apply({epoch, copy.Last().number + 1, key, value});
+  }
+  uint64_t Get(const std::string& id, const std::string& key) override {
+    return gateways_.at(id)
+        .shard(0)
+        .copy.Get(key, [] { return true; })
+        .value_or(0);
+  }
+
+ private:
+  const TempDir folder_{WhereSyncsAreCheap()};
+  Wire wire_;
+  std::map<std::pair<std::string, uint64_t>, uint64_t> epochs_;
+  std::map<std::string, Gateway> gateways_;
+};
+
+enum class Flaw {
+  kNone,
+  kOneStampForAllPieces,  // S19
+  kUnmarksOnTheAnswer,    // S20
+  kFirstKeepsOldPieces,   // S21
+  kFirstKeepsItsPlace,    // S21
+  kAbandonsAWrite,        // S22
+  kOpenAsksNobody         // S23
+};
+
+// Sends one key in each piece, and whole copies in Open.
+struct PieceHost final : ShardHost {
+  using Rows = std::map<std::string, uint64_t>;
+  using Change = std::function<void(PieceHost&)>;
+
+  bool Ask(const std::string& to, const ShardStamp& stamp,
+           const Change& change) const {
+    const auto admitted = std::make_shared<bool>();
+    return (*wire)(to,
+                   [&peer = all->at(to), stamp, change, admitted] {
+                     *admitted = peer.node->Admit(stamp).ok();
+                     if (*admitted) change(peer);
+                   }) &&
+           *admitted;
+  }
+  static absl::Status StatusOf(bool ok) {
+    return ok ? absl::OkStatus() : absl::UnavailableError("refused");
+  }
+
+  void Store(const std::string& key, uint64_t value) {
+    rows[key] = value;
+    unsent.insert(key);
+    ++number;
+  }
+  bool Finish(const ShardNode::Pass& pass) {
+    for (const auto& [key, value] : unfinished) {
+      const Change store = [row = std::pair(key, value),
+                            next = number + 1](PieceHost& host) {
+        host.Store(row.first, row.second);
+        host.number = next;
+      };
+      for (const std::string& other : pass.others()) {
+        if (!Ask(other, pass.NextStamp(), store)) return false;
+      }
+      store(*this);
+    }
+    unfinished.clear();
+    return true;
+  }
+  bool Write(const std::string& key, uint64_t value) {
+    const ShardNode::Pass pass = node->Write(key, 0).value();
+    if (flaw != Flaw::kAbandonsAWrite && !Finish(pass)) return false;
+    unfinished = {{key, value}};
+    return Finish(pass);
+  }
+
+  void Open(const ShardStamp& stamp, std::vector<std::string> copies,
+            Done done) override {
+    bool ok = true;
+    const auto learn = [](const PieceHost& from, PieceHost& to) {
+      to.rows = from.rows;
+      to.number = from.number;
+    };
+    if (&all->at(copies[0]) != this) copies.resize(1);
+    for (size_t i = 1; i < copies.size() && flaw != Flaw::kOpenAsksNobody;
+         ++i) {
+      ok = ok && Ask(copies[i], stamp, [&](PieceHost& peer) {
+             if (peer.number > number) learn(peer, *this);
+           });
+    }
+    for (size_t i = 1; i < copies.size(); ++i)
+      ok = ok &&
+           Ask(copies[i], stamp, [&](PieceHost& peer) { learn(*this, peer); });
+    std::move(done)(StatusOf(ok));
+  }
+
+  bool SendKeys(ShardStamp stamp, const std::string& to, bool first,
+                size_t most) {
+    if (first) first_stamp = stamp;
+    if (flaw == Flaw::kOneStampForAllPieces) stamp = first_stamp;
+    Rows piece;
+    for (const std::string& key : unsent) {
+      if (piece.size() < most) piece[key] = rows[key];
+    }
+    const auto unmark = [&] {
+      for (const auto& row : piece) unsent.erase(row.first);
+    };
+    unmark();
+    const bool clears = first && flaw != Flaw::kFirstKeepsOldPieces;
+    const bool ok = Ask(to, stamp, [piece, clears](PieceHost& peer) {
+      if (clears) peer.rows.clear();
+      for (const auto& [key, value] : piece) peer.rows[key] = value;
+    });
+    if (flaw == Flaw::kUnmarksOnTheAnswer) unmark();
+    return ok;
+  }
+  void SendAhead(const ShardStamp& stamp, std::string to, bool first,
+                 More done) override {
+    for (const auto& row : rows) {
+      if (first && flaw != Flaw::kFirstKeepsItsPlace) unsent.insert(row.first);
+    }
+    if (!SendKeys(stamp, to, first, 1)) return std::move(done)(StatusOf(false));
+    std::move(done)(unsent.size() > 1);
+  }
+  void Send(const ShardStamp& stamp, std::string to, Done done) override {
+    std::move(done)(StatusOf(SendKeys(stamp, to, false, rows.size())));
+  }
+  void Drop(ShardId, Done done) override {
+    rows.clear();
+    unsent.clear();
+    std::move(done)(absl::OkStatus());
+  }
+
+  Flaw flaw = Flaw::kNone;
+  ShardNode* node = nullptr;
+  std::map<std::string, PieceHost>* all = nullptr;
+  testing::ShardHostSubject::Wire* wire = nullptr;
+  Rows rows;
+  Rows unfinished;
+  uint64_t number = 0;
+  std::set<std::string> unsent;
+  ShardStamp first_stamp;
+};
+
+class PieceHosts final : public Subject {
+ public:
+  explicit PieceHosts(Flaw flaw) : flaw_(flaw) {}
+  bool SetWire(Wire wire) override {
+    wire_ = std::move(wire);
+    return true;
+  }
+  ShardHost* AddHost(const std::string& id, ShardNode* node) override {
+    PieceHost& host = hosts_[id];
+    host.flaw = flaw_;
+    host.node = node;
+    host.all = &hosts_;
+    host.wire = &wire_;
+    return &host;
+  }
+  void Put(const std::string& id, const std::string& key,
+           uint64_t value) override {
+    hosts_[id].Store(key, value);
+  }
+  uint64_t Get(const std::string& id, const std::string& key) override {
+    return hosts_[id].rows.count(key) > 0 ? hosts_[id].rows[key] : 0;
+  }
+  absl::Status Write(const std::string& id, const std::string& key,
+                     uint64_t value) override {
+    return PieceHost::StatusOf(hosts_[id].Write(key, value));
+  }
+
+ private:
+  const Flaw flaw_;
+  Wire wire_;
+  std::map<std::string, PieceHost> hosts_;
+};
+
+template <typename Hosts, typename... Arguments>
+std::vector<std::string> NotKept(Arguments... arguments) {
+  std::vector<std::string> names;
+  for (const auto& tried : testing::TryAll<testing::ShardHostSuite>(
+           [&] { return std::make_unique<Hosts>(arguments...); })) {
+    if (tried.finding.kind != testing::Finding::kKept)
+      names.emplace_back(tried.name);
+  }
+  return names;
+}
+
+TEST(ShardReplicationSuiteTest, TheExampleKeepsEveryPromise) {
+  EXPECT_THAT(NotKept<Gateways>(), IsEmpty());
+}
+
+TEST(ShardReplicationSuiteTest, FindsEachFlaw) {
+  EXPECT_THAT(NotKept<PieceHosts>(Flaw::kNone), IsEmpty());
+  EXPECT_THAT(NotKept<PieceHosts>(Flaw::kOneStampForAllPieces),
+              ElementsAre("LatePieceIsRefused"));
+  EXPECT_THAT(NotKept<PieceHosts>(Flaw::kUnmarksOnTheAnswer),
+              ElementsAre("WriteDuringAPieceIsSent"));
+  EXPECT_THAT(NotKept<PieceHosts>(Flaw::kFirstKeepsOldPieces),
+              Contains("FirstPieceStartsAnew"));
+  EXPECT_THAT(NotKept<PieceHosts>(Flaw::kFirstKeepsItsPlace),
+              ElementsAre("FirstPieceStartsAnew"));
+  EXPECT_THAT(NotKept<PieceHosts>(Flaw::kAbandonsAWrite),
+              ElementsAre("InterruptedWriteIsFinished"));
+  EXPECT_THAT(NotKept<PieceHosts>(Flaw::kOpenAsksNobody),
+              ElementsAre("OpenSpreadsTheHighestWrite"));
+}
+
+}  // namespace
+}  // namespace replication_suite_test
+}  // namespace trivet
