@@ -157,6 +157,12 @@ TEST_F(ShardNodeTest, RefusesAnotherLayoutAndAFullTable) {
   options.table_size_max = 300;
   ExpectError(*Join(std::string(200, 'b')).value(), "table_size_max is 300");
   EXPECT_TRUE(absl::IsInvalidArgument(Join("").status()));
+  options.spread_over_zones = true;
+  EXPECT_THAT(Join("b").status().ToString(), HasSubstr("the node's zone"));
+  options.spread_over_zones = false;
+  options.min_copies = 2;
+  EXPECT_THAT(Join("b").status().ToString(), HasSubstr("min_copies"));
+  options.min_copies = 1;
   options.shards = 100;
   EXPECT_THAT(Join("b").status().ToString(), HasSubstr("use fewer shards"));
   EXPECT_TRUE(node->Read("", 0).ok());

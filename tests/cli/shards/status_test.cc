@@ -61,6 +61,19 @@ short of copies: 2
 )");
 }
 
+TEST_F(ShardsToolTest, ShowsZonesAndCrowdedShards) {
+  Store("shards", internal::EncodeShardTable(TableOf({"ac", "ab", "ba"})));
+  Store("shards/zones", internal::EncodeZones({{"a", "east"}, {"b", "east"}}));
+  EXPECT_THAT(
+      Run("status", "--table=shards", 0),
+      ::testing::AllOf(HasSubstr("50%    east\n"), HasSubstr("%  -\n"),
+                       HasSubstr("crowded in a zone: 2\n  shards 1 2\n"),
+                       HasSubstr("c: has no zone")));
+  EXPECT_THAT(Run("status", "--json", 0),
+              ::testing::AllOf(HasSubstr(R"("zone": "east")"),
+                               HasSubstr("\"crowded\": [\n    1,\n    2\n")));
+}
+
 TEST_F(ShardsToolTest, ShowsWhatIsStuckAndEscapesIt) {
   Store("shards", internal::EncodeShardTable(TableOf({"ab", "c"}, "c")));
   for (const char* const key : {"shards/status/a", "shards/status/b"}) {

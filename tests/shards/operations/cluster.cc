@@ -90,7 +90,7 @@ class Process final : public ShardHost {
       options.local = &machine_.volume.mark;
     if (machine_.configure) machine_.configure(&options);
     node_ = ShardNode::Join(host->executor(), &store_, &locks_, this,
-                            {id_, 1, ""}, options)
+                            {id_, 1, machine_.zone}, options)
                 .value();
     machine_.process = this;
   }

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Where copies go and how many a write needs: zones, reboots and the floor.
+
+#include <cstddef>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "src/shards/node_format.h"
+#include "tests/shards/operations/cluster.h"
+#include "trivet/host/completion.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_report.h"
+
+namespace trivet {
+namespace operations {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+struct ShardCopiesTest : ShardOperationsTest {
+  ShardCopiesTest() {
+    for (const char name : {'a', 'b'}) machines[name].zone = "east";
+    for (const char name : {'c', 'd'}) machines[name].zone = "west";
+    for (const char name : {'e', 'f'}) machines[name].zone = "north";
+    fault = [this](char, std::string_view call, ShardId) {
+      sends += call == "Send" ? 1U : 0U;
+      return absl::OkStatus();
+    };
+  }
+  ShardReport Diagnose() { return router.Diagnose(kFuture).get().value(); }
+
+  size_t sends = 0;
+};
+
+TEST_F(ShardCopiesTest, AZoneIsLostWithItsDisks) {
+  options.spread_over_zones = true;
+  Begin("abcdef", 2);
+  EXPECT_EQ(Diagnose().nodes[2].zone, "west");
+  EXPECT_THAT(Diagnose().crowded, IsEmpty());
+  EXPECT_EQ(Notes(), "");
+  Kill("cd");
+  volume('c') = volume('d') = {};
+  ExpectAllCopies("abef", 1);
+  EXPECT_THAT(node('a').Report().crowded, IsEmpty());
+  Kill("ab");
+  ExpectAllCopies("ef", 1);
+  Start("cd");
+  Await([&] { return Diagnose().crowded.size() == options.shards; });
+  ExpectAllCopies("cdef", 1);
+  Await([&] { return Diagnose().crowded.empty(); });
+}
+
+TEST_F(ShardCopiesTest, ARollingRestartTurnsZonesOn) {
+  Begin("abcd", 2);
+  EXPECT_EQ(stores["store"].values[internal::ZonesKey("shards")].version, 0U);
+  options.spread_over_zones = true;
+  for (const char* const name : {"a", "b", "c", "d"}) {
+    Kill(name);
+    Start(name);
+    Settle("abcd");
+    if (*name < 'd') ExpectNote("d no_zone: has no zone");
+  }
+  Await([&] { return Diagnose().crowded.empty(); });
+  Kill("ab");
+  ExpectAllCopies("cd", 1);
+}
+
+TEST_F(ShardCopiesTest, ADamagedRegisterOfZonesStopsNothing) {
+  options.spread_over_zones = true;
+  Begin("ace", 2);
+  stores["store"].values[internal::ZonesKey("shards")].value = "damage";
+  ExpectNote("no_zone: cannot publish or read zones");
+  EXPECT_THAT(node('a').SafetyWarnings(),
+              ElementsAre(HasSubstr("shards/zones")));
+  Start("d");
+  ExpectAllCopies("acde", 1);
+}
+
+TEST_F(ShardCopiesTest, RebootsSendEachCopyOnlyBackToItsNode) {
+  options.rebuild_after = absl::Minutes(1);
+  Begin("abcd", 2);
+  for (const char* const name : {"a", "b", "c", "d"}) {
+    const auto own = volume(*name).shards;
+    sends = 0;
+    Kill(name);
+    Wait(absl::Seconds(30));
+    EXPECT_EQ(Write(1), kKeys);
+    EXPECT_EQ(sends, 0U);
+    Start(name);
+    Await([&] {
+      EXPECT_EQ(volume(*name).shards, own);  // Nothing is dropped first.
+      return Report().short_of_copies.empty();
+    });
+    EXPECT_EQ(sends, own.size());
+    ExpectAllCopies("abcd", 1);
+  }
+}
+
+TEST_F(ShardCopiesTest, ANodeThatStaysAwayIsReplaced) {
+  options.rebuild_after = absl::Minutes(1);
+  Begin("abc", 2);
+  Kill("c");
+  ExpectAllCopies("ab", 1);
+}
+
+TEST_F(ShardCopiesTest, ALoneNodeServesReadsAndRefusesWrites) {
+  options.min_copies = 2;
+  Begin("ab", 2);
+  Kill("b");
+  ExpectNote(
+      "a read_only: refuses writes for 24 shards with fewer live copies");
+  EXPECT_EQ(Write(2), 0U);
+  EXPECT_EQ(Readable(1), kKeys);
+  const absl::Status refused = node('a').Write("key", 0).status();
+  EXPECT_TRUE(absl::IsUnavailable(refused));
+  EXPECT_THAT(refused.message(),
+              HasSubstr("is live on 1 node, and min_copies is 2"));
+  Start("c");
+  Fill(2);
+  ExpectAllCopies("ac", 2);
+  EXPECT_EQ(Notes(), "");
+}
+
+}  // namespace
+}  // namespace operations
+}  // namespace trivet
