@@ -102,11 +102,13 @@ servers() {
   nemeses=$(find tests/adapters -name '*_nemesis_test.cc' | sed 's/\.cc$//')
   # shellcheck disable=SC2046  # They are words.
   cmake --build build/on-servers -j "$jobs" \
-    --target lock_cost database_cost shards_cost $(basename -a $nemeses)
+    --target lock_cost database_cost shards_cost shards_pause \
+    $(basename -a $nemeses)
   printf 'build/on-servers/%s\n' $nemeses | sort |
     xargs -P "$jobs" -n 1 sh "$self" stage nemesis
   build/on-servers/bench/locks/database_cost
   build/on-servers/bench/shards/shards_cost
+  build/on-servers/bench/shards/shards_pause
   say "what a lock costs"
   build/on-servers/bench/locks/lock_cost
   say "server failures"
