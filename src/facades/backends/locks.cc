@@ -227,6 +227,8 @@ absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
   }
   if (stop.requested()) return stopped();
   if (!marks_done) return result;
+  // Another thread passes RequestStop on, and may not have done so yet.
+  if (impl_->shutdown.requested()) return stopped();
   return internal::WithContext("the work succeeded, but may run again",
                                lease.MarkDone());
 }
