@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-# trivet's dependencies. Each comes from the system; nothing is downloaded.
+# trivet's dependencies. Each comes from the parent project or the system; nothing
+# is downloaded.
 include(TrivetFindPackage)
 find_package(Threads REQUIRED)
-find_package(absl CONFIG QUIET)
+trivet_find_package(absl)
 if(NOT absl_FOUND)
   message(FATAL_ERROR "trivet needs abseil-cpp (Debian: libabsl-dev)")
 endif()
 
-if("ring" IN_LIST TRIVET_MODULES)
+if(TARGET xxHash::xxhash)  # Only its header is used.
+  set(TRIVET_XXHASH_INCLUDE_DIR
+      "$<TARGET_PROPERTY:xxHash::xxhash,INTERFACE_INCLUDE_DIRECTORIES>")
+elseif("ring" IN_LIST TRIVET_MODULES)
   find_path(TRIVET_XXHASH_INCLUDE_DIR xxhash.h)
   mark_as_advanced(TRIVET_XXHASH_INCLUDE_DIR)
   if(NOT TRIVET_XXHASH_INCLUDE_DIR)
@@ -27,7 +31,7 @@ if(NOT TRIVET_WITH_OPENSSL STREQUAL "OFF")
 endif()
 if(NOT TRIVET_WITH_ETCD STREQUAL "OFF" OR NOT TRIVET_WITH_GRPC STREQUAL "OFF")
   trivet_find_package(gRPC)
-  find_package(Protobuf QUIET)
+  trivet_find_package(Protobuf)
 endif()
 if(NOT TRIVET_WITH_POSTGRES STREQUAL "OFF")
   find_package(PostgreSQL 14 QUIET)  # The version of libpq.

@@ -1,9 +1,31 @@
 # SPDX-License-Identifier: Apache-2.0
 # trivet_find_package(NAME)
 # Looks for a dependency and sets NAME_FOUND. A missing one is not an error.
+# A project that builds the dependency itself has its targets already, and a second
+# copy from the system would clash with them.
 # Both trivet's build and its installed package use this file.
 macro(trivet_find_package package)
-  if("${package}" STREQUAL "gRPC")
+  if("${package}" STREQUAL "gRPC" AND TARGET grpc++ AND NOT TARGET gRPC::grpc++)
+    # gRPC's own build has no names with a namespace.
+    add_library(gRPC::grpc++ ALIAS grpc++)
+    if(TARGET grpc_cpp_plugin)
+      add_executable(gRPC::grpc_cpp_plugin ALIAS grpc_cpp_plugin)
+    endif()
+  endif()
+  set(_trivet_target_absl absl::status)
+  set(_trivet_target_gRPC gRPC::grpc++)
+  set(_trivet_target_Protobuf protobuf::libprotobuf)
+  set(_trivet_own_absl "")
+  if(TARGET absl::status)
+    get_target_property(_trivet_own_absl absl::status ALIASED_TARGET)
+  endif()
+  if(TARGET "${_trivet_target_${package}}")
+    set(${package}_FOUND TRUE)
+  elseif("${package}" STREQUAL "gRPC" AND _trivet_own_absl)
+    set(gRPC_FOUND FALSE)  # The system's gRPC needs the system's abseil.
+  elseif("${package}" MATCHES "^(absl|Boost)$")
+    find_package(${package} CONFIG QUIET)
+  elseif("${package}" STREQUAL "gRPC")
     # gRPC's config file stops CMake if its protoc plugin is missing, and Debian
     # ships the plugin in a separate package.
     find_program(TRIVET_GRPC_PLUGIN grpc_cpp_plugin

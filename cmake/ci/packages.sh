@@ -81,11 +81,10 @@ deps() {
 # from; the machine's own lists stay as they are.
 abseil_source() {
   from=$PWD/build/abseil-source
-  [ ! -d "$from/abseil" ] && [ ! -d build/tsan-abseil ] || return 0
+  [ ! -d "$from/abseil" ] || return 0
   if [ "${TRIVET_DEPS:-}" = present ]; then
-    fail "'tsan' needs the source of abseil, which is not downloaded" \
-      "with TRIVET_DEPS=present; or put an abseil for C++17 that was built" \
-      "with clang++ -fsanitize=thread into build/tsan-abseil"
+    fail "this check needs the source of abseil, which is not downloaded" \
+      "with TRIVET_DEPS=present; put it into build/abseil-source/abseil"
   fi
   say "getting the source of abseil"
   rm -rf "$from"

@@ -65,6 +65,7 @@ processors() {
 
 # Every way to use the package, with archives and with shared libraries.
 packaging() {
+  abseil_source
   target="src/all tests/header/all"
   build_full
   run_tests packaging-static full -L slow
@@ -184,8 +185,8 @@ sim() {
 # ThreadSanitizer sees from outside. Abseil's are not.
 tsan() {
   deps $check_packages
-  abseil_source
   if [ ! -d build/tsan-abseil ]; then
+    abseil_source
     say "building build/tsan-abseil"
     at=build/abseil-source
     cmake -S "$at/abseil" -B "$at/build" -G Ninja -C cmake/ci/tsan.cmake \
@@ -194,7 +195,7 @@ tsan() {
     cmake --build "$at/build" -j "$jobs"
     cmake --install "$at/build" --prefix "$at/prefix" >/dev/null
     mv "$at/prefix" build/tsan-abseil  # It is all there or not at all.
-    rm -rf "$at"
+    rm -rf "$at/build"
   fi
   export target=threads
   build tsan -C cmake/ci/tsan.cmake -C cmake/ci/unity.cmake \

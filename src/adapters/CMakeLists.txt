@@ -7,31 +7,49 @@ trivet_add_component(memory NEEDS lock)
 trivet_add_component(quorum NEEDS lock)
 
 # trivet_protoc(SOURCES NAME [GRPC]): generates C++ for NAME.proto and sets
-# SOURCES. It runs at configure time, for clang-tidy and editors.
+# SOURCES. It runs at configure time, for clang-tidy and editors, unless the parent
+# project has yet to build the programs.
 function(trivet_protoc sources name)
   set(to ${CMAKE_CURRENT_BINARY_DIR})
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${name}.proto)
-  set(stems ${name}.pb)
-  set(outputs --cpp_out=${to}/protoc)
+  set(programs protobuf::protoc)
+  set(files ${name}.pb.h ${name}.pb.cc)
   if(ARGN)
-    get_target_property(plugin gRPC::grpc_cpp_plugin LOCATION)
-    list(APPEND stems ${name}.grpc.pb)
-    list(APPEND outputs --grpc_out=${to}/protoc
-         --plugin=protoc-gen-grpc=${plugin})
+    list(APPEND programs gRPC::grpc_cpp_plugin)
+    list(APPEND files ${name}.grpc.pb.h ${name}.grpc.pb.cc)
+  endif()
+  set(paths "")
+  foreach(program IN LISTS programs)
+    get_target_property(is_imported ${program} IMPORTED)
+    set(path $<TARGET_FILE:${program}>)
+    if(is_imported)
+      get_target_property(path ${program} LOCATION)
+    endif()
+    list(APPEND paths ${path})
+  endforeach()
+  list(POP_FRONT paths protoc plugin)
+  set(command ${protoc} ${name}.proto --cpp_out=${to}/protoc)
+  if(ARGN)
+    list(APPEND command --grpc_out=${to}/protoc --plugin=protoc-gen-grpc=${plugin})
   endif()
   file(MAKE_DIRECTORY ${to}/protoc)
-  execute_process(COMMAND ${Protobuf_PROTOC_EXECUTABLE} ${outputs} ${name}.proto
-                  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
-                  COMMAND_ERROR_IS_FATAL ANY)
-  set(files "")
-  foreach(stem IN LISTS stems)
-    foreach(file ${stem}.h ${stem}.cc)
+  list(TRANSFORM files PREPEND ${to}/ OUTPUT_VARIABLE outputs)
+  if(command MATCHES "TARGET_FILE")
+    list(TRANSFORM files PREPEND ${to}/protoc/)
+    add_custom_command(OUTPUT ${outputs} COMMAND ${command}
+                       COMMAND ${CMAKE_COMMAND} -E copy ${files} ${to}
+                       DEPENDS ${name}.proto ${programs}
+                       WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} VERBATIM)
+  else()
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${name}.proto)
+    execute_process(COMMAND ${command} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+                    COMMAND_ERROR_IS_FATAL ANY)
+    foreach(file IN LISTS files)
       file(COPY_FILE ${to}/protoc/${file} ${to}/${file} ONLY_IF_DIFFERENT)
     endforeach()
-    list(APPEND files ${to}/${stem}.cc)
-  endforeach()
-  set_source_files_properties(${files} PROPERTIES COMPILE_OPTIONS -w)
-  set(${sources} ${files} PARENT_SCOPE)
+  endif()
+  list(FILTER outputs INCLUDE REGEX "[.]cc$")
+  set_source_files_properties(${outputs} PROPERTIES COMPILE_OPTIONS -w)
+  set(${sources} ${outputs} PARENT_SCOPE)
 endfunction()
 
 # trivet_client_adapter(NAME MODULE TARGETS DEBIAN)

@@ -136,6 +136,18 @@ if(TRIVET_PKG_CONFIG)
 else()
   message(STATUS "trivet's test of its pkg-config files needs pkg-config")
 endif()
+set(own PROJECT ${CMAKE_CURRENT_SOURCE_DIR}/own_dependencies LABELS packaging slow
+        ARGS -DTRIVET_SOURCE=${PROJECT_SOURCE_DIR})
+set(abseil ${PROJECT_SOURCE_DIR}/build/abseil-source/abseil)
+if(EXISTS ${abseil})
+  trivet_stranger_test(NAME packaging.own_abseil ${own} -DABSEIL_SOURCE=${abseil}
+                       RUN use_ring use_lock)
+else()
+  message(STATUS "trivet's test packaging.own_abseil needs `dev.sh deps all`")
+endif()
+if(TARGET trivet_grpc AND TRIVET_PKG_CONFIG)
+  trivet_stranger_test(NAME packaging.own_grpc ${own} RUN use_grpc)
+endif()
 foreach(way add_subdirectory fetch_content)
   trivet_stranger_test(
     NAME packaging.${way} PROJECT ${CMAKE_CURRENT_SOURCE_DIR}/bundled
