@@ -1,4 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
+# Locks without any store, for a program that opens its backend itself.
+trivet_library(
+  NAME locks
+  SOURCES holder.cc locked_worker.cc locks.cc shutdown.cc stop_state.cc
+  HEADERS adapters/backends
+  PUBLIC_DEPS trivet::lock trivet::thread
+  PRIVATE_DEPS absl::cleanup absl::strings)
+
 # Links every store adapter that is built.
 set(stores memory)
 set(definitions "")
@@ -15,10 +23,9 @@ endif()
 list(TRANSFORM stores PREPEND trivet::)
 trivet_library(
   NAME backends
-  SOURCES backend_url.cc built_in_stores.cc holder.cc locked_worker.cc locks.cc
-          misplaced_password.cc shutdown.cc stop_state.cc stores.cc
-          url_options.cc
+  SOURCES backend_url.cc built_in_stores.cc locks_from_url.cc
+          misplaced_password.cc stores.cc url_options.cc
   HEADERS adapters/backends
-  PUBLIC_DEPS trivet::lock trivet::store trivet::thread ${stores}
+  PUBLIC_DEPS trivet::locks trivet::store ${stores}
   PRIVATE_DEPS absl::cleanup absl::strings)
 target_compile_definitions(trivet_backends PRIVATE ${definitions})

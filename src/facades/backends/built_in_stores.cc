@@ -229,12 +229,31 @@ Store MemoryRow() {
           }};
 }
 
+Store Optional(Store row, const std::string& option,
+               const std::string& packages) {
+  if (row.open_locks) return row;
+  if (!packages.empty())
+    row.how_to_build =
+        "install its client library (Debian: " + packages + "), and ";
+  row.how_to_build += "build trivet with -DTRIVET_WITH_" + option + "=ON";
+  return row;
+}
+
 }  // namespace
 
 const std::vector<Store>& BuiltInStores() {
   static const auto* const rows = new std::vector<Store>{
-      SqliteRow(), RedisRow(),      EtcdRow(), PostgresRow(), ZooKeeperRow(),
-      MysqlRow(),  KubernetesRow(), S3Row(),   MemoryRow()};
+      Optional(SqliteRow(), "SQLITE", "libsqlite3-dev"),
+      Optional(RedisRow(), "REDIS", "libhiredis-dev"),
+      Optional(EtcdRow(), "ETCD",
+               "libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc"),
+      Optional(PostgresRow(), "POSTGRES", "libpq-dev"),
+      Optional(ZooKeeperRow(), "ZOOKEEPER", ""),
+      Optional(MysqlRow(), "MYSQL", "libmariadb-dev"),
+      Optional(KubernetesRow(), "KUBERNETES",
+               "libcurl4-openssl-dev libssl-dev nlohmann-json3-dev"),
+      Optional(S3Row(), "S3", "libcurl4-openssl-dev libssl-dev"),
+      MemoryRow()};
   return *rows;
 }
 

@@ -25,9 +25,7 @@
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "src/lock/lease_timing.h"
-#include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/thread/thread_executor.h"
-#include "trivet/host/connection_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lease_options.h"
 #include "trivet/lock/lock_backend.h"
@@ -48,34 +46,6 @@ void HeldLock::OnStop(absl::AnyInvocable<void() &&> callback) const {
 }
 
 struct Locks::Impl : internal::ForkGuard {
-  template <typename OpenBackend>
-  static absl::StatusOr<std::unique_ptr<Locks>> Open(LocksOptions options,
-                                                     OpenBackend open_backend) {
-    if (options.stop_before < absl::ZeroDuration()) {
-      return internal::InvalidValue("LocksOptions.stop_before",
-                                    absl::FormatDuration(options.stop_before),
-                                    "0 or more");
-    }
-    if (options.owner.empty()) options.owner = internal::DefaultOwner();
-    auto impl = internal::MakeForkSafe<Impl>();
-    auto executor = ThreadExecutor::Create();
-    if (!executor.ok()) return executor.status();
-    impl->executor = *std::move(executor);
-    absl::StatusOr<std::unique_ptr<LockBackend>> backend =
-        open_backend(impl->executor.get());
-    if (!backend.ok()) return backend.status();
-    impl->backend =
-        std::make_unique<internal::DrainingBackend>(*std::move(backend));
-    auto client = LockClient::Create(impl->executor.get(), impl->backend.get(),
-                                     options.owner, options.client);
-    if (!client.ok()) return client.status();
-    impl->client = *std::move(client);
-    absl::Status started = impl->shutdown.Start(impl->client.get());
-    if (!started.ok()) return started;
-    impl->options = std::move(options);
-    return std::unique_ptr<Locks>(new Locks(std::move(impl)));
-  }
-
   // Runs a blocking call, for whose end the destructor waits.
   template <typename Call>
   auto Run(Call call) -> decltype(call()) {
@@ -96,12 +66,31 @@ struct Locks::Impl : internal::ForkGuard {
   internal::CallGate calls;
 };
 
-absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(std::string_view url,
-                                                   LocksOptions options) {
-  ConnectionLog log = std::exchange(options.log, nullptr);
-  return Impl::Open(std::move(options), [&](Executor* executor) {
-    return OpenLockBackendWithLog(url, executor, std::move(log));
-  });
+absl::StatusOr<std::unique_ptr<Locks>> Locks::OpenWith(
+    LocksOptions options, BackendOpener open_backend) {
+  if (options.stop_before < absl::ZeroDuration()) {
+    return internal::InvalidValue("LocksOptions.stop_before",
+                                  absl::FormatDuration(options.stop_before),
+                                  "0 or more");
+  }
+  if (options.owner.empty()) options.owner = internal::DefaultOwner();
+  auto impl = internal::MakeForkSafe<Impl>();
+  auto executor = ThreadExecutor::Create();
+  if (!executor.ok()) return executor.status();
+  impl->executor = *std::move(executor);
+  absl::StatusOr<std::unique_ptr<LockBackend>> backend =
+      open_backend(impl->executor.get());
+  if (!backend.ok()) return backend.status();
+  impl->backend =
+      std::make_unique<internal::DrainingBackend>(*std::move(backend));
+  auto client = LockClient::Create(impl->executor.get(), impl->backend.get(),
+                                   options.owner, options.client);
+  if (!client.ok()) return client.status();
+  impl->client = *std::move(client);
+  absl::Status started = impl->shutdown.Start(impl->client.get());
+  if (!started.ok()) return started;
+  impl->options = std::move(options);
+  return std::unique_ptr<Locks>(new Locks(std::move(impl)));
 }
 
 absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(
@@ -111,8 +100,8 @@ absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(
     return absl::InvalidArgumentError(
         "LocksOptions.log needs a URL; set log in the backend's options");
   }
-  return Impl::Open(std::move(options),
-                    [&](Executor*) { return std::move(backend); });
+  return OpenWith(std::move(options),
+                  [&](Executor*) { return std::move(backend); });
 }
 
 Locks::Locks(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}

@@ -47,6 +47,9 @@ struct Store {
   std::function<absl::StatusOr<std::unique_ptr<LogStore>>(
       const StoreUrl&, const std::string& name, bool create)>
       open_log = {};
+
+  // For a store that is not in this build: what to do about that.
+  std::string how_to_build = {};
 };
 
 // trivet's own rows.

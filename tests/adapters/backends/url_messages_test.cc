@@ -9,8 +9,10 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/facades/backends/backend_url.h"
+#include "src/facades/backends/stores.h"
 #include "src/facades/backends/url_options.h"
 #include "trivet/adapters/backends/locks.h"
+#include "trivet/adapters/backends/open_versioned_store.h"
 
 namespace trivet {
 namespace url_messages_test {
@@ -83,6 +85,16 @@ TEST(UrlMessagesTest, OptionsOfOtherClientsMayAskForWhatTrivetDoes) {
   EXPECT_FALSE(RedisStatus("redis://h?ssl_cert_reqs=required").ok());
   EXPECT_THAT(ErrorOf("zk://h?answer_timeout=1s"),
               HasSubstr("session_timeout"));
+}
+
+TEST(UrlMessagesTest, AStoreThatIsNotBuiltNamesItsPackageAndOption) {
+  const absl::Status status =
+      OpenVersionedStore("etcd://127.0.0.1?typo=1").status();
+  EXPECT_THAT(status.ToString(),
+              HasSubstr(internal::FindStore("etcd")->open_locks
+                            ? "typo"
+                            : "protobuf-compiler-grpc), and build trivet with "
+                              "-DTRIVET_WITH_ETCD=ON"));
 }
 
 }  // namespace

@@ -156,6 +156,11 @@ class TRIVET_EXPORT Locks {
  private:
   friend class LockedWorker;
   struct Impl;
+  using BackendOpener =
+      absl::FunctionRef<absl::StatusOr<std::unique_ptr<LockBackend>>(
+          Executor*)>;
+  static absl::StatusOr<std::unique_ptr<Locks>> OpenWith(
+      LocksOptions options, BackendOpener open_backend);
   explicit Locks(std::shared_ptr<Impl> impl);
   absl::Status RunWithLease(Lease lease, internal::StopState& stop, Work work,
                             bool marks_done = false);

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <memory>
+
+#include "absl/status/status.h"
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/lock/lock_backend.h"
+
+int main() {
+  const auto locks =
+      trivet::Locks::Open(std::unique_ptr<trivet::LockBackend>());
+  return absl::IsInvalidArgument(locks.status()) ? 0 : 1;
+}
