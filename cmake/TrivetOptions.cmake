@@ -35,9 +35,10 @@ set(needs_MYSQL "libmariadb 3.3")
 set(needs_KUBERNETES "libcurl 7.88, OpenSSL and nlohmann-json")
 set(needs_S3 "libcurl 7.88 and OpenSSL")
 set(needs_PROMETHEUS "prometheus-cpp")
+set(needs_ASIO "the headers of Boost 1.74")
 set(needs_OPENSSL "OpenSSL, for TLS to Redis and ZooKeeper and to check gRPC certificates")
 foreach(client SQLITE REDIS ZOOKEEPER ETCD GRPC POSTGRES MYSQL KUBERNETES S3
-               PROMETHEUS OPENSSL)
+               PROMETHEUS ASIO OPENSSL)
   set(TRIVET_WITH_${client} AUTO CACHE STRING
       "Build this part, which needs ${needs_${client}}: ON, OFF, or AUTO (if it can be built)")
   set_property(CACHE TRIVET_WITH_${client} PROPERTY STRINGS AUTO ON OFF)

@@ -22,12 +22,34 @@ function(trivet_compile_options target)
   endif()
 endfunction()
 
+# The target of a component that has sources.
+function(trivet_compiled_library target)
+  add_library(${target} ${ARGN})
+  trivet_compile_options(${target})
+  target_include_directories(
+    ${target}
+    PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
+           $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>
+    PRIVATE ${PROJECT_SOURCE_DIR})
+  # Installed libraries stand side by side and find each other wherever the
+  # prefix is moved to.
+  set_target_properties(
+    ${target}
+    PROPERTIES DEFINE_SYMBOL "" # Nothing asks for it.
+               CXX_VISIBILITY_PRESET hidden
+               VISIBILITY_INLINES_HIDDEN ON
+               POSITION_INDEPENDENT_CODE ON
+               INSTALL_RPATH "$ORIGIN"
+               VERSION ${PROJECT_VERSION}
+               SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+endfunction()
+
 # trivet_library(NAME ring SOURCES a.cc ... [PUBLIC_DEPS ...] [PRIVATE_DEPS ...]
 #                [HEADERS dir ...] [TXN_SOURCES b.cc ...])
 # Defines the target trivet_NAME, known to users as trivet::NAME and installed
 # as the component NAME together with the public headers of the folders HEADERS
 # below include/trivet (NAME if none is given). TXN_SOURCES are built, and link
-# trivet::databases, only with the txn module.
+# trivet::databases, only with the txn module. Without SOURCES, it has only headers.
 function(trivet_library)
   cmake_parse_arguments(arg "" "NAME"
                         "SOURCES;PUBLIC_DEPS;PRIVATE_DEPS;HEADERS;TXN_SOURCES"
@@ -43,28 +65,16 @@ function(trivet_library)
     set(arg_HEADERS ${arg_NAME})
   endif()
   set(target trivet_${arg_NAME})
-  add_library(${target} ${arg_SOURCES})
+  if(arg_SOURCES)
+    trivet_compiled_library(${target} ${arg_SOURCES})
+    target_link_libraries(${target} PUBLIC ${arg_PUBLIC_DEPS}
+                          PRIVATE ${arg_PRIVATE_DEPS})
+  else()
+    add_library(${target} INTERFACE)
+    target_link_libraries(${target} INTERFACE ${arg_PUBLIC_DEPS})
+  endif()
   add_library(trivet::${arg_NAME} ALIAS ${target})
-  trivet_compile_options(${target})
-  target_include_directories(
-    ${target}
-    PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
-           $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>
-    PRIVATE ${PROJECT_SOURCE_DIR})
-  target_link_libraries(${target} PUBLIC ${arg_PUBLIC_DEPS}
-                        PRIVATE ${arg_PRIVATE_DEPS})
-  # Installed libraries stand side by side and find each other wherever the
-  # prefix is moved to.
-  set_target_properties(
-    ${target}
-    PROPERTIES EXPORT_NAME ${arg_NAME}
-               DEFINE_SYMBOL "" # Nothing asks for it.
-               CXX_VISIBILITY_PRESET hidden
-               VISIBILITY_INLINES_HIDDEN ON
-               POSITION_INDEPENDENT_CODE ON
-               INSTALL_RPATH "$ORIGIN"
-               VERSION ${PROJECT_VERSION}
-               SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+  set_target_properties(${target} PROPERTIES EXPORT_NAME ${arg_NAME})
 
   # For the package (TrivetInstall) and for the tests of headers and rules.
   set_property(GLOBAL APPEND PROPERTY TRIVET_COMPONENTS ${arg_NAME})

@@ -102,7 +102,7 @@ run_tests() {
 # network_stores ON|OFF: prints the CMake options of the adapters for servers.
 network_stores() {
   printf -- "-DTRIVET_WITH_%s=$1 " REDIS ZOOKEEPER ETCD GRPC POSTGRES \
-    MYSQL KUBERNETES S3 PROMETHEUS OPENSSL
+    MYSQL KUBERNETES S3 PROMETHEUS ASIO OPENSSL
 }
 
 # build_test ON|OFF: builds build/test with or without network stores and

@@ -100,3 +100,4 @@ trivet_client_adapter(s3 lock "CURL::libcurl;OpenSSL::SSL"
 trivet_client_adapter(
   kubernetes lock "CURL::libcurl;OpenSSL::SSL;nlohmann_json::nlohmann_json"
   "libcurl4-openssl-dev libssl-dev nlohmann-json3-dev")
+trivet_client_adapter(asio host Boost::headers libboost-dev)

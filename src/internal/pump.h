@@ -100,9 +100,11 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   void Close() {
     gate_.Close();
     std::vector<Event> events;
+    std::shared_ptr<void> work;  // Until the last callback has run.
     {
       const PlainLock lock(&mu_);
       events.swap(queue_);
+      work.swap(work_);
     }
     while (Callback callback = NextCallback()) std::move(callback)();
   }
@@ -110,7 +112,9 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
  protected:
   // Does not own `executor`.
   Pump(Executor* executor, Machine machine)
-      : executor_(executor), machine_(std::move(machine)) {}
+      : executor_(executor),
+        work_(executor->KeepRunning()),
+        machine_(std::move(machine)) {}
 
   // Called with the mutex held.
   virtual void Step(Machine* machine, MonotonicTime now, Event&& event,
@@ -297,6 +301,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   }
 
   Executor* const executor_;
+  std::shared_ptr<void> work_;
   CallGate gate_;
   std::atomic<bool> busy_{false};
 

@@ -36,6 +36,9 @@ endforeach()
 # parses the headers once. Neither is linked, so both cover every component.
 find_program(TRIVET_AWK NAMES awk mawk gawk REQUIRED)
 file(GLOB_RECURSE headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.h)
+if(NOT TARGET trivet_asio)  # Its headers include Boost's.
+  list(FILTER headers EXCLUDE REGEX /adapters/asio/)
+endif()
 set(extract ${CMAKE_CURRENT_SOURCE_DIR}/extract_snippets.awk)
 add_custom_command(
   OUTPUT snippets.cc
@@ -48,4 +51,8 @@ trivet_test_objects(header_snippets
 set_target_properties(header_snippets PROPERTIES EXCLUDE_FROM_ALL OFF)
 target_compile_options(header_snippets PRIVATE -O0 -Wno-shadow -Wno-unused
                                                -Wno-unused-parameter)
+if(TARGET trivet_asio)
+  target_link_libraries(header_snippets PRIVATE trivet::asio)
+  target_compile_definitions(header_snippets PRIVATE TRIVET_HAS_ASIO)
+endif()
 add_dependencies(quick header_snippets)

@@ -116,11 +116,16 @@
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 
+#ifdef TRIVET_HAS_ASIO
+#include "trivet/adapters/asio/asio_executor.h"
+#endif
+
 #define ADDRESS(...) \
   static_assert(std::is_scalar_v<decltype(&::trivet::__VA_ARGS__)>)
 
 // trivet::host
 ADDRESS(Executor::ClockName);
+ADDRESS(Executor::KeepRunning);
 ADDRESS(Executor::MayBlock);
 ADDRESS(Executor::Now);
 ADDRESS(Executor::Post);
@@ -574,6 +579,17 @@ ADDRESS(SqliteVersionedStore::CompareAndSet);
 ADDRESS(SqliteVersionedStore::Get);
 ADDRESS(SqliteVersionedStore::Open);
 ADDRESS(SqliteVersionedStore::SafetyWarnings);
+
+// trivet::asio
+#ifdef TRIVET_HAS_ASIO
+ADDRESS(AsioExecutor::ClockName);
+ADDRESS(AsioExecutor::Create);
+ADDRESS(AsioExecutor::KeepRunning);
+ADDRESS(AsioExecutor::MayBlock);
+ADDRESS(AsioExecutor::Now);
+ADDRESS(AsioExecutor::Post);
+ADDRESS(AsioExecutor::PostAt);
+#endif
 
 // trivet::thread
 ADDRESS(ThreadExecutor::ClockName);

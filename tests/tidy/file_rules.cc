@@ -67,6 +67,7 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
       {"databases", {"host", "internal", "interfaces", "io"}},
       {"adapters",
        {"host", "internal", "interfaces", "io", "store", "databases"}},
+      {"adapters/asio", {"adapters/thread"}},
       {"adapters/grpc", {"adapters/inprocess"}},
       {"adapters/prometheus", {"txn", "shards"}},
       {"facades",

@@ -51,9 +51,10 @@ struct FutureToken {
 inline constexpr FutureToken kFuture;
 
 #ifdef __cpp_impl_coroutine
-// Starts the operation at co_await, in any type of coroutine. The coroutine
-// resumes as a separate task of `executor`, so it delays no callback. The
-// coroutine and the executor must exist until then.
+// Starts the operation at co_await. The coroutine resumes as a separate task of
+// `executor`, so it delays no callback. The coroutine and the executor must
+// exist until then. An asio::awaitable accepts only its own awaitables; use
+// AsioToken there.
 class Await {
  public:
   using IsCompletionToken = void;

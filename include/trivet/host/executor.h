@@ -12,6 +12,7 @@
 #ifndef TRIVET_HOST_EXECUTOR_H_
 #define TRIVET_HOST_EXECUTOR_H_
 
+#include <memory>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -53,6 +54,11 @@ class TRIVET_EXPORT Executor {
   // continue a wait that an earlier process began. The default, "", shares the
   // clock with no other executor.
   virtual std::string ClockName() const { return ""; }
+
+  // For event loops that end when they have no work. Each LockClient,
+  // ShardNode, Coordinator and Participant holds the result until it is
+  // destroyed.
+  virtual std::shared_ptr<void> KeepRunning() { return nullptr; }
 };
 
 TRIVET_NAMESPACE_END

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// trivet on an io_context, with callbacks and coroutines.
+
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "boost/asio/awaitable.hpp"
+#include "boost/asio/co_spawn.hpp"
+#include "boost/asio/detached.hpp"
+#include "boost/asio/io_context.hpp"
+#include "boost/asio/use_awaitable.hpp"
+#include "gtest/gtest.h"
+#include "trivet/adapters/asio/asio_executor.h"
+#include "trivet/adapters/asio/asio_token.h"
+#include "trivet/adapters/memory/memory_lock_backend.h"
+#include "trivet/host/completion.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lock_client.h"
+#include "trivet/testing/conformance/executor_suite.h"
+#include "trivet/testing/conformance/pace.h"
+#include "trivet/testing/conformance/promise.h"
+
+namespace trivet {
+namespace asio_test {
+namespace {
+
+namespace asio = boost::asio;
+
+class OnAsio final : public testing::ExecutorSubject {
+ public:
+  ~OnAsio() override { OnAsio::Destroy(); }
+  Executor* executor() override { return executor_.get(); }
+  testing::Pace pace() const override { return pace_; }
+  bool Destroy() override {
+    if (io_ == nullptr) return true;
+    io_->stop();
+    thread_.join();
+    work_ = nullptr;
+    executor_ = nullptr;
+    io_ = nullptr;
+    return true;
+  }
+
+ private:
+  const testing::Pace pace_;
+  std::unique_ptr<asio::io_context> io_ = std::make_unique<asio::io_context>();
+  std::unique_ptr<AsioExecutor> executor_ = AsioExecutor::Create(*io_).value();
+  std::shared_ptr<void> work_ = executor_->KeepRunning();
+  std::thread thread_{[this] { io_->run(); }};
+};
+
+TEST(AsioExecutorTest, KeepsThePromisesOfAnExecutor) {
+  for (const auto& tried : testing::TryAll<testing::ExecutorSuite>(
+           [] { return std::make_unique<OnAsio>(); })) {
+    EXPECT_EQ(tried.finding.kind, testing::Finding::kKept)
+        << tried.name << ": " << tried.finding.text;
+  }
+}
+
+struct AsioLockTest : ::testing::Test {
+  // With a day's ttl, a timer that kept run() going would time the test out.
+  std::unique_ptr<LockClient> NewClient() {
+    LockClientOptions options;
+    options.lease.ttl = absl::Hours(24);
+    return LockClient::Create(executor.get(), &backend, "me", options).value();
+  }
+
+  // [executor]
+  asio::io_context io;
+  const std::unique_ptr<AsioExecutor> executor =
+      AsioExecutor::Create(io).value();
+  // [/executor]
+  MemoryLockBackend backend{executor.get()};
+};
+
+TEST_F(AsioLockTest, RunLastsAsLongAsTheClient) {
+  std::unique_ptr<LockClient> client = NewClient();
+  std::optional<Lease> held;
+  absl::Status second;
+  client->LockAsync("job", absl::Hours(1), [&](absl::StatusOr<Lease> lease) {
+    held = std::move(lease).value();
+    // Only a timer ends this wait.
+    client->LockAsync("job", absl::Milliseconds(20),
+                      [&](const absl::StatusOr<Lease>& again) {
+                        second = again.status();
+                        held.reset();
+                        client = nullptr;
+                      });
+  });
+  io.run();
+  EXPECT_TRUE(absl::IsDeadlineExceeded(second));
+}
+
+// [await]
+asio::awaitable<absl::Status> Report(LockClient& client, std::stop_token stop) {
+  const AsioToken resume(asio::use_awaitable);
+  const Cancellable unless_stopped(resume, std::move(stop));
+  absl::StatusOr<Lease> lease =
+      co_await client.LockAsync("report", absl::Minutes(5), unless_stopped);
+  if (!lease.ok()) co_return lease.status();
+  // Work here, and pass lease->fencing_token() along.
+  co_return co_await lease->ReleaseAsync(resume);
+}
+// [/await]
+
+asio::awaitable<void> ReportTwice(std::unique_ptr<LockClient> client,
+                                  std::vector<absl::Status>* results) {
+  const std::stop_source stop;
+  const absl::Status first = co_await Report(*client, stop.get_token());
+  results->push_back(first);
+  const auto held = co_await client->LockAsync("report", absl::Minutes(5),
+                                               AsioToken(asio::use_awaitable));
+  std::stop_source(stop).request_stop();
+  const absl::Status second = co_await Report(*client, stop.get_token());
+  results->push_back(second);
+}
+
+TEST_F(AsioLockTest, ACoroutineAwaitsALockAndCanBeStopped) {
+  std::vector<absl::Status> results;
+  asio::co_spawn(io, ReportTwice(NewClient(), &results), asio::detached);
+  io.run();
+  ASSERT_EQ(results.size(), 2U);
+  EXPECT_EQ(results[0], absl::OkStatus());
+  EXPECT_TRUE(absl::IsCancelled(results[1]));
+}
+
+}  // namespace
+}  // namespace asio_test
+}  // namespace trivet
