@@ -92,8 +92,14 @@ if(TARGET trivet_cli)
                                               "$ORIGIN/${libraries}")
 endif()
 
-install(FILES ${PROJECT_SOURCE_DIR}/LICENSE
-        DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/doc/trivet)
+# The guides keep their folders, because the headers name them by path.
+set(root ${PROJECT_SOURCE_DIR})
+file(GLOB_RECURSE guides RELATIVE ${root} ${root}/src/*.md ${root}/cmake/*.md)
+foreach(guide LICENSE README.md CHANGELOG.md ${guides})
+  cmake_path(GET guide PARENT_PATH folder)
+  install(FILES ${root}/${guide}
+          DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/doc/trivet/${folder})
+endforeach()
 
 # What every component's headers include.
 install(FILES ${PROJECT_SOURCE_DIR}/include/trivet/config.h

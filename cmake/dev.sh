@@ -6,6 +6,8 @@
 #   sh cmake/dev.sh demo      run a small shop that survives crashes
 #   sh cmake/dev.sh test      run the quick tests
 #   sh cmake/dev.sh install [PREFIX]   install libraries and tool (/usr/local)
+#       --small               only the stores that need no server; comes first
+#   sh cmake/dev.sh uninstall [PREFIX] remove what install has put there
 #   sh cmake/dev.sh package   make a .deb and a .tar.gz in build/release
 #   sh cmake/dev.sh docs      build the API reference in build/docs
 #   sh cmake/dev.sh bench     compare ring lookups with the alternatives
@@ -112,9 +114,10 @@ build_test() {
     -DTRIVET_SKIP_SANITIZED=ON -DTRIVET_BUILD_BENCH="$1" $(network_stores "$1")
 }
 
+# build_release AUTO|OFF: with or without the adapters for servers.
 build_release() {
   build release -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
-    -DTRIVET_BUILD_TESTS=OFF -DTRIVET_BUILD_BENCH=OFF
+    -DTRIVET_BUILD_TESTS=OFF -DTRIVET_BUILD_BENCH=OFF $(network_stores "$1")
 }
 
 # --- Commands -----------------------------------------------------------------
@@ -159,27 +162,64 @@ test_() {
   run_tests test test -L quick
 }
 
-# install_ [PREFIX]: uses sudo only if the user cannot write to PREFIX.
-install_() {
-  prefix=${1:-/usr/local}
+# set_prefix COMMAND [PREFIX]: also names the list of the files installed there.
+set_prefix() {
+  [ $# -le 2 ] || fail "$1: '$3' is one argument too many; see: help"
+  prefix=${2:-/usr/local}
   case $prefix in
-    -*) fail "install: '$prefix' is not a folder; use: install [PREFIX]" ;;
+    -*) fail "$1: '$prefix' is not a folder; use: $1 [PREFIX]" ;;
     /*) ;;
     *) prefix=$called_from/$prefix ;;
   esac
-  deps $release_packages
-  build_release
-  say "installing to $prefix"
-  set -- cmake --install build/release --prefix "$prefix"
-  mkdir -p "$prefix" 2>/dev/null && [ -w "$prefix" ] || set -- as_root "$@"
+  while [ "${prefix%/}" != "$prefix" ]; do prefix=${prefix%/}; done
+  installed=$prefix/share/doc/trivet/installed_files.txt
+}
+
+# in_prefix COMMAND...: uses sudo only if the user cannot write to the prefix.
+in_prefix() {
+  if mkdir -p "$prefix/" 2>/dev/null && [ -w "$prefix/" ]; then "$@"; else as_root "$@"; fi
+}
+
+# install_ [--small] [PREFIX]
+install_() {
+  stores=AUTO packages=$release_packages
+  if [ "${1:-}" = --small ]; then
+    stores=OFF packages=$tool_packages
+    shift
+  fi
+  set_prefix install "$@"
+  deps $packages
+  build_release "$stores"
+  say "installing to $prefix/"
   # A manifest that root created would make the user's next install fail.
-  touch build/release/install_manifest.txt
-  quietly build/install.log "$@"
+  manifest=build/release/install_manifest.txt
+  touch "$manifest"
+  quietly build/install.log in_prefix cmake --install build/release --prefix "$prefix/"
+  # Relative to the prefix, which may be moved. Earlier installations count too.
+  { cat "$installed" 2>/dev/null || :
+    prefix=$prefix awk '{ name = substr($0, length(ENVIRON["prefix"]) + 1)
+                          sub(/^\/+/, "", name); print name }' "$manifest"
+  } | sort -u >build/installed_files.txt
+  in_prefix cp build/installed_files.txt "$installed"
+}
+
+# uninstall [PREFIX]: leaves all other files, such as the lock stores.
+uninstall() {
+  set_prefix uninstall "$@"
+  [ -f "$installed" ] ||
+    fail "uninstall: $installed is missing; name the prefix that install was given"
+  say "removing trivet from $prefix/"
+  (cd "$prefix/" && tr '\n' '\0' <"$installed" | in_prefix xargs -0 rm -f --)
+  in_prefix rm "$installed"
+  for folder in "$prefix"/include/trivet "$prefix"/share/doc/trivet \
+    "$prefix"/lib*/cmake/trivet "$prefix"/lib/*/cmake/trivet; do
+    [ ! -d "$folder" ] || in_prefix find "$folder" -type d -empty -delete
+  done
 }
 
 package() {
   deps $release_packages dpkg-dev file
-  build_release
+  build_release AUTO
   (cd build/release && cpack)
 }
 
@@ -234,6 +274,7 @@ case $command in
   demo) demo ;;
   test) test_ ;;
   install) install_ "$@" ;;
+  uninstall) uninstall "$@" ;;
   package) package ;;
   docs) docs ;;
   tidy) tidy "$@" ;;

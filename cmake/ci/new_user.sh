@@ -27,3 +27,5 @@ for prefix in /usr/local /usr; do
   "$copy/build/transfer_money"
   "$prefix/bin/trivet" lock run nightly -- true
 done
+sh cmake/dev.sh uninstall
+[ -z "$(find /usr/local -name '*trivet*')" ]

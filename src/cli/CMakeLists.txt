@@ -37,3 +37,12 @@ trivet_add_room(txn TARGETS trivet_txn trivet_backends)
 if(TRIVET_INSTALL)
   install(TARGETS trivet_cli COMPONENT cli)
 endif()
+if(TRIVET_INSTALL AND NOT CMAKE_CROSSCOMPILING)  # It runs the tool.
+  set(pages ${CMAKE_CURRENT_BINARY_DIR}/man1)
+  set(script ${PROJECT_SOURCE_DIR}/cmake/TrivetManPages.cmake)
+  add_custom_command(OUTPUT ${pages}/trivet.1 DEPENDS trivet_cli ${script} VERBATIM
+                     COMMAND ${CMAKE_COMMAND} -DTOOL=$<TARGET_FILE:trivet_cli>
+                             -DTO=${pages} -DVERSION=${PROJECT_VERSION} -P ${script})
+  add_custom_target(trivet_man_pages ALL DEPENDS ${pages}/trivet.1)
+  install(DIRECTORY ${pages} TYPE MAN COMPONENT cli OPTIONAL)
+endif()

@@ -38,6 +38,13 @@ if(TARGET trivet_cli)
   add_test(NAME packaging.tool COMMAND ${TRIVET_TEST_PREFIX}/bin/trivet --help)
   set_tests_properties(packaging.tool PROPERTIES LABELS packaging
                                                  FIXTURES_REQUIRED trivet_package)
+  if(TARGET trivet_lock)
+    add_test(NAME packaging.man_pages
+             COMMAND grep -F "once\\-per"
+                     ${TRIVET_TEST_PREFIX}/share/man/man1/trivet-lock-run.1)
+    set_tests_properties(packaging.man_pages PROPERTIES LABELS packaging
+                         FIXTURES_REQUIRED trivet_package)
+  endif()
 endif()
 
 # What is refused, and how.
