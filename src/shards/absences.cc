@@ -3,7 +3,9 @@
 #include "src/shards/absences.h"
 
 #include <cstddef>
+#include <map>
 #include <string>
+#include <utility>
 
 #include "src/shards/planner.h"
 #include "src/shards/shard_table.h"
@@ -44,6 +46,18 @@ void Absences::Await(const ShardTable& table, MonotonicTime now,
       input->awaited[shard] = node;
     }
   }
+}
+
+std::map<std::string, std::pair<size_t, MonotonicTime>> Absences::Waits(
+    MonotonicTime now) const {
+  std::map<std::string, std::pair<size_t, MonotonicTime>> waits;
+  for (const auto& [shard, absence] : absences_) {
+    if (now >= absence.until || previous_.rows[shard].is_moving() ||
+        previous_.IsLive(previous_.Find(absence.id)))
+      continue;
+    waits[absence.id] = {waits[absence.id].first + 1, absence.until};
+  }
+  return waits;
 }
 
 }  // namespace internal

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <map>
 #include <string>
+#include <utility>
 
 #include "src/shards/planner.h"
 #include "src/shards/shard_table.h"
@@ -29,6 +30,11 @@ class Absences {
   // Fills in PlanInput::awaited.
   void Await(const ShardTable& table, MonotonicTime now,
              PlanInput* input) const;
+
+  // For each dead node that shards still wait for: their number, and until
+  // when.
+  std::map<std::string, std::pair<size_t, MonotonicTime>> Waits(
+      MonotonicTime now) const;
 
  private:
   struct Absence {

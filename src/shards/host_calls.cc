@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -57,12 +58,9 @@ void HostCalls::OnCallDone(MonotonicTime now, ShardId shard,
     return Fail(now, shard, *std::move(attempt), status);
   }
   if (attempt->kind == Kind::kSendAhead) return;  // The move may yet fail.
+  failed_.erase({shard, false});
   // A failed move is cancelled, and the Open that follows does not mend it.
-  const auto failure = failed_.find(shard);
-  if (failure != failed_.end() &&
-      (attempt->kind != Kind::kOpen || failure->second.kind == Kind::kOpen ||
-       failure->second.kind == Kind::kDrop))
-    failed_.erase(failure);
+  if (attempt->kind != Kind::kOpen) failed_.erase({shard, true});
 }
 
 void HostCalls::OnGate(MonotonicTime now, const ShardEffects::Gate& gate) {
@@ -93,34 +91,34 @@ std::optional<HostCalls::Attempt> HostCalls::Take(ShardId shard) {
 
 void HostCalls::Fail(MonotonicTime now, ShardId shard, Attempt attempt,
                      absl::Status status) {
-  const auto earlier = failed_.find(shard);
+  const std::pair key(
+      shard, attempt.kind != Kind::kOpen && attempt.kind != Kind::kDrop);
+  const auto earlier = failed_.find(key);
   if (earlier != failed_.end() &&
       attempt.began < earlier->second.ended + forget_after_)
     attempt.began = earlier->second.began;
   attempt.ended = now;
   attempt.status = std::move(status);
-  failed_.insert_or_assign(shard, std::move(attempt));
+  failed_.insert_or_assign(key, std::move(attempt));
 }
 
 std::vector<ShardHostError> HostCalls::Errors(MonotonicTime now) const {
   std::vector<std::pair<ShardId, const Attempt*>> found;
-  const auto is_slow = [&](ShardId shard) {
-    const auto at = running_.find(shard);
-    return at != running_.end() && now >= at->second.began + slow_after_;
-  };
   for (const auto& [shard, attempt] : running_) {
-    if (is_slow(shard)) found.emplace_back(shard, &attempt);
+    if (now >= attempt.began + slow_after_) found.emplace_back(shard, &attempt);
   }
-  for (const auto& [shard, attempt] : failed_) {
-    if (!is_slow(shard) && now < attempt.ended + forget_after_)
-      found.emplace_back(shard, &attempt);
+  for (const auto& [key, attempt] : failed_) {
+    if (now < attempt.ended + forget_after_)
+      found.emplace_back(key.first, &attempt);
   }
   std::stable_sort(found.begin(), found.end(), [](auto a, auto b) {
     return a.second->ended > b.second->ended;
   });
 
   std::vector<ShardHostError> errors;
+  std::set<ShardId> shown;
   for (const auto& [shard, attempt] : found) {
+    if (!shown.insert(shard).second) continue;
     const char* const call =
         std::array{"Open", "Send", "Drop", "SendAhead",
                    "Pass"}[static_cast<size_t>(attempt->kind)];

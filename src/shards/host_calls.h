@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -58,7 +59,9 @@ class TRIVET_EXPORT HostCalls {
   // A failure that is not repeated in this time no longer blocks anything.
   const absl::Duration forget_after_;
   std::map<ShardId, Attempt> running_;
-  std::map<ShardId, Attempt> failed_;
+  // By shard, and whether a move failed. Its Open may fail and succeed
+  // meanwhile.
+  std::map<std::pair<ShardId, bool>, Attempt> failed_;
   ShardCounters counters_;
 };
 

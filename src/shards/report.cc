@@ -68,7 +68,7 @@ class Diagnosis {
       add("no_shards",
           "has no shards yet; a node gets some once it has been up for "
           "`steady`, which each restart or lost lease doubles, up to 16 times "
-          "as long");
+          "as long. Other warnings may name a further cause");
     }
   }
 
@@ -168,7 +168,8 @@ std::vector<ShardReport::Note> NotesOf(
     } else if (member.session != 0 && !zones->empty() &&
                zones->count(member.id) == 0) {
       notes.push_back({member.id, kNoZoneNote,
-                       "has no zone, so it counts as a zone of its own; set "
+                       "has no zone, so it counts as a zone of its own, and no "
+                       "shard is spread while it plans the moves; set "
                        "ShardOptions::spread_over_zones on every node"});
     }
   }

@@ -23,6 +23,7 @@ inline constexpr char kNotJoinedNote[] = "not_joined";
 inline constexpr char kHostErrorNote[] = "host_error";
 inline constexpr char kReadOnlyNote[] = "read_only";
 inline constexpr char kNoZoneNote[] = "no_zone";
+inline constexpr char kAwaitsNote[] = "awaits";
 
 // Fills in all but the notes.
 TRIVET_EXPORT ShardReport Summarize(const ShardTable& table,

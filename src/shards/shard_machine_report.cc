@@ -31,6 +31,7 @@ constexpr char kNoLocalText[] =
 
 // These bound the size of the status register.
 constexpr size_t kHostErrorNotesMax = 5;
+constexpr size_t kWaitNotesMax = 10;
 constexpr size_t kNoteSizeMax = 1000;
 
 }  // namespace
@@ -166,6 +167,15 @@ std::vector<NodeStatus::Note> ShardMachine::Notes() const {
                       " with fewer live copies than min_copies, which is ",
                       options_.min_copies,
                       "; if no move is under way, start or add a node")});
+  }
+  for (const auto& [id, wait] : keeper_.absences().Waits(now_)) {
+    if (!leases_.is_keeper || notes.size() > kWaitNotesMax) break;
+    notes.push_back(
+        {kAwaitsNote,
+         absl::StrCat("lets ", CountText(wait.first, "shard"), " wait for ",
+                      Quoted(id), " for ", AgeText(wait.second - now_),
+                      " more, as rebuild_after says; to end that, start a node "
+                      "with this id, with any disk")});
   }
   size_t errors = 0;
   for (const ShardHostError& error : HostErrors()) {

@@ -139,6 +139,8 @@ TEST(ShardZonesTest, RebuildsWithoutAZoneAndSpreadsWhenItReturns) {
   EXPECT_LE(cluster.Settle(), 300);
   EXPECT_EQ(cluster.Spread(), 3U);
   EXPECT_THAT(cluster.Loads(), ::testing::Each(120));
+  for (const auto& node : cluster.Report().nodes)
+    EXPECT_NEAR(static_cast<double>(node.leads), 40, 5) << node.id;
 }
 
 TEST(ShardZonesTest, TheLastNodeOfAZoneCanLeave) {
@@ -220,6 +222,14 @@ TEST_F(AbsenceTest, ANodeThatReturnsGetsItOnceItIsSteady) {
 TEST_F(AbsenceTest, ADrainedNodeIsNotAwaited) {
   Return(0);
   EXPECT_EQ(After(1), "a>c");
+}
+
+TEST_F(AbsenceTest, AShardThatRefusesWritesTakesANodeThatIsNotSteady) {
+  options.min_copies = 2;
+  table.End(2);
+  table.Enter({"d", 1, 8}, true);
+  keeper.Observe(options, now, table);
+  EXPECT_EQ(After(1), "a>d");
 }
 
 TEST_F(AbsenceTest, AShardThatRefusesWritesDoesNotWait) {

@@ -43,6 +43,7 @@ struct ShardReport {
   //   host_error    A call of its host fails or hangs.
   //   no_shards     It is a member, and waits for its first shards.
   //   read_only     It leads shards with fewer than ShardOptions::min_copies.
+  //   awaits        It plans the moves, and lets shards wait for a dead node.
   //   no_zone       Others have a zone and it has none, or it cannot read them.
   //   drain         Its weight is 0. Says what the remaining copies wait for.
   struct Note {

@@ -106,7 +106,9 @@ TEST_F(ShardCopiesTest, ANodeThatStaysAwayIsReplaced) {
   options.rebuild_after = absl::Minutes(1);
   Begin("abc", 2);
   Kill("c");
+  ExpectNote("awaits: lets 16 shards wait for \"c\" for ");
   ExpectAllCopies("ab", 1);
+  EXPECT_EQ(Notes(), "");
 }
 
 TEST_F(ShardCopiesTest, ALoneNodeServesReadsAndRefusesWrites) {
