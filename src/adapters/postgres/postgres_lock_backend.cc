@@ -71,7 +71,7 @@ absl::StatusOr<std::vector<HeldLease>> ParseHeld(const PostgresResult& result) {
       holder.remaining = absl::Microseconds(*left);
     held.push_back({std::string(*lock), std::move(holder)});
   }
-  const absl::Status fits = internal::CheckListed(held.size());
+  absl::Status fits = internal::CheckListed(held.size());
   if (!fits.ok()) return fits;
   return held;
 }

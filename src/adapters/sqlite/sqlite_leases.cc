@@ -229,7 +229,7 @@ absl::StatusOr<bool> SqliteLeases::Break(const LeaseKey& key,
   if (!holder.ok()) return holder.status();
   const std::optional<LeaseHolder>& live = *holder;
   if (!live.has_value() || live->token != token) return false;
-  const absl::Status written = database_->Execute(
+  absl::Status written = database_->Execute(
       "UPDATE trivet_lease SET lease_id = ?2, version = version + 1 "
       "WHERE lock = ?1",
       {key.lock, std::string_view(kBrokenLeaseId)});
