@@ -72,6 +72,7 @@
 #include "trivet/lock/lock_observer.h"
 #include "trivet/ring/bounded_load.h"
 #include "trivet/ring/hash_ring.h"
+#include "trivet/ring/hash_tag.h"
 #include "trivet/ring/ring_diff.h"
 #include "trivet/ring/shared_ring.h"
 #include "trivet/shards/shard_host.h"
@@ -171,6 +172,7 @@ ADDRESS(HashRing::NodeWalk::iterator::operator==);
 ADDRESS(HashRing::Shares);
 ADDRESS(HashRing::TokenOf);
 ADDRESS(HashRing::vnode_count);
+ADDRESS(HashTagOf);
 ADDRESS(SharedRing::Load);
 ADDRESS(SharedRing::Update);
 ADDRESS(TokenRange::Contains);
