@@ -7,6 +7,7 @@
 #define TRIVET_SRC_CLI_RING_MEMBER_LIST_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <set>
 #include <string>
 #include <string_view>
@@ -14,6 +15,8 @@
 
 #include "absl/status/status.h"
 #include "src/cli/ring/members_file.h"
+#include "src/cli/ring/node_checker.h"
+#include "src/cli/ring/ring_options.h"
 #include "trivet/config.h"
 #include "trivet/ring/placement.h"
 
@@ -23,9 +26,12 @@ namespace cli {
 
 class MemberList {
  public:
-  explicit MemberList(std::string_view text) : text_(text) {}
+  // `overrides` is as for ParseMembers.
+  MemberList(std::string_view text, const RingOverrides* overrides)
+      : text_(text), overrides_(overrides) {}
 
-  // Fails if the id or zone has an invalid length, or the id is a duplicate.
+  // Fails if the id or zone has an invalid length, the id is a duplicate, or
+  // there are too many nodes or points. Adds notes on a doubtful node.
   absl::Status Add(RingNode node, size_t offset);
 
   // Returns kInvalidArgument with `reason` and the line and column of `offset`.
@@ -34,12 +40,22 @@ class MemberList {
   // Adds a note for the user, unless there is one on this `topic` already.
   void Note(size_t offset, const char* topic, const std::string& text);
 
+  // Fails if the nodes so far need more points than a ring can have.
+  absl::Status CheckPoints(size_t offset) const;
+
+  void NoteIdsThatDifferInCase();  // After the last Add.
+
   MembersFile file;
+  bool options_may_follow = false;  // If so, Add does not check the points.
 
  private:
   std::string LineAndColumn(size_t offset) const;
 
   std::string_view text_;
+  const RingOverrides* overrides_;
+  NodeChecker checker_;
+  uint64_t weight_sum_ = 0;
+  std::string port_hint_;  // For errors that a port read as a weight causes.
   std::unordered_map<std::string, size_t> offset_of_;  // By id.
   std::set<std::string> topics_;
 };
@@ -51,6 +67,11 @@ absl::Status SetWeight(std::string_view text, RingNode* node);
 bool IsSectionName(std::string_view line);
 
 absl::Status ParseMemberLines(std::string_view text, MemberList* members);
+
+// Whether `line` starts with nginx's "server ADDRESS" or "upstream NAME {".
+bool IsNginxLine(std::string_view line);
+
+absl::Status ParseNginxMembers(std::string_view text, MemberList* members);
 
 // Parses all of `text` as one JSON document.
 absl::Status ParseJsonMembers(std::string_view text, MemberList* members);

@@ -13,6 +13,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/cli/ring/ring_options.h"
 
@@ -28,12 +30,18 @@ class RowScanner {
 
   absl::StatusOr<MemberRow> Scan() {
     SkipBlanks();
+    row_.has_dash = At("- ");
     if (Take("- ") || Take("* ") || Take("\u2022 ") || Take("|")) {
       row_.is_plain = false;
     }
     std::vector<std::vector<std::string>> cells(1);  // The words of each cell.
     for (SkipBlanks(); !rest_.empty() && !AtComment(); SkipBlanks()) {
+      if (std::max(cells.size() - 1, words_) > kMembersMax) {
+        return absl::InvalidArgumentError(absl::StrCat(
+            "the line has too many fields; the limit is ", kMembersMax));
+      }
       if (!AtSeparator()) {
+        ++words_;
         absl::StatusOr<std::string> word = Word();
         if (!word.ok()) return word.status();
         cells.back().push_back(*std::move(word));
@@ -135,6 +143,7 @@ class RowScanner {
   const std::string_view line_;
   std::string_view rest_;
   const bool tabs_separate_;
+  size_t words_ = 0;
   MemberRow row_;
 };
 
@@ -142,6 +151,26 @@ class RowScanner {
 
 absl::StatusOr<MemberRow> SplitRow(std::string_view line, bool tabs_separate) {
   return RowScanner(line, tabs_separate).Scan();
+}
+
+std::optional<Column> ColumnNamed(const std::string& heading) {
+  const std::string name = absl::AsciiStrToLower(heading);
+  for (const char* const id : {"id", "name", "node", "host", "hostname",
+                               "server", "member", "address"}) {
+    if (name == id || name == absl::StrCat(id, "s")) return kIdColumn;
+  }
+  if (name == "weight") return kWeightColumn;
+  if (name == "zone") return kZoneColumn;
+  return std::nullopt;
+}
+
+bool IsHostAndPort(std::string_view text) {
+  const size_t colon = text.rfind(':');
+  if (colon == text.npos || colon == 0) return false;
+  const uint32_t port = NumberOf(text.substr(colon + 1)).value_or(0);
+  return port > 0 && port <= 65535 &&
+         (text.find(':') == colon ||
+          (text[0] == '[' && text[colon - 1] == ']'));
 }
 
 std::optional<uint32_t> WeightOf(std::string_view text) {

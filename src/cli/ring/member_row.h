@@ -5,6 +5,7 @@
 #ifndef TRIVET_SRC_CLI_RING_MEMBER_ROW_H_
 #define TRIVET_SRC_CLI_RING_MEMBER_ROW_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -18,17 +19,31 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
+// Bounds the memory for reading a file. The limit on points is not enough,
+// because a node may have few points or none.
+inline constexpr size_t kMembersMax = size_t{1} << 20;
+
 struct MemberRow {
   std::vector<std::string> fields;  // Without quotes and trailing empty fields.
   char separator = ' ';  // The comma, semicolon, bar or tab; ' ' for blanks.
   bool is_plain = true;  // Nothing but words, blanks and a comment.
   bool has_quotes = false;
+  bool has_dash = false;  // Starts like an item of a YAML list.
 };
 
 // A tab is a blank unless `tabs_separate`. A list's
 // bullet and a comma or semicolon at the end are dropped.
-// kInvalidArgument: a quote is open or misplaced, or separators are mixed.
+// kInvalidArgument: a quote is open or misplaced, separators are mixed, or
+// there are more than kMembersMax fields.
 absl::StatusOr<MemberRow> SplitRow(std::string_view line, bool tabs_separate);
+
+enum Column { kIdColumn, kWeightColumn, kZoneColumn, kOtherColumn };
+
+// Returns the column that a table's heading stands for, in any case.
+std::optional<Column> ColumnNamed(const std::string& heading);
+
+// "HOST:PORT" or "[ADDRESS]:PORT". A bare IPv6 address is neither.
+bool IsHostAndPort(std::string_view text);
 
 // Reads "2" or "2.0". nullopt unless the number is whole and in 1..2^32 - 1.
 std::optional<uint32_t> WeightOf(std::string_view text);

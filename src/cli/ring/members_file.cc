@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -11,14 +12,18 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "src/cli/ring/member_list.h"
 #include "src/cli/ring/member_row.h"
+#include "src/cli/ring/node_checker.h"
+#include "src/cli/ring/ring_options.h"
 #include "src/cli/text.h"
 #include "src/cli/text_decoder.h"
 #include "src/internal/strings.h"
+#include "src/ring/point.h"
 #include "trivet/ring/placement.h"
 
 namespace trivet {
@@ -83,6 +88,56 @@ bool IsJson(std::string_view text) {
   return !IsSectionName(text.substr(0, text.find_first_of(kBlank)));
 }
 
+// Stricter than IsJson, because a later line may be an id such as "{a}".
+bool StartsJson(std::string_view text) {
+  if (text[0] != '[' && text[0] != '{') return false;
+  const size_t next = text.find_first_not_of(kBlank, 1);
+  return next != text.npos && (text[next] == '"' || text[next] == '{');
+}
+
+// Chooses the format by the first line that only one format can have.
+absl::Status ParseAnyFormat(std::string_view text, MemberList* members) {
+  if (IsJson(text)) return ParseJsonMembers(text, members);
+  const size_t first = text.find_first_not_of(kBlank);
+  for (size_t at = first; at != text.npos;) {
+    const size_t end = text.find('\n', at);
+    const std::string_view line = text.substr(at, end - at);
+    if (IsNginxLine(line)) return ParseNginxMembers(text, members);
+    const size_t comment_end = line.find("*/");
+    const size_t start =
+        comment_end == line.npos || line[0] == '#'
+            ? at
+            : text.find_first_not_of(kBlank, at + comment_end + 2);
+    if (start != text.npos && StartsJson(text.substr(start))) {
+      const bool is_comment =
+          text[first] == '#' ||
+          IsForeignComment(std::string(text.substr(first, 2)));
+      return members->Reject(
+          first,
+          absl::StrCat(
+              is_comment ? "JSON has no comments" : "JSON follows other text",
+              "; remove everything before ", Brief(text.substr(start, 12))));
+    }
+    at = text.find_first_not_of(kBlank, end);
+  }
+  return ParseMemberLines(text, members);
+}
+
+// Decodes in pieces and frees `bytes`, so that a large file is in memory at
+// most twice.
+absl::Status Decode(std::string bytes, std::string* text) {
+  constexpr size_t kPiece = size_t{1} << 20;
+  const std::string owned = std::move(bytes);
+  const std::string_view all = owned;
+  text->reserve(all.size());
+  TextDecoder decoder;
+  for (size_t at = 0; at < all.size(); at += kPiece) {
+    absl::Status status = decoder.Feed(all.substr(at, kPiece), text);
+    if (!status.ok()) return status;
+  }
+  return decoder.Finish(text);
+}
+
 }  // namespace
 
 absl::Status SetWeight(std::string_view text, RingNode* node) {
@@ -113,14 +168,62 @@ absl::Status MemberList::Add(RingNode node, size_t offset) {
                                Brief(node.id), " has ", node.zone.size(),
                                " bytes; the limit is ", kSizeMax));
   }
+  if (file.nodes.size() == kMembersMax) {
+    return Reject(offset, absl::StrCat("node ", Brief(node.id),
+                                       " is one too many; the limit is ",
+                                       kMembersMax, " members"));
+  }
+  if (port_hint_.empty()) {
+    const std::string doubt = PortDoubt(node);
+    if (!doubt.empty()) port_hint_ = "; " + doubt;
+  }
   const auto [first, fresh] = offset_of_.emplace(node.id, offset);
   if (!fresh) {
     return Reject(
         offset, absl::StrCat("node ", Brief(node.id), " is already defined at ",
-                             LineAndColumn(first->second)));
+                             LineAndColumn(first->second), port_hint_));
   }
+  for (const std::string& doubt : checker_.Check(node)) {
+    file.notes.push_back(absl::StrCat(LineAndColumn(offset), ": ", doubt));
+  }
+  weight_sum_ += node.weight;
   file.nodes.push_back(std::move(node));
-  return absl::OkStatus();
+  return options_may_follow ? absl::OkStatus() : CheckPoints(offset);
+}
+
+void MemberList::NoteIdsThatDifferInCase() {
+  for (const RingNode& node : file.nodes) {
+    const std::string lower = absl::AsciiStrToLower(node.id);
+    if (lower == node.id || offset_of_.count(lower) == 0) continue;
+    return Note(offset_of_[node.id], "case",
+                absl::StrCat(Brief(lower), " and ", Brief(node.id),
+                             " are two nodes; if they are one, remove either"));
+  }
+}
+
+absl::Status MemberList::CheckPoints(size_t offset) const {
+  if (overrides_ == nullptr || file.nodes.empty()) return absl::OkStatus();
+  const HashRingOptions options = overrides_->AppliedTo(file.options);
+  if (options.placement == Placement::kEnvoy) return absl::OkStatus();
+  uint64_t units = weight_sum_;
+  uint64_t points_each = options.vnodes_per_weight;
+  if (options.placement == Placement::kKetama ||
+      options.placement == Placement::kKetamaWeighted) {
+    // Weights are relative, and rounding takes up to 4 points from a server.
+    units = file.nodes.size();
+    points_each -= std::min<uint64_t>(points_each, 4);
+  }
+  if (points_each == 0 || units <= internal::kPointsMax / points_each) {
+    return absl::OkStatus();
+  }
+  return Reject(
+      offset,
+      absl::StrCat("too many points for ", file.nodes.size(),
+                   " nodes of total weight ", weight_sum_,
+                   " with vnodes_per_weight ", options.vnodes_per_weight,
+                   "; the limit is ", internal::kPointsMax,
+                   "; use fewer nodes, smaller weights or a smaller --vnodes",
+                   port_hint_));
 }
 
 absl::Status MemberList::Reject(size_t offset, std::string_view reason) const {
@@ -143,16 +246,15 @@ absl::StatusOr<RingNode> ParseWeight(std::string_view text) {
   return ParseNode(text, 2, 2, "a new weight is 'id weight'");
 }
 
-absl::StatusOr<MembersFile> ParseMembers(std::string_view bytes) {
+absl::StatusOr<MembersFile> ParseMembers(std::string bytes,
+                                         const RingOverrides* overrides) {
   std::string text;
-  TextDecoder decoder;
-  absl::Status status = decoder.Feed(bytes, &text);
-  if (status.ok()) status = decoder.Finish(&text);
+  absl::Status status = Decode(std::move(bytes), &text);
   if (!absl::StrContains(text, '\n')) {
     std::replace(text.begin(), text.end(), '\r', '\n');
   }
   const bool fenced = RemoveCodeFence(&text);
-  MemberList members(text);
+  MemberList members(text, overrides);
   if (!status.ok()) {
     return members.Reject(text.size(), std::string(status.message()));
   }
@@ -161,11 +263,11 @@ absl::StatusOr<MembersFile> ParseMembers(std::string_view bytes) {
         0, "the file is UTF-16 without a byte-order mark; save it as UTF-8");
   }
   if (fenced) members.Note(0, "fence", "skipped a Markdown code fence");
-  status = IsJson(text) ? ParseJsonMembers(text, &members)
-                        : ParseMemberLines(text, &members);
+  status = ParseAnyFormat(text, &members);
   if (!status.ok()) return status;
   if (members.file.nodes.empty())
     return absl::InvalidArgumentError("the file lists no members");
+  members.NoteIdsThatDifferInCase();
   return std::move(members.file);
 }
 

@@ -19,11 +19,13 @@
 #ifndef TRIVET_SRC_CLI_RING_MEMBERS_FILE_H_
 #define TRIVET_SRC_CLI_RING_MEMBERS_FILE_H_
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "src/cli/ring/ring_options.h"
 #include "trivet/config.h"
 #include "trivet/ring/placement.h"
 
@@ -37,6 +39,9 @@ struct MembersFile {
 
   // For the user: where a line was not taken word for word, or looks wrong.
   std::vector<std::string> notes = {};
+
+  // Set if the file has nginx's or twemproxy's lines: that program's placement.
+  std::optional<Placement> written_for = std::nullopt;
 };
 
 // Parses "id", "id weight" or "id weight zone". Fails with kInvalidArgument.
@@ -48,7 +53,11 @@ absl::StatusOr<RingNode> ParseWeight(std::string_view text);
 // Parses a whole file. A kInvalidArgument error names the line, column, field,
 // value and expected form. The returned ids are unique. HashRing::Builder
 // checks the remaining limits.
-absl::StatusOr<MembersFile> ParseMembers(std::string_view bytes);
+//
+// With `overrides`, the ring's options are known, so reading stops at the node
+// that exceeds the limit on points. They are not applied to the result.
+absl::StatusOr<MembersFile> ParseMembers(
+    std::string bytes, const RingOverrides* overrides = nullptr);
 
 }  // namespace cli
 TRIVET_NAMESPACE_END

@@ -114,6 +114,7 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
   bool start_object(size_t) override {
     if (where_ == kTopLevel) {
       in_ring_ = true;
+      members_->options_may_follow = true;
       where_ = kRing;
       return true;
     }
@@ -128,7 +129,8 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
     if (where_ == kRing) {
       if (!Has(ring_fields_, "nodes"))
         return Reject("the object has no field \"nodes\"");
-      return true;
+      status_ = members_->CheckPoints(Offset());
+      return status_.ok();
     }
     where_ = kList;
     if (!Has(node_fields_, "id"))
@@ -159,6 +161,9 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
 
   bool parse_error(size_t, const std::string&,
                    const nlohmann::json::exception& error) override {
+    if (text_[Offset()] == '/' || text_[Offset()] == '#') {
+      return Reject("invalid JSON: JSON has no comments; remove this one");
+    }
     return Reject(absl::StrCat("invalid JSON: ", Reason(error.what())));
   }
 

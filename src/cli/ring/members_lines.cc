@@ -5,8 +5,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,8 +16,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "src/cli/ring/member_list.h"
 #include "src/cli/ring/member_row.h"
+#include "src/cli/ring/node_checker.h"
 #include "src/cli/ring/ring_options.h"
 #include "src/cli/text.h"
 #include "src/internal/strings.h"
@@ -34,31 +34,8 @@ constexpr char kLineForm[] =
     "write one member per line, as 'id [weight [zone]]', and start other lines "
     "with '#'; or use JSON, which takes any id literally";
 
-enum Column { kIdColumn, kWeightColumn, kZoneColumn, kOtherColumn };
-
-std::optional<Column> ColumnNamed(const std::string& heading) {
-  const std::string name = absl::AsciiStrToLower(heading);
-  for (const char* const id : {"id", "name", "node", "host", "hostname",
-                               "server", "member", "address"}) {
-    if (name == id || name == absl::StrCat(id, "s")) return kIdColumn;
-  }
-  if (name == "weight") return kWeightColumn;
-  if (name == "zone") return kZoneColumn;
-  return std::nullopt;
-}
-
 bool IsColumnName(const std::string& text) {
   return ColumnNamed(text).has_value();
-}
-
-// "HOST:PORT" or "[ADDRESS]:PORT". A bare IPv6 address is neither.
-bool IsHostAndPort(std::string_view text) {
-  const size_t colon = text.rfind(':');
-  if (colon == text.npos || colon == 0) return false;
-  const uint32_t port = NumberOf(text.substr(colon + 1)).value_or(0);
-  return port > 0 && port <= 65535 &&
-         (text.find(':') == colon ||
-          (text[0] == '[' && text[colon - 1] == ']'));
 }
 
 // The "---" of a Markdown table or of YAML, or Excel's "sep=;".
@@ -72,19 +49,11 @@ absl::Status AmbiguousLine(const std::string& cause) {
   return absl::InvalidArgumentError(absl::StrCat(cause, "; ", kLineForm));
 }
 
-// Returns a warning if the node looks like a mistake in the file, or null.
-const char* NodeWarning(const RingNode& node, bool is_first) {
-  const std::string text = node.id + node.zone;
-  if (!IsUtf8(text)) return "is not UTF-8";
-  if (HasInvisibleCharacter(text)) return "has an invisible character";
-  if (node.id.find_first_of(" \"=*<{(") != node.id.npos || text.back() == '.') {
-    return "has stray blanks or punctuation";
-  }
-  if (absl::EqualsIgnoreCase(node.id, "total")) return "looks like a sum";
-  if (is_first && node == RingNode{node.id, 1, ""} && IsColumnName(node.id)) {
-    return "looks like a heading";
-  }
-  return nullptr;
+// Whether `word` is twemproxy's HOST:PORT:WEIGHT, or in a list its PATH:WEIGHT.
+bool IsTwemproxyServer(std::string_view word, bool in_list) {
+  const size_t colon = word.rfind(':');
+  return colon != word.npos && NumberOf(word.substr(colon + 1)).has_value() &&
+         (IsHostAndPort(word.substr(0, colon)) || (in_list && word[0] == '/'));
 }
 
 class LineReader {
@@ -100,21 +69,6 @@ class LineReader {
     for (RingNode& node : *nodes) {
       absl::Status added = members_.Add(std::move(node), offset);
       if (!added.ok()) return added;
-      const RingNode& last = members_.file.nodes.back();
-      const std::string& zone =
-          zones_.emplace(absl::AsciiStrToLower(last.zone), last.zone)
-              .first->second;
-      if (zone != last.zone) {
-        members_.Note(offset, "zones",
-                      absl::StrCat(Brief(zone), " and ", Brief(last.zone),
-                                   " are two zones"));
-      }
-      if (const char* const warning =
-              NodeWarning(last, members_.file.nodes.size() == 1)) {
-        members_.Note(offset, warning,
-                      absl::StrCat("node ", Brief(last.id), " ", warning,
-                                   ", but is taken as it is; ", kLineForm));
-      }
     }
     return absl::OkStatus();
   }
@@ -130,6 +84,10 @@ class LineReader {
     if (fields.empty() || IsDecoration(line)) {
       members_.Note(offset, "skipped", "skipped " + Brief(line));
       return nodes;
+    }
+    if (IsForeignComment(fields[0]) && fields.size() > 1 &&
+        !WeightOf(fields[1]).has_value() && !has_heading_) {
+      return AmbiguousLine(Brief(line) + " looks like a comment");
     }
     if (IsHeading(fields)) {
       absl::Status read = ReadHeading(fields, offset);
@@ -149,7 +107,7 @@ class LineReader {
           absl::StrCat("read ", Brief(line), " as ", nodes.size(), " nodes"));
       return nodes;
     }
-    const bool split = SplitWeight(&*row);
+    const bool split = SplitWeight(&*row, offset);
     absl::StatusOr<RingNode> node = NodeOf(*row, line);
     if (!node.ok()) return node.status();
     if (split || !row->is_plain) {
@@ -206,16 +164,26 @@ class LineReader {
     return std::count(columns_.begin(), columns_.end(), column) > 0;
   }
 
-  // Turns twemproxy's HOST:PORT:WEIGHT into two fields.
-  bool SplitWeight(MemberRow* row) const {
-    if (has_heading_ || row->fields.size() != 1) return false;
-    const std::string word = row->fields[0];
-    const size_t colon = word.rfind(':');
-    if (colon == word.npos || !IsHostAndPort(word.substr(0, colon)) ||
-        !NumberOf(word.substr(colon + 1)).has_value()) {
+  // Turns twemproxy's "HOST:PORT:WEIGHT [NAME]" into an id and a weight. The id
+  // is the name if there is one, because twemproxy hashes that.
+  bool SplitWeight(MemberRow* row, size_t offset) {
+    const std::string& first = row->fields[0];
+    const std::string server = first.substr(0, first.find(' '));
+    if (has_heading_ || !IsTwemproxyServer(server, row->has_dash)) return false;
+    std::vector<std::string> words = row->fields;
+    if (words.size() == 1) words = absl::StrSplit(first, ' ');  // Was quoted.
+    if (words.size() > 2 || row->separator != ' ' ||
+        (words.size() == 2 && !row->has_dash && WeightOf(words[1]))) {
+      members_.Note(offset, "name",
+                    absl::StrCat("all of ", Brief(server),
+                                 " is the id; write a server of twemproxy as "
+                                 "'- HOST:PORT:WEIGHT [NAME]'"));
       return false;
     }
-    row->fields = {word.substr(0, colon), word.substr(colon + 1)};
+    const size_t colon = server.rfind(':');
+    row->fields = {words.size() == 2 ? words[1] : server.substr(0, colon),
+                   server.substr(colon + 1)};
+    members_.file.written_for = Placement::kKetamaWeighted;
     return true;
   }
 
@@ -233,7 +201,9 @@ class LineReader {
     }
     if (fields.size() == 1 && !row.has_quotes &&
         (IsSectionName(first) || first.find(':') == first.size() - 1)) {
-      return AmbiguousLine(Brief(first) + " is a section heading");
+      return AmbiguousLine(Brief(first) +
+                           " is a section heading (of a twemproxy pool, keep "
+                           "only the lines below \"servers:\")");
     }
     RingNode node;
     for (size_t i = 0; i < fields.size(); ++i) {
@@ -247,7 +217,6 @@ class LineReader {
   }
 
   MemberList& members_;
-  std::map<std::string, std::string> zones_;  // By lower-case spelling.
   bool has_heading_ = false;
   bool tabs_separate_ = false;
   std::vector<Column> columns_ = {kIdColumn, kWeightColumn, kZoneColumn};

@@ -37,15 +37,11 @@ std::string UnusedId(const HashRing& ring) {
   }
 }
 
-// Returns the last token of each arc. HashRing does not expose its points, so
-// this diffs against a ring with one unrelated node, which moves every arc.
+// Returns the last token of each arc.
 std::vector<Token> EndsOf(const HashRing& ring) {
-  HashRing::Builder builder(ring);
-  for (const RingNode& node : ring.nodes()) builder.Remove(node.id);
-  const absl::StatusOr<HashRing> before = builder.Add(UnusedId(ring)).Build();
   std::vector<Token> ends;
-  if (!before.ok()) return ends;
-  for (const RangeTransfer& transfer : Diff(*before, ring))
+  for (const RangeTransfer& transfer :
+       StoredRanges(ring, 1, ReplicaPolicy::kPreferenceList))
     ends.push_back(transfer.range.through);
   return ends;
 }
@@ -113,6 +109,17 @@ std::vector<std::string> MembersOf(const HashRing& before,
   std::sort(ids.begin(), ids.end());
   ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
   return ids;
+}
+
+// HashRing does not expose its points, so this diffs against a ring with one
+// unrelated node, which moves every arc.
+std::vector<RangeTransfer> StoredRanges(const HashRing& ring, size_t replicas,
+                                        ReplicaPolicy policy) {
+  HashRing::Builder builder(ring);
+  for (const RingNode& node : ring.nodes()) builder.Remove(node.id);
+  const absl::StatusOr<HashRing> before = builder.Add(UnusedId(ring)).Build();
+  if (!before.ok()) return {};
+  return Diff(*before, ring, replicas, policy);
 }
 
 Circle CircleOf(const HashRing& before, const HashRing& after) {

@@ -16,6 +16,7 @@
 
 #include "trivet/config.h"
 #include "trivet/ring/hash_ring.h"
+#include "trivet/ring/ring_diff.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -24,6 +25,10 @@ namespace cli {
 // The ids of both rings together, in ascending order.
 std::vector<std::string> MembersOf(const HashRing& before,
                                    const HashRing& after);
+
+// Returns every range of tokens with each node that stores it, as `to`.
+std::vector<RangeTransfer> StoredRanges(const HashRing& ring, size_t replicas,
+                                        ReplicaPolicy policy);
 
 struct CircleArc {
   double begin;  // In turns; below 0 where the arc passes zero.

@@ -27,8 +27,9 @@ The members file has one 'id [weight [zone]]' per line. A '#' at the start of a
 word begins a comment:
   cache-1
   cache-2 2 east
-It may also be CSV with the columns id, weight and zone, HOST:PORT:WEIGHT lines,
-or JSON. JSON takes any id literally. It is a list of nodes, or an object with
+It may also be CSV with the columns id, weight and zone, twemproxy's lines
+'- HOST:PORT:WEIGHT [NAME]', nginx's lines 'server ADDRESS [weight=N];', or
+JSON. JSON takes any id literally. It is a list of nodes, or an object with
 that list and the ring's options:
   [{"id": "cache-1"}, {"id": "cache-2", "weight": 2, "zone": "east"}]
   {"vnodes_per_weight": 160, "placement": "trivet", "nodes": [...]}
@@ -37,27 +38,31 @@ Without keys, prints each node's share of the ring and its ratio to the fair
 share, which is proportional to the weight. max/mean and min/mean are the
 largest and smallest ratios. For a change, also prints how much data moves
 between each pair of nodes. --remove, --add and --reweight apply in that order,
-as one change.
+as one change. With --replicas, 'copies' is a node's share of all copies, and
+'stores' is the share of all keys that have a copy on it.
 
 With keys, prints 'KEY -> NODE...' for each key. For a change, '=> NODE...' adds
 the nodes after it. A key may contain any bytes except a line end (LF or CRLF).
 Text that is not a plain word is quoted, with \xHH for unprintable bytes.
+With --hash-tag '{}', only the 42 of user:{42}:cart is hashed.
 
 --json prints one document: the first form without keys, the second with keys:
   {"ring": {"placement", "vnodes_per_weight", "ring_size_min",
             "ring_size_max", "points", "fingerprint", "max_over_mean",
             "min_over_mean",
-            "nodes": [{"id", "weight", "zone", "share", "of_fair"}]},
+            "nodes": [{"id", "weight", "zone", "share", "of_fair",
+                       "copies", "stores"}]},
    "after": as "ring", "moves": {"replicas", "share", "arcs",
             "pairs": [{"from", "to", "share", "arcs"}],
             "transfers": [{"after", "through", "from", "to"}]}}
   {"fingerprint", "fingerprint_after",
    "keys": [{"key", "nodes": [id], "nodes_after": [id]}]}
-Fields that describe a change appear only if there is one, and "transfers" only
-with --arcs. A share is a fraction of 1; in "moves", each copy of a key counts.
-Tokens and fingerprints are strings of 16 hexadecimal digits. An arc is the
-token range (after, through], which may wrap past zero. Text that is not UTF-8
-is printed as {"hex": "..."}.
+Fields that describe a change appear only if there is one, "transfers" only with
+--arcs, and "copies" and "stores" only with --replicas above 1. A share is a
+fraction of 1; in "moves", each copy of a key counts. Tokens and fingerprints
+are strings of 16 hexadecimal digits. An arc is the token range
+(after, through], which may wrap past zero. Text that is not UTF-8 is printed
+as {"hex": "..."}.
 
 Exit status:
   0      success
@@ -80,6 +85,15 @@ CLI::Option* AddNumber(CLI::App* app, const std::string& name,
       ->default_str(std::to_string(shown));
 }
 
+// An empty file name is usually a shell variable that is not set.
+void NoteIfEmpty(CLI::Option* option) {
+  option->each([name = option->get_name()](const std::string& value) {
+    if (!value.empty()) return;
+    std::fprintf(stderr, "trivet: note: %s is empty, and is ignored\n",
+                 name.c_str());
+  });
+}
+
 void AddInputs(CLI::App* app, RingCommand* ring) {
   app->add_option("members", ring->members_file,
                   "File of members; - is standard input")
@@ -94,8 +108,9 @@ void AddInputs(CLI::App* app, RingCommand* ring) {
   app->add_option("--placement", ring->placement,
                   "Placement algorithm: trivet's, or another program's")
       ->check(CLI::IsMember(PlacementNames()));
-  app->add_option("--secret-file", ring->secret_file,
-                  "Use all bytes of this file as the ring's secret");
+  NoteIfEmpty(
+      app->add_option("--secret-file", ring->secret_file,
+                      "Use all bytes of this file as the ring's secret"));
 }
 
 void AddQueryOptions(CLI::App* app, RingCommand* ring) {
@@ -108,6 +123,11 @@ void AddQueryOptions(CLI::App* app, RingCommand* ring) {
       AddRepeatable(app, "--key", ring->keys, "A key to look up");
   CLI::Option* keys = app->add_option("--keys", ring->keys_file,
                                       "File of keys to look up, one per line");
+  NoteIfEmpty(keys);
+  NoteIfEmpty(app->add_option(
+      "--hash-tag", ring->hash_tag,
+      "Hash only the part of a key between these two characters, "
+      "such as '{}'"));
   AddNumber(app, "--replicas", "Number of replicas per key", ring->replicas,
             [ring](uint32_t n) { ring->replicas = n; });
   app->add_flag("--zones", ring->zones,
@@ -131,8 +151,11 @@ std::string CheckConflicts(const RingCommand& ring) {
   const bool no_keys = ring.keys.empty() && ring.keys_file.empty();
   const bool no_change =
       ring.removed.empty() && ring.added.empty() && ring.reweighted.empty();
-  if (ring.zones && no_keys && no_change)
-    return "--zones needs --key or --keys, or --add, --remove or --reweight";
+  if (ring.zones && no_keys && no_change && ring.replicas == 1)
+    return "--zones needs --key or --keys, --replicas 2 or more, or --add, "
+           "--remove or --reweight";
+  if (!ring.hash_tag.empty() && no_keys)
+    return "--hash-tag needs --key or --keys";
   if (ring.arcs && no_change)
     return "--arcs needs --add, --remove or --reweight";
   if (ring.arcs && !no_keys) return "--arcs excludes --key and --keys";

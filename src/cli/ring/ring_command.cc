@@ -6,23 +6,20 @@
 #include <map>
 #include <optional>
 #include <ostream>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/cli/input.h"
 #include "src/cli/ring/members_file.h"
 #include "src/cli/ring/ring_keys.h"
+#include "src/cli/ring/ring_notes.h"
 #include "src/cli/ring/ring_options.h"
 #include "src/cli/ring/ring_report.h"
 #include "src/cli/text.h"
-#include "src/cli/text_decoder.h"
-#include "src/internal/strings.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 #include "trivet/ring/ring_diff.h"
@@ -34,20 +31,20 @@ namespace {
 
 // Reads the members file and applies the command line's ring options.
 absl::StatusOr<MembersFile> LoadMembers(const RingCommand& command) {
-  const absl::StatusOr<std::string> text = ReadInput(command.members_file);
+  const RingOverrides overrides = {PlacementOf(command.placement),
+                                   command.numbers};
+  if (!command.placement.empty() && !overrides.placement.has_value()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("unknown placement ", Brief(command.placement)));
+  }
+  absl::StatusOr<std::string> text = ReadInput(command.members_file);
   if (!text.ok()) return text.status();
-  absl::StatusOr<MembersFile> members = ParseMembers(*text);
+  absl::StatusOr<MembersFile> members =
+      ParseMembers(*std::move(text), &overrides);
   if (!members.ok()) return PrefixError(command.members_file, members.status());
 
   HashRingOptions& options = members->options;
-  if (!command.placement.empty()) {
-    const std::optional<Placement> placement = PlacementOf(command.placement);
-    if (!placement.has_value())
-      return absl::InvalidArgumentError(
-          absl::StrCat("unknown placement ", Brief(command.placement)));
-    options.placement = *placement;
-  }
-  for (const auto& [member, number] : command.numbers) options.*member = number;
+  options = overrides.AppliedTo(options);
   if (!command.secret_file.empty()) {
     absl::StatusOr<std::string> secret = ReadInput(command.secret_file);
     if (!secret.ok()) return secret.status();
@@ -88,50 +85,29 @@ absl::StatusOr<HashRing> Changed(const HashRing& ring,
   return changed;
 }
 
-// Returns a warning if the line looks like a mistake, or null. The line is used
-// unchanged in either case, because a key may contain any bytes.
-const char* KeyWarning(std::string_view key, bool is_first) {
-  if (key.empty()) return nullptr;
-  if (LooksLikeUtf16(key)) return "looks like UTF-16 without a byte-order mark";
-  if (key.find('\r') != key.npos) return "has a carriage return without LF";
-  if (key.find_first_of(",;\t") != key.npos) return "has a column separator";
-  if (key.find_first_of("\"'`") == 0 || key.substr(0, 3) == "\u201C") {
-    return "starts with a quote";
-  }
-  if (key.front() == ' ' || key.back() == ' ') return "has blanks around it";
-  if (HasInvisibleCharacter(key)) return "has an invisible character";
-  for (const char* const heading : {"key", "keys", "id"}) {
-    if (is_first && absl::EqualsIgnoreCase(internal::Sv(key), heading)) {
-      return "looks like a heading";
-    }
-  }
-  return nullptr;
-}
-
 absl::Status LookUpKeys(const RingCommand& command, const HashRing& ring,
                         const std::optional<HashRing>& changed,
-                        std::ostream& out, std::ostream& notes) {
+                        std::ostream& out, RingNotes& notes) {
   const KeyFormat format = {command.replicas, command.zones,
-                            command.format == RingCommand::kJson};
+                            command.format == RingCommand::kJson,
+                            command.hash_tag};
   KeyPrinter printer(ring, changed, format, out);
-  for (const std::string& key : command.keys) printer.Print(key);
+  for (const std::string& key : command.keys) {
+    notes.CheckKey(key, 0);
+    printer.Print(key);
+  }
   if (!command.keys_file.empty()) {
     uint64_t line = 0;
-    std::set<std::string_view> noted;
     const absl::Status status =
         ReadLines(command.keys_file, [&](std::string_view key) {
-          const char* const warning = KeyWarning(key, ++line == 1);
-          if (warning != nullptr && noted.insert(warning).second) {
-            notes << "trivet: note: " << command.keys_file << ": line " << line
-                  << " " << warning
-                  << "; the whole line is the key: " << Brief(key) << "\n";
-          }
+          notes.CheckKey(key, ++line);
           printer.Print(key);
           return out.good();  // Stop after a write error.
         });
     if (!status.ok()) return status;
   }
   printer.End();
+  notes.EndKeys();
   return absl::OkStatus();
 }
 
@@ -141,18 +117,16 @@ absl::Status RunRingCommand(const RingCommand& command, std::ostream& out,
                             std::ostream& notes) {
   if (command.replicas == 0)
     return absl::InvalidArgumentError("--replicas is 0; it must be at least 1");
+  if (!command.hash_tag.empty() && command.hash_tag.size() != 2) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "--hash-tag ", Brief(command.hash_tag), " has ",
+        command.hash_tag.size(),
+        " bytes; it must have the 2 that enclose a tag, such as '{}'"));
+  }
   absl::StatusOr<MembersFile> members = LoadMembers(command);
   if (!members.ok()) return members.status();
-  for (const std::string& note : members->notes) {
-    notes << "trivet: note: " << command.members_file << ": " << note << "\n";
-  }
-  for (const std::string& text : command.added) {
-    const absl::StatusOr<RingNode> node = ParseMember(text);
-    const absl::StatusOr<MembersFile> in_file = ParseMembers(text);
-    if (!node.ok() || (in_file.ok() && in_file->nodes[0] == *node)) continue;
-    notes << "trivet: note: --add takes the id " << Brief(node->id)
-          << " literally; its form is 'id [weight [zone]]'\n";
-  }
+  RingNotes checks(command, notes);
+  checks.CheckMembers(*members);
   HashRing::Builder builder(members->options);
   for (RingNode& node : members->nodes) builder.Add(std::move(node));
   const absl::StatusOr<HashRing> ring = builder.Build();
@@ -163,14 +137,18 @@ absl::Status RunRingCommand(const RingCommand& command, std::ostream& out,
     if (!after.ok()) return after.status();
     changed.emplace(*after);
   }
+  checks.CheckRings(*ring, changed);
 
   if (!command.keys.empty() || !command.keys_file.empty())
-    return LookUpKeys(command, *ring, changed, out, notes);
-  RingReport report = {members->options, RingView(*ring), {}, command.arcs};
+    return LookUpKeys(command, *ring, changed, out, checks);
+  const ReplicaPolicy policy = command.zones ? ReplicaPolicy::kPreferZones
+                                             : ReplicaPolicy::kPreferenceList;
+  RingReport report = {members->options,
+                       RingView(*ring, command.replicas, policy),
+                       {},
+                       command.arcs};
   if (changed.has_value()) {
-    report.change.emplace(*ring, *changed, command.replicas,
-                          command.zones ? ReplicaPolicy::kPreferZones
-                                        : ReplicaPolicy::kPreferenceList);
+    report.change.emplace(*ring, *changed, command.replicas, policy);
   }
   switch (command.format) {
     case RingCommand::kTable:

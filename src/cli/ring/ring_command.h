@@ -43,6 +43,7 @@ struct RingCommand {
   bool zones = false;
   bool arcs = false;
   Format format = kTable;
+  std::string hash_tag;  // Two delimiters, such as "{}". Empty: none.
 };
 
 // Prints the nodes' shares and the data that the change moves, or the nodes of

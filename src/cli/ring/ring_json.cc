@@ -50,11 +50,16 @@ void PrintRing(const char* name, const RingView& view,
   PrintOpen(name, fields, out);
   const auto node_at = [&](size_t i) {
     const RingNode& node = view.ring.nodes()[i];
-    return Json{{"id", JsonText(node.id)},
-                {"weight", node.weight},
-                {"zone", JsonText(node.zone)},
-                {"share", view.shares[i]},
-                {"of_fair", view.of_fair[i]}};
+    Json entry = {{"id", JsonText(node.id)},
+                  {"weight", node.weight},
+                  {"zone", JsonText(node.zone)},
+                  {"share", view.shares[i]},
+                  {"of_fair", view.of_fair[i]}};
+    if (!view.stores.empty()) {
+      entry["copies"] = view.stores[i] / view.copies;
+      entry["stores"] = view.stores[i];
+    }
+    return entry;
   };
   PrintList("nodes", view.ring.nodes().size(), node_at, out);
   out << "}";

@@ -13,6 +13,7 @@
 #include "src/cli/json_text.h"
 #include "src/cli/text.h"
 #include "trivet/ring/hash_ring.h"
+#include "trivet/ring/hash_tag.h"
 #include "trivet/ring/placement.h"
 
 namespace trivet {
@@ -74,6 +75,8 @@ void KeyPrinter::End() {
 }
 
 Nodes KeyPrinter::NodesOf(const HashRing& ring, std::string_view key) {
+  const std::string& tag = format_.hash_tag;
+  if (!tag.empty()) key = HashTagOf(key, tag[0], tag[1]);
   const HashRing::NodeSpan into = absl::MakeSpan(nodes_);
   return format_.zones ? ring.PreferZones(key, into)
                        : ring.PreferenceList(key, into);

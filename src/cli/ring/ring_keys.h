@@ -30,6 +30,7 @@ struct KeyFormat {
   size_t replicas = 1;
   bool zones = false;  // Replicas are spread over zones.
   bool json = false;
+  std::string hash_tag;  // Its two delimiters. Empty: hash the whole key.
 };
 
 class KeyPrinter {

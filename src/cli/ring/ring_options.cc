@@ -16,6 +16,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
+HashRingOptions RingOverrides::AppliedTo(HashRingOptions options) const {
+  options.placement = placement.value_or(options.placement);
+  for (const auto& [member, number] : numbers) options.*member = number;
+  return options;
+}
+
 std::optional<Placement> PlacementOf(std::string_view name) {
   for (const PlacementName& known : kPlacements)
     if (name == known.name) return known.placement;

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "trivet/config.h"
@@ -44,6 +45,14 @@ inline constexpr NumberOption kNumberOptions[] = {
      &HashRingOptions::ring_size_min},
     {"ring_size_max", "--ring-size-max", "With envoy: its maximum_ring_size",
      &HashRingOptions::ring_size_max},
+};
+
+// The options on the command line, which override those in the members file.
+struct RingOverrides {
+  HashRingOptions AppliedTo(HashRingOptions options) const;
+
+  std::optional<Placement> placement;
+  std::vector<std::pair<uint32_t HashRingOptions::*, uint32_t>> numbers;
 };
 
 std::optional<Placement> PlacementOf(std::string_view name);

@@ -11,6 +11,7 @@
 
 #include "absl/numeric/int128.h"
 #include "absl/types/span.h"
+#include "src/cli/ring/ring_arcs.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 #include "trivet/ring/ring_diff.h"
@@ -32,7 +33,8 @@ double ShareOf(absl::uint128 length) {
 
 }  // namespace
 
-RingView::RingView(const HashRing& of) : ring(of), shares(of.Shares()) {
+RingView::RingView(const HashRing& of, size_t replicas, ReplicaPolicy policy)
+    : ring(of), shares(of.Shares()) {
   const absl::Span<const RingNode> nodes = ring.nodes();
   double weights = 0;
   for (const RingNode& node : nodes) weights += node.weight;
@@ -41,6 +43,17 @@ RingView::RingView(const HashRing& of) : ring(of), shares(of.Shares()) {
   const auto [min, max] = std::minmax_element(of_fair.begin(), of_fair.end());
   min_over_mean = *min;
   max_over_mean = *max;
+  if (replicas == 1) return;
+
+  std::map<std::string, absl::uint128> lengths;
+  absl::uint128 total = 0;
+  for (const RangeTransfer& stored : StoredRanges(ring, replicas, policy)) {
+    lengths[stored.to] += LengthOf(stored.range);
+    total += LengthOf(stored.range);
+  }
+  for (const RingNode& node : nodes)
+    stores.push_back(ShareOf(lengths[node.id]));
+  copies = ShareOf(total);
 }
 
 Moves::Moves(const HashRing& before, const HashRing& after, size_t on_nodes,

@@ -24,13 +24,19 @@ namespace cli {
 // A ring and its balance. A node's fair share is proportional to its weight.
 // The mean is the share per unit of weight.
 struct RingView {
-  explicit RingView(const HashRing& of);
+  explicit RingView(const HashRing& of, size_t replicas = 1,
+                    ReplicaPolicy policy = ReplicaPolicy::kPreferenceList);
 
   HashRing ring;
   std::vector<double> shares;   // By NodeIndex.
   std::vector<double> of_fair;  // Each share divided by the fair share.
   double max_over_mean = 0;
   double min_over_mean = 0;
+
+  // With more than one replica: the fraction of all keys that each node stores,
+  // and the number of copies of a key, which is the sum of those fractions.
+  std::vector<double> stores;
+  double copies = 1;
 };
 
 // The total of all transfers from one node to another.
@@ -54,7 +60,7 @@ struct Moves {
 struct Change {
   Change(const HashRing& from, const HashRing& to, size_t replicas,
          ReplicaPolicy policy = ReplicaPolicy::kPreferenceList)
-      : after(to), moves(from, to, replicas, policy) {}
+      : after(to, replicas, policy), moves(from, to, replicas, policy) {}
 
   RingView after;
   Moves moves;

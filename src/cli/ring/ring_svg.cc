@@ -23,6 +23,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/types/span.h"
 #include "src/cli/ring/ring_arcs.h"
+#include "src/cli/ring/ring_labels.h"
 #include "src/cli/ring/ring_report.h"
 #include "src/cli/text.h"
 #include "trivet/ring/hash_ring.h"
@@ -257,19 +258,17 @@ std::string WeightOf(const Row& row) {
   return weight == 1 ? "" : absl::StrCat(" &#215;", weight);
 }
 
-void PrintRow(const Row& row, const std::string& id, const Layout& layout,
-              bool changes, double scale, double x, double y,
-              std::ostream& out) {
+void PrintRow(const Row& row, const std::string& id, const std::string& label,
+              const Layout& layout, bool changes, double scale, double x,
+              double y, std::ostream& out) {
   const double bar_x = x + layout.label;
   const double height = layout.height * 0.68;
   const std::string colour = ColourOf(row.member);
   const std::string weight = WeightOf(row);
   const char* const style = layout.small ? "s" : "l";
   const double base = y + layout.height * 0.56;
-  const size_t room = layout.label_max - (weight.empty() ? 0 : 4);
-  const std::string shown = Shown(id);
-  out << "<g><title>" << XmlText(shown) << "</title>\n";
-  PrintText(x, base, style, XmlText(Ellipsize(shown, room)) + weight, out);
+  out << "<g><title>" << XmlText(Shown(id)) << "</title>\n";
+  PrintText(x, base, style, XmlText(label) + weight, out);
   const auto bar = [&](double top, double tall, double share,
                        const char* more) {
     out << absl::StreamFormat(
@@ -296,15 +295,21 @@ void PrintRows(const std::vector<Row>& rows,
                const std::vector<std::string>& ids, const Layout& layout,
                bool changes, std::ostream& out) {
   double longest = 0;
+  std::vector<std::string> listed;
   for (const Row& row : rows) {
+    listed.push_back(ids[row.member]);
     longest =
         std::max({longest, row.before.share, row.after.share, row.after.fair});
   }
+  const auto labels = LabelsOf(listed, layout.label_max);
+  const auto beside_weight = LabelsOf(listed, layout.label_max - 4);
   for (size_t i = 0; i < rows.size(); ++i) {
+    const std::string& id = listed[i];
     const size_t column = i / layout.per_column;
     const size_t line = i % layout.per_column;
-    PrintRow(rows[i], ids[rows[i].member], layout, changes,
-             layout.bar / longest,
+    PrintRow(rows[i], id,
+             (WeightOf(rows[i]).empty() ? labels : beside_weight).at(id),
+             layout, changes, layout.bar / longest,
              kRowsX + static_cast<double>(column) * layout.column,
              kRowsY + static_cast<double>(line) * layout.height, out);
   }
@@ -316,13 +321,14 @@ void PrintPairs(const std::vector<Move>& pairs,
                 std::ostream& out) {
   if (rows + 2 + pairs.size() > Layout::kLargeMax) return;
   const Layout layout(rows);
+  const auto labels = LabelsOf(ids, layout.label_max);
   double y = kRowsY + static_cast<double>(rows + 2) * layout.height;
   const auto node = [&](double x, const std::string& id) {
     const auto at = std::lower_bound(ids.begin(), ids.end(), id);
     out << absl::StreamFormat(
         "<rect x=\"%g\" y=\"%g\" width=\"11\" height=\"11\" fill=\"%s\"/>\n", x,
         y - 10.5, ColourOf(static_cast<size_t>(at - ids.begin())));
-    PrintText(x + 17, y, "l", XmlText(Ellipsize(Shown(id), 22)), out);
+    PrintText(x + 17, y, "l", XmlText(labels.at(id)), out);
   };
   for (const Move& pair : pairs) {
     node(kRowsX, pair.from);

@@ -33,17 +33,30 @@ void PrintRing(const RingView& view, std::ostream& out) {
   size_t width = Width("node");
   for (const RingNode& node : nodes)
     width = std::max(width, Width(Shown(node.id)));
-  out << Padded("node", width) << "      weight     share   of fair  zone\n";
+  const bool has_copies = !view.stores.empty();
+  out << Padded("node", width) << "      weight     share   of fair"
+      << (has_copies ? "    copies    stores" : "") << "  zone\n";
   for (size_t i = 0; i < nodes.size(); ++i) {
     out << Padded(Shown(nodes[i].id), width)
         << absl::StreamFormat("  %10d  %7.3f%%  %8.3f", nodes[i].weight,
-                              100 * view.shares[i], view.of_fair[i])
-        << (nodes[i].zone.empty() ? "" : "  " + Shown(nodes[i].zone)) << "\n";
+                              100 * view.shares[i], view.of_fair[i]);
+    if (has_copies) {
+      out << absl::StreamFormat("  %7.3f%%  %7.3f%%",
+                                100 * view.stores[i] / view.copies,
+                                100 * view.stores[i]);
+    }
+    out << (nodes[i].zone.empty() ? "" : "  " + Shown(nodes[i].zone)) << "\n";
   }
   out << absl::StreamFormat(
       "%d nodes, %d points, max/mean %.3f, min/mean %.3f, fingerprint %016x\n",
       nodes.size(), view.ring.vnode_count(), view.max_over_mean,
       view.min_over_mean, view.ring.Fingerprint());
+  if (has_copies) {
+    out << absl::StreamFormat(
+        "with %.0f nodes to a key, 'copies' is a node's share of all copies, "
+        "and 'stores' its share of all keys\n",
+        view.copies);
+  }
 }
 
 void PrintMoves(const Moves& moves, std::ostream& out) {

@@ -2,8 +2,8 @@
 find_package(nlohmann_json CONFIG REQUIRED)
 trivet_test(
   NAME cli_ring_test
-  SOURCES members_file_test.cc ring_command_test.cc ring_svg_test.cc
-          saved_files_test.cc text_test.cc
+  SOURCES members_file_test.cc misread_test.cc ring_command_test.cc
+          ring_svg_test.cc saved_files_test.cc text_test.cc
   DEPS trivet_cli_ring nlohmann_json::nlohmann_json)
 
 add_test(NAME cli.ToolSpeaksToScripts

@@ -55,6 +55,11 @@ expect 105 'maglev not in {trivet,envoy,ketama,ketama_weighted,nginx}' "$tool" r
 expect 105 'can be -, standard input' "$tool" ring - --keys -
 expect 105 'can be -, standard input' "$tool" ring - --secret-file -
 expect 105 'zones needs --key or --keys' "$tool" ring - --zones
+expect 0 ' stores ' "$tool" ring - --zones --replicas 2
+expect 0 '^x{k}y -> [ab]$' "$tool" ring - --hash-tag '{}' --key 'x{k}y'
+expect 105 'hash-tag needs' "$tool" ring - --hash-tag '{}'
+expect 0 'keys is empty, and is ignored' "$tool" ring - --keys ''
+expect 0 'secret-file is empty, and is ignored' "$tool" ring - --secret-file ''
 expect 105 'arcs needs' "$tool" ring - --arcs
 expect 105 'arcs excludes' "$tool" ring - --arcs --add c --key k
 expect 108 'excludes' "$tool" ring - --svg --json
@@ -97,6 +102,14 @@ expect 1 '^trivet: -: line 2, column 2: weight "x"' \
 head -c 300000 /dev/urandom >garbage
 "$tool" ring garbage >out 2>err
 [ $? -eq 1 ] && [ ! -s out ] || fail "garbage is a ring: $(cat err)"
+
+# Too many members are refused within 1 GB. A sanitizer cannot start under that
+# limit, so such a build runs without it.
+limit='ulimit -v 1000000'
+sh -c "$limit"' && "$1" --help' sh "$tool" >/dev/null 2>&1 || limit=:
+awk 'BEGIN { for (i = 1; i <= 3000000; i++) print "n" i }' >many
+expect 1 'line 104858, .*the limit is 16777216' \
+  sh -c "$limit"' && "$1" ring many' sh "$tool"
 
 # --- Output -------------------------------------------------------------------
 

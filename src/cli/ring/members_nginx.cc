@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads members from nginx's configuration: "server" directives by themselves,
+// or a file with one "upstream" block.
+//
+//   upstream cache {
+//     hash $request_uri consistent;
+//     server 10.0.0.1:80 weight=2 max_fails=3;
+//   }
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/status/status.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "src/cli/ring/member_list.h"
+#include "src/cli/ring/member_row.h"
+#include "src/cli/text.h"
+#include "trivet/ring/placement.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace cli {
+namespace {
+
+constexpr char kNginxForm[] =
+    "; nginx's form is 'server ADDRESS [weight=N] [PARAMETER...];'";
+constexpr std::string_view kNginxBlanks = " \t\r\n";
+
+// Removes and returns the next word, or one of ";{}". Returns "" at the end.
+// Skips comments. A word keeps its quotes.
+std::string_view TakeToken(std::string_view* text) {
+  const auto take = [text](size_t size) {
+    const std::string_view taken = text->substr(0, size);
+    text->remove_prefix(taken.size());
+    return taken;
+  };
+  take(text->find_first_not_of(kNginxBlanks));
+  while (text->substr(0, 1) == "#") {
+    take(text->find('\n'));
+    take(text->find_first_not_of(kNginxBlanks));
+  }
+  if (text->empty()) return *text;
+  const char first = text->front();
+  if (first == ';' || first == '{' || first == '}') return take(1);
+  const bool quoted = first == '"' || first == '\'';
+  size_t end = 1;
+  for (; end < text->size(); ++end) {
+    const char c = (*text)[end];
+    if (c == '\\') {
+      ++end;
+    } else if (quoted) {
+      if (c == first) return take(end + 1);
+    } else if (c == ';' || kNginxBlanks.find(c) != kNginxBlanks.npos ||
+               (c == '{' && (*text)[end - 1] != '$')) {
+      break;
+    }
+  }
+  return take(end);
+}
+
+std::string Unquoted(std::string_view word) {
+  const bool quoted = word.size() > 1 && word.front() == word.back() &&
+                      (word[0] == '"' || word[0] == '\'');
+  return std::string(quoted ? word.substr(1, word.size() - 2) : word);
+}
+
+class NginxReader {
+ public:
+  NginxReader(std::string_view text, MemberList* members)
+      : text_(text), members_(*members) {}
+
+  absl::Status Read() {
+    constexpr size_t kWordsMax = 4096;
+    std::string_view rest = text_;
+    for (std::string_view token = TakeToken(&rest); !token.empty();
+         token = TakeToken(&rest)) {
+      if (token != ";" && token != "{" && token != "}") {
+        words_.push_back(token);
+        if (words_.size() > kWordsMax) break;
+        continue;
+      }
+      if (token == "}" && !words_.empty()) break;
+      if (token == "}" && depth_ > 0) {
+        if (depth_ == upstream_depth_) upstream_depth_ = 0;
+        --depth_;
+      }
+      if (token == "{") ++depth_;
+      if (words_.empty()) continue;
+      absl::Status status = token == "{" ? OpenBlock() : ReadDirective();
+      if (!status.ok()) return status;
+      words_.clear();
+    }
+    if (!words_.empty()) return MissingSemicolon();
+    if (!upstream_.empty() && !is_consistent_) {
+      members_.Note(OffsetOf(upstream_), "hash",
+                    "the upstream has no 'hash KEY consistent;', so nginx does "
+                    "not use a ring for it");
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  size_t OffsetOf(std::string_view word) const {
+    return static_cast<size_t>(word.data() - text_.data());
+  }
+
+  absl::Status Reject(std::string_view word, const std::string& cause) const {
+    return members_.Reject(OffsetOf(word), cause + kNginxForm);
+  }
+
+  absl::Status MissingSemicolon() const {
+    return Reject(words_[0],
+                  Brief(words_[0]) + " starts a directive without ';'");
+  }
+
+  absl::Status OpenBlock() {
+    if (words_[0] != "upstream") return absl::OkStatus();
+    if (!upstream_.empty()) {
+      return members_.Reject(
+          OffsetOf(words_[0]),
+          absl::StrCat(Brief(words_.back()),
+                       " is a second upstream; keep only one in the file"));
+    }
+    upstream_ = words_.back();
+    upstream_depth_ = depth_;
+    return absl::OkStatus();
+  }
+
+  absl::Status ReadDirective() {
+    if (depth_ != upstream_depth_) return absl::OkStatus();  // Another block's.
+    if (std::count(words_.begin() + 1, words_.end(), "server") > 0) {
+      return MissingSemicolon();
+    }
+    if (words_[0] == "server") return ReadServer();
+    // Skipping a misspelled "server" would drop a member.
+    const std::string name = absl::AsciiStrToLower(std::string(words_[0]));
+    if (absl::StrContains(name, "server") && !absl::StrContains(name, '_')) {
+      return Reject(words_[0], "unknown directive " + Brief(words_[0]));
+    }
+    if (words_[0] == "hash") {
+      is_consistent_ = words_.back() == "consistent";
+      if (is_consistent_) return absl::OkStatus();
+    }
+    members_.Note(
+        OffsetOf(words_[0]), "skipped",
+        "skipped all directives but \"server\", such as " + Brief(words_[0]));
+    return absl::OkStatus();
+  }
+
+  absl::Status ReadServer() {
+    constexpr std::string_view kNoEffect[] = {
+        "drain", "fail_timeout", "max_conns", "max_fails", "resolve",
+        "route", "service",      "sid",       "slow_start"};
+    if (words_.size() < 2)
+      return Reject(words_[0], "the server has no address");
+    const size_t offset = OffsetOf(words_[0]);
+    RingNode node = {Unquoted(words_[1]), 1, ""};
+    for (size_t i = 2; i < words_.size(); ++i) {
+      const std::string word = Unquoted(words_[i]);
+      const std::string name = word.substr(0, word.find('='));
+      if (name == "weight" && name != word) {
+        const absl::Status read =
+            SetWeight(word.substr(name.size() + 1), &node);
+        if (!read.ok()) return Reject(words_[i], std::string(read.message()));
+      } else if (word == "backup") {
+        members_.Note(
+            offset, "backup",
+            absl::StrCat("skipped backup servers, such as ", Brief(node.id),
+                         "; they are not on the ring"));
+        return absl::OkStatus();
+      } else if (word == "down") {
+        members_.Note(offset, "down",
+                      absl::StrCat("server ", Brief(node.id),
+                                   " is down, but keeps its share here; nginx "
+                                   "sends its keys to other servers"));
+      } else if (!absl::c_linear_search(kNoEffect, name)) {
+        return Reject(words_[i], "unknown parameter " + Brief(word));
+      }
+    }
+    return members_.Add(std::move(node), offset);
+  }
+
+  const std::string_view text_;
+  MemberList& members_;
+  std::vector<std::string_view> words_;  // Of the current directive.
+  std::string_view upstream_;            // Its name; empty before the block.
+  size_t depth_ = 0;                     // The number of open blocks.
+  size_t upstream_depth_ = 0;            // 0 outside the upstream.
+  bool is_consistent_ = false;
+};
+
+}  // namespace
+
+bool IsNginxLine(std::string_view line) {
+  const std::string_view directive = TakeToken(&line);
+  if (directive != "server" && directive != "upstream") return false;
+  // "server 2" is a node with a weight, and "server weight" is a heading.
+  const std::string argument(TakeToken(&line));
+  if (argument.empty() || argument.find_first_of(",;|{}") != argument.npos ||
+      WeightOf(argument).has_value()) {
+    return false;
+  }
+  const std::string_view next = TakeToken(&line);
+  if (directive == "upstream") return next == "{";
+  return !ColumnNamed(Unquoted(argument)).has_value() &&
+         (next == ";" || next.find('=') != next.npos ||
+          argument.find_first_of(".:") != argument.npos);
+}
+
+absl::Status ParseNginxMembers(std::string_view text, MemberList* members) {
+  members->file.written_for = Placement::kNginx;
+  return NginxReader(text, members).Read();
+}
+
+}  // namespace cli
+TRIVET_NAMESPACE_END
+}  // namespace trivet
