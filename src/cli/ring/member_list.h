@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -49,6 +50,12 @@ class MemberList {
   bool options_may_follow = false;  // If so, Add does not check the points.
 
  private:
+  struct Place {
+    size_t index;  // Into file.nodes.
+    size_t offset;
+  };
+
+  std::optional<size_t> OffsetOf(const std::string& id) const;
   std::string LineAndColumn(size_t offset) const;
 
   std::string_view text_;
@@ -56,7 +63,8 @@ class MemberList {
   NodeChecker checker_;
   uint64_t weight_sum_ = 0;
   std::string port_hint_;  // For errors that a port read as a weight causes.
-  std::unordered_map<std::string, size_t> offset_of_;  // By id.
+  // By the hash of the id, so that each id is in memory only once.
+  std::unordered_multimap<size_t, Place> places_;
   std::set<std::string> topics_;
 };
 

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -177,12 +179,13 @@ absl::Status MemberList::Add(RingNode node, size_t offset) {
     const std::string doubt = PortDoubt(node);
     if (!doubt.empty()) port_hint_ = "; " + doubt;
   }
-  const auto [first, fresh] = offset_of_.emplace(node.id, offset);
-  if (!fresh) {
+  if (const std::optional<size_t> first = OffsetOf(node.id)) {
     return Reject(
         offset, absl::StrCat("node ", Brief(node.id), " is already defined at ",
-                             LineAndColumn(first->second), port_hint_));
+                             LineAndColumn(*first), port_hint_));
   }
+  places_.emplace(std::hash<std::string>()(node.id),
+                  Place{file.nodes.size(), offset});
   for (const std::string& doubt : checker_.Check(node)) {
     file.notes.push_back(absl::StrCat(LineAndColumn(offset), ": ", doubt));
   }
@@ -194,8 +197,8 @@ absl::Status MemberList::Add(RingNode node, size_t offset) {
 void MemberList::NoteIdsThatDifferInCase() {
   for (const RingNode& node : file.nodes) {
     const std::string lower = absl::AsciiStrToLower(node.id);
-    if (lower == node.id || offset_of_.count(lower) == 0) continue;
-    return Note(offset_of_[node.id], "case",
+    if (lower == node.id || !OffsetOf(lower).has_value()) continue;
+    return Note(OffsetOf(node.id).value_or(0), "case",
                 absl::StrCat(Brief(lower), " and ", Brief(node.id),
                              " are two nodes; if they are one, remove either"));
   }
@@ -229,6 +232,14 @@ absl::Status MemberList::CheckPoints(size_t offset) const {
 absl::Status MemberList::Reject(size_t offset, std::string_view reason) const {
   return absl::InvalidArgumentError(
       absl::StrCat(LineAndColumn(offset), ": ", internal::Sv(reason)));
+}
+
+std::optional<size_t> MemberList::OffsetOf(const std::string& id) const {
+  const auto [begin, end] = places_.equal_range(std::hash<std::string>()(id));
+  for (auto at = begin; at != end; ++at) {
+    if (file.nodes[at->second.index].id == id) return at->second.offset;
+  }
+  return std::nullopt;
 }
 
 std::string MemberList::LineAndColumn(size_t offset) const {
