@@ -52,7 +52,8 @@ void OnceMachine::Step(MonotonicTime now, PartId part, Event&& event,
     OnMarkDoneRequested();
   } else if (const auto sent = sent_.extract(part); sent.empty()) {
     Deliver(part, std::move(event));
-  } else if (absl::Status reply = OnReply(sent.mapped(), event); reply.ok()) {
+  } else if (const absl::Status reply = OnReply(sent.mapped(), event);
+             reply.ok()) {
     unanswered_.reset(sent.mapped());
   } else {
     const std::string name = MarkName(key().lock, job_.length, sent.mapped());

@@ -19,7 +19,6 @@
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_client.h"
-#include "trivet/lock/once_options.h"
 
 namespace trivet {
 namespace once_per_test {

@@ -16,6 +16,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "examples/11_iot_gateways/copy.h"
 #include "examples/11_iot_gateways/gateway.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

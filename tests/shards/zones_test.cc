@@ -171,7 +171,7 @@ TEST(ShardZonesTest, AnyLayoutSettlesSpreadAndInProportion) {
       for (const auto& a : report.nodes) {
         for (const auto& b : report.nodes) {
           if (a.zone != b.zone || a.copies == report.shards) continue;
-          ASSERT_GE((a.copies + 2) * b.weight + 2 * a.weight,
+          ASSERT_GE((a.copies + 2) * b.weight + size_t{2} * a.weight,
                     b.copies * a.weight)
               << a.id << b.id << " of " << absl::StrJoin(cluster.Loads(), " ");
         }

@@ -173,7 +173,7 @@ absl::StatusOr<bool> Locks::RunOncePer(std::string_view lock,
     std::optional<Lease>& lease = *taken;
     if (!lease.has_value()) return false;
     const auto stop = std::make_shared<internal::StopState>(executor());
-    const absl::Status result =
+    absl::Status result =
         RunWithLease(*std::move(lease), *stop, work, options.until_success);
     if (!result.ok()) return result;
     return true;

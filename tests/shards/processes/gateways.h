@@ -8,13 +8,13 @@
 
 #include <array>
 #include <cstddef>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <map>
 #include <memory>
 #include <string>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "examples/11_iot_gateways/rpc.h"
@@ -43,8 +43,9 @@ struct Gateways {
   // The first letter of an id is its zone.
   void Start(const std::string& id) {
     running.erase(id);
-    running.try_emplace(id, Words{TRIVET_PROGRAMS "/iot", url, folder, id,
-                                  id.substr(0, 1), absl::StrCat(copies)});
+    const std::string program = TRIVET_PROGRAMS "/iot";
+    running.try_emplace(id, Words{program, url, folder, id, id.substr(0, 1),
+                                  absl::StrCat(copies)});
   }
   void AwaitHealthy(const std::string& id) const {
     Eventually([&] { return Rpc(folder + id, "health 0") == "OK"; });
@@ -113,8 +114,10 @@ struct Gateways {
     for (std::string line; std::getline(file, line);) {
       // Each release's lines end with the device and its reading.
       const Words words = absl::StrSplit(line, ' ');
-      if (words.size() >= 2 && words[words.size() - 2] == absl::StrCat(device))
-        reading = std::atoi(words.back().c_str());
+      if (int found = 0; words.size() >= 2 &&
+                         words[words.size() - 2] == absl::StrCat(device) &&
+                         absl::SimpleAtoi(words.back(), &found))
+        reading = found;
     }
     return reading;
   }

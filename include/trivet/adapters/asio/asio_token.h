@@ -31,6 +31,8 @@ class AsioToken {
   // own executor, which counts as busy until then.
   template <typename Result, typename Call>
   auto Start(Call call) const {
+    // The coroutine may resume and free its own copy before `start` returns.
+    // NOLINTNEXTLINE(performance-unnecessary-value-param)
     const auto initiate = [](auto handler, Call start) {
       auto work = boost::asio::make_work_guard(
           boost::asio::get_associated_executor(handler));
