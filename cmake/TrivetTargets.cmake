@@ -6,9 +6,11 @@
 function(trivet_compile_options target)
   target_compile_features(${target} PUBLIC cxx_std_17)
   set_target_properties(${target} PROPERTIES CXX_EXTENSIONS OFF)
-  target_compile_options(
-    ${target} PRIVATE -Wall -Wextra -Wconversion -Wshadow
-                      $<$<BOOL:${TRIVET_WERROR}>:-Werror>)
+  if(PROJECT_IS_TOP_LEVEL OR TRIVET_WERROR)  # A parent's own abseil would warn.
+    target_compile_options(
+      ${target} PRIVATE -Wall -Wextra -Wconversion -Wshadow
+                        $<$<BOOL:${TRIVET_WERROR}>:-Werror>)
+  endif()
   if(target IN_LIST TRIVET_UNOPTIMIZED)  # See cmake/ci/asan.cmake.
     target_compile_options(${target} PRIVATE -O0)
   endif()
