@@ -67,13 +67,16 @@ void HostCalls::OnGate(MonotonicTime now, const ShardEffects::Gate& gate) {
   if (gate.drain != 0) {
     running_.try_emplace(gate.shard, Attempt{Kind::kPass, now})
         .first->second.drain = gate.drain;
-  } else if (gate.access == ShardAccess::kWrite) {
-    if (std::optional<Attempt> wait = Take(gate.shard)) {
-      Fail(now, gate.shard, *std::move(wait),
-           absl::DeadlineExceededError(
-               "it outlasts ShardOptions::patience, so the shard cannot move"));
-    }
+    return;
   }
+  const auto wait = running_.find(gate.shard);
+  if (gate.access != ShardAccess::kWrite || wait == running_.end()) return;
+  wait->second.drain = 0;
+  if (wait->second.kind != Kind::kPass) return;  // A SendAhead goes on.
+  Fail(now, gate.shard, std::move(wait->second),
+       absl::DeadlineExceededError(
+           "it outlasts ShardOptions::patience, so the shard cannot move"));
+  running_.erase(wait);
 }
 
 void HostCalls::OnDrained(ShardId shard, uint64_t drain) {
