@@ -3,7 +3,7 @@
 #
 # With ABSEIL_SOURCE, it builds abseil from there. Without, it has the targets that
 # the builds of gRPC and protobuf define, which here only wrap the system's files:
-# building those two takes an hour.
+# building those two would take too long for a test.
 cmake_minimum_required(VERSION 3.22)
 project(own_dependencies LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 17)

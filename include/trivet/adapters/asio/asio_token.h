@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AsioToken: lets an ...Async function take a completion token of Boost.Asio,
-// such as use_awaitable, use_future or a handler bound to a strand. See
+// AsioToken: lets an ...Async function take a completion token of Boost.Asio.
+// With use_awaitable, an asio::awaitable can co_await the result. See
 // src/adapters/asio/README.md.
 //
 // Thread safety: a token is an immutable value.
