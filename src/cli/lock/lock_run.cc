@@ -52,8 +52,8 @@ class Supervisor {
         waiter_(run, signals, executor, reporter) {}
 
   int Run(LockBackend& backend, LockClient* locks) {
-    if (run_.once_per
-            .has_value()) {  // A typing error must not use up a period.
+    // A typing error must not use up a period.
+    if (run_.once_per.has_value()) {
       const absl::Status found = Child::CheckProgram(run_.command[0]);
       if (!found.ok()) return ReportStartError(found);
     }
@@ -173,8 +173,8 @@ class Supervisor {
   Executor& executor_;
   Reporter& reporter_;
   Waiter waiter_;
-  bool was_interrupted_ =
-      false;  // The command may exit with 0, but unfinished.
+  // The command may then exit with 0 before its work is done.
+  bool was_interrupted_ = false;
 };
 
 }  // namespace
