@@ -3,9 +3,6 @@
 # They are built in every type of build, and run in Release only.
 if(TRIVET_SERVERS AND TARGET trivet_lock AND TRIVET_BUILD_TESTS)
   add_subdirectory(locks)
-else()
-  set_property(GLOBAL APPEND PROPERTY TRIVET_ROOMS_LEFT_OUT
-                                      ${CMAKE_CURRENT_SOURCE_DIR}/locks)
 endif()
 trivet_add_room(shards TARGETS lock_cost trivet_shards trivet_etcd)
 trivet_add_room(txn TARGETS trivet_txn)

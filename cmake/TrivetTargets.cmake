@@ -66,9 +66,6 @@ function(trivet_library)
   if(arg_TXN_SOURCES AND TARGET trivet_databases)
     list(APPEND arg_SOURCES ${arg_TXN_SOURCES})
     list(APPEND arg_PUBLIC_DEPS trivet::databases)
-  else()
-    list(TRANSFORM arg_TXN_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
-    set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT ${arg_TXN_SOURCES})
   endif()
   if(NOT arg_HEADERS)
     set(arg_HEADERS ${arg_NAME})
@@ -90,8 +87,6 @@ function(trivet_library)
   foreach(part PUBLIC_DEPS PRIVATE_DEPS HEADERS)
     set_property(GLOBAL PROPERTY TRIVET_${arg_NAME}_${part} ${arg_${part}})
   endforeach()
-  set_property(GLOBAL PROPERTY TRIVET_${arg_NAME}_FOLDER
-                               ${CMAKE_CURRENT_SOURCE_DIR})
 
   if(TRIVET_INSTALL)
     install(TARGETS ${target} EXPORT trivet-${arg_NAME}-targets)
@@ -108,14 +103,12 @@ function(trivet_library)
   endif()
 endfunction()
 
-# trivet_not_built(NAME FOLDER REASON)
-# Remembers that the component NAME, whose sources stand in src/FOLDER, is left
-# out of this build. REASON is a clause for whoever asks the installed package
-# for it, and says what to do: "configure trivet with ...", "install ...".
-function(trivet_not_built name folder reason)
+# trivet_not_built(NAME REASON)
+# Records that the component NAME is left out of this build. The installed
+# package shows REASON to a project that asks for the component, so it says what
+# to do: "configure trivet with ...", "install ...".
+function(trivet_not_built name reason)
   set_property(GLOBAL APPEND PROPERTY TRIVET_NOT_BUILT ${name})
-  set_property(GLOBAL PROPERTY TRIVET_${name}_FOLDER
-                               ${PROJECT_SOURCE_DIR}/src/${folder})
   set_property(GLOBAL PROPERTY TRIVET_${name}_REASON "${reason}")
 endfunction()
 
@@ -146,10 +139,8 @@ function(trivet_add_component name)
     add_subdirectory(${name})
     return()
   endif()
-  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR}/src
-       ${CMAKE_CURRENT_SOURCE_DIR}/${name})
   foreach(component ${name} ${arg_UNPARSED_ARGUMENTS})
-    trivet_not_built(${component} ${folder} "${reason}")
+    trivet_not_built(${component} "${reason}")
   endforeach()
 endfunction()
 
@@ -173,8 +164,6 @@ function(trivet_add_room folder)
   cmake_parse_arguments(arg "" "" "TARGETS" ${ARGN})
   foreach(target IN LISTS arg_TARGETS)
     if(NOT TARGET ${target})
-      cmake_path(ABSOLUTE_PATH folder)
-      set_property(GLOBAL APPEND PROPERTY TRIVET_ROOMS_LEFT_OUT ${folder})
       return()
     endif()
   endforeach()

@@ -83,7 +83,7 @@ function(trivet_client_adapter name module targets debian)
   elseif(with STREQUAL "ON")
     message(FATAL_ERROR "TRIVET_WITH_${NAME} is ON, but: ${reason}")
   else()
-    trivet_not_built(${name} adapters/${name} "${reason}")
+    trivet_not_built(${name} "${reason}")
   endif()
 endfunction()
 

@@ -16,10 +16,6 @@ endif()
 if(TARGET trivet_sqlite AND TARGET trivet_testkit)
   trivet_test(NAME store_guide_test SOURCES own_store.cc own_store_test.cc
               DEPS trivet::backends trivet::testkit SQLite3::SQLite3)
-else()
-  set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT
-               ${CMAKE_CURRENT_SOURCE_DIR}/own_store.cc
-               ${CMAKE_CURRENT_SOURCE_DIR}/own_store_test.cc)
 endif()
 if(TARGET trivet_elected AND TARGET trivet_sqlite)
   trivet_test(NAME service_guide_test SOURCES service_guide_test.cc

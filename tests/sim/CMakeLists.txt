@@ -56,9 +56,6 @@ if(TARGET trivet_mutants)
   trivet_sim_worlds(sim_mutant_worlds trivet_mutants)
   trivet_sim_program(trivet_sim_mutants sim_mutant_worlds bugs.cc)
   list(APPEND programs trivet_sim_mutants)
-else()
-  set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT
-                                      ${CMAKE_CURRENT_SOURCE_DIR}/bugs.cc)
 endif()
 list(TRANSFORM programs REPLACE "(.+)" "$<TARGET_FILE:\\1>")
 

@@ -29,11 +29,10 @@ Violations CheckForbiddenWords(const Source& source);
 Violations CheckVocabulary(const Source& source);
 Violations CheckTestsDoNotSleep(const Source& source);
 
-// Rules about how files stand to one another. The last ones ask what the build
-// knows: `inventory` is what cmake/TrivetInventory.cmake wrote.
+// Rules about how files stand to one another.
 struct TreeRule {
   std::string_view name;
-  Violations (*check)(const Tree& tree, std::string_view inventory);
+  Violations (*check)(const Tree& tree);
 };
 const std::vector<TreeRule>& TreeRules();
 
@@ -45,10 +44,10 @@ inline void PrintTo(const TreeRule& rule, std::ostream* out) {
   *out << rule.name;
 }
 
-Violations CheckReach(const Tree& tree, std::string_view inventory);
-Violations CheckVersions(const Tree& tree, std::string_view inventory);
-Violations CheckSnippets(const Tree& tree, std::string_view inventory);
-Violations CheckSourcesBuilt(const Tree& tree, std::string_view inventory);
+Violations CheckReach(const Tree& tree);
+Violations CheckVersions(const Tree& tree);
+Violations CheckSnippets(const Tree& tree);
+Violations CheckHeadersUsed(const Tree& tree);
 
 }  // namespace tidy
 }  // namespace trivet

@@ -5,9 +5,7 @@
 #include <map>
 #include <regex>
 #include <set>
-#include <sstream>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "tests/tidy/rules.h"
@@ -48,44 +46,6 @@ std::set<std::string> Reached(const Tree& tree, const std::string& path) {
     }
   }
   return reached;
-}
-
-// The facts of the inventory that begin with `word`, each as its other words.
-std::vector<std::vector<std::string>> Facts(std::string_view inventory,
-                                            const std::string& word) {
-  std::vector<std::vector<std::string>> facts;
-  for (const std::string& line : Lines(inventory)) {
-    std::istringstream in(line);
-    std::string first;
-    in >> first;
-    if (first != word) continue;
-    std::vector<std::string> rest;
-    for (std::string part; in >> part;) rest.push_back(part);
-    facts.push_back(rest);
-  }
-  return facts;
-}
-
-// Whether this configuration leaves `source` out, because of where it stands or
-// because it needs what is left out.
-bool IsLeftOut(const Tree& tree, std::string_view inventory,
-               const Source& source) {
-  const std::set<std::string> reached = Reached(tree, source.path);
-  for (const auto& fact : Facts(inventory, "skipped")) {
-    const std::string& folder = fact[0];  // "src/lock"
-    if (source.IsBelow(folder)) return true;
-    for (const std::string& name : reached) {
-      const Source header(PathOfInclude(name), "");
-      if (header.IsBelow(folder)) return true;
-      const std::string last = folder.substr(folder.rfind('/') + 1);
-      if (StartsWith(folder, "src/") &&
-          (header.IsBelow("include/trivet/" + last) ||
-           header.IsBelow("include/trivet/adapters/" + last))) {
-        return true;
-      }
-    }
-  }
-  return false;
 }
 
 // --- Snippets ----------------------------------------------------------------
@@ -144,7 +104,7 @@ void Append(Violations more, Violations* violations) {
 }  // namespace
 
 // What includes forbid directly they forbid indirectly too.
-Violations CheckReach(const Tree& tree, std::string_view) {
+Violations CheckReach(const Tree& tree) {
   Violations violations;
   const auto forbid = [&](const std::string& from, const std::string& what) {
     const std::regex from_pattern(from);
@@ -169,7 +129,7 @@ Violations CheckReach(const Tree& tree, std::string_view) {
 }
 
 // A symbol outside the inline namespace would keep its name in a new version.
-Violations CheckVersions(const Tree& tree, std::string_view) {
+Violations CheckVersions(const Tree& tree) {
   const std::string opening = "namespace trivet {\nTRIVET_NAMESPACE_BEGIN";
   Violations violations;
   for (const auto& file : tree) {
@@ -189,7 +149,7 @@ Violations CheckVersions(const Tree& tree, std::string_view) {
 }
 
 // Every block of C++ on a page is a region of a file that is compiled.
-Violations CheckSnippets(const Tree& tree, std::string_view) {
+Violations CheckSnippets(const Tree& tree) {
   Violations violations;
   for (const auto& [path, source] : tree) {
     if (path == "README.md" || Matches(path, "src/.*\\.md")) {
@@ -199,18 +159,12 @@ Violations CheckSnippets(const Tree& tree, std::string_view) {
   return violations;
 }
 
-// Every source file belongs to a target, and every header to a source file.
-Violations CheckSourcesBuilt(const Tree& tree, std::string_view inventory) {
-  std::set<std::string> built;
-  for (const auto& fact : Facts(inventory, "source")) built.insert(fact[0]);
-  const auto skipped = [&](const Source& source) {
-    return source.IsBelow("examples") ||  // Projects of their own.
-           source.IsBelow("cmake") ||
-           source.IsBelow("tests/must_not_compile") ||
-           source.IsBelow("tests/packaging") ||
-           IsLeftOut(tree, inventory, source);
-  };
-  std::set<std::string> included;
+// Every private header is included. The stage `lint` checks that every source
+// file is compiled.
+Violations CheckHeadersUsed(const Tree& tree) {
+  // Generated sources include these.
+  std::set<std::string> included = {"cmake/ci/precompiled.h",
+                                    "tests/header/snippet_context.h"};
   for (const auto& entry : tree) {
     for (const Include& include : entry.second.includes) {
       included.insert(PathOfInclude(include.name));
@@ -218,13 +172,12 @@ Violations CheckSourcesBuilt(const Tree& tree, std::string_view inventory) {
   }
   Violations violations;
   for (const auto& [path, source] : tree) {
-    if (!source.IsCpp() || skipped(source)) continue;
-    if (source.IsHeader() && !source.IsPublicHeader() &&
-        included.count(path) == 0 && built.count(path) == 0) {
-      violations.push_back({path, 1, "is included by nobody"});
+    if (source.IsBelow("examples") || source.IsBelow("tests/packaging")) {
+      continue;  // Projects of their own, with relative includes.
     }
-    if (!source.IsHeader() && built.count(path) == 0) {
-      violations.push_back({path, 1, "belongs to no target"});
+    if (source.IsHeader() && !source.IsPublicHeader() &&
+        included.count(path) == 0) {
+      violations.push_back({path, 1, "is never included"});
     }
   }
   return violations;
@@ -235,7 +188,7 @@ const std::vector<TreeRule>& TreeRules() {
       {"NothingIsReachedThatMayNotBeIncluded", CheckReach},
       {"VersionsAgree", CheckVersions},
       {"SnippetsEqualTheExamples", CheckSnippets},
-      {"EverySourceBelongsToATarget", CheckSourcesBuilt},
+      {"EveryHeaderIsIncluded", CheckHeadersUsed},
   };
   return rules;
 }

@@ -26,9 +26,8 @@ Tree TreeOf(const Files& files) {
 }
 
 // What a rule says of a tree, as one text; empty: nothing.
-std::string Check(Violations (*rule)(const Tree&, std::string_view),
-                  const Files& files, std::string_view inventory = "") {
-  return ToString(rule(TreeOf(files), inventory));
+std::string Check(Violations (*rule)(const Tree&), const Files& files) {
+  return ToString(rule(TreeOf(files)));
 }
 
 bool Says(const std::string& text, const std::string& part) {
@@ -83,19 +82,12 @@ TEST(TreeRulesTest, SnippetsEqualTheExamples) {
   EXPECT_TRUE(Says(check("```cpp\nif (a) {\n```\n"), "no marker"));
 }
 
-TEST(TreeRulesTest, EverySourceBelongsToATarget) {
+TEST(TreeRulesTest, EveryHeaderIsIncluded) {
   const Files files = {{"src/ring/a.cc", "#include \"src/ring/a.h\"\n"},
                        {"src/ring/a.h", ""}};
-  EXPECT_EQ(Check(CheckSourcesBuilt, files, "source src/ring/a.cc\n"), "");
-  EXPECT_EQ(Check(CheckSourcesBuilt, files, "skipped src/ring\n"), "");
-  EXPECT_EQ(Check(CheckSourcesBuilt,
-                  {{"src/testing/a.cc", "#include \"trivet/ring/b.h\"\n"}},
-                  "skipped src/ring\n"),
-            "");
-  EXPECT_TRUE(Says(Check(CheckSourcesBuilt, files, "source src/ring/b.cc\n"),
-                   "src/ring/a.cc:1: belongs to no target"));
-  EXPECT_TRUE(Says(Check(CheckSourcesBuilt, {{"src/ring/a.h", ""}}),
-                   "src/ring/a.h:1: is included by nobody"));
+  EXPECT_EQ(Check(CheckHeadersUsed, files), "");
+  EXPECT_TRUE(Says(Check(CheckHeadersUsed, {{"src/ring/a.h", ""}}),
+                   "src/ring/a.h:1: is never included"));
 }
 
 TEST(TreeRulesTest, EveryRuleHasItsTestAbove) {

@@ -4,8 +4,6 @@
 
 #include <gtest/gtest.h>
 
-#include <fstream>
-#include <iterator>
 #include <string>
 
 #include "tests/tidy/rules.h"
@@ -18,11 +16,6 @@ namespace {
 const Tree& TheTree() {
   static const Tree tree = ReadTree();
   return tree;
-}
-
-std::string Inventory() {
-  std::ifstream file(TRIVET_INVENTORY);
-  return std::string(std::istreambuf_iterator<char>(file), {});
 }
 
 template <typename Rule>
@@ -47,20 +40,18 @@ INSTANTIATE_TEST_SUITE_P(HouseRules, FileRuleTest,
 class TreeRuleTest : public testing::TestWithParam<TreeRule> {};
 
 TEST_P(TreeRuleTest, HoldsInTheTree) {
-  const Violations violations = GetParam().check(TheTree(), Inventory());
+  const Violations violations = GetParam().check(TheTree());
   EXPECT_TRUE(violations.empty()) << ToString(violations);
 }
 
 INSTANTIATE_TEST_SUITE_P(HouseRules, TreeRuleTest,
                          testing::ValuesIn(TreeRules()), NameOf<TreeRule>);
 
-// A rule that is shown no file, or no build, holds of nothing.
-TEST(TidyTest, TheTreeAndTheInventoryAreReallyRead) {
+// A rule that is shown no file holds of nothing.
+TEST(TidyTest, TheTreeIsReallyRead) {
   EXPECT_EQ(TheTree().count("include/trivet/config.h"), 1u);
   EXPECT_EQ(TheTree().count("src/host/monotonic_time.cc"), 1u);
   EXPECT_EQ(TheTree().count("tests/tidy/tree_test.cc"), 1u);
-  EXPECT_NE(Inventory().find("source src/host/monotonic_time.cc\n"),
-            std::string::npos);
 }
 
 }  // namespace

@@ -4,7 +4,4 @@ trivet_test(NAME grpc_test SOURCES grpc_security_test.cc grpc_suite_test.cc
             DEPS trivet::grpc trivet::testkit trivet::thread gRPC::grpc++)
 if(TARGET OpenSSL::SSL AND NOT TRIVET_WITH_OPENSSL STREQUAL "OFF")
   target_sources(grpc_test PRIVATE own_certificate_test.cc)
-else()
-  set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT
-               ${CMAKE_CURRENT_SOURCE_DIR}/own_certificate_test.cc)
 endif()
