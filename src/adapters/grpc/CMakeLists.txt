@@ -2,16 +2,12 @@
 trivet_protoc(generated transport GRPC)
 if(tls_deps)
   set(own_certificate own_certificate_openssl.cc)
-  set(left_out own_certificate_absent.cc)
 else()
   set(own_certificate own_certificate_absent.cc)
-  set(left_out own_certificate_openssl.cc)
 endif()
-set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT
-                                    ${CMAKE_CURRENT_SOURCE_DIR}/${left_out})
 trivet_library(
   NAME grpc
-  SOURCES $<TARGET_OBJECTS:trivet_io> grpc_peer.cc grpc_service.cc
+  SOURCES $<TARGET_OBJECTS:trivet_io> full_sockets.cc grpc_peer.cc grpc_service.cc
           grpc_settings.cc grpc_transport.cc listen_check.cc ${own_certificate}
           ${generated}
   HEADERS adapters/grpc

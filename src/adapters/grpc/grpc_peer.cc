@@ -5,13 +5,16 @@
 #include <grpcpp/grpcpp.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/adapters/grpc/full_sockets.h"
 #include "src/adapters/grpc/grpc_settings.h"
 #include "src/internal/backoff.h"
 #include "src/internal/mutex_lock.h"
@@ -109,7 +112,8 @@ GrpcPeer::GrpcPeer(Executor* executor,
                    const std::string& role, const std::string& address)
     : executor_(executor),
       settings_(std::move(settings)),
-      validity_(settings_->CheckPeer(role, address)) {
+      validity_(settings_->CheckPeer(role, address)),
+      unix_path_(absl::StartsWith(address, "unix:") ? address.substr(5) : "") {
   state_.role = role;
   state_.address = address;
   if (!validity_.ok()) {
@@ -148,7 +152,10 @@ void GrpcPeer::Stop() {
   }
   if (stream != nullptr) stream->Cancel();
   const MutexLock lock(&mu_);
-  mu_.Await(absl::Condition(this, &GrpcPeer::HasNoStream));
+  const absl::Condition has_ended(this, &GrpcPeer::HasNoStream);
+  while (!mu_.AwaitWithTimeout(has_ended, absl::Milliseconds(250))) {
+    if (!unix_path_.empty()) ShutDownFullSocketsTo(unix_path_);
+  }
 }
 
 GrpcPeerState GrpcPeer::State() const {
@@ -238,8 +245,34 @@ void GrpcPeer::WriteBatch() {
       added.set_to(std::move(envelope.to));
       added.set_payload(std::move(envelope.payload));
     }
+    ++writes_;
+    if (!unix_path_.empty() && !watching_) ScheduleWatch(/*was_full=*/false);
   }
   stream->StartWrite(stream->batch());
+}
+
+void GrpcPeer::ScheduleWatch(bool was_full) {
+  watching_ = true;
+  executor_->PostAt(executor_->Now() + settings_->options().dead_after / 2,
+                    [weak = weak_from_this(), write = writes_, was_full] {
+                      if (const auto peer = weak.lock())
+                        peer->WatchWrite(write, was_full);
+                    });
+}
+
+// Ends the connection if `write` still waits, and the socket is full for the
+// second time. A busy receiver also delays a write, but it empties the socket.
+void GrpcPeer::WatchWrite(uint64_t write, bool was_full) {
+  bool waits = false;
+  {
+    const MutexLock lock(&mu_);
+    waits = writing_ > 0 && writes_ == write;
+  }
+  const bool is_full = waits && HasFullSocketTo(unix_path_);
+  if (is_full && was_full) ShutDownFullSocketsTo(unix_path_);
+  const MutexLock lock(&mu_);
+  watching_ = false;
+  if (writing_ > 0 && !stopped_) ScheduleWatch(is_full && writes_ == write);
 }
 
 }  // namespace internal

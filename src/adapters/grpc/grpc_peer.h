@@ -68,10 +68,13 @@ class GrpcPeer : public std::enable_shared_from_this<GrpcPeer> {
   }
   void Connect();
   void WriteBatch();
+  void ScheduleWatch(bool was_full) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void WatchWrite(uint64_t write, bool was_full);
 
   Executor* const executor_;
   const std::shared_ptr<const GrpcSettings> settings_;
   const absl::Status validity_;
+  const std::string unix_path_;  // Empty for TCP.
 
   mutable absl::Mutex mu_;
   GrpcPeerState state_ ABSL_GUARDED_BY(mu_);
@@ -80,7 +83,9 @@ class GrpcPeer : public std::enable_shared_from_this<GrpcPeer> {
   size_t queue_size_ ABSL_GUARDED_BY(mu_) = 0;
   Phase phase_ ABSL_GUARDED_BY(mu_) = Phase::kIdle;
   std::shared_ptr<Stream> stream_ ABSL_GUARDED_BY(mu_);
-  size_t writing_ ABSL_GUARDED_BY(mu_) = 0;  // Envelopes in the current write.
+  size_t writing_ ABSL_GUARDED_BY(mu_) = 0;   // Envelopes in the current write.
+  uint64_t writes_ ABSL_GUARDED_BY(mu_) = 0;  // How many have started.
+  bool watching_ ABSL_GUARDED_BY(mu_) = false;  // WatchWrite is scheduled.
   uint32_t failures_ ABSL_GUARDED_BY(mu_) = 0;
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
 };
