@@ -66,6 +66,7 @@ class LockProcess::Listener : public LockBackend {
         granted_[key.lock] = key.lease_id;
         granted_at = std::max(granted_at, asked);
         if (counts) process_->Ended(key.lease_id, (*answer)->token);
+        if (!renewal) process_->MaybePauseAfterGrant();
       } else if (answer.ok() && counts) {
         process_->Ended(key.lease_id, FencingToken());
       }
@@ -117,7 +118,7 @@ void LockProcess::Contend(Worker* worker) {
   worker->cancelled = false;
   if (world_->Draw("how", 4) == 0) {
     worker->give_up_at = MonotonicTime::InfinitePast();
-    AwaitAnswer(worker, absl::ZeroDuration());
+    AwaitAnswer(worker);
     client_->TryLockAsync(
         worker->lock,
         [this, worker](absl::StatusOr<std::optional<Lease>> answer) {
@@ -128,7 +129,7 @@ void LockProcess::Contend(Worker* worker) {
   const absl::Duration timeout =
       Between(absl::Milliseconds(200), absl::Seconds(6));
   worker->give_up_at = executor_->Now() + timeout;
-  AwaitAnswer(worker, timeout);
+  AwaitAnswer(worker);
   LockClient::Waiting waiting = client_->LockAsync(
       worker->lock, timeout, [this, worker](absl::StatusOr<Lease> lease) {
         if (lease.ok()) {
@@ -216,25 +217,23 @@ void LockProcess::AwaitLoss(const std::string& holder,
       AwaitLoss(holder, fate, lease);
     });
   }
-  AfterTimers([world = world_, holder, fate] {
+  AfterTimersDueAt(executor_->Now(), [world = world_, holder, fate] {
     if (fate->given_back || fate->lost) return;
     world->Violated("L2", holder + " is not told that its lease is lost");
   });
 }
 
-void LockProcess::AwaitAnswer(Worker* worker, absl::Duration timeout) {
-  const auto expect = [this, worker, round = worker->round] {
-    AfterTimers([this, worker, round] {
-      if (worker->round != round) return;
-      world_->Violated("Answer", worker->holder + " is not told in time");
-    });
-  };
-  // The first attempt always finishes: one request, and perhaps one more that
-  // asks whether its answer stands. Each has a timer that can be late.
-  const absl::Duration request = world_->plan().lease.request_timeout;
-  After(request, [this, expect, rest = std::max(request, timeout - request)] {
-    After(rest, expect);
-  });
+// The answer is due when the wait ends, but not before the first attempt has:
+// one request, and perhaps one more that asks whether its answer stands.
+void LockProcess::AwaitAnswer(Worker* worker) {
+  const MonotonicTime attempt_ends =
+      executor_->Now() + 2 * world_->plan().lease.request_timeout;
+  AfterTimersDueAt(std::max(worker->give_up_at, attempt_ends),
+                   [this, worker, round = worker->round] {
+                     if (worker->round != round) return;
+                     world_->Violated("Answer",
+                                      worker->holder + " is not told in time");
+                   });
 }
 
 // Checks, and writes; now and then writes unchecked, as a process does that was
@@ -314,16 +313,27 @@ void LockProcess::After(absl::Duration delay, Executor::Task task) {
   executor_->PostAt(executor_->Now() + delay, std::move(task));
 }
 
-// When every timer has rung that is due by now, and what it brought about has
-// been called back. Each may be late twice: a request, and its repetition.
-void LockProcess::AfterTimers(Executor::Task task) {
+// Runs `task` after every timer that is set for `due` or earlier, and after the
+// callbacks that those post. A timer is late once, by its own delay and by a
+// suspend. A pause delays all events, and keeps their order.
+void LockProcess::AfterTimersDueAt(MonotonicTime due, Executor::Task task) {
   const testing::FaultOptions& faults = world_->plan().faults;
-  absl::Duration late = faults.timer_late_max;
+  absl::Duration late = faults.timer_late_max + absl::Microseconds(1);
   if (faults.suspend > 0) late += faults.suspend_max;
-  After(2 * late + absl::Milliseconds(1),
-        [this, task = std::move(task)]() mutable {
-          executor_->Post(std::move(task));
-        });
+  // The faults are measured on the world's clock, and this one may be faster.
+  executor_->PostAt(due + late * (1 + faults.clock_rate_spread),
+                    [this, task = std::move(task)]() mutable {
+                      executor_->Post(std::move(task));
+                    });
+}
+
+// Strikes between the client's step that takes a grant and the callback that
+// delivers the lease. Pauses at random times hardly ever fall into that gap.
+void LockProcess::MaybePauseAfterGrant() {
+  const absl::Duration ttl = world_->plan().lease.ttl;
+  const auto tenths = static_cast<int>(host_->Draw("pause after grant") % 20);
+  if (host_->Strikes("pause after grant", world_->plan().pause_after_grant))
+    host_->Pause(ttl * (1 + tenths) / 10);
 }
 
 absl::Duration LockProcess::Between(absl::Duration least, absl::Duration most) {

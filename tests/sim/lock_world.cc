@@ -55,6 +55,7 @@ LockPlan::LockPlan(uint64_t seed) : faults(FaultOptions::Swarm(seed)) {
   stale = cas && faults.stale_read > 0;
   end_early = faults.lease_lost + faults.session_loss > 0;
   stingy = !cas && Choose(seed, 6, 2) == 0;
+  if (Choose(seed, 7, 8) == 0) pause_after_grant = 0.25;
   const uint64_t count = 2 + Choose(seed, 3, 3);
   for (uint64_t i = 0; i < count; ++i) {
     clients.push_back(absl::StrCat("client-", i));

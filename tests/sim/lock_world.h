@@ -51,6 +51,7 @@ struct LockPlan {
   bool stingy = false;     // The service renews only what is to be renewed.
   bool end_early = false;  // The service may lose leases.
   bool stale = false;      // Registers may show who held a lock before.
+  double pause_after_grant = 0;  // The probability, for each grant.
   std::vector<std::string> clients;
   std::vector<std::string> locks;
   LeaseOptions lease;
@@ -150,13 +151,14 @@ class LockProcess {
   void WatchLease(Worker* worker);
   void AwaitLoss(const std::string& holder, const std::shared_ptr<Fate>& fate,
                  const std::weak_ptr<Lease>& lease);
-  void AwaitAnswer(Worker* worker, absl::Duration timeout);
+  void AwaitAnswer(Worker* worker);
   void GotAnswer(Worker* worker, absl::StatusOr<std::optional<Lease>> answer);
   void Use(Worker* worker, uint64_t round, MonotonicTime until);
   void LetGo(Worker* worker);
   void Ended(const std::string& lease_id, FencingToken token);
   void After(absl::Duration delay, Executor::Task task);
-  void AfterTimers(Executor::Task task);
+  void AfterTimersDueAt(MonotonicTime due, Executor::Task task);
+  void MaybePauseAfterGrant();
   absl::Duration Between(absl::Duration least, absl::Duration most);
 
   LockWorld* const world_;
