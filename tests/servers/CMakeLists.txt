@@ -1,9 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Real servers, from a folder into which their packages were unpacked.
 add_custom_target(servers)  # All that needs them.
-if(TARGET lock_cost)
-  add_dependencies(servers lock_cost)
-endif()
 add_library(
   trivet_test_servers STATIC
   etcd_server.cc
@@ -29,3 +26,6 @@ target_link_libraries(trivet_test_servers
                               GTest::gtest absl::flat_hash_map)
 # Tests read the stores' clock, which no shared library exports.
 target_link_libraries(trivet_test_servers PRIVATE trivet_io)
+
+trivet_test(NAME free_port_test SOURCES free_port_test.cc
+            DEPS trivet::host trivet_test_servers)

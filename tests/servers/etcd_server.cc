@@ -26,19 +26,11 @@ constexpr char kServes[] = "ready to serve client requests";
 
 EtcdServer::EtcdServer(int members, std::vector<std::string> arguments)
     : arguments_(std::move(arguments)) {
-  // Somebody else may be faster at a port that was free.
-  for (int tries = 0; tries < 10; ++tries) {
-    ports_.clear();
-    peer_ports_.clear();
-    for (int i = 0; i < members; ++i) {
-      ports_.push_back(FreePort());
-      peer_ports_.push_back(FreePort());
-    }
-    if (StartAll()) return;
-    for (const auto& member : members_) member->Kill();
-    LoseData();
+  for (int i = 0; i < members; ++i) {
+    ports_.push_back(FreePort());
+    peer_ports_.push_back(FreePort());
   }
-  ADD_FAILURE() << "etcd does not start: " << members_[0]->said();
+  EXPECT_TRUE(StartAll()) << "etcd does not start: " << members_.back()->said();
 }
 
 // None serves before most have begun.
@@ -76,9 +68,8 @@ bool EtcdServer::StartAll() {
     members_.push_back(std::make_unique<ServerProcess>(std::move(words)));
     if (!members_.back()->Start("starting server...")) return false;
   }
-  return std::all_of(members_.begin(), members_.end(), [](const auto& member) {
-    return member->Await(kServes);
-  });
+  return std::all_of(members_.begin(), members_.end(),
+                     [](const auto& member) { return member->Await(kServes); });
 }
 
 void EtcdServer::Start(int member) {

@@ -99,11 +99,9 @@ void PostgresServer::SetAccess(const std::string& lines) {
 }
 
 void PostgresServer::Start() {
-  const bool has_port = port_ != 0;
-  // Somebody else may be faster at a port that was free; and processes that
-  // were killed take a moment to be gone.
+  if (port_ == 0) port_ = FreePort();
+  // It refuses to start while a process of the killed server remains.
   for (int tries = 0; tries < 50; ++tries) {
-    if (!has_port) port_ = FreePort();
     std::vector<std::string> words = {
         Program("postgres"), "-D", Data(), "-c", "listen_addresses=127.0.0.1",
         "-c", "port=" + std::to_string(port_), "-c",

@@ -25,19 +25,15 @@ std::string RedisServer::Program() {
 }
 
 void RedisServer::Start() {
-  const bool has_port = port_ != 0;
-  // Somebody else may be faster at a port that was free.
-  for (int tries = 0; tries < 10; ++tries) {
-    if (!has_port) port_ = FreePort();
-    std::vector<std::string> words = {
-        Program(), "--bind",       "127.0.0.1", "--port", std::to_string(port_),
-        "--dir",   folder_.path(), "--save",    "",       "--daemonize",
-        "no"};
-    words.insert(words.end(), arguments_.begin(), arguments_.end());
-    process_ = std::make_unique<ServerProcess>(std::move(words));
-    if (process_->Start("Ready to accept connections")) return;
-  }
-  FAIL() << "Redis does not start: " << process_->said();
+  if (port_ == 0) port_ = FreePort();
+  std::vector<std::string> words = {
+      Program(), "--bind",       "127.0.0.1", "--port", std::to_string(port_),
+      "--dir",   folder_.path(), "--save",    "",       "--daemonize",
+      "no"};
+  words.insert(words.end(), arguments_.begin(), arguments_.end());
+  process_ = std::make_unique<ServerProcess>(std::move(words));
+  ASSERT_TRUE(process_->Start("Ready to accept connections"))
+      << "Redis does not start: " << process_->said();
 }
 
 void RedisServer::LoseData() {

@@ -22,8 +22,8 @@
 
 namespace trivet {
 
-// A port of this machine's loopback that nobody has at this moment. Somebody
-// else may be faster: try again with another one.
+// Reserves a port of loopback until this process ends. Connections to it are
+// refused, except while a server listens there, which must set SO_REUSEADDR.
 int FreePort();
 
 // What the servers' packages were unpacked into, and a program of theirs.

@@ -40,14 +40,8 @@ ZooKeeperServers::ZooKeeperServers(size_t number,
                                    std::vector<std::string> settings)
     : settings_(std::move(settings)) {
   servers_.resize(number);
-  // Somebody else may be faster at a port that was free.
-  for (int tries = 0; tries < 10; ++tries) {
-    Configure();
-    if (!process().Start(kStarted)) continue;
-    Start();
-    return;
-  }
-  ADD_FAILURE() << "ZooKeeper does not start: " << process().said();
+  Configure();
+  Start();
 }
 
 std::string ZooKeeperServers::FolderOf(size_t server) const {
