@@ -48,8 +48,10 @@ class QuorumOfRedis final : public LockBackendSubject {
   const Pace pace_;
   std::array<RedisServer, 3> servers_;
   const int first_port_;
+  // A lease may have expired on only one of the two that answer. That request
+  // waits for the silent member, and the suite needs time for another.
   RedisQuorum quorum_{{first_port_, servers_[1].port(), servers_[2].port()},
-                      /*answer_timeout=*/absl::Seconds(5)};
+                      /*answer_timeout=*/absl::Seconds(1)};
 };
 
 TRIVET_TEST_CONFORMANCE(QuorumOfRedis, LockBackendSuite,

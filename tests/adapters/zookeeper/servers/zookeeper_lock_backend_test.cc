@@ -244,12 +244,17 @@ TEST_F(ZooKeeperLockBackendTest, OfTwentyWaitersOneIsWokenAtATime) {
 }
 
 TEST_F(ZooKeeperLockBackendTest, AServerThatAllowsShortSessionsGrantsLess) {
-  const ZooKeeperServers strict(1, {"maxSessionTimeout=2000"});
-  const auto backend = Open(At(strict.ports()));
-  const Granted granted = Acquire(backend.get(), a_, kTtl);
+  const absl::Duration allowed = absl::Minutes(1);  // By the tests' servers.
+  ZooKeeperOptions options = At(servers_.ports());
+  options.session_timeout = 10 * allowed;
+  const MonotonicTime begin = PollLoop::Now();
+  const auto backend = Open(options);
+  const Granted granted = AcquireAtLast(backend.get(), a_, 5 * allowed);
   ASSERT_NE(TokenOf(granted), 0U);
-  EXPECT_GT((*granted)->granted_ttl, absl::Seconds(1));
-  EXPECT_LT((*granted)->granted_ttl, absl::Seconds(2));
+  // The session counts from before the handshake, however long that takes.
+  const absl::Duration elapsed = PollLoop::Now() - begin;
+  EXPECT_GE((*granted)->granted_ttl, 0.99 * allowed - elapsed);
+  EXPECT_LT((*granted)->granted_ttl, allowed);
 }
 
 TEST_F(ZooKeeperLockBackendTest, ASessionThatNobodyNeedsIsEnded) {
