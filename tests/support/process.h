@@ -19,6 +19,7 @@
 #include <cstddef>
 #include <iterator>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -48,7 +49,18 @@ inline void ForbidToKill() {
 class Process {
  public:
   explicit Process(Words words, const char* terminal = nullptr,
-                   bool may_kill = true) {
+                   bool may_kill = true)
+      : Process(std::move(words), terminal, may_kill, /*leads_session=*/true) {}
+
+  // For busy processes beside a server. Linux shares the processors equally
+  // among sessions, so with a session each they would starve the test's own.
+  struct InThisSession {};
+  Process(InThisSession, Words words)
+      : Process(std::move(words), nullptr, /*may_kill=*/true,
+                /*leads_session=*/false) {}
+
+  Process(Words words, const char* terminal, bool may_kill,
+          bool leads_session) {
     std::vector<char*> argv;
     for (std::string& word : words) argv.push_back(word.data());
     argv.push_back(nullptr);
@@ -57,7 +69,7 @@ class Process {
     pid_ = fork();
     if (pid_ == 0) {
       prctl(PR_SET_PDEATHSIG, SIGKILL);
-      setsid();
+      if (leads_session) setsid();
       if (terminal != nullptr) open(terminal, O_RDWR | O_CLOEXEC);
       const int nothing = open("/dev/null", O_RDONLY);
       if (nothing < 0) _exit(99);

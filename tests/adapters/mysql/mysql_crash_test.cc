@@ -71,7 +71,8 @@ struct MysqlCrashTest : ::testing::TestWithParam<
     waitpid(child, &status, 0);
     if (fault == Fault::kKillMysql) mysql.Start();
     if (fault == Fault::kKillPostgres) postgres.Start();
-    EXPECT_TRUE(WIFEXITED(status) || fault == Fault::kKillClient);
+    EXPECT_TRUE(WIFEXITED(status) || fault == Fault::kKillClient)
+        << "the client ended with signal " << WTERMSIG(status);
     return WIFEXITED(status) ? WEXITSTATUS(status) : kUnknown;
   }
 };

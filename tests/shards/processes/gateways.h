@@ -44,8 +44,9 @@ struct Gateways {
   void Start(const std::string& id) {
     running.erase(id);
     const std::string program = TRIVET_PROGRAMS "/iot";
-    running.try_emplace(id, Words{program, url, folder, id, id.substr(0, 1),
-                                  absl::StrCat(copies)});
+    running.try_emplace(
+        id, Process::InThisSession(),
+        Words{program, url, folder, id, id.substr(0, 1), absl::StrCat(copies)});
   }
   void AwaitHealthy(const std::string& id) const {
     Eventually([&] { return Rpc(folder + id, "health 0") == "OK"; });

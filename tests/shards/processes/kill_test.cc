@@ -29,6 +29,7 @@
 #include "tests/shards/processes/gateways.h"
 #include "tests/support/process.h"
 #include "tests/support/real_time.h"
+#include "tests/support/repetitions.h"
 #include "trivet/host/completion.h"
 
 namespace trivet {
@@ -37,7 +38,7 @@ namespace {
 
 void RunScript(Words words) {
   words.insert(words.begin(), "/bin/sh");
-  Process script(words);
+  Process script(Process::InThisSession(), words);
   ASSERT_EQ(script.Status(), 0) << script.said();
 }
 
@@ -54,7 +55,12 @@ class Nemesis : private Gateways {
     std::vector<std::thread> devices(kDevices / kDevicesPerThread);
     for (size_t i = 0; i < devices.size(); ++i)
       devices[i] = std::thread([this, i] { Load(i * kDevicesPerThread); });
-    for (int fault = 0; fault < 100 && !::testing::Test::HasFailure();
+    std::string backed_up;  // The gateway with the latest backup.
+    // Under load, a fault may be skipped to spare a last copy. The run then
+    // goes on.
+    const int faults = Repetitions(12, 100);
+    for (int fault = 0; fault < 300 && !::testing::Test::HasFailure() &&
+                        (fault < faults || !HasSeenEveryFault());
          ++fault) {
       Eventually([this, goal = writes_ + 10] { return writes_ >= goal; });
       const std::string victim =
@@ -62,10 +68,12 @@ class Nemesis : private Gateways {
               ->first;
       // Shorter or longer than a lease.
       const absl::Duration down =
-          absl::Milliseconds(random.Next() % (fault % 3 == 0 ? 4000 : 300));
-      // The only copy must keep its disk.
-      const uint64_t kind = random.Next() % (copies > 1 ? 10 : 7);
-      if (fault % 25 == 24) {
+          absl::Milliseconds(random.Next() % (fault % 3 == 0 ? 6000 : 300));
+      // The kinds take turns, so that a short run has them all. The only copy
+      // must keep its disk.
+      const uint64_t kind = (seed % 10 + 3 * static_cast<uint64_t>(fault)) %
+                            (copies > 1 ? 10 : 7);
+      if (fault % 12 == 11) {
         LoseZone(victim[0]);
       } else if (kind < 1) {
         Replace(victim, absl::StrCat(victim.substr(0, 1), "-", fault));
@@ -74,12 +82,15 @@ class Nemesis : private Gateways {
         CopyDisk(victim, victim + "-backup");
         LetTimePass(down);
         Start(victim);
+        backed_up = victim;
       } else if (kind < 7) {
         running.at(victim).Send(SIGSTOP);
         LetTimePass(down);
         running.at(victim).Send(SIGCONT);
+      } else if (kind == 7 || running.count(backed_up) == 0) {
+        ChangeDisk(victim, "none");
       } else {
-        ChangeDisk(victim, kind == 7 ? "none" : victim + "-backup");
+        ChangeDisk(backed_up, backed_up + "-backup");
       }
     }
     done_ = true;
@@ -88,14 +99,15 @@ class Nemesis : private Gateways {
     std::cout << "acknowledged writes: " << writes_ << ", wipes: " << wipes_
               << ", restores: " << restores_ << ", zones lost: " << zones_lost_
               << "\n";
-    if (copies == 1) return;
-    EXPECT_GT(zones_lost_, 0);
-    EXPECT_GT(wipes_, 0);
-    EXPECT_GT(restores_, 0);
+    EXPECT_TRUE(HasSeenEveryFault());
   }
 
  private:
   static constexpr size_t kDevicesPerThread = 16;
+
+  bool HasSeenEveryFault() const {
+    return copies == 1 || (zones_lost_ > 0 && wipes_ > 0 && restores_ > 0);
+  }
 
   void Replace(const std::string& leaving, const std::string& joining) {
     Start(joining);
@@ -196,9 +208,10 @@ struct ShardUpgradeTest : ::testing::Test, Gateways {
       std::filesystem::rename(is_old ? new_file : old_file,
                               is_old ? old_file : new_file, absent);
     }
-    running.try_emplace(id, Words{is_old ? TRIVET_PROGRAMS "/release/iot"
-                                         : TRIVET_PROGRAMS "/released_iot",
-                                  url, folder, id});
+    running.try_emplace(id, Process::InThisSession(),
+                        Words{is_old ? TRIVET_PROGRAMS "/release/iot"
+                                     : TRIVET_PROGRAMS "/released_iot",
+                              url, folder, id});
     if (!is_old) AwaitHealthy(id);
   }
   void Proceed() {

@@ -23,6 +23,7 @@
 #include "tests/servers/foreign_client.h"
 #include "tests/servers/postgres_server.h"
 #include "tests/support/real_time.h"
+#include "tests/support/repetitions.h"
 #include "tests/support/sqlite_file.h"
 #include "tests/support/temp_dir.h"
 
@@ -92,7 +93,8 @@ struct SixProcesses : ::testing::Test {
     kill(pid, SIGCONT);
   }
 
-  void Run(int faults, const std::function<void()>& restart_server) {
+  void Run(const std::function<void()>& restart_server) {
+    const int faults = Repetitions(30, 200);
     SCOPED_TRACE(seed);
     const std::vector<std::string> roles = {"bank", "east", "west"};
     for (const std::string& role : roles) {
@@ -103,7 +105,7 @@ struct SixProcesses : ::testing::Test {
       AwaitAnswers(requests - kBurst / 2);
       SendBurst();
       LetTimePass(absl::Microseconds(random.Next() % 30'000));
-      if (fault % 40 == 0) restart_server();
+      if (fault % 30 == 15) restart_server();
       Strike(roles[random.Next() % 3], std::to_string(random.Next() % 2));
     }
     AwaitAnswers(requests);
@@ -154,13 +156,13 @@ struct SixProcesses : ::testing::Test {
 TEST_F(SixProcesses, ApplyEveryRequestOnceOnPostgres) {
   store = absl::StrCat("postgres://postgres@127.0.0.1:", postgres.port(),
                        "/postgres");
-  Run(200, [&] { RestartPostgres(); });
+  Run([&] { RestartPostgres(); });
 }
 
 TEST_F(SixProcesses, ApplyEveryRequestOnceOnEtcd) {
   EtcdServer etcd;
   store = absl::StrCat("etcd://127.0.0.1:", etcd.ports()[0]);
-  Run(200, [&] {
+  Run([&] {
     etcd.Kill();
     etcd.Start();
   });
@@ -168,7 +170,7 @@ TEST_F(SixProcesses, ApplyEveryRequestOnceOnEtcd) {
 
 TEST_F(SixProcesses, ApplyEveryRequestOnceOnFiles) {
   store = "file://" + folder.Sub("logs");
-  Run(200, [&] { RestartPostgres(); });
+  Run([&] { RestartPostgres(); });
 }
 
 }  // namespace
