@@ -8,15 +8,16 @@ add_custom_target(mutants)  # For `dev.sh check mutants`.
 add_custom_target(threads)  # For `dev.sh check tsan`.
 add_custom_target(sanitized)  # For the sanitizer stage of CI.
 
-# Whether a test makes threads, itself or by what it links.
+# Whether a test makes threads, itself, by what it links or by running the tool.
 function(trivet_has_threads out)
   cmake_parse_arguments(arg "" "" "DEPS" ${ARGN})
   set(${out} FALSE PARENT_SCOPE)
-  if(arg_DEPS MATCHES "trivet::(thread|file|sqlite|redis|zookeeper|etcd|postgres|mysql|kubernetes|s3|backends|elected)")
+  if(arg_DEPS MATCHES "trivet::(thread|file|sqlite|redis|zookeeper|etcd|postgres|mysql|kubernetes|s3|backends|elected|grpc|node)"
+     OR arg_DEPS MATCHES "trivet_(test_servers|cli_txn)")
     set(${out} TRUE PARENT_SCOPE)
   endif()
   foreach(source IN LISTS arg_UNPARSED_ARGUMENTS)
-    file(STRINGS ${source} found REGEX "std::thread" LIMIT_COUNT 1)
+    file(STRINGS ${source} found REGEX "std::thread|TRIVET_TOOL" LIMIT_COUNT 1)
     if(found)
       set(${out} TRUE PARENT_SCOPE)
     endif()
@@ -84,22 +85,36 @@ function(trivet_add_batch test program filter labels)
   endif()
 endfunction()
 
+# Registers each case of `program` that matches `filter` as a ctest test. Those
+# that may take longest start first.
+function(trivet_add_cases program filter label timeout)
+  gtest_discover_tests(
+    ${program} TEST_FILTER ${filter} NO_PRETTY_VALUES DISCOVERY_TIMEOUT 60
+    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
+    PROPERTIES LABELS ${label} TIMEOUT ${timeout} COST ${timeout})
+endfunction()
+
 # trivet_test(NAME lock_test SOURCES ... [DEPS ...] [LABELS unit]
-#             [TIMEOUT seconds] [QUICK] [LONG pattern ...])
+#             [TIMEOUT seconds] [QUICK] [LONG pattern ...]
+#             [TOGETHER pattern ...])
 # Defines a GoogleTest program. Each case is a ctest test with the given label
 # and TIMEOUT. A program with the label "mutant" needs TRIVET_BUILD_MUTANTS.
 #
-# With TRIVET_BATCH_TESTS, all cases run in one process, except in programs with
-# the label "servers". Then:
-#   QUICK  adds the program to `dev.sh test`.
-#   LONG   lists GoogleTest patterns of cases that take seconds. Each pattern is
-#          a ctest test with the label "long", which `dev.sh check` runs.
+# LONG lists GoogleTest patterns of the cases that CI leaves to `dev.sh check`.
+# They also get the label "long". Without a server, these are the cases that take
+# seconds. With one, they are the kill tests, the nemeses, and cases over 20 s.
+#
+# A program with the label "servers" is part of the target `servers`, and its cases
+# *NemesisTest.* are LONG. The cases of each TOGETHER pattern run in one process,
+# so that they can use a SharedServer.
+#
+# With TRIVET_BATCH_TESTS, the cases of each LONG pattern run in one process, and
+# so do all others, except in programs with the label "servers". QUICK then adds
+# the program to `dev.sh test`.
 function(trivet_test)
-  cmake_parse_arguments(arg "QUICK" "NAME;TIMEOUT" "SOURCES;DEPS;LABELS;LONG"
-                        ${ARGN})
+  cmake_parse_arguments(arg "QUICK" "NAME;TIMEOUT"
+                        "SOURCES;DEPS;LABELS;LONG;TOGETHER" ${ARGN})
   if(arg_LABELS MATCHES "mutant" AND NOT TARGET trivet_mutants)
-    list(TRANSFORM arg_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
-    set_property(GLOBAL APPEND PROPERTY TRIVET_SOURCES_LEFT_OUT ${arg_SOURCES})
     return()
   endif()
   add_executable(${arg_NAME} ${arg_SOURCES})
@@ -114,6 +129,10 @@ function(trivet_test)
   endif()
   if(arg_LABELS MATCHES "mutant")
     add_dependencies(mutants ${arg_NAME})
+  endif()
+  if(arg_LABELS MATCHES "servers")
+    add_dependencies(servers ${arg_NAME})
+    list(APPEND arg_LONG *NemesisTest.*)
   endif()
   set(is_sanitized FALSE)
   if(NOT arg_LABELS MATCHES "examples|long|mutant|servers|tidy")
@@ -148,11 +167,14 @@ function(trivet_test)
     file(GLOB scripts CONFIGURE_DEPENDS scripts/*.txt)
     set_target_properties(${arg_NAME} PROPERTIES LINK_DEPENDS "${scripts}")
   endif()
-  gtest_discover_tests(
-    ${arg_NAME}
-    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
-    DISCOVERY_TIMEOUT 60
-    NO_PRETTY_VALUES
-    PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT} COST
-               ${arg_TIMEOUT})
+  foreach(pattern IN LISTS arg_TOGETHER)
+    trivet_add_batch(${pattern} ${arg_NAME} ${pattern} ${arg_LABELS})
+    set_tests_properties(${pattern} PROPERTIES COST 900)
+  endforeach()
+  list(JOIN arg_LONG ":" long)
+  list(JOIN arg_TOGETHER ":" together)
+  trivet_add_cases(${arg_NAME} "*-${long}:${together}" ${arg_LABELS} ${arg_TIMEOUT})
+  if(long)
+    trivet_add_cases(${arg_NAME} ${long} ${arg_LABELS}-long ${arg_TIMEOUT})
+  endif()
 endfunction()

@@ -31,7 +31,7 @@ add_dependencies(servers store_mutants)
 function(trivet_store_bug bug test)
   add_test(NAME Mutant.${bug} COMMAND store_mutants ${bug} --gtest_filter=*${test}
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(Mutant.${bug} PROPERTIES LABELS servers TIMEOUT 300)
+  set_tests_properties(Mutant.${bug} PROPERTIES LABELS "servers;long" TIMEOUT 300)
 endfunction()
 trivet_store_bug(http_repeat_is_conflict ALostReplyIsNoConflict)
 trivet_store_bug(http_refusal_is_final ARefusalAfterSuccessIsRetried)

@@ -15,6 +15,11 @@
 #include "tests/support/real_time.h"
 
 namespace trivet {
+namespace {
+
+constexpr char kManualsVerbs[] = "[get, create, update, list]";
+
+}  // namespace
 
 KubernetesServer::KubernetesServer() {
   std::ofstream tokens(files_.File("tokens.csv"));
@@ -41,13 +46,21 @@ KubernetesServer::KubernetesServer() {
   Start();
   Eventually(
       [&] { return Call("GET", "/api/v1/namespaces/default").status == 200; });
-  Grant("app", "[get, create, update, list]");
+  Grant("app", kManualsVerbs);
 }
 
 std::string KubernetesServer::Url(int port, const std::string& user) const {
-  return absl::StrCat("kubernetes://127.0.0.1:", port == 0 ? port_ : port,
-                      "/default?ca=", files_.File("ca.pem"),
+  return absl::StrCat("kubernetes://127.0.0.1:", port == 0 ? port_ : port, "/",
+                      namespace_, "?ca=", files_.File("ca.pem"),
                       "&token_file=", files_.File(user + ".token"));
+}
+
+void KubernetesServer::UseNewNamespace(const std::string& name) {
+  const CurlReply reply =
+      Call("POST", "/api/v1/namespaces", "metadata: {name: " + name + "}");
+  EXPECT_EQ(reply.status, 201) << reply.body;
+  namespace_ = name;
+  Grant("app", kManualsVerbs);
 }
 
 void KubernetesServer::Start() {
@@ -70,7 +83,9 @@ void KubernetesServer::Grant(const std::string& user, const std::string& verbs,
                              const std::string& more_of_the_rule) const {
   const auto create = [&](const char* resource, const std::string& yaml) {
     const CurlReply reply =
-        Call("POST", absl::StrCat(kRbacPath, "/", resource),
+        Call("POST",
+             absl::StrCat("/apis/rbac.authorization.k8s.io/v1/namespaces/",
+                          namespace_, "/", resource),
              absl::StrCat("metadata: {name: ", user, "}\n", yaml));
     EXPECT_EQ(reply.status, 201) << reply.body;
   };
@@ -85,11 +100,10 @@ void KubernetesServer::Grant(const std::string& user, const std::string& verbs,
 
 void KubernetesServer::AwaitAccess(const std::string& user,
                                    const std::string& name) const {
-  const std::string review =
-      absl::StrCat("spec: {user: '", user,
-                   "', resourceAttributes: {namespace: default, verb: get, "
-                   "group: coordination.k8s.io, resource: leases, name: ",
-                   name, "}}");
+  const std::string review = absl::StrCat(
+      "spec: {user: '", user, "', resourceAttributes: {namespace: ", namespace_,
+      ", verb: get, group: coordination.k8s.io, resource: leases, name: ", name,
+      "}}");
   Eventually([&] {
     return absl::StrContains(
         Call("POST", "/apis/authorization.k8s.io/v1/subjectaccessreviews",

@@ -32,6 +32,10 @@ class KubernetesServer {
   const Certificates& files() const { return files_; }  // Also USER.token.
   std::string Url(int port = 0, const std::string& user = "app") const;
 
+  // Creates a namespace in which "app" has the same verbs. Url, Grant and
+  // AwaitAccess refer to it from then on.
+  void UseNewNamespace(const std::string& name);
+
   void Start();  // Returns when it is ready.
   void Kill() { process_->Kill(); }
   void Pause() { process_->Pause(); }
@@ -55,6 +59,7 @@ class KubernetesServer {
       {{"server", "DNS:server.test,IP:127.0.0.1"}, {"client", "DNS:client"}}};
   EtcdServer etcd_;
   const int port_ = FreePort();
+  std::string namespace_ = "default";
   std::unique_ptr<ServerProcess> process_;
 };
 

@@ -5,14 +5,12 @@ foreach(test cluster cluster_nemesis conformance hints lock_backend nemesis
               DEPS trivet::testkit trivet::etcd trivet::thread absl::strings
                    trivet_test_servers
               LABELS servers TIMEOUT 300)
-  add_dependencies(servers etcd_${test}_test)
 endforeach()
 
 # Speaks as a server, in etcd's words.
 trivet_test(NAME etcd_hostile_test SOURCES etcd_hostile_test.cc
             DEPS trivet::etcd absl::strings gRPC::grpc++ protobuf::libprotobuf
             LABELS servers)
-add_dependencies(servers etcd_hostile_test)
 # A shared library does not export the messages.
 target_sources(etcd_hostile_test
                PRIVATE "$<FILTER:$<TARGET_OBJECTS:trivet_etcd>,INCLUDE,[.]pb[.]>")

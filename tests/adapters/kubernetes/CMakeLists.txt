@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 set(deps trivet::testkit trivet::backends trivet_test_servers)
 trivet_test(NAME kubernetes_mock_test SOURCES kubernetes_mock_test.cc DEPS ${deps})
-foreach(subject conformance nemesis peers store)
+trivet_test(NAME kubernetes_conformance_test SOURCES kubernetes_conformance_test.cc
+            DEPS ${deps} LABELS servers
+            TOGETHER KubernetesLockBackend_* KubernetesVersionedStore_*)
+foreach(subject nemesis peers store)
   trivet_test(NAME kubernetes_${subject}_test SOURCES kubernetes_${subject}_test.cc
-              DEPS ${deps} LABELS servers TIMEOUT 300)
-  add_dependencies(servers kubernetes_${subject}_test)
+              DEPS ${deps} LABELS servers TIMEOUT 300
+              LONG ClientGoTest.* KubernetesExampleTest.*)
 endforeach()
 
 add_executable(leader ${PROJECT_SOURCE_DIR}/examples/13_kubernetes_leader/main.cc)

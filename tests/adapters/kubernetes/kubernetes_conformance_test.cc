@@ -3,9 +3,11 @@
 // The conformance suites, on a real API server.
 
 #include <memory>
+#include <string>
 
 #include "absl/time/time.h"
 #include "tests/servers/kubernetes_server.h"
+#include "tests/servers/shared_server.h"
 #include "tests/servers/store_at_url.h"
 #include "trivet/testing/conformance/gtest.h"
 #include "trivet/testing/conformance/lock_backend_suite.h"
@@ -18,13 +20,18 @@ namespace {
 using testing::LockBackendSuite;
 using testing::VersionedStoreSuite;
 
+struct OwnNamespace : SharedServer<KubernetesServer> {
+  OwnNamespace() { server().UseNewNamespace(name()); }
+  std::string Url() const { return server().Url(); }
+};
+
 TRIVET_TEST_CONFORMANCE(KubernetesLockBackend, LockBackendSuite, [] {
   // The suite does not wait for the default minute.
-  return LocksAtUrl<KubernetesServer>(absl::Seconds(2), "&clock_skew=0");
+  return LocksAtUrl<OwnNamespace>(absl::Seconds(2), "&clock_skew=0");
 });
 
 TRIVET_TEST_CONFORMANCE(KubernetesVersionedStore, VersionedStoreSuite, [] {
-  return std::make_unique<RegistersAtUrl<KubernetesServer>>();
+  return std::make_unique<RegistersAtUrl<OwnNamespace>>();
 });
 
 }  // namespace

@@ -4,5 +4,4 @@ trivet_test(NAME s3_mock_test SOURCES s3_mock_test.cc DEPS ${deps})
 foreach(subject conformance nemesis store)
   trivet_test(NAME s3_${subject}_test SOURCES s3_${subject}_test.cc
               DEPS ${deps} LABELS servers TIMEOUT 300)
-  add_dependencies(servers s3_${subject}_test)
 endforeach()

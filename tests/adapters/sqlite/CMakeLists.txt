@@ -29,7 +29,4 @@ if(TARGET trivet_testkit AND TARGET trivet_thread)
             ${nemesis}/nemesis_client.cc ${nemesis}/tcp_proxy.cc
     DEPS trivet::testkit trivet::lock trivet::sqlite trivet::thread
          absl::flat_hash_map SQLite3::SQLite3)
-  if(TARGET servers)
-    add_dependencies(servers sqlite_nemesis_test sqlite_test)
-  endif()
 endif()

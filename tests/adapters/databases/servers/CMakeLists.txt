@@ -9,14 +9,13 @@ trivet_test(NAME database_servers_test
                     database_tool_test.cc postgres_resource_test.cc two_servers.cc
             DEPS two_databases_main trivet_cli_txn
                  trivet_test_servers ${CMAKE_DL_LIBS}
-            LABELS servers TIMEOUT 300)
+            LABELS servers TIMEOUT 300 LONG *DatabaseCrashTest.*)
 
 if(TARGET trivet_testkit)
   trivet_test(NAME postgres_resource_conformance_test
               SOURCES postgres_resource_conformance_test.cc
               DEPS ${deps} trivet::testkit trivet_test_servers
               LABELS servers TIMEOUT 300)
-  add_dependencies(servers postgres_resource_conformance_test)
 endif()
 
 add_executable(two_databases ${example}/main.cc)
@@ -28,7 +27,7 @@ set_tests_properties(
   PROPERTIES LABELS servers
              ENVIRONMENT PG_BIN=${TRIVET_SERVERS}/usr/lib/postgresql/15/bin
              PASS_REGULAR_EXPRESSION "^commit\neast 70, west 130\n$")
-add_dependencies(servers database_servers_test two_databases)
+add_dependencies(servers two_databases)
 
 if(NOT TARGET trivet_database_mutants)
   return()
@@ -44,7 +43,7 @@ add_dependencies(servers database_mutants)
 function(trivet_database_bug bug test)
   add_test(NAME Mutant.${bug} COMMAND database_mutants ${bug} --gtest_filter=*.${test}
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(Mutant.${bug} PROPERTIES LABELS servers TIMEOUT 300)
+  set_tests_properties(Mutant.${bug} PROPERTIES LABELS "servers;long" TIMEOUT 300)
 endfunction()
 trivet_database_bug(db_no_abort_row RecoveryFencesTheCommitBeforeItRollsBack)
 trivet_database_bug(db_xid_decides TheRowDecidesEvenIfTheXidIsAssignedAgain)

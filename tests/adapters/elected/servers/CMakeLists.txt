@@ -6,11 +6,10 @@ target_link_libraries(candidate PRIVATE candidate_main GTest::gtest)
 trivet_test(NAME elected_servers_test SOURCES elected_stores_test.cc six_processes_test.cc
             DEPS ${deps} trivet::inprocess trivet_test_servers
                  PostgreSQL::PostgreSQL SQLite3::SQLite3
-            LABELS servers TIMEOUT 1800)
+            LABELS servers TIMEOUT 1800 LONG SixProcesses.*)
 target_compile_definitions(elected_servers_test
                            PRIVATE TRIVET_CANDIDATE="$<TARGET_FILE:candidate>")
 add_dependencies(elected_servers_test candidate)
-add_dependencies(servers elected_servers_test)
 
 set(example ${PROJECT_SOURCE_DIR}/examples/10_three_processes)
 add_executable(bank ${example}/main.cc)

@@ -4,7 +4,6 @@ foreach(test connections_test credentials_test fenced_write_test)
               DEPS trivet::backends trivet_test_servers hiredis::hiredis
                    PostgreSQL::PostgreSQL
               LABELS servers)
-  add_dependencies(servers ${test})
 endforeach()
 
 add_executable(static_locks EXCLUDE_FROM_ALL static_locks.cc

@@ -10,4 +10,3 @@ target_compile_definitions(node_servers_test
                            PRIVATE TRIVET_PROGRAMS="$<TARGET_FILE_DIR:standby>"
                                    TRIVET_BANK="$<TARGET_FILE:bank>")
 add_dependencies(node_servers_test standby bank)
-add_dependencies(servers node_servers_test)

@@ -4,5 +4,4 @@ foreach(subject access fence hints lock_backend pooler waits conformance nemesis
               DEPS trivet::testkit trivet::postgres trivet::thread
                    PostgreSQL::PostgreSQL trivet_test_servers
               LABELS servers TIMEOUT 300)
-  add_dependencies(servers postgres_${subject}_test)
 endforeach()

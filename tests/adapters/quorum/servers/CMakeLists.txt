@@ -5,5 +5,4 @@ foreach(test conformance nemesis)
               DEPS trivet::testkit trivet::quorum trivet::redis trivet::thread
                    trivet_test_servers
               LABELS servers TIMEOUT 300)
-  add_dependencies(servers quorum_${test}_test)
 endforeach()

@@ -5,7 +5,6 @@ foreach(subject lock_backend hints fence foreign conformance nemesis refusal
               DEPS trivet::testkit trivet::redis trivet::thread
                    hiredis::hiredis trivet_test_servers
               LABELS servers TIMEOUT 300)
-  add_dependencies(servers redis_${subject}_test)
 endforeach()
 
 trivet_test_objects(test_redis_groups SOURCES redis_groups.cc
@@ -15,5 +14,4 @@ foreach(test redis_groups_test redis_operations_test redis_groups_nemesis_test)
               DEPS test_redis_groups trivet::testkit trivet::backends
                    trivet_test_servers
               LABELS servers TIMEOUT 300)
-  add_dependencies(servers ${test})
 endforeach()

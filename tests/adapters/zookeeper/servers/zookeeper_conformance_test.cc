@@ -8,6 +8,7 @@
 #include "gtest/gtest.h"
 #include "tests/adapters/zookeeper/servers/zookeeper_test_support.h"
 #include "tests/servers/locks_on.h"
+#include "tests/servers/shared_server.h"
 #include "tests/servers/zookeeper_servers.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/executor.h"
@@ -20,9 +21,11 @@ namespace {
 using testing::LockBackendSuite;
 
 TRIVET_TEST_CONFORMANCE(ZooKeeperLockBackend, LockBackendSuite, [] {
-  return std::make_unique<LocksOn<ZooKeeperServers>>(
-      absl::Seconds(1), [](const ZooKeeperServers& servers, Executor*) {
-        ZooKeeperOptions options = At(servers.ports());
+  using Shared = SharedServer<ZooKeeperServers>;
+  return std::make_unique<LocksOn<Shared>>(
+      absl::Seconds(1), [](const Shared& shared, Executor*) {
+        ZooKeeperOptions options = At(shared.server().ports());
+        options.base = "/" + shared.name();
         options.session_timeout =
             absl::Seconds(10);  // Leases of five ttls fit.
         return Open(options);

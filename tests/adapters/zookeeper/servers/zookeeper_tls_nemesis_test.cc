@@ -11,6 +11,7 @@
 #include "tests/servers/fake_dns.h"
 #include "tests/servers/locks_on.h"
 #include "tests/servers/nemesis.h"
+#include "tests/servers/shared_server.h"
 #include "tests/servers/tls_servers.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/executor.h"
@@ -25,18 +26,21 @@ namespace {
 
 using testing::LockBackendSuite;
 
-auto OpenWithTls(const TlsZooKeeper& zookeeper, int port,
-                 absl::Duration session_timeout) {
+ZooKeeperOptions TlsOptions(const TlsZooKeeper& zookeeper, int port,
+                            absl::Duration session_timeout) {
   ZooKeeperOptions options = At({port}, kTestHost);
   options.session_timeout = session_timeout;
-  return Open(zookeeper.files.AddTo(options));
+  return zookeeper.files.AddTo(options);
 }
 
 TRIVET_TEST_CONFORMANCE(ZooKeeperTls, LockBackendSuite, [] {
-  return std::make_unique<LocksOn<TlsZooKeeper>>(
-      absl::Seconds(1), [](const TlsZooKeeper& zookeeper, Executor*) {
-        auto backend =
-            OpenWithTls(zookeeper, zookeeper.port, absl::Seconds(10));
+  using Shared = SharedServer<TlsZooKeeper>;
+  return std::make_unique<LocksOn<Shared>>(
+      absl::Seconds(1), [](const Shared& shared, Executor*) {
+        ZooKeeperOptions options = TlsOptions(
+            shared.server(), shared.server().port, absl::Seconds(10));
+        options.base = "/" + shared.name();
+        auto backend = Open(options);
         // A new JVM's first handshake can take longer than the ttl.
         const LeaseKey key = {"warm-up", "lease", ""};
         EXPECT_TRUE(AcquireAtLast(backend.get(), key, absl::Seconds(1)).ok());
@@ -47,7 +51,7 @@ TRIVET_TEST_CONFORMANCE(ZooKeeperTls, LockBackendSuite, [] {
 struct WithTls : NemesisSubject {
   std::vector<int> ports() const override { return {zookeeper.port}; }
   std::unique_ptr<LockBackend> Open(const std::vector<int>& proxies) override {
-    return OpenWithTls(zookeeper, proxies[0], absl::Seconds(2));
+    return trivet::Open(TlsOptions(zookeeper, proxies[0], absl::Seconds(2)));
   }
   std::vector<Fault> faults() override { return TlsFaults(&zookeeper); }
   FenceStrength fence() const override { return FenceStrength::kMonotonic; }
