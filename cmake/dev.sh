@@ -14,11 +14,12 @@
 #       --quick               the same table from fewer rounds
 #       --full                also all other ring benchmarks
 #       --txn                 transactions instead of the ring
+#       --servers             locks, databases and shards on real servers
 #   sh cmake/dev.sh tidy [FILE...]     run clang-tidy
-#   sh cmake/dev.sh check [STAGE...]   run the long checks, which
-#                                      .github/CONTRIBUTING.md lists
-#       --budget MINUTES      divide this time among the stages (40)
-#       --full                run every stage without a time limit
+#   sh cmake/dev.sh check     run the long checks that this commit has not passed
+#       STAGE...              only these; .github/CONTRIBUTING.md lists them
+#       --full                many times the histories, crash points and seconds
+#       --budget MINUTES      after this time, fail instead of starting a stage
 #   sh cmake/dev.sh fuzz [MINUTES]     fuzz every decoder and machine (10)
 #   sh cmake/dev.sh deps [core|ci|all] only install packages
 #
@@ -53,12 +54,14 @@ quietly() {
 with_huge_pages() { GLIBC_TUNABLES=glibc.malloc.hugetlb=1 "$@"; }
 
 . cmake/ci/packages.sh
+. cmake/ci/run_tests.sh
 . cmake/ci/commit_stages.sh
 . cmake/ci/stages.sh
 . cmake/ci/systems.sh
 . cmake/ci/package_managers.sh
 . cmake/ci/tidy.sh
 . cmake/ci/toolchains.sh
+. cmake/ci/check.sh
 
 # --- Building -----------------------------------------------------------------
 
@@ -95,24 +98,6 @@ install_library() {
   quietly "$to.log" cmake --build "$to.build" -j "$jobs"
   quietly "$to.log" cmake --install "$to.build" --prefix "$to"
   rm -rf "$to.build"
-}
-
-# run_tests STAGE NAME [CTEST-ARGUMENT...]: tests build/NAME. Leaves ctest's
-# output in build/STAGE.ctest.log for .ci/run.
-run_tests() {
-  log=$PWD/build/$1.ctest.log
-  name=$2
-  shift 2
-  say "testing build/$name"
-  # shellcheck disable=SC3045  # Debian's sh has it.
-  ulimit -c 0  # Some tests end processes on purpose.
-  CLICOLOR=0 ctest --test-dir "build/$name" --output-on-failure \
-    --no-tests=error --no-label-summary -j "$jobs" --output-log "$log" "$@"
-  awk '/^\[  PASSED  \] [0-9]+ test/ { passed += $4 }
-       /^\[  SKIPPED \] [0-9]+ test/ { skipped += $4 }
-       END { if (passed) print "GoogleTest cases in these:", passed, "passed,",
-                               skipped + 0, "skipped" }' \
-    "build/$name/Testing/Temporary/LastTest.log"
 }
 
 # network_stores ON|OFF: prints the CMake options of the adapters for servers.
@@ -251,6 +236,19 @@ measure() {
     --benchmark_enable_random_interleaving=true ${4:-}
 }
 
+bench_on_servers() {
+  deps $ci_packages $servers_packages
+  fetch_servers
+  target="lock_cost database_cost shards_cost shards_pause"
+  build on-servers -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
+    -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)
+  for program in locks/lock_cost locks/database_cost shards/shards_cost \
+    shards/shards_pause; do
+    say "measuring: ${program#*/}"
+    "build/on-servers/bench/$program"
+  done
+}
+
 bench() {
   rounds=25
   target="summary_bench summary_table"
@@ -262,8 +260,9 @@ bench() {
         protobuf-compiler-grpc
       JOBS=$jobs exec sh bench/txn/compare.sh
       ;;
+    --servers) bench_on_servers; return ;;
     --full) target=all ;;
-    *) fail "bench: unknown option '$*'; use --quick, --full, --txn or none" ;;
+    *) fail "bench: unknown option '$*'; use --quick, --full, --txn, --servers or none" ;;
   esac
   deps $bench_packages
   build bench -DCMAKE_BUILD_TYPE=Release -DTRIVET_MODULES=ring \
@@ -294,7 +293,7 @@ case $command in
   tidy) tidy "$@" ;;
   bench) bench "$@" ;;
   check) check "$@" ;;
-  fuzz) check --budget "${1:-10}" fuzz ;;
+  fuzz) fuzz_for_minutes "${1:-10}" ;;
   stage) "$@" ;;
   deps)
     case ${1:-all} in

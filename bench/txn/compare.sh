@@ -5,7 +5,7 @@
 # rounds. Run it with: sh cmake/dev.sh bench --txn
 #
 # The rows of PostgreSQL need its programs: in PG_BIN, from Debian's package, or
-# as `dev.sh check servers` has unpacked them.
+# as `dev.sh stage fetch_servers` has unpacked them.
 set -eu
 for bin in /usr/lib/postgresql/*/bin "$PWD"/build/servers/usr/lib/postgresql/*/bin; do
   [ ! -x "$bin/initdb" ] || export PG_BIN="${PG_BIN:-$bin}"

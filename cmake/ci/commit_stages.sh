@@ -20,18 +20,24 @@ sanitizers() {
   build_asan
   # "-L ." drops the unlabelled placeholders of the servers' test programs.
   run_tests sanitizers asan -L . -LE "long|$not_sanitized" -j $((jobs + 1)) \
-    -E '^(file|ring|testing)_test$|^Sim\.'
+    -E "$slow_when_sanitized"
 }
 
-# Each store's conformance suite on its real server, under the sanitizers.
-conformance() {
-  target=$(find tests/adapters -name '*_conformance_test.cc' \
-    -exec basename {} .cc \;)
+# The tests on real servers, under the sanitizers, except the long ones.
+short_on_servers() {
+  target=servers
   build_asan
-  # Most of the time is spent waiting for leases to expire.
-  run_tests conformance asan -L servers -R 'Suite\.' -j $((3 * jobs))
-  rerun_skipped conformance
+  run_tests servers asan -L servers -LE long -j "$server_jobs" "$@"
 }
+
+# Only the stores' conformance suites.
+conformance() { short_on_servers -R 'Suite\.|_\*$'; }
+
+# Tests on servers spend most of their time waiting for leases to expire.
+server_jobs=$((3 * jobs))
+
+# CI runs these without sanitizers, and `check asan` runs them with.
+slow_when_sanitized='^(file|ring|testing)_test$|^Sim\.'
 
 # Labels of tests that run a compiler or need a server.
 not_sanitized="slow|packaging|examples|tidy|header|must_not_compile|servers"
@@ -48,15 +54,7 @@ build_asan() {
   fetch_servers
   build asan -C cmake/ci/asan.cmake -DTRIVET_SERVERS="$PWD/build/servers" \
     $(network_stores ON)
-  export ASAN_OPTIONS=malloc_context_size=8  # Longer stacks cost up to 10 %.
-}
-
-# rerun_skipped STAGE: a conformance test skips itself if a busy machine made it
-# miss a deadline. Runs the skipped tests again, one at a time.
-rerun_skipped() {
-  : >"build/$1.again.log"
-  skipped=$(sed -n 's/^[[:space:]]*\([0-9]*\) - .* (Skipped)$/,\1/p' \
-    "build/$1.ctest.log" | tr -d '\n')
-  [ -z "$skipped" ] || ctest --test-dir build/asan -I "0,0,0$skipped" \
-    --output-on-failure --output-log "$PWD/build/$1.again.log"
+  # Longer stacks cost up to 10 %. The default quarantine of 256 MB makes each of
+  # the tests' many processes fault in that much memory.
+  export ASAN_OPTIONS=malloc_context_size=8:quarantine_size_mb=32
 }

@@ -1,11 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=sh disable=SC2046,SC2086,SC2154
 #
-# The stages `vcpkg` and `conan`, which are part of `check packaging`. Sourced by
-# cmake/dev.sh.
+# `check packaging`: every way to link and to package. Sourced by cmake/dev.sh.
 #
-# Each builds the unchanged port or recipe twice: static with every feature, and
-# shared with few. Debian's libraries stand in for the registry's packages.
+# vcpkg builds the unchanged port as static libraries with every feature. Conan
+# builds the unchanged recipe as shared libraries with few. With --full, each does
+# both. Debian's libraries stand in for the registries' packages.
+
+packaging() { for stage in linking vcpkg conan; do sh "$self" stage "$stage"; done; }
+
+# The tests of the package that CI leaves out, and each public header alone.
+linking() {
+  abseil_source
+  target="src/all tests/header/all"
+  build linking -C cmake/ci/unoptimized.cmake -DBUILD_SHARED_LIBS=OFF $(network_stores ON)
+  run_tests linking-static linking -L slow
+  # Both kinds of library have the same objects, so this only links.
+  target=src/all
+  build linking -C cmake/ci/unoptimized.cmake -DBUILD_SHARED_LIBS=ON
+  run_tests linking-shared linking -L packaging $(amount "-LE slow" "")
+}
 
 # Prints the port's features. The recipe must have the same.
 all_features() {
@@ -79,9 +93,9 @@ use_package() {
   say "shared: the examples and the tool run; absent:" $absent
 }
 
-# no_option_is_auto CMAKE-CACHE: finds an option that has no feature.
+# no_option_is_auto CMAKE-CACHE ON|OFF: finds an option that has no feature.
 no_option_is_auto() {
-  grep -q '^TRIVET_WITH_OPENSSL:STRING=OFF' "$1" || fail "OpenSSL is not OFF in $1"
+  grep -qx "TRIVET_WITH_OPENSSL:STRING=$2" "$1" || fail "OpenSSL is not $2 in $1"
   ! grep '^TRIVET_WITH_.*:STRING=AUTO' "$1" || fail "these options need a feature"
 }
 
@@ -149,10 +163,12 @@ vcpkg() {
   done
 
   write_empty_ports
+  try_port static "$(all_features)" 'set(VCPKG_BUILD_TYPE release)'
+  no_option_is_auto "$work/buildtrees/trivet/static-rel/CMakeCache.txt" ON
+  [ -n "${TRIVET_FULL:-}" ] || return 0
   # Only the smaller build also has vcpkg's debug configuration.
   try_port shared "$few_features" 'set(VCPKG_LIBRARY_LINKAGE dynamic)'
-  no_option_is_auto "$work/buildtrees/trivet/shared-rel/CMakeCache.txt"
-  try_port static "$(all_features)" 'set(VCPKG_BUILD_TYPE release)'
+  no_option_is_auto "$work/buildtrees/trivet/shared-rel/CMakeCache.txt" OFF
 }
 
 # --- Conan --------------------------------------------------------------------
@@ -196,6 +212,6 @@ PROFILE
   refused "needs MinGW" "$@" -s os=Windows -o '&:shared=True'
 
   try_recipe shared "$few_features" True
-  no_option_is_auto "$prefix/../b/build/Release/CMakeCache.txt"
-  try_recipe static "$(all_features)" False
+  no_option_is_auto "$prefix/../b/build/Release/CMakeCache.txt" OFF
+  [ -z "${TRIVET_FULL:-}" ] || try_recipe static "$(all_features)" False
 }

@@ -16,7 +16,7 @@ bench_packages="$core_packages libbenchmark-dev nlohmann-json3-dev pkg-config
 ci_packages="$test_packages $release_packages $bench_packages file dpkg-dev
              clang clang-22 clang-format clang-tidy-22 libclang-rt-dev llvm lld
              flake8 mypy"
-check_packages="$ci_packages ccache clang-tidy-19 spin python3-minimal
+check_packages="$ci_packages clang-19 libclang-rt-19-dev spin
                 g++-aarch64-linux-gnu g++-s390x-linux-gnu qemu-user-static"
 # The servers' libraries, and other clients of the same stores. The package
 # zookeeper starts no server; zookeeperd would.
@@ -39,7 +39,7 @@ dev.sh: $1. Please install by hand:
   for 'bench' as well:
     Google Benchmark; optionally libmemcached and pkg-config
   for 'tidy' and 'check' as well:
-    clang with its sanitizer run-time, llvm, clang-tidy 19 and 22, spin,
+    clang 14 and 19 with their sanitizer run-times, llvm, clang-tidy 19 and 22, spin,
     Python 3, flake8, mypy, hiredis, libpq, libmariadb, libcurl, OpenSSL, gRPC,
     protobuf, prometheus-cpp and Boost
 On Debian, as root:
@@ -115,9 +115,12 @@ CONF
 conda_forge() {
   folder=$PWD/build/$1
   shift
-  [ ! -d "$folder" ] || return 0
+  # The list is written last, so an interrupted installation starts again.
+  [ "$(cat "$folder/packages.txt" 2>/dev/null)" != "$*" ] || return 0
   command -v micromamba >/dev/null ||
     fail "this check installs from conda-forge and needs micromamba on the PATH"
+  rm -rf "$folder"
   quietly "$folder.log" \
     micromamba create -y -p "$folder" --override-channels -c conda-forge "$@"
+  echo "$*" >"$folder/packages.txt"
 }

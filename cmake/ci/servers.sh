@@ -5,7 +5,7 @@
 #
 # Unpacks the servers that tests need into FOLDER. They are not installed:
 # installing them would enable and start them. Their libraries must be there
-# already (servers_packages in stages.sh).
+# already (servers_packages in packages.sh).
 set -eu
 to=$1
 [ ! -x "$to/usr/sbin/mariadbd" ] || exit 0  # The last one to be added.

@@ -1,8 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=sh disable=SC2086,SC2154,SC2034
 #
-# `check windows` and `check macos`: the portable components, cross-compiled.
+# `check systems`: the portable components on other systems and processors.
 # Sourced by cmake/dev.sh.
+
+systems() { for stage in processors windows macos; do sh "$self" stage "$stage"; done; }
+
+# The ring under emulation: with NEON, and big-endian without vector instructions.
+processors() {
+  deps $check_packages
+  headers=build/processors/include  # These are the same for every processor.
+  mkdir -p "$headers"
+  ln -sfn /usr/include/absl /usr/include/xxhash.h "$headers"
+  for processor in aarch64 s390x; do
+    say "the ring on $processor"
+    "$processor-linux-gnu-g++" -std=c++17 -O2 -static -Wall -Wextra -Werror \
+      -I. -Iinclude -I"$headers" tests/ring/processor_check.cc \
+      src/ring/token.cc src/ring/md5.cc src/ring/crc32.cc \
+      -o "build/processors/$processor"
+    "qemu-$processor-static" "build/processors/$processor"
+  done
+}
 
 portable_examples="01_route_keys 02_guard_a_job 04_own_event_loop"
 
@@ -59,8 +77,7 @@ windows() {
     -I . -isystem "$libraries/include" -
 }
 
-# Compiles with zig, and links for Apple's own processors. Nothing is run.
-macos() {
+use_zig() {
   deps $check_packages
   conda_forge zig zig=0.15
   abseil_source
@@ -70,10 +87,20 @@ macos() {
   # Debian's source of abseil adds these options of the GNU linker on every system.
   sed -i 's/-Wl,--push-state.*-Wl,--pop-state//' \
     "$libraries/lib/cmake/absl/abslTargets.cmake"
+}
+
+# Compiles with zig, and links for Apple's own processors. Nothing is run.
+macos() {
+  use_zig
   cross_build macos -DTRIVET_BUILD_TESTS=OFF -DBUILD_SHARED_LIBS=ON
   cross_examples macos
   llvm-objdump --macho --rpaths build/macos/prefix/lib/libtrivet_lock.dylib |
     grep -qx @loader_path || fail "the installed libraries would not find each other"
+}
+
+# Only compiles.
+macos_intel() {
+  use_zig
   MACOS_PROCESSOR=x86_64
   cross_build macos-intel -DTRIVET_BUILD_TESTS=OFF
 }

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=sh disable=SC2046,SC2086,SC2154,SC2034
 #
-# Runs clang-tidy, clang-format, flake8 and mypy. Sourced by cmake/dev.sh.
+# Runs clang-tidy, clang-format, flake8, mypy and actionlint. Sourced by cmake/dev.sh.
 
 # Files that tests, bench and examples had in this commit are not checked.
 tidy_baseline=99f5c45
@@ -58,6 +58,8 @@ lint() {
   run_tidy clang-tidy-22 "$slow" "$(grep -l co_await $files)" || failed=1
   style
   lint_python
+  lint_workflow
+  all_sources_are_built
   sh tests/header/addresses_complete.sh
   return "$failed"
 }
@@ -83,7 +85,26 @@ lint_python() {
   done
 }
 
-# Adds those two, of version 19. The analyzer of 22 takes parameters passed by
+lint_workflow() {
+  say actionlint
+  conda_forge actionlint actionlint
+  PATH=$PWD/build/actionlint/bin:$PATH actionlint
+}
+
+# Configures every target, and finds the sources that none compiles.
+all_sources_are_built() {
+  configure every-target -DCMAKE_EXPORT_COMPILE_COMMANDS=ON \
+    -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON) >/dev/null
+  top=$(sed -n 's/^trivet_SOURCE_DIR:STATIC=//p' build/every-target/CMakeCache.txt)
+  sed -n "s|^  \"file\": \"$top/\(.*\)\",*\$|\1|p" \
+    build/every-target/compile_commands.json >build/compiled.txt
+  # The folders hold projects of their own. `check builds` compiles *_absent.cc.
+  ! git ls-files --cached --others --exclude-standard -- '*.cc' ':!examples' \
+    ':!tests/must_not_compile' ':!tests/packaging' ':!*_absent.cc' |
+    grep -vxFf build/compiled.txt || fail "these files belong to no target"
+}
+
+# Adds the two checks that `lint` leaves out, of version 19. The analyzer of 22 takes parameters passed by
 # value to be destroyed twice.
 tidy() {
   lint "$@"

@@ -1,11 +1,52 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=sh disable=SC2046,SC2086,SC2154,SC2034
 #
-# `check toolchains`: trivet builds without warnings and passes its tests on
-# bare and on newer systems. Sourced by cmake/dev.sh.
+# The parts `debian` and `builds` of `dev.sh check`: trivet builds without warnings
+# on bare and on newer systems, and each module builds alone. The stages
+# `toolchains`, `ring`, `lock` and `txn` also run the tests in such builds.
+# Sourced by cmake/dev.sh.
+
+debian() { bare_debian trixie; }
+
+builds() {
+  only_links ring ring -DTRIVET_MODULES=ring
+  only_links txn txn -DTRIVET_MODULES=txn
+  # With the stores but without TLS, and then without any client library.
+  only_links lock backends -DTRIVET_MODULES=lock -DTRIVET_WITH_OPENSSL=OFF
+  only_links lock-bare backends -DTRIVET_MODULES=lock -DTRIVET_WITH_SQLITE=OFF \
+    $(network_stores OFF)
+  use_newest_gcc
+  only_links newest elected -DCMAKE_CXX_COMPILER="$prefix/bin/g++" $(network_stores ON)
+  say "built with g++ $(g++ -dumpversion), $(cmake --version | head -n 1)"
+}
+
+# only_links NAME COMPONENT CMAKE-ARGUMENT...: builds src without optimization,
+# installs it, and runs a program on that component.
+only_links() {
+  at=src-$1 component=$2
+  shift 2
+  target=src/all
+  build "$at" -C cmake/ci/unoptimized.cmake "$@"
+  ! grep -A 8 '^CMake.* Warning' "build/$at.configure.log" || fail "CMake warns in build/$at"
+  run_tests "$at" "$at" -R "^packaging.find_$component\$"
+}
+
+# alone BUILD MODULE [CMAKE-ARGUMENT...]: the module passes its tests alone.
+alone() {
+  at=$1 module=$2
+  shift 2
+  build "$at" -C cmake/ci/alone.cmake -DTRIVET_MODULES="$module" "$@"
+  run_tests "$at" "$at" -LE slow
+}
+ring() { alone ring ring; }
+lock() {
+  alone lock lock -DTRIVET_WITH_OPENSSL=OFF
+  alone lock-bare lock -DTRIVET_WITH_SQLITE=OFF $(network_stores OFF)
+}
+txn() { alone txn txn; }
 
 toolchains() {
-  for part in "bare_debian bookworm" "bare_debian trixie" clang_19 newest_gcc; do
+  for part in "bare_debian bookworm" debian clang_19 newest_gcc; do
     sh "$self" stage $part
   done
 }
@@ -17,7 +58,7 @@ bare_debian() {
   # shellcheck disable=SC2016  # apt expands it.
   mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' |
     head -n 1)
-  [ -n "$mirror" ] || fail "toolchains: apt's sources have no Debian mirror"
+  [ -n "$mirror" ] || fail "debian: apt's sources have no Debian mirror"
   # The new system has a sudo without a password: keep other users out of it.
   scratch=$(mktemp -d "$PWD/build/$1.XXXXXX")
   trap 'as_root rm -rf --one-file-system "$scratch"' EXIT
@@ -58,9 +99,8 @@ clang_19() {
   try_toolchain clang-19 -C cmake/ci/test.cmake -DCMAKE_CXX_COMPILER=clang++-19
 }
 
-# The newest g++, CMake and libraries of conda-forge. This is not a unity build,
-# so it also finds missing includes.
-newest_gcc() {
+# The newest g++, CMake and libraries of conda-forge.
+use_newest_gcc() {
   prefix=$PWD/build/conda
   conda_forge conda \
     'gxx>=16' 'cmake>=4.4' 'libabseil>=20260526' ninja pkg-config xxhash gtest \
@@ -68,6 +108,11 @@ newest_gcc() {
     prometheus-cpp libcurl mariadb-connector-c
   export PATH="$prefix/bin:$PATH" CMAKE_PREFIX_PATH="$prefix"
   export PKG_CONFIG_LIBDIR="$prefix/lib/pkgconfig"
+}
+
+# This is not a unity build, so it also finds missing includes.
+newest_gcc() {
+  use_newest_gcc
   try_toolchain newest-gcc -DCMAKE_CXX_COMPILER="$prefix/bin/g++"
   say "passed with g++ $(g++ -dumpversion), $(cmake --version | head -n 1)"
 }

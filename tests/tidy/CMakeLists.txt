@@ -6,9 +6,6 @@ trivet_test(
   SOURCES tree_test.cc file_rules_test.cc tree_rules_test.cc
   DEPS tidy_rules
   LABELS tidy)
-target_compile_definitions(
-  tidy_test
-  PRIVATE TRIVET_INVENTORY="${PROJECT_BINARY_DIR}/trivet_inventory.txt")
 
 # dev.sh goes to the top of the tree itself, wherever it is called.
 add_test(
@@ -18,6 +15,10 @@ add_test(
 set_tests_properties(
   tidy.DevShWorksFromAnyFolder
   PROPERTIES LABELS tidy PASS_REGULAR_EXPRESSION "sh cmake/dev.sh demo")
+
+add_test(NAME tidy.TheGatePassesOnlyAsAWhole COMMAND sh tests/tidy/gate_test.sh
+         WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+set_tests_properties(tidy.TheGatePassesOnlyAsAWhole PROPERTIES LABELS tidy)
 
 # vcpkg cannot read the version from config.h, so its port repeats it.
 add_test(NAME tidy.VcpkgPortHasTheVersionOfConfigH

@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=sh disable=SC2154
+#
+# Runs ctest for every command and stage. Sourced by cmake/dev.sh.
+
+# run_tests STAGE NAME [CTEST-ARGUMENT...]: tests build/NAME. Leaves ctest's
+# output in build/STAGE.ctest.log for .ci/run.
+run_tests() {
+  log=$PWD/build/$1.ctest.log
+  name=$2
+  shift 2
+  say "testing build/$name"
+  # shellcheck disable=SC3045  # Debian's sh has it.
+  ulimit -c 0  # Some tests end processes on purpose.
+  CLICOLOR=0 ctest --test-dir "build/$name" --output-on-failure \
+    --no-tests=error --no-label-summary -j "$jobs" --output-log "$log" "$@"
+  # The next ctest in this build overwrites the tests' own output.
+  details=${log%.ctest.log}.tests.log
+  cp "build/$name/Testing/Temporary/LastTest.log" "$details"
+  awk '/^\[  PASSED  \] [0-9]+ test/ { passed += $4 }
+       /^\[  SKIPPED \] [0-9]+ test/ { skipped += $4 }
+       END { if (passed) print "GoogleTest cases in these:", passed, "passed,",
+                               skipped + 0, "skipped" }' "$details"
+  settle_late_tests "$name"
+}
+
+# late_tests NAME: prints the number and name of each test of the last run that
+# skipped a case because the machine stalled.
+late_tests() {
+  awk '/^[0-9]+\/[0-9]+ Test: / { test = $1 + 0 " " $3 }
+       /a step was delayed by .*, too much to test leases/ && !seen[test]++ {
+         print test
+       }' "build/$1/Testing/Temporary/LastTest.log"
+}
+
+# settle_late_tests NAME: a conformance case cannot judge a lease that may have
+# expired during a stall, so it skips itself. It then runs alone, and must give
+# a verdict. A test that has failed is never run again.
+settle_late_tests() {
+  numbers=$(late_tests "$1" | awk '{ printf ",%s", $1 }')
+  [ -n "$numbers" ] || return 0
+  say "running alone the tests that skipped themselves for lateness"
+  ctest --test-dir "build/$1" -I "0,0,0$numbers" -j 1 --output-on-failure \
+    --no-tests=error --no-label-summary
+  twice=$(late_tests "$1" | cut -d ' ' -f 2 | paste -sd ' ')
+  [ -z "$twice" ] || fail "skipped for lateness twice, and so not checked:" \
+    "$twice; see build/$1/Testing/Temporary/LastTest.log"
+}
