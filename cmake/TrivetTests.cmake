@@ -104,8 +104,8 @@ endfunction()
 # They also get the label "long". Without a server, these are the cases that take
 # seconds. With one, they are the kill tests, the nemeses, and cases over 20 s.
 #
-# A program with the label "servers" is part of the target `servers`, and its cases
-# *NemesisTest.* are LONG. The cases of each TOGETHER pattern run in one process,
+# A program with the label "servers" is part of the target `servers`, and its
+# nemeses are LONG. The cases of each TOGETHER pattern run in one process,
 # so that they can use a SharedServer.
 #
 # With TRIVET_BATCH_TESTS, the cases of each LONG pattern run in one process, and
@@ -132,7 +132,7 @@ function(trivet_test)
   endif()
   if(arg_LABELS MATCHES "servers")
     add_dependencies(servers ${arg_NAME})
-    list(APPEND arg_LONG *NemesisTest.*)
+    list(APPEND arg_LONG *NemesisTest.* *.NothingIsViolated)
   endif()
   set(is_sanitized FALSE)
   if(NOT arg_LABELS MATCHES "examples|long|mutant|servers|tidy")

@@ -174,19 +174,22 @@ TEST_F(ZooKeeperLockBackendTest, WhoIsCutOffLosesItsLeaseAndNotBefore) {
 
 TEST_F(ZooKeeperLockBackendTest, WhoWaitsForADeadProcessIsWoken) {
   ZooKeeperOptions options = At(servers_.ports());
-  options.session_timeout = absl::Seconds(1);
+  options.session_timeout =
+      absl::Seconds(10);  // The waiter must queue in time.
   int ends[2];
   ASSERT_EQ(pipe(ends), 0);
   const pid_t child = fork();
   if (child == 0) {
     const auto backend = Open(options);
     const char got =
-        TokenOf(Acquire(backend.get(), a_, absl::Milliseconds(500))) != 0;
+        TokenOf(AcquireAtLast(backend.get(), a_, absl::Seconds(5))) != 0;
     if (write(ends[1], &got, 1) == 1) pause();
     ExitChild(1);
   }
+  close(ends[1]);
   char got = 0;
   EXPECT_EQ(read(ends[0], &got, 1), 1);
+  close(ends[0]);
   EXPECT_EQ(got, 1);
   kill(child, SIGKILL);
   waitpid(child, nullptr, 0);
