@@ -89,21 +89,27 @@ tsan() {
     abseil_source
     prefix=$PWD/build/abseil-source/prefix
     install_library build/abseil-source/abseil "$prefix" -C cmake/ci/tsan.cmake \
-      -DBUILD_SHARED_LIBS=ON
+      -DBUILD_SHARED_LIBS=ON -DCMAKE_UNITY_BUILD=OFF
     mv "$prefix" build/tsan-abseil  # It is all there or not at all.
   fi
+  clang++-19 -std=c++17 -c tests/support/tsan_grpc.cc -o build/tsan_grpc.o
+  # Unlike a RUNPATH, an RPATH also makes Debian's gRPC load the instrumented abseil.
+  linking="-fuse-ld=lld -Wl,--disable-new-dtags '$PWD/build/tsan_grpc.o'"
   target=threads
-  build tsan -C cmake/ci/tsan.cmake -C cmake/ci/unity.cmake \
+  build tsan -C cmake/ci/tsan.cmake -DCMAKE_EXE_LINKER_FLAGS="$linking" \
     -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)
   # Reports go to files, because tests kill many of the processes that they start.
   reports=$PWD/build/tsan/reports
   rm -rf "$reports"
   mkdir "$reports"
-  export TSAN_OPTIONS="suppressions='$PWD/cmake/ci/tsan.supp' log_path='$reports/race'"
+  export TSAN_OPTIONS="suppressions='$PWD/cmake/ci/tsan.supp' \
+log_path='$reports/race' atexit_sleep_ms=0 die_after_fork=0"
   trap 'find "$reports" -type f -exec cat {} +' EXIT
-  # The long cases of these two programs start no threads.
-  run_tests tsan tsan -L threads -LE servers -E '^(lock|ring)_test/' -j $((jobs + 1))
-  run_tests tsan-servers tsan -L servers-threads -LE long -j "$server_jobs"
+  run_tests tsan tsan -L threads -LE "servers|long" -j $((jobs + 1))
+  # These start a slow server for each case. MariaDB's cases and the conformance
+  # suites run the same code of trivet.
+  run_tests tsan-servers tsan -L servers-threads -LE long -j "$server_jobs" \
+    -E '/Mysql$|^KubernetesTest\.'
   [ -z "$(ls "$reports")" ] || fail "ThreadSanitizer has written reports to $reports"
 }
 

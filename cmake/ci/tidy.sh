@@ -98,9 +98,11 @@ all_sources_are_built() {
   top=$(sed -n 's/^trivet_SOURCE_DIR:STATIC=//p' build/every-target/CMakeCache.txt)
   sed -n "s|^  \"file\": \"$top/\(.*\)\",*\$|\1|p" \
     build/every-target/compile_commands.json >build/compiled.txt
-  # The folders hold projects of their own. `check builds` compiles *_absent.cc.
+  # The folders hold projects of their own. `check builds` compiles *_absent.cc,
+  # and `check tsan` the last file.
   ! git ls-files --cached --others --exclude-standard -- '*.cc' ':!examples' \
-    ':!tests/must_not_compile' ':!tests/packaging' ':!*_absent.cc' |
+    ':!tests/must_not_compile' ':!tests/packaging' ':!*_absent.cc' \
+    ':!tests/support/tsan_grpc.cc' |
     grep -vxFf build/compiled.txt || fail "these files belong to no target"
 }
 

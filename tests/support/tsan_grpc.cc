@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tells ThreadSanitizer that the start of a gRPC operation happens before its
+// completion. Debian's gRPC is not instrumented, and hands operations between
+// threads through atomics. `check tsan` links this into every program, where
+// its functions take the place of gRPC's.
+
+#include <dlfcn.h>
+#include <grpc/grpc.h>
+#include <grpc/impl/codegen/gpr_types.h>
+#include <grpc/impl/codegen/grpc_types.h>
+
+#include <cstddef>
+
+// NOLINTBEGIN(readability-identifier-naming,bugprone-reserved-identifier)
+extern "C" void __tsan_acquire(void* address);
+extern "C" void __tsan_release(void* address);
+// NOLINTEND(readability-identifier-naming,bugprone-reserved-identifier)
+
+grpc_call_error grpc_call_start_batch(grpc_call* call, const grpc_op* ops,
+                                      size_t nops, void* tag, void* reserved) {
+  static const auto real = reinterpret_cast<decltype(&grpc_call_start_batch)>(
+      dlsym(RTLD_NEXT, "grpc_call_start_batch"));
+  if (tag != nullptr) __tsan_release(tag);
+  return real(call, ops, nops, tag, reserved);
+}
+
+grpc_event grpc_completion_queue_next(grpc_completion_queue* cq,
+                                      gpr_timespec deadline, void* reserved) {
+  static const auto real =
+      reinterpret_cast<decltype(&grpc_completion_queue_next)>(
+          dlsym(RTLD_NEXT, "grpc_completion_queue_next"));
+  const grpc_event event = real(cq, deadline, reserved);
+  if (event.type == GRPC_OP_COMPLETE && event.tag != nullptr)
+    __tsan_acquire(event.tag);
+  return event;
+}
