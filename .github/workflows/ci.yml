@@ -16,7 +16,7 @@ jobs:
     container:
       image: debian:12
       # An init process reaps the children of killed servers. LeakSanitizer needs
-      # ptrace, and tests keep their servers' data in /dev/shm.
+      # ptrace, and tests keep files in /dev/shm.
       options: --init --cap-add SYS_PTRACE --shm-size 4g
     steps:
       # Without git, the checkout would have no history.
