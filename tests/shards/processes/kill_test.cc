@@ -66,13 +66,14 @@ class Nemesis : private Gateways {
       const std::string victim =
           std::next(running.begin(), static_cast<int>(random.Next() % 6))
               ->first;
-      // Shorter or longer than a lease.
-      const absl::Duration down =
-          absl::Milliseconds(random.Next() % (fault % 3 == 0 ? 6000 : 300));
       // The kinds take turns, so that a short run has them all. The only copy
       // must keep its disk.
       const uint64_t kind = (seed % 10 + 3 * static_cast<uint64_t>(fault)) %
                             (copies > 1 ? 10 : 7);
+      // One kill and one pause of each round outlast the lease.
+      const absl::Duration down = absl::Milliseconds(
+          kind == 1 || kind == 4 ? 4500 + random.Next() % 1500
+                                 : random.Next() % 300);
       if (fault % 12 == 11) {
         LoseZone(victim[0]);
       } else if (kind < 1) {
