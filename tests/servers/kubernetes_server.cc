@@ -55,6 +55,13 @@ std::string KubernetesServer::Url(int port, const std::string& user) const {
                       "&token_file=", files_.File(user + ".token"));
 }
 
+std::string KubernetesServer::Path(const std::string& resource) const {
+  const char* group = "/apis/rbac.authorization.k8s.io";
+  if (resource == "leases") group = "/apis/coordination.k8s.io";
+  if (resource == "configmaps") group = "/api";
+  return absl::StrCat(group, "/v1/namespaces/", namespace_, "/", resource);
+}
+
 void KubernetesServer::UseNewNamespace(const std::string& name) {
   const CurlReply reply =
       Call("POST", "/api/v1/namespaces", "metadata: {name: " + name + "}");
@@ -83,9 +90,7 @@ void KubernetesServer::Grant(const std::string& user, const std::string& verbs,
                              const std::string& more_of_the_rule) const {
   const auto create = [&](const char* resource, const std::string& yaml) {
     const CurlReply reply =
-        Call("POST",
-             absl::StrCat("/apis/rbac.authorization.k8s.io/v1/namespaces/",
-                          namespace_, "/", resource),
+        Call("POST", Path(resource),
              absl::StrCat("metadata: {name: ", user, "}\n", yaml));
     EXPECT_EQ(reply.status, 201) << reply.body;
   };

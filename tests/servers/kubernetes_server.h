@@ -15,14 +15,13 @@
 #include "tests/servers/curl_tool.h"
 #include "tests/servers/etcd_server.h"
 #include "tests/servers/server_process.h"
+#include "tests/servers/shared_server.h"
 #include "tests/support/certificates.h"
 
 namespace trivet {
 
 inline constexpr char kLeasesPath[] =
     "/apis/coordination.k8s.io/v1/namespaces/default/leases";
-inline constexpr char kRbacPath[] =
-    "/apis/rbac.authorization.k8s.io/v1/namespaces/default";
 
 class KubernetesServer {
  public:
@@ -32,7 +31,10 @@ class KubernetesServer {
   const Certificates& files() const { return files_; }  // Also USER.token.
   std::string Url(int port = 0, const std::string& user = "app") const;
 
-  // Creates a namespace in which "app" has the same verbs. Url, Grant and
+  // The path of "leases", "configmaps", "roles" or "rolebindings".
+  std::string Path(const std::string& resource) const;
+
+  // Creates a namespace in which "app" has the same verbs. Url, Path, Grant and
   // AwaitAccess refer to it from then on.
   void UseNewNamespace(const std::string& name);
 
@@ -61,6 +63,12 @@ class KubernetesServer {
   const int port_ = FreePort();
   std::string namespace_ = "default";
   std::unique_ptr<ServerProcess> process_;
+};
+
+// A new namespace on the server that the cases of this process share.
+struct OwnNamespace : SharedServer<KubernetesServer> {
+  OwnNamespace() { server().UseNewNamespace(name()); }
+  std::string Url() const { return server().Url(); }
 };
 
 }  // namespace trivet

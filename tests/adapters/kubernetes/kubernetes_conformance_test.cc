@@ -3,11 +3,9 @@
 // The conformance suites, on a real API server.
 
 #include <memory>
-#include <string>
 
 #include "absl/time/time.h"
 #include "tests/servers/kubernetes_server.h"
-#include "tests/servers/shared_server.h"
 #include "tests/servers/store_at_url.h"
 #include "trivet/testing/conformance/gtest.h"
 #include "trivet/testing/conformance/lock_backend_suite.h"
@@ -19,11 +17,6 @@ namespace {
 
 using testing::LockBackendSuite;
 using testing::VersionedStoreSuite;
-
-struct OwnNamespace : SharedServer<KubernetesServer> {
-  OwnNamespace() { server().UseNewNamespace(name()); }
-  std::string Url() const { return server().Url(); }
-};
 
 TRIVET_TEST_CONFORMANCE(KubernetesLockBackend, LockBackendSuite, [] {
   // The suite does not wait for the default minute.

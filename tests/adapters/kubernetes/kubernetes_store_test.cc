@@ -35,9 +35,11 @@ namespace {
 using Code = absl::StatusCode;
 
 struct KubernetesTest : ::testing::Test {
-  KubernetesServer server;
+  const OwnNamespace own;
+  KubernetesServer& server = own.server();
   const std::string url = server.Url();
-  const std::string job = absl::StrCat(kLeasesPath, "/job");
+  const std::string leases = server.Path("leases");
+  const std::string job = leases + "/job";
 };
 
 TEST_F(KubernetesTest, ADeletedLeaseKeepsExcludingAndTokensRise) {
@@ -53,21 +55,19 @@ TEST_F(KubernetesTest, AnOldLeaseIsTakenAtTheFirstTry) {
 TEST_F(KubernetesTest, ALeaseThatComesBackEmptyCountsAsDeleted) {
   ExpectDeletionIsSurvived(url, [&] {
     EXPECT_EQ(server.Call("DELETE", job).status, 200);
-    EXPECT_EQ(server.Call("POST", kLeasesPath, "metadata: {name: job}").status,
-              201);
+    EXPECT_EQ(server.Call("POST", leases, "metadata: {name: job}").status, 201);
   });
 }
 
 // The server keeps no managedFields for such a Lease.
 TEST_F(KubernetesTest, AnOldLeaseFromAManifestIsTakenAtTheFirstTry) {
-  ASSERT_EQ(server.Call("POST", kLeasesPath, "metadata: {name: job}").status,
-            201);
+  ASSERT_EQ(server.Call("POST", leases, "metadata: {name: job}").status, 201);
   ExpectTakeOverAtTheFirstTry(url);
 }
 
 TEST_F(KubernetesTest, AMissingNamespaceDoesNotReadAsFree) {
-  const StoreClient wrong(
-      absl::StrReplaceAll(server.Url(0, "admin"), {{"/default", "/defualt"}}));
+  const StoreClient wrong(absl::StrReplaceAll(
+      server.Url(0, "admin"), {{"/" + own.name(), "/defualt"}}));
   EXPECT_TRUE(Says(HolderOf(wrong.locks(), "job").status(), Code::kNotFound,
                    {"namespaces \"defualt\" not found"}));
   EXPECT_FALSE(HolderOf(StoreClient(url).locks(), "job").value().has_value());
@@ -107,7 +107,7 @@ TEST_F(KubernetesTest, AnEmptiedIdentityDoesNotFreeTheLease) {
 
 TEST_F(KubernetesTest, AHolderWithASlowClockKeepsItsLease) {
   ASSERT_EQ(server
-                .Call("POST", kLeasesPath,
+                .Call("POST", leases,
                       "metadata: {name: job}\nspec: {holderIdentity: other, "
                       "leaseDurationSeconds: 300, "
                       "renewTime: '2001-01-01T00:00:00.000000Z'}")
@@ -117,7 +117,7 @@ TEST_F(KubernetesTest, AHolderWithASlowClockKeepsItsLease) {
 }
 
 TEST_F(KubernetesTest, ConfigMapsChangeWithEachWriteAndOthersAreLeftAlone) {
-  const std::string maps = "/api/v1/namespaces/default/configmaps";
+  const std::string maps = server.Path("configmaps");
   StoreClient client(url);
   const uint64_t first = client.Set("key", 0, "same").value();
   const uint64_t second = client.Set("key", first, "same").value();
@@ -129,7 +129,7 @@ TEST_F(KubernetesTest, ConfigMapsChangeWithEachWriteAndOthersAreLeftAlone) {
       server.Call("POST", maps, "metadata: {name: own}\ndata: {a: b}").status,
       201);
   EXPECT_TRUE(Says(client.Set("own", 0, "x").status(), Code::kDataLoss,
-                   {"ConfigMap default/own", "not be overwritten"}));
+                   {"ConfigMap " + own.name() + "/own", "not be overwritten"}));
 }
 
 TEST_F(KubernetesTest, AMistakeEndsTheWaitAndNamesTheWayOut) {
@@ -146,7 +146,7 @@ TEST_F(KubernetesTest, AMistakeEndsTheWaitAndNamesTheWayOut) {
   server.Grant("nobody", "[get, create]");
   EXPECT_TRUE(Says(ErrorOfWait(server.Url(0, "nobody")),
                    Code::kPermissionDenied, {"cannot update"}));
-  EXPECT_TRUE(Says(with("/default", "/defualt"), Code::kNotFound,
+  EXPECT_TRUE(Says(with("/" + own.name(), "/defualt"), Code::kNotFound,
                    {"namespaces \"defualt\" not found"}));
   const Certificates other;
   EXPECT_TRUE(Says(with(server.files().File("ca.pem"), other.File("ca.pem")),
@@ -162,10 +162,8 @@ TEST_F(KubernetesTest, AMistakeEndsTheWaitAndNamesTheWayOut) {
 TEST_F(KubernetesTest, ARefusalAfterSuccessIsRetried) {
   StoreClient holder(url);
   const uint64_t token = TokenOf(holder.Take("job"));
-  ASSERT_EQ(server.Call("DELETE", absl::StrCat(kRbacPath, "/roles/app")).status,
-            200);
-  ASSERT_EQ(server.Call("DELETE", absl::StrCat(kRbacPath, "/rolebindings/app"))
-                .status,
+  ASSERT_EQ(server.Call("DELETE", server.Path("roles") + "/app").status, 200);
+  ASSERT_EQ(server.Call("DELETE", server.Path("rolebindings") + "/app").status,
             200);
   Eventually([&] { return !holder.Keep("job").ok(); });
   EXPECT_TRUE(Says(holder.Keep("job").status(), Code::kUnavailable, {"403"}));

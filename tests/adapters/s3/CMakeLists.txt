@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 set(deps trivet::testkit trivet::backends trivet_test_servers)
 trivet_test(NAME s3_mock_test SOURCES s3_mock_test.cc DEPS ${deps})
-foreach(subject conformance nemesis store)
+trivet_test(NAME s3_conformance_test SOURCES s3_conformance_test.cc DEPS ${deps}
+            LABELS servers TOGETHER S3LockBackend_* S3VersionedStore_*)
+foreach(subject nemesis store)
   trivet_test(NAME s3_${subject}_test SOURCES s3_${subject}_test.cc
               DEPS ${deps} LABELS servers TIMEOUT 300)
 endforeach()
