@@ -20,6 +20,7 @@
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/support/fork.h"
+#include "tests/support/repetitions.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -35,6 +36,17 @@ struct MysqlCrashTest : ::testing::TestWithParam<
                             std::tuple<MysqlServer::Product, MysqlRole, Fault>>,
                         MysqlAndPostgres {
   MysqlCrashTest() : MysqlAndPostgres(std::get<0>(GetParam())) {}
+
+  // MySQL takes seconds to start, so its two faults usually share the steps.
+  int Stride() const {
+    const Fault fault = std::get<2>(GetParam());
+    const bool starts =
+        fault == Fault::kKillMysql || fault == Fault::kRestartMysql;
+    return starts && !mysql.is_mariadb() ? Repetitions(2, 1) : 1;
+  }
+  int FirstStep() const {
+    return std::get<2>(GetParam()) == Fault::kRestartMysql ? Stride() - 1 : 0;
+  }
 
   // The child stops itself at that step.
   Report MoveInChild(int step) const {
@@ -79,11 +91,13 @@ struct MysqlCrashTest : ::testing::TestWithParam<
 
 TEST_P(MysqlCrashTest, ATransferSurvivesAtEveryStep) {
   int moved = 0;
-  int step = 0;
-  for (bool was_struck = true; was_struck && !HasFailure(); ++step) {
+  int points = 0;
+  int step = FirstStep();
+  for (bool was_struck = true; was_struck && !HasFailure(); step += Stride()) {
     SCOPED_TRACE(step);
     const std::optional<int> reported = MoveWithFaultAt(step);
     was_struck = reported.has_value();
+    if (was_struck) ++points;
     AwaitSessionsEnded();
     Bank bank(*this);
     // MariaDB may come back with a prepared commit point. This round rolls it
@@ -102,7 +116,7 @@ TEST_P(MysqlCrashTest, ATransferSurvivesAtEveryStep) {
                 (moved > before) == (report == kCommitted))
         << report;
   }
-  std::cout << "crash points: " << step - 1 << "\n";
+  std::cout << "crash points: " << points << "\n";
   EXPECT_GT(step, 30);
 }
 
