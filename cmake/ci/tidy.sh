@@ -26,6 +26,11 @@ configure_tidy() {
   configure tidy -DCMAKE_EXPORT_COMPILE_COMMANDS=ON \
     -DCMAKE_CXX_COMPILER=clang++ -DTRIVET_BUILD_MUTANTS=OFF \
     -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)
+  # clang-tidy would check a file once for each target that compiles it.
+  mkdir -p build/tidy/once
+  python3 -c 'import json, sys
+print(json.dumps(list({c["file"]: c for c in json.load(sys.stdin)[::-1]}.values())))' \
+    <build/tidy/compile_commands.json >build/tidy/once/compile_commands.json
 }
 
 # run_tidy PROGRAM EXTRA-CHECKS FILES [COMPILER-FLAG...]
@@ -35,7 +40,7 @@ run_tidy() {
   say "$program: $(echo "$some" | wc -w) files"
   # Headers and examples have no compile command and borrow a neighbour's.
   echo "$some" | with_huge_pages xargs -r -P "$jobs" -n 1 "$program" --quiet \
-    -p build/tidy --checks="$checks" --extra-arg="-I$PWD" \
+    -p build/tidy/once --checks="$checks" --extra-arg="-I$PWD" \
     --extra-arg="-I$PWD/include" \
     $(printf -- '--extra-arg=%s ' -fno-caret-diagnostics "$@")
 }
