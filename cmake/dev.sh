@@ -106,11 +106,11 @@ network_stores() {
     MYSQL KUBERNETES S3 PROMETHEUS ASIO OPENSSL
 }
 
-# build_test ON|OFF: builds build/test with or without network stores and
-# benchmarks. CI builds both in turn, and so compiles the rest only once.
+# build_test ON|OFF: builds build/test with or without the benchmarks. CI builds
+# both in turn, and so compiles the rest only once.
 build_test() {
   build test -C cmake/ci/test.cmake -DTRIVET_WERROR="${TRIVET_WERROR:-OFF}" \
-    -DTRIVET_SKIP_SANITIZED=ON -DTRIVET_BUILD_BENCH="$1" $(network_stores "$1")
+    -DTRIVET_SKIP_SANITIZED=ON -DTRIVET_BUILD_BENCH="$1" $(network_stores OFF)
 }
 
 # build_release AUTO|OFF: with or without the adapters for servers.

@@ -5,7 +5,7 @@
 # one with `sh cmake/dev.sh stage NAME`.
 
 # The tests that need no server, and that neither `dev.sh test` nor the stage
-# `sanitizers` runs.
+# `sanitizers` runs. `check packaging` installs and links the network stores.
 remaining_tests() {
   deps $ci_packages
   build_test ON
@@ -25,7 +25,7 @@ sanitizers() {
 
 # The tests on real servers, under the sanitizers, except the long ones.
 short_on_servers() {
-  target=servers
+  target=short_servers
   build_asan
   run_tests servers asan -L servers -LE long -j "$server_jobs" "$@"
 }

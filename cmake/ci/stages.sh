@@ -15,6 +15,9 @@ commit_seed() { echo $((0x$(git rev-parse HEAD | cut -c 1-7) + 1)); }
 
 # What CI leaves out of its build with ASan and UBSan.
 asan() {
+  target="sanitized file_test ring_test testing_test trivet_sim quorum_history_test
+          txn_out_of_memory_test sim_fault_classes_test sim_file_disk_test
+          sim_script_test"
   build_asan
   run_tests asan asan -LE "long|$not_sanitized" -R "$slow_when_sanitized" -j $((jobs + 1))
   # The samples above and same_histories cover the simulators. CI and `proof` run
@@ -117,10 +120,12 @@ log_path='$reports/race' atexit_sleep_ms=0 die_after_fork=0"
 
 proof() { for stage in mutants sim states models; do sh "$self" stage "$stage"; done; }
 
-# Optimized and with the planted bugs; one ctest test per case.
+# With the planted bugs; one ctest test per case. Compiling with -O3 pays only for
+# the histories of --full.
 build_full() {
   build full -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
-    -DTRIVET_WERROR=ON $(network_stores OFF)
+    -DCMAKE_CXX_FLAGS_RELEASE="$(amount -O1 -O3) -DNDEBUG" -DTRIVET_WERROR=ON \
+    $(network_stores OFF)
 }
 
 # Every planted bug that needs no server is found, and how soon.

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Real servers, from a folder into which their packages were unpacked.
-add_custom_target(servers)  # All that needs them.
+add_custom_target(servers)        # All that needs them.
+add_custom_target(short_servers)  # The part of it that CI runs.
+add_dependencies(servers short_servers)
 add_library(
   trivet_test_servers STATIC
   etcd_server.cc

@@ -27,7 +27,7 @@ set_tests_properties(
   PROPERTIES LABELS servers
              ENVIRONMENT PG_BIN=${TRIVET_SERVERS}/usr/lib/postgresql/15/bin
              PASS_REGULAR_EXPRESSION "^commit\neast 70, west 130\n$")
-add_dependencies(servers two_databases)
+add_dependencies(short_servers two_databases)
 
 if(NOT TARGET trivet_database_mutants)
   return()

@@ -16,7 +16,7 @@ add_executable(bank ${example}/main.cc)
 add_executable(account ${example}/account.cc)
 foreach(program bank account)
   target_link_libraries(${program} PRIVATE trivet::elected trivet::node trivet::sqlite)
-  add_dependencies(servers ${program})
+  add_dependencies(short_servers ${program})
 endforeach()
 add_test(NAME ThreeProcesses.ReadmeCommandWorks
          COMMAND sh ${example}/run.sh $<TARGET_FILE_DIR:bank> 60000 60000)
