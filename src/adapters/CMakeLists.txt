@@ -67,6 +67,8 @@ function(trivet_client_adapter name module targets debian)
   endforeach()
   if(NOT reason AND with STREQUAL "OFF")
     set(reason "configure trivet with -DTRIVET_WITH_${NAME}=ON")
+  elseif(NOT reason AND targets MATCHES "OpenSSL" AND TRIVET_WITH_OPENSSL STREQUAL "OFF")
+    set(reason "configure trivet with -DTRIVET_WITH_OPENSSL=ON")
   elseif(NOT reason AND missing MATCHES "^gRPC" AND TRIVET_OWN_ABSEIL)
     set(reason "add gRPC to your project before trivet, because the system's gRPC "
                "does not work with your project's own abseil")
