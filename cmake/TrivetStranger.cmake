@@ -26,6 +26,6 @@ function(trivet_stranger_test)
       "EXPECT_ERROR=${arg_EXPECT_ERROR}" -D "TRANSCRIPT=${arg_TRANSCRIPT}" -P
       ${PROJECT_SOURCE_DIR}/tests/packaging/stranger.cmake)
   set_tests_properties(
-    ${arg_NAME} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT 600 PROCESSORS 2
+    ${arg_NAME} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT 600
                            FIXTURES_REQUIRED trivet_package)
 endfunction()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# shellcheck shell=sh disable=SC2086,SC2154,SC2034
+# shellcheck shell=sh disable=SC2046,SC2086,SC2154,SC2034
 #
 # `check systems`: the portable components on other systems and processors.
 # Sourced by cmake/dev.sh.
@@ -65,7 +65,7 @@ windows() {
   trap 'wineserver -k || :' EXIT  # It ends only the processes of that prefix.
   quietly build/wine.log wineboot --init
   cross_build windows -DTRIVET_BATCH_TESTS=ON
-  run_tests windows windows
+  run_tests windows windows $(amount "-E _test/" "")  # Those are the LONG cases.
   cross_examples windows
   for example in $portable_examples; do wine "build/windows/$example"/*.exe; done
 
