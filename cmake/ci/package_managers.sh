@@ -3,22 +3,24 @@
 #
 # `check packaging`: every way to link and to package. Sourced by cmake/dev.sh.
 #
-# vcpkg builds the unchanged port as static libraries with every feature. Conan
-# builds the unchanged recipe as shared libraries with few. With --full, each does
-# both. Debian's libraries stand in for the registries' packages.
+# vcpkg builds the unchanged port as static libraries, and Conan the unchanged recipe
+# as shared ones, both with few features. With --full, each also builds every
+# feature. Debian's libraries stand in for the registries' packages.
 
 packaging() { for stage in linking vcpkg conan; do sh "$self" stage "$stage"; done; }
 
-# The tests of the package that CI leaves out, and each public header alone.
+# The tests of the package that CI leaves out. Each component's headers compile
+# with nothing else, and with --full each header alone.
 linking() {
   abseil_source
+  set -- unoptimized $(network_stores ON) -DTRIVET_BATCH_TESTS="$(amount ON OFF)"
   target="src/all tests/header/all"
-  build linking -C cmake/ci/unoptimized.cmake -DBUILD_SHARED_LIBS=OFF $(network_stores ON)
-  run_tests linking-static linking -L slow
+  build_unoptimized "$@"
+  run_tests linking-static unoptimized -L 'slow|header'
   # Both kinds of library have the same objects, so this only links.
   target=src/all
-  build linking -C cmake/ci/unoptimized.cmake -DBUILD_SHARED_LIBS=ON
-  run_tests linking-shared linking -L packaging $(amount "-LE slow" "")
+  build_unoptimized "$@" -DBUILD_SHARED_LIBS=ON
+  run_tests linking-shared unoptimized -L packaging $(amount "-LE slow" "")
 }
 
 # Prints the port's features. The recipe must have the same.
@@ -68,29 +70,29 @@ run_consumer() {
   done
 }
 
-# use_package static|shared PREFIX TRIVET-TOOL
+# use_package static|shared PREFIX TRIVET-TOOL FEATURES
 use_package() {
   run_consumer examples/01_route_keys route_keys
   run_consumer examples/08_run_locked run_locked
   [ -s "$work/consumer/locks.db" ] || fail "run_locked has not used SQLite"
   quietly "$work/consumer.log" "$3" --help
   stranger=tests/packaging/stranger
-  if [ "$1" = static ]; then
-    [ -f "$2/lib/libtrivet_ring.a" ] || fail "$2 has no static libraries"
+  case $1 in static) library=libtrivet_ring.a ;; *) library=libtrivet_ring.so ;; esac
+  [ -f "$2/lib/$library" ] || fail "$2 has no $1 libraries"
+  if [ "$4" != "$few_features" ]; then
     components=$(basename -s .cc $stranger/use_*.cc | sed 's/^use_//')
     run_consumer $stranger "$(printf 'use_%s ' $components)" \
       -DCOMPONENTS="$(echo "$components" | paste -sd ,)"
-    say "static: the examples, the tool and $(echo "$components" | wc -l) components run"
+    say "$1: the examples, the tool and $(echo "$components" | wc -l) components run"
     return
   fi
-  [ -f "$2/lib/libtrivet_ring.so" ] || fail "$2 has no shared libraries"
   # Their libraries are installed, so AUTO would have built them.
   absent=$(all_features | grep -vxF $(printf -- '-e %s ' $few_features openssl))
   for component in $absent; do
     refused "without its component '$component': configure trivet with" \
       configure_consumer $stranger -DCOMPONENTS="$component"
   done
-  say "shared: the examples and the tool run; absent:" $absent
+  say "$1: the examples and the tool run; absent:" $absent
 }
 
 # no_option_is_auto CMAKE-CACHE ON|OFF: finds an option that has no feature.
@@ -143,7 +145,7 @@ set(VCPKG_INSTALLED_DIR "$work/installed" CACHE PATH "")
 include("$VCPKG_ROOT/scripts/buildsystems/vcpkg.cmake")
 CMAKE
   prefix=$work/installed/$linkage
-  use_package "$linkage" "$prefix" "$prefix/tools/trivet/trivet"
+  use_package "$linkage" "$prefix" "$prefix/tools/trivet/trivet" "$features"
 }
 
 vcpkg() {
@@ -163,8 +165,9 @@ vcpkg() {
   done
 
   write_empty_ports
-  try_port static "$(all_features)" 'set(VCPKG_BUILD_TYPE release)'
-  no_option_is_auto "$work/buildtrees/trivet/static-rel/CMakeCache.txt" ON
+  try_port static "$(amount "$few_features" "$(all_features)")" \
+    'set(VCPKG_BUILD_TYPE release)'
+  no_option_is_auto "$work/buildtrees/trivet/static-rel/CMakeCache.txt" "$(amount OFF ON)"
   [ -n "${TRIVET_FULL:-}" ] || return 0
   # Only the smaller build also has vcpkg's debug configuration.
   try_port shared "$few_features" 'set(VCPKG_LIBRARY_LINKAGE dynamic)'
@@ -183,7 +186,7 @@ try_recipe() {
     $options -g CMakeToolchain -g CMakeDeps --output-folder "$1")
   toolchain=$work/$1/conan_toolchain.cmake
   prefix=$(sed -n 's/^trivet.*: Package folder //p' "$work/$1.log")
-  use_package "$1" "$prefix" "$prefix/bin/trivet"
+  use_package "$1" "$prefix" "$prefix/bin/trivet" "$2"
 }
 
 conan() {

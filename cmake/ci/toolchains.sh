@@ -9,25 +9,32 @@
 debian() { bare_debian trixie; }
 
 builds() {
-  only_links ring ring -DTRIVET_MODULES=ring
-  only_links txn txn -DTRIVET_MODULES=txn
+  only_links unoptimized ring -DTRIVET_MODULES=ring
+  only_links unoptimized txn -DTRIVET_MODULES=txn
   # With the stores but without TLS, and then without any client library.
-  only_links lock backends -DTRIVET_MODULES=lock -DTRIVET_WITH_OPENSSL=OFF
-  only_links lock-bare backends -DTRIVET_MODULES=lock -DTRIVET_WITH_SQLITE=OFF \
+  only_links unoptimized backends -DTRIVET_MODULES=lock -DTRIVET_WITH_OPENSSL=OFF
+  only_links unoptimized backends -DTRIVET_MODULES=lock -DTRIVET_WITH_SQLITE=OFF \
     $(network_stores OFF)
   use_newest_gcc
   only_links newest elected -DCMAKE_CXX_COMPILER="$prefix/bin/g++" $(network_stores ON)
   say "built with g++ $(g++ -dumpversion), $(cmake --version | head -n 1)"
 }
 
-# only_links NAME COMPONENT CMAKE-ARGUMENT...: builds src without optimization,
-# installs it, and runs a program on that component.
+# build_unoptimized NAME [CMAKE-ARGUMENT...]: forgets the options of the last build
+# in that folder, but reuses the objects that do not depend on them.
+build_unoptimized() {
+  rm -f "build/$1/CMakeCache.txt"
+  build "$@" -C cmake/ci/unoptimized.cmake
+  ! grep -A 8 '^CMake.* Warning' "build/$1.configure.log" || fail "CMake warns in build/$1"
+}
+
+# only_links NAME COMPONENT CMAKE-ARGUMENT...: builds src, installs it, and runs a
+# program on that component.
 only_links() {
-  at=src-$1 component=$2
+  at=$1 component=$2
   shift 2
   target=src/all
-  build "$at" -C cmake/ci/unoptimized.cmake "$@"
-  ! grep -A 8 '^CMake.* Warning' "build/$at.configure.log" || fail "CMake warns in build/$at"
+  build_unoptimized "$at" "$@"
   run_tests "$at" "$at" -R "^packaging.find_$component\$"
 }
 

@@ -153,7 +153,8 @@ else()
   message(STATUS "trivet's test packaging.own_abseil needs `dev.sh deps all`")
 endif()
 if(TARGET trivet_grpc AND TRIVET_PKG_CONFIG)
-  trivet_stranger_test(NAME packaging.own_grpc ${own} RUN use_grpc)
+  trivet_stranger_test(NAME packaging.own_grpc ${own} -DCMAKE_UNITY_BUILD=ON
+                       RUN use_grpc)
 endif()
 foreach(way add_subdirectory fetch_content)
   trivet_stranger_test(

@@ -23,7 +23,7 @@ fail() {
 # transcript in its opening comment.
 run_example() {
   rm -rf out
-  cmake -S example -B out "$@"
+  cmake -S example -B out -DCMAKE_CXX_FLAGS_RELEASE="-O0 -DNDEBUG" "$@"
   cmake --build out --parallel 2
   out/route_keys >printed
   sed -n '\,^//   \$ ,,\,^/*$,s,^//   \([^$]\),\1,p' example/main.cc |
