@@ -108,7 +108,12 @@ tsan() {
   export TSAN_OPTIONS="suppressions='$PWD/cmake/ci/tsan.supp' \
 log_path='$reports/race' atexit_sleep_ms=0 die_after_fork=0"
   trap 'find "$reports" -type f -exec cat {} +' EXIT
-  run_tests tsan tsan -L threads -LE "servers|long" -j $((jobs + 1))
+  run_tests tsan tsan -L threads -LE "servers|long" -E '^(ring|file)_test$' -j $((jobs + 1))
+  # The other cases of these two programs take minutes, and have one thread.
+  for program in ring/ring_test adapters/file/file_test; do
+    "build/tsan/tests/$program" --gtest_brief=1 \
+      --gtest_filter='RingSharedRing.*:FileLogTest.*:FileVersionedStoreTest.*:File*Posix.*'
+  done
   # These start a slow server for each case. MariaDB's cases and the conformance
   # suites run the same code of trivet.
   run_tests tsan-servers tsan -L servers-threads -LE long -j "$server_jobs" \

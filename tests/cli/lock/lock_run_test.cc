@@ -219,6 +219,11 @@ TEST_F(LockRunTest, ACommandThatDoesNotStopIsKilled) {
 
 // As one that runs as another user, after sudo.
 TEST_F(LockRunTest, ACommandOutOfReachIsTold) {
+#ifdef __has_feature
+#if __has_feature(thread_sanitizer)
+  GTEST_SKIP() << "the sanitizer's symbolizer is another child out of reach";
+#endif
+#endif
   Process run({TRIVET_TOOL, "lock", "run", "--backend", backend_, "--ttl", "1s",
                "--grace", "100ms", "job", "--", "/bin/sh", "-c",
                "echo $$ begun; exec sleep 1000"},
