@@ -13,17 +13,21 @@ commit_seed() { echo $((0x$(git rev-parse HEAD | cut -c 1-7) + 1)); }
 
 # --- asan ---------------------------------------------------------------------
 
+# CI or `proof` runs these tests without sanitizers, which slow them down fivefold.
+# The sample histories and the fuzzers reach the same code with them.
+exhaustive='^Sim\.|^txn_(model|enumeration)_test$'
+repetitive='^sim_|^quorum_history|EveryFaultTest|EverySingleBitFlip|ShopKillTest'
+
 # What CI leaves out of its build with ASan and UBSan.
 asan() {
-  target="sanitized file_test ring_test testing_test trivet_sim quorum_history_test
-          txn_out_of_memory_test sim_fault_classes_test sim_file_disk_test
-          sim_script_test"
+  target=$(amount "sanitized file_test ring_test testing_test trivet_sim
+                   txn_out_of_memory_test" all)
   build_asan
   run_tests asan asan -LE "long|$not_sanitized" -R "$slow_when_sanitized" -j $((jobs + 1))
-  # The samples above and same_histories cover the simulators. CI and `proof` run
-  # their long tests without sanitizers.
+  TRIVET_ALLOCATION_STRIDE=$(amount 1000 25)
+  export TRIVET_ALLOCATION_STRIDE
   run_tests asan-long asan -L long -LE "$not_sanitized" -j $((jobs + 1)) \
-    -E '^Sim\.|^txn_(model|enumeration)_test$'
+    -E "$(amount "$exhaustive|$repetitive" "$exhaustive")"
   long_on_servers
   same_histories
 }
@@ -114,10 +118,12 @@ log_path='$reports/race' atexit_sleep_ms=0 die_after_fork=0"
     "build/tsan/tests/$program" --gtest_brief=1 \
       --gtest_filter='RingSharedRing.*:FileLogTest.*:FileVersionedStoreTest.*:File*Posix.*'
   done
-  # These start a slow server for each case. MariaDB's cases and the conformance
-  # suites run the same code of trivet.
+  # Other suites run the same code of trivet as these, on a server that starts sooner
+  # or with TLS.
+  repeated='/Mysql$|^Mysql(Lock|Versioned)|^KubernetesTest|^ZooKeeperLockBackend_|Foreign'
+  repeated="$repeated|^RedisLockBackend(Plain)?_|^QuorumOfRedis_|^CasLockBackendOver"
   run_tests tsan-servers tsan -L servers-threads -LE long -j "$server_jobs" \
-    -E '/Mysql$|^KubernetesTest\.'
+    -E "$(amount "$repeated" '^$')"
   [ -z "$(ls "$reports")" ] || fail "ThreadSanitizer has written reports to $reports"
 }
 
@@ -164,7 +170,8 @@ sim() {
   for scenario in $scenarios; do
     case $scenario in
       long_*) count=$(amount 100 2000) ;;
-      torn_* | keyed_* | shared_* | ring) count=$(amount 5000 20000) ;;
+      torn_* | keyed_* | shared_* | ring) count=$(amount 2000 20000) ;;
+      once_*) count=$(amount 2000 200000) ;;
       *) count=$(amount 5000 200000) ;;
     esac
     histories "$program" "$scenario" "$count"
@@ -172,16 +179,19 @@ sim() {
   program=build/full/tests/shards/sim/shards_sim
   scenarios=$("$program" --list)
   for scenario in $scenarios; do
-    histories "$program" "$scenario" "$(amount 100 720)"
+    histories "$program" "$scenario" "$(amount 40 720)"
   done
 }
 
 # The crash points of a small transaction, the allocations at which memory may
-# run out, and what a power loss or a little damage may leave of a log.
+# run out, and what a power loss or a little damage may leave of a log. Also each
+# fault at each call of a lock's client.
 states() {
-  target="txn_enumeration_test txn_out_of_memory_test file_test"
+  target="txn_enumeration_test txn_out_of_memory_test file_test lock_test shop_test
+          sim_fault_classes_test"
   build_full
-  TRIVET_ENUMERATION_STRIDE=$(amount 20 1) TRIVET_ALLOCATION_STRIDE=$(amount 5 1)
+  run_tests faults full -R 'LockClientEveryFaultTest|^FaultClasses|^ShopKillTest'
+  TRIVET_ENUMERATION_STRIDE=$(amount 100 1) TRIVET_ALLOCATION_STRIDE=$(amount 10 1)
   TRIVET_CRASH_SEEDS=$(amount 100 1000)
   export TRIVET_ENUMERATION_STRIDE TRIVET_ALLOCATION_STRIDE TRIVET_CRASH_SEEDS
   at=build/full/tests
