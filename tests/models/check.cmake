@@ -16,7 +16,11 @@ function(run out)
 endfunction()
 
 run(ignored ${SPIN} -a ${FLAGS} ${MODEL})
-run(ignored ${CC} -O2 -w -DSAFETY -DCOLLAPSE -o pan pan.c)
+set(level -O2)
+if(EXPECTED)  # The search ends at the error, sooner than the optimizer would.
+  set(level -O0)
+endif()
+run(ignored ${CC} ${level} -w -DSAFETY -DCOLLAPSE -o pan pan.c)
 run(text ./pan -m200000 -w24)
 
 # "errors: 0" may also mean that it gave up.
