@@ -50,7 +50,8 @@ class Client {
       }
       if (OneOf(4)) RunJob();
       const absl::Duration wait = absl::Milliseconds(700);
-      const absl::Duration writer_wait = 4 * wait;  // For its 130 requests.
+      // A writer makes 130 requests. The shorter wait may end among them.
+      const absl::Duration writer_wait = (OneOf(2) ? 4 : 30) * wait;
       absl::StatusOr<Lease> lease =
           lock == kNemesisSharedLock && !OneOf(5)
               ? locks_->LockShared(NemesisLock(lock), wait, kNemesisLimit)

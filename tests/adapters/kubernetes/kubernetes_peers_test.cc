@@ -87,6 +87,10 @@ TEST_F(ClientGoTest, WaitsUntilTrivetsLeaseHasEnded) {
   scheduler->Stop(SIGTERM);  // It releases the Lease.
   constexpr absl::Duration kTtl = absl::Seconds(5);
   Eventually([&] { return TokenOf(client.Take("job", kTtl)) > 0; });
+  // A slow scheduler would wait long enough even without the extra second.
+  EXPECT_EQ(Between(server.Call("GET", absl::StrCat(kLeasesPath, "/job")).body,
+                    "\"leaseDurationSeconds\": ", ','),
+            "6");
   auto renewals = std::async(std::launch::async, [&] {
     const absl::Time end = absl::Now() + 3 * kTtl;
     absl::Time sent;
