@@ -39,6 +39,9 @@
 
 namespace trivet {
 
+// How long leases last that the clients ask for.
+constexpr absl::Duration kNemesisTtl = absl::Seconds(1);
+
 // What a backend stands on, and what may happen to it.
 class NemesisSubject {
  public:
@@ -67,10 +70,11 @@ class NemesisSubject {
 
   // The backend's trait.
   virtual FenceStrength fence() const = 0;
-};
 
-// How long leases last that the clients ask for.
-constexpr absl::Duration kNemesisTtl = absl::Seconds(1);
+  // For half of the shared lock's writers. A writer starts again if its lease
+  // ends among its 130 requests, so a slow store needs a longer one.
+  virtual absl::Duration writer_ttl() const { return kNemesisTtl; }
+};
 
 struct NemesisResult {
   testing::Violations violations;

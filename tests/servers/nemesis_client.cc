@@ -25,17 +25,12 @@ namespace {
 
 class Client {
  public:
-  Client(LockBackend* backend, int socket, uint64_t seed)
-      : socket_(socket), random_(seed) {
-    LockClientOptions options;
-    options.lease.ttl = kNemesisTtl;
-    options.lease.renew_after = absl::Milliseconds(300);
-    options.lease.request_timeout = absl::Milliseconds(300);
-    options.lease.retry_min = absl::Milliseconds(10);
-    options.lease.retry_max = absl::Milliseconds(200);
-    locks_ = *LockClient::Create(executor_.get(), backend,
-                                 absl::StrCat("client ", getpid()), options);
-  }
+  Client(LockBackend* backend, int socket, uint64_t seed,
+         absl::Duration writer_ttl)
+      : socket_(socket),
+        random_(seed),
+        locks_(NewLockClient(backend, kNemesisTtl)),
+        patient_(NewLockClient(backend, writer_ttl)) {}
 
   bool Run() {
     while (true) {
@@ -49,14 +44,7 @@ class Client {
           break;
       }
       if (OneOf(4)) RunJob();
-      const absl::Duration wait = absl::Milliseconds(700);
-      // A writer makes 130 requests. The shorter wait may end among them.
-      const absl::Duration writer_wait = (OneOf(2) ? 4 : 30) * wait;
-      absl::StatusOr<Lease> lease =
-          lock == kNemesisSharedLock && !OneOf(5)
-              ? locks_->LockShared(NemesisLock(lock), wait, kNemesisLimit)
-              : locks_->Lock(NemesisLock(lock),
-                             lock == kNemesisSharedLock ? writer_wait : wait);
+      absl::StatusOr<Lease> lease = Take(lock);
       if (lease.ok() && !Use(lock, *std::move(lease))) return false;
     }
   }
@@ -64,6 +52,28 @@ class Client {
  private:
   static constexpr int kThreads = 2;  // Of the executor.
   enum class Heard { kGoOn, kEnd, kNothing };
+
+  std::unique_ptr<LockClient> NewLockClient(LockBackend* backend,
+                                            absl::Duration ttl) const {
+    LockClientOptions options;
+    options.lease.ttl = ttl;
+    options.lease.renew_after = 0.3 * ttl;
+    options.lease.request_timeout = 0.3 * ttl;
+    options.lease.retry_min = absl::Milliseconds(10);
+    options.lease.retry_max = absl::Milliseconds(200);
+    return *LockClient::Create(executor_.get(), backend,
+                               absl::StrCat("client ", getpid()), options);
+  }
+
+  absl::StatusOr<Lease> Take(uint8_t lock) {
+    const std::string name = NemesisLock(lock);
+    const absl::Duration wait = absl::Milliseconds(700);
+    if (lock != kNemesisSharedLock) return locks_->Lock(name, wait);
+    if (!OneOf(5)) return locks_->LockShared(name, wait, kNemesisLimit);
+    // A writer makes 130 requests. The shorter wait may end among them.
+    return OneOf(2) ? locks_->Lock(name, 4 * wait)
+                    : patient_->Lock(name, 30 * wait);
+  }
 
   // As a host whose clock is up to three periods ahead. Some stores refuse it.
   void RunJob() {
@@ -154,7 +164,8 @@ class Client {
   internal::SplitMix64 random_;
   std::unique_ptr<ThreadExecutor> executor_ =
       *ThreadExecutor::Create({kThreads});
-  std::unique_ptr<LockClient> locks_;
+  const std::unique_ptr<LockClient> locks_;
+  const std::unique_ptr<LockClient> patient_;
 };
 
 }  // namespace
@@ -164,8 +175,9 @@ std::string NemesisLock(int lock) {
                       lock == kNemesisSharedLock ? "#shared" : "");
 }
 
-bool RunNemesisClient(LockBackend* backend, int socket, uint64_t seed) {
-  return Client(backend, socket, seed).Run();
+bool RunNemesisClient(LockBackend* backend, int socket, uint64_t seed,
+                      absl::Duration writer_ttl) {
+  return Client(backend, socket, seed, writer_ttl).Run();
 }
 
 }  // namespace trivet

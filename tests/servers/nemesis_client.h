@@ -51,7 +51,8 @@ std::string NemesisLock(int lock);
 
 // Takes locks, writes and gives them back, until it is told to end. Returns
 // whether it came to that.
-bool RunNemesisClient(LockBackend* backend, int socket, uint64_t seed);
+bool RunNemesisClient(LockBackend* backend, int socket, uint64_t seed,
+                      absl::Duration writer_ttl);
 
 }  // namespace trivet
 

@@ -154,6 +154,7 @@ class NemesisAtUrl final : public NemesisSubject {
 
   std::vector<int> ports() const override { return {server.port()}; }
   FenceStrength fence() const override { return FenceStrength::kMonotonic; }
+  absl::Duration writer_ttl() const override { return 8 * kNemesisTtl; }
 
   // It runs in forked children, so the executor is made there, and is kept.
   std::unique_ptr<LockBackend> Open(const std::vector<int>& ports) override {
