@@ -195,10 +195,10 @@ class Run {
       for (const Client& other : clients_) close(other.socket);
       close(ends[0]);
       const std::unique_ptr<LockBackend> backend = subject_->Open(ports);
-      ExitChild(
-          RunNemesisClient(backend.get(), ends[1], seed, subject_->writer_ttl())
-              ? 0
-              : 1);
+      std::optional<absl::Duration> writer_ttl;
+      if (client == &clients_.front()) writer_ttl = subject_->writer_ttl();
+      ExitChild(RunNemesisClient(backend.get(), ends[1], seed, writer_ttl) ? 0
+                                                                           : 1);
     }
     close(ends[1]);
     client->socket = ends[0];

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -26,15 +27,16 @@ namespace {
 class Client {
  public:
   Client(LockBackend* backend, int socket, uint64_t seed,
-         absl::Duration writer_ttl)
+         std::optional<absl::Duration> writer_ttl)
       : socket_(socket),
         random_(seed),
         locks_(NewLockClient(backend, kNemesisTtl)),
-        patient_(NewLockClient(backend, writer_ttl)) {}
+        patient_(writer_ttl ? NewLockClient(backend, *writer_ttl) : nullptr) {}
 
   bool Run() {
     while (true) {
-      const auto lock = static_cast<uint8_t>(random_.Next() % kNemesisLocks);
+      const auto lock = static_cast<uint8_t>(
+          must_write_ ? kNemesisSharedLock : random_.Next() % kNemesisLocks);
       switch (Ask({NemesisMessage::kAsks, lock})) {
         case Heard::kNothing:
           return false;
@@ -69,10 +71,13 @@ class Client {
     const std::string name = NemesisLock(lock);
     const absl::Duration wait = absl::Milliseconds(700);
     if (lock != kNemesisSharedLock) return locks_->Lock(name, wait);
-    if (!OneOf(5)) return locks_->LockShared(name, wait, kNemesisLimit);
+    if (!must_write_ && !OneOf(5))
+      return locks_->LockShared(name, wait, kNemesisLimit);
     // A writer makes 130 requests. The shorter wait may end among them.
-    return OneOf(2) ? locks_->Lock(name, 4 * wait)
-                    : patient_->Lock(name, 30 * wait);
+    if (patient_ == nullptr) return locks_->Lock(name, 4 * wait);
+    absl::StatusOr<Lease> lease = patient_->Lock(name, 30 * wait);
+    if (lease.ok()) must_write_ = false;
+    return lease;
   }
 
   // As a host whose clock is up to three periods ahead. Some stores refuse it.
@@ -166,6 +171,7 @@ class Client {
       *ThreadExecutor::Create({kThreads});
   const std::unique_ptr<LockClient> locks_;
   const std::unique_ptr<LockClient> patient_;
+  bool must_write_ = patient_ != nullptr;
 };
 
 }  // namespace
@@ -176,7 +182,7 @@ std::string NemesisLock(int lock) {
 }
 
 bool RunNemesisClient(LockBackend* backend, int socket, uint64_t seed,
-                      absl::Duration writer_ttl) {
+                      std::optional<absl::Duration> writer_ttl) {
   return Client(backend, socket, seed, writer_ttl).Run();
 }
 

@@ -7,6 +7,7 @@
 #define TRIVET_TESTS_SERVERS_NEMESIS_CLIENT_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "absl/time/time.h"
@@ -50,9 +51,10 @@ enum class NemesisAnswer : uint8_t { kGoOn, kEnd };
 std::string NemesisLock(int lock);
 
 // Takes locks, writes and gives them back, until it is told to end. Returns
-// whether it came to that.
+// whether it came to that. With a `writer_ttl`, it begins as a writer of the
+// shared lock, and its writers wait long and have leases of that length.
 bool RunNemesisClient(LockBackend* backend, int socket, uint64_t seed,
-                      absl::Duration writer_ttl);
+                      std::optional<absl::Duration> writer_ttl);
 
 }  // namespace trivet
 
