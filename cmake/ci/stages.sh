@@ -214,12 +214,12 @@ sum_of() {
     awk '{ n += $1 } END { print n + 0 }'
 }
 
-# All states of the protocols' Spin models.
+# All states of the protocols' Spin models. The largest size needs --full.
 models() {
   deps $check_packages
   configure models -DTRIVET_MODELS=ON -DTRIVET_INSTALL=OFF \
     -DTRIVET_BUILD_BENCH=OFF -DTRIVET_BUILD_CLI=OFF $(network_stores OFF)
-  run_tests models models -L model
+  run_tests models models -L model $(amount "-E two_transactions_failing_over" "")
   say "models: $(grep -c ': Model\..* Passed ' build/models.ctest.log) checked"
 }
 

@@ -17,7 +17,8 @@ endfunction()
 
 run(ignored ${SPIN} -a ${FLAGS} ${MODEL})
 set(level -O2)
-if(EXPECTED)  # The search ends at the error, sooner than the optimizer would.
+# A short search ends sooner than the optimizer would.
+if(EXPECTED AND NOT FLAGS MATCHES "NODES=2")
   set(level -O0)
 endif()
 run(ignored ${CC} ${level} -w -DSAFETY -DCOLLAPSE -o pan pan.c)

@@ -71,7 +71,7 @@ class NemesisSubject {
   // The backend's trait.
   virtual FenceStrength fence() const = 0;
 
-  // For half of the shared lock's writers. A writer starts again if its lease
+  // For one of the shared lock's writers. A writer starts again if its lease
   // ends among its 130 requests, so a slow store needs a longer one.
   virtual absl::Duration writer_ttl() const { return kNemesisTtl; }
 };
