@@ -27,7 +27,7 @@ trivet_stranger_test(
   ARGS -DCOMPONENTS=${all} RUN ${programs})
 trivet_stranger_test(
   NAME packaging.find_all PROJECT ${stranger} LABELS packaging slow
-  ARGS -DCOMPONENTS=${all} -DNAME_NONE=ON RUN use_host)
+  ARGS -DCOMPONENTS=${all} -DNAME_NONE=ON RUN ${programs})
 foreach(component IN LISTS components)
   trivet_stranger_test(
     NAME packaging.find_${component} PROJECT ${stranger} LABELS packaging slow
