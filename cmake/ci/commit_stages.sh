@@ -9,7 +9,7 @@
 remaining_tests() {
   deps $ci_packages
   build_test ON
-  # The names with a '/' are the LONG cases. `check asan` runs all left out here.
+  # The names with a '/' are the LONG cases. `check` runs all left out here.
   run_tests remaining test -LE "quick|sanitized|slow" -j $((jobs + 1)) \
     -E '_test/|out_of_memory|sim_fault_classes'
 }

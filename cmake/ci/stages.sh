@@ -13,7 +13,7 @@ commit_seed() { echo $((0x$(git rev-parse HEAD | cut -c 1-7) + 1)); }
 
 # --- asan ---------------------------------------------------------------------
 
-# CI or `proof` runs these tests without sanitizers, which slow them down fivefold.
+# CI or `proof` runs these tests without sanitizers, which make them take minutes.
 # The sample histories and the fuzzers reach the same code with them.
 exhaustive='^Sim\.|^txn_(model|enumeration)_test$'
 repetitive='^sim_|^quorum_history|EveryFaultTest|EverySingleBitFlip|ShopKillTest'
