@@ -219,11 +219,6 @@ TEST_F(LockRunTest, ACommandThatDoesNotStopIsKilled) {
 
 // As one that runs as another user, after sudo.
 TEST_F(LockRunTest, ACommandOutOfReachIsTold) {
-#ifdef __has_feature
-#if __has_feature(thread_sanitizer)
-  GTEST_SKIP() << "the sanitizer's symbolizer is another child out of reach";
-#endif
-#endif
   Process run({TRIVET_TOOL, "lock", "run", "--backend", backend_, "--ttl", "1s",
                "--grace", "100ms", "job", "--", "/bin/sh", "-c",
                "echo $$ begun; exec sleep 1000"},
@@ -231,8 +226,19 @@ TEST_F(LockRunTest, ACommandOutOfReachIsTold) {
   run.AwaitSaying("begun");
   const pid_t command = std::stoi(run.said());
   StopForTooLong(run);
-  run.AwaitSaying("process " + std::to_string(command) +
-                  " keeps running WITHOUT the lock");
+  const std::string warning = " keeps running WITHOUT the lock";
+  run.AwaitSaying(warning);
+  // A sanitizer's symbolizer is a child too, and may be named first.
+  const std::string& said = run.said();
+  const pid_t named =
+      std::stoi(said.substr(said.rfind(' ', said.find(warning) - 1)));
+  if (named != command) {
+    std::string name;
+    std::ifstream("/proc/" + std::to_string(named) + "/comm") >> name;
+    ASSERT_THAT(name, HasSubstr("llvm-symbolizer"));
+    EXPECT_EQ(kill(named, SIGKILL), 0);
+  }
+  run.AwaitSaying("process " + std::to_string(command) + warning);
   EXPECT_EQ(kill(command, SIGKILL), 0);
   EXPECT_EQ(run.Status(), 76);
 }
