@@ -317,6 +317,10 @@ std::optional<Reply> QuorumLockBackend::Impl::Tally(const Call& call,
     return Reply(LeaseGrant{{}, call.shortest});
   }
   if (call.refused > refusals_max) return Reply(std::nullopt);
+  // A dead member fails first, and must not turn a refusal into an error.
+  const bool may_be_refused =
+      call.method != Method::kRelease && call.agreed + call.failed < majority_;
+  if (may_be_refused) return std::nullopt;
   if (call.failed_permanently > refusals_max) {
     return internal::Permanent(
         UnknownOutcome(call, "no majority can agree any more"));

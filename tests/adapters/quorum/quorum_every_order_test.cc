@@ -48,7 +48,8 @@ std::vector<Order> EveryOrder(size_t count) {
 }
 
 // What the answers of the first `told` turns come to; nothing: it is open.
-std::optional<Kind> OutcomeOf(const Order& order, size_t told) {
+std::optional<Kind> OutcomeOf(const Order& order, size_t told,
+                              bool can_be_refused = true) {
   const auto count = [&](Kind kind) {
     return static_cast<size_t>(std::count_if(
         order.turns.begin(), order.turns.begin() + static_cast<int>(told),
@@ -59,6 +60,10 @@ std::optional<Kind> OutcomeOf(const Order& order, size_t told) {
   const auto most = [all](size_t some) { return 2 * some > all; };
   if (most(count(Kind::kGrant))) return Kind::kGrant;
   if (!most(all - count(Kind::kRefusal))) return Kind::kRefusal;
+  const size_t open = all - told;
+  if (can_be_refused && !most(all - count(Kind::kRefusal) - open)) {
+    return std::nullopt;
+  }
   if (!most(all - count(Kind::kRefusal) - count(Kind::kError))) {
     return Kind::kError;
   }
@@ -148,11 +153,12 @@ TEST_P(EveryOrderTest, OfARelease) {
       const size_t member = order.turns[turn];
       ScriptedMember::Answer(&members_[member]->asked[1],
                              ReplyOf(asked.kinds[member]));
-      ExpectOutcome(*told, OutcomeOf(order, turn + 1));
+      ExpectOutcome(*told, OutcomeOf(order, turn + 1, false));
     }
     executor_.AdvanceBy(kPatience);
-    ExpectOutcome(*told,
-                  OutcomeOf(order, order.turns.size()).value_or(Kind::kError));
+    ExpectOutcome(
+        *told,
+        OutcomeOf(order, order.turns.size(), false).value_or(Kind::kError));
     if (HasFailure()) return;
   }
 }

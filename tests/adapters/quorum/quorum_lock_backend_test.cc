@@ -101,6 +101,17 @@ TEST_F(QuorumLockBackendTest, AnErrorSaysHowManyOfHowMany) {
                     HasSubstr("a majority is 3"), HasSubstr("who are you?")));
 }
 
+TEST_F(QuorumLockBackendTest, ADeadMemberDoesNotHideARefusal) {
+  const ToldPtr acquired = Acquire("b");
+  AnswerAll({Failed(), Refused(), Refused()});
+  EXPECT_TRUE(acquired->IsRefusal());
+  Make(3);
+  Hold();
+  const ToldPtr renewed = Renew();
+  AnswerAll({Failed(), Refused(), Refused()});
+  EXPECT_TRUE(renewed->IsRefusal());
+}
+
 TEST_F(QuorumLockBackendTest, ARepeatReturnsTheSameGrant) {
   Hold();
   executor_.AdvanceBy(kTtl / 2);

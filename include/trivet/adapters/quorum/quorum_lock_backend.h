@@ -12,9 +12,9 @@
 //   Release            +--> member 3   silent
 //
 // The algorithm is Redlock (S. Sanfilippo, "Distributed Locks with Redis").
-// Every request goes to all N members at once. It completes as soon as a
-// majority, N / 2 + 1, has agreed or has become impossible. Up to (N - 1) / 2
-// dead or slow members therefore do not delay a grant.
+// Every request goes to all N members at once. It completes as soon as no
+// missing reply can change its result. A majority is N / 2 + 1, so up to
+// (N - 1) / 2 dead or slow members do not delay a grant.
 //
 //   a majority granted                       a grant with the shortest ttl
 //   the same, but that ttl has passed        kUnavailable
