@@ -81,9 +81,10 @@ if(TARGET trivet_redis)
     DEPS trivet::host hiredis::hiredis absl::strings)
 endif()
 if(TARGET trivet_testkit)
-  set(hidden "")
-  if(BUILD_SHARED_LIBS)  # The shared library does not export this parser.
-    set(hidden ${PROJECT_SOURCE_DIR}/src/testing/runner/replay_file.cc)
-  endif()
-  trivet_fuzz(replay_file SOURCES ${hidden} DEPS trivet::testkit absl::strings)
+  # The parser is internal, and needs little of the testkit.
+  trivet_fuzz(
+    replay_file
+    SOURCES ${PROJECT_SOURCE_DIR}/src/testing/runner/replay_file.cc
+            ${PROJECT_SOURCE_DIR}/src/testing/faults/fault_options.cc
+    DEPS trivet::host absl::strings)
 endif()

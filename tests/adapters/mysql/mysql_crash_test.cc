@@ -37,15 +37,14 @@ struct MysqlCrashTest : ::testing::TestWithParam<
                         MysqlAndPostgres {
   MysqlCrashTest() : MysqlAndPostgres(std::get<0>(GetParam())) {}
 
-  // MySQL takes seconds to start, so its two faults usually share the steps.
+  // A server takes long to start, so its faults usually share the steps. The
+  // stride is no multiple of a statement's three steps.
   int Stride() const {
-    const Fault fault = std::get<2>(GetParam());
-    const bool starts =
-        fault == Fault::kKillMysql || fault == Fault::kRestartMysql;
-    return starts && !mysql.is_mariadb() ? Repetitions(2, 1) : 1;
+    return std::get<2>(GetParam()) == Fault::kKillClient ? 1
+                                                         : Repetitions(4, 1);
   }
   int FirstStep() const {
-    return std::get<2>(GetParam()) == Fault::kRestartMysql ? Stride() - 1 : 0;
+    return static_cast<int>(std::get<2>(GetParam())) % Stride();
   }
 
   // The child stops itself at that step.

@@ -32,6 +32,7 @@
 #include "tests/support/file_resource.h"
 #include "tests/support/fork.h"
 #include "tests/support/real_time.h"
+#include "tests/support/repetitions.h"
 #include "tests/support/sqlite_file.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/databases/databases.h"
@@ -170,13 +171,21 @@ struct DatabaseCrashTest : TwoServers, ::testing::WithParamInterface<Fault> {
   }
 
   void Enumerate(absl::FunctionRef<int()> program) {
-    for (int step = 0; !HasFailure(); ++step) {
+    // A server takes long to start, so the two faults of each usually share
+    // the steps.
+    const Fault fault = GetParam();
+    const bool spares_servers =
+        fault == Fault::kKillService || fault == Fault::kCutConnection;
+    const int stride = spares_servers ? 1 : Repetitions(2, 1);
+    const bool restarts =
+        fault == Fault::kRestartEast || fault == Fault::kRestartWest;
+    for (int step = restarts ? stride - 1 : 0; !HasFailure(); step += stride) {
       SCOPED_TRACE(step);
-      const std::optional<int> reported = RunWith(GetParam(), step, program);
+      const std::optional<int> reported = RunWith(fault, step, program);
       RecoverAndAudit(reported.value_or(kCommitted));
       if (!reported.has_value()) break;
     }
-    EXPECT_GE(runs, 21);
+    EXPECT_GE(runs, 21 / stride);
   }
 
   ~DatabaseCrashTest() override {

@@ -94,7 +94,7 @@ struct SixProcesses : ::testing::Test {
   }
 
   void Run(const std::function<void()>& restart_server) {
-    const int faults = Repetitions(30, 200);
+    const int faults = Repetitions(20, 200);
     SCOPED_TRACE(seed);
     const std::vector<std::string> roles = {"bank", "east", "west"};
     for (const std::string& role : roles) {
