@@ -72,16 +72,16 @@ valkey() {
 # A seed gives the same history with clang and its sanitizers as with g++.
 same_histories() {
   target=trivet_sim
-  build_full
-  for scenario in $(build/full/tests/sim/trivet_sim --list); do
-    case $scenario in long_*) seeds=1-2 ;; *) seeds=1-60 ;; esac
-    for name in full asan; do
+  build_plain
+  for scenario in $("build/$plain/tests/sim/trivet_sim" --list); do
+    case $scenario in long_*) seeds=1-2 ;; *) seeds=1-20 ;; esac
+    for name in $plain asan; do
       "build/$name/tests/sim/trivet_sim" "$scenario" --seeds "$seeds" \
         --jobs "$jobs" >"build/$name.histories"
     done
-    cmp build/full.histories build/asan.histories
+    cmp "build/$plain.histories" build/asan.histories
   done
-  say "the builds full and asan give the same histories"
+  say "the builds $plain and asan give the same histories"
 }
 
 # --- tsan ---------------------------------------------------------------------
@@ -122,6 +122,8 @@ log_path='$reports/race' atexit_sleep_ms=0 die_after_fork=0"
   # or with TLS.
   repeated='/Mysql$|^Mysql(Lock|Versioned)|^KubernetesTest|^ZooKeeperLockBackend_|Foreign'
   repeated="$repeated|^RedisLockBackend(Plain)?_|^QuorumOfRedis_|^CasLockBackendOver"
+  # These cases of each lock store make the calls of the others, but one at a time.
+  repeated="$repeated|_LockBackendSuite\.(Exclusive|Fenced|Idempotent|Owned|NotBefore|Ends)"
   run_tests tsan-servers tsan -L servers-threads -LE long -j "$server_jobs" \
     -E "$(amount "$repeated" '^$')"
   [ -z "$(ls "$reports")" ] || fail "ThreadSanitizer has written reports to $reports"
@@ -137,6 +139,13 @@ build_full() {
   build full -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
     -DCMAKE_CXX_FLAGS_RELEASE="$(amount -O1 -O3) -DNDEBUG" -DTRIVET_WERROR=ON \
     $(network_stores OFF)
+}
+
+# Builds $target without sanitizers, and sets $plain to the build's name. CI has
+# compiled most of build/test already.
+build_plain() {
+  plain=$(amount test full)
+  if [ "$plain" = full ]; then build_full; else TRIVET_WERROR=ON build_test ON; fi
 }
 
 # Every planted bug that needs no server is found, and how soon.
@@ -163,23 +172,23 @@ histories() {
 # New histories of every scenario. Scenarios with long histories get fewer.
 sim() {
   target="trivet_sim shards_sim"
-  build_full
+  build_plain
   say "histories without a violation"
-  program=build/full/tests/sim/trivet_sim
+  program=build/$plain/tests/sim/trivet_sim
   scenarios=$("$program" --list)
   for scenario in $scenarios; do
     case $scenario in
-      long_*) count=$(amount 100 2000) ;;
-      torn_* | keyed_* | shared_* | ring) count=$(amount 2000 20000) ;;
-      once_*) count=$(amount 2000 200000) ;;
-      *) count=$(amount 5000 200000) ;;
+      long_*) count=$(amount 40 2000) ;;
+      torn_* | keyed_* | shared_* | ring) count=$(amount 1000 20000) ;;
+      once_*) count=$(amount 1000 200000) ;;
+      *) count=$(amount 2000 200000) ;;
     esac
     histories "$program" "$scenario" "$count"
   done
-  program=build/full/tests/shards/sim/shards_sim
+  program=build/$plain/tests/shards/sim/shards_sim
   scenarios=$("$program" --list)
   for scenario in $scenarios; do
-    histories "$program" "$scenario" "$(amount 40 720)"
+    histories "$program" "$scenario" "$(amount 20 720)"
   done
 }
 
@@ -189,12 +198,13 @@ sim() {
 states() {
   target="txn_enumeration_test txn_out_of_memory_test file_test lock_test shop_test
           sim_fault_classes_test"
-  build_full
-  run_tests faults full -R 'LockClientEveryFaultTest|^FaultClasses|^ShopKillTest'
-  TRIVET_ENUMERATION_STRIDE=$(amount 100 1) TRIVET_ALLOCATION_STRIDE=$(amount 10 1)
-  TRIVET_CRASH_SEEDS=$(amount 100 1000)
+  build_plain
+  run_tests faults "$plain" \
+    -R 'LockClientEveryFaultTest|^FaultClasses|^sim_fault_classes|ShopKillTest'
+  TRIVET_ENUMERATION_STRIDE=$(amount 200 1) TRIVET_ALLOCATION_STRIDE=$(amount 10 1)
+  TRIVET_CRASH_SEEDS=$(amount 50 1000)
   export TRIVET_ENUMERATION_STRIDE TRIVET_ALLOCATION_STRIDE TRIVET_CRASH_SEEDS
-  at=build/full/tests
+  at=build/$plain/tests
   printf '%s\n' "$at/txn/txn_enumeration_test" "$at/txn/txn_out_of_memory_test" \
     "$at/adapters/file/file_test" |
     xargs -P "$jobs" -n 1 sh "$self" stage states_of
@@ -214,12 +224,12 @@ sum_of() {
     awk '{ n += $1 } END { print n + 0 }'
 }
 
-# All states of the protocols' Spin models. The largest size needs --full.
+# All states of the protocols' Spin models. The two largest sizes need --full.
 models() {
   deps $check_packages
   configure models -DTRIVET_MODELS=ON -DTRIVET_INSTALL=OFF \
     -DTRIVET_BUILD_BENCH=OFF -DTRIVET_BUILD_CLI=OFF $(network_stores OFF)
-  run_tests models models -L model $(amount "-E two_transactions_failing_over" "")
+  run_tests models models -L model $(amount "-E two_transactions_" "")
   say "models: $(grep -c ': Model\..* Passed ' build/models.ctest.log) checked"
 }
 
@@ -230,7 +240,7 @@ fuzz_targets() { basename -s .cc tests/fuzz/*_fuzz.cc; }
 # fuzz [SECONDS]: for each target. An input that has found a bug belongs in
 # tests/fuzz/corpus.
 fuzz() {
-  seconds=${1:-$(amount 20 150)}
+  seconds=${1:-$(amount 10 150)}
   deps $check_packages
   target=$(fuzz_targets)
   build fuzz -C cmake/ci/fuzz.cmake

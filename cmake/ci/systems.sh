@@ -12,14 +12,16 @@ processors() {
   headers=build/processors/include  # These are the same for every processor.
   mkdir -p "$headers"
   ln -sfn /usr/include/absl /usr/include/xxhash.h "$headers"
-  for processor in aarch64 s390x; do
-    say "the ring on $processor"
-    "$processor-linux-gnu-g++" -std=c++17 -O2 -static -Wall -Wextra -Werror \
-      -I. -Iinclude -I"$headers" tests/ring/processor_check.cc \
-      src/ring/token.cc src/ring/md5.cc src/ring/crc32.cc \
-      -o "build/processors/$processor"
-    "qemu-$processor-static" "build/processors/$processor"
-  done
+  say "the ring on aarch64 and s390x"
+  printf '%s\n' aarch64 s390x | xargs -P "$jobs" -n 1 sh "$self" stage ring_on
+}
+
+# ring_on PROCESSOR
+ring_on() {
+  "$1-linux-gnu-g++" -std=c++17 -O2 -static -Wall -Wextra -Werror \
+    -I. -Iinclude -Ibuild/processors/include tests/ring/processor_check.cc \
+    src/ring/token.cc src/ring/md5.cc src/ring/crc32.cc -o "build/processors/$1"
+  "qemu-$1-static" "build/processors/$1"
 }
 
 portable_examples="01_route_keys 02_guard_a_job 04_own_event_loop"
@@ -31,7 +33,10 @@ cross_libraries() {
   libraries=$PWD/build/$1-libraries
   shift
   [ ! -f "$libraries/include/xxhash.h" ] || return 0
-  for source; do install_library "$source" "$libraries" --toolchain "$toolchain"; done
+  for source; do
+    install_library "$source" "$libraries" --toolchain "$toolchain" \
+      -DCMAKE_CXX_FLAGS_RELEASE="-O0 -DNDEBUG"
+  done
   cp /usr/include/xxhash.h "$libraries/include"
 }
 

@@ -76,6 +76,7 @@ bare_debian() {
   as_root cp /etc/hosts "$system/etc"
   apt-config dump Acquire::http Acquire::Check-Valid-Until Acquire::Check-Date |
     as_root tee "$system/etc/apt/apt.conf.d/host" >/dev/null
+  echo force-unsafe-io | as_root tee "$system/etc/dpkg/dpkg.cfg.d/scratch" >/dev/null
   as_root mkdir "$system/trivet"
   git ls-files -z --cached --others --exclude-standard | tar -c --null -T - |
     as_root tar -x -C "$system/trivet"
