@@ -17,7 +17,7 @@ if(TARGET trivet_lock)
   list(APPEND modules trivet::lock trivet::memory trivet::quorum)
 endif()
 trivet_test(
-  NAME conformance_test QUICK
+  NAME conformance_test
   SOURCES ${sources}
   DEPS test_memory_disk trivet::testkit trivet::thread trivet::inprocess
        trivet::file ${modules}

@@ -17,7 +17,7 @@ trivet_test(
   DEPS txn_test_scripts
   LABELS script)
 trivet_test(
-  NAME txn_driver_test QUICK
+  NAME txn_driver_test
   SOURCES driver_calls_test.cc driver_commit_test.cc driver_destruction_test.cc
           driver_every_call_test.cc driver_every_fault_test.cc
           driver_open_test.cc driver_recovery_test.cc

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The contract of every LockBackend is tried in tests/conformance.
 trivet_test(
-  NAME quorum_lock_backend_test QUICK
+  NAME quorum_lock_backend_test
   SOURCES quorum_every_order_test.cc quorum_lifetime_test.cc
           quorum_lock_backend_test.cc
   DEPS trivet::quorum absl::strings
