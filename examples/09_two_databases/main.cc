@@ -8,10 +8,8 @@
 #include <memory>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/postgres/postgres_database.h"
-#include "trivet/txn/transaction.h"
 
 using Connection = std::unique_ptr<PGconn, void (*)(PGconn*)>;
 
@@ -23,8 +21,7 @@ absl::Status Exec(const Connection& db, const char* sql, const char* value) {
   return ok ? absl::OkStatus() : absl::AbortedError(PQerrorMessage(db.get()));
 }
 
-absl::StatusOr<trivet::Outcome> Move(const char* from, const char* to,
-                                     const char* amount) {
+absl::Status Move(const char* from, const char* to, const char* amount) {
   // A service does this once. `all` finishes what crashed processes have left.
   const auto east_db = trivet::PostgresDatabase::Open({from});
   if (!east_db.ok()) return east_db.status();
@@ -41,20 +38,20 @@ absl::StatusOr<trivet::Outcome> Move(const char* from, const char* to,
   if (s.ok()) s = Exec(east, "UPDATE account SET money = money - $1", amount);
   if (s.ok()) s = Exec(west, "UPDATE account SET money = money + $1", amount);
   if (!s.ok()) return s;  // Rolls back both.
-  return txn.Commit();
+  return txn.CommitOrError();
   // [/readme]
 }
 
 int main(int argc, char** argv) {
-  const auto outcome =
+  const absl::Status moved =
       argc == 4 ? Move(argv[2], argv[3], argv[1])
                 : absl::InvalidArgumentError("expected AMOUNT FROM-URL TO-URL");
-  if (!outcome.ok() || outcome->decision == trivet::Decision::kAbort) {
-    std::cout << "abort: "
-              << (outcome.ok() ? outcome->reason : outcome.status().ToString())
-              << "\n";
-    return 1;
+  if (moved.ok()) {
+    std::cout << "commit\n";
+    return 0;
   }
-  std::cout << (outcome->decision ? "commit\n" : "unknown\n");
-  return outcome->decision ? 0 : 2;
+  const bool may_have_committed = absl::IsUnknown(moved);
+  std::cout << (may_have_committed ? "unknown: " : "abort: ") << moved.message()
+            << "\n";
+  return may_have_committed ? 2 : 1;
 }

@@ -6,7 +6,10 @@
 #include <iostream>
 #include <sstream>
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "cluster.h"
 #include "trivet/adapters/elected/elected.h"
@@ -34,14 +37,15 @@ int main(int argc, char** argv) {
     }
     // The id is the request key: a repeat moves nothing, and gets the same
     // answer.
-    const trivet::Outcome outcome = OrExit(bank->RunOnce(
-        id, {{"east", "-" + amount}, {"west", amount}}, absl::Seconds(30)));
-    if (outcome.is_refusal) {
-      std::cout << id << ": refused: " << outcome.reason << "\n";
-    } else {
-      std::cout << id << ": east has " << outcome.results[0] << ", west has "
-                << outcome.results[1] << "\n";
+    auto results = bank->RunOnceOrError(
+        id, {{"east", "-" + amount}, {"west", amount}}, absl::Seconds(30));
+    if (absl::IsFailedPrecondition(results.status())) {
+      std::cout << id << ": " << results.status().message() << "\n";
+      continue;
     }
+    const std::vector<std::string> left = OrExit(std::move(results));
+    std::cout << id << ": east has " << left[0] << ", west has " << left[1]
+              << "\n";
   }
   return bank->Stop() ? 0 : 1;
 }

@@ -186,6 +186,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     absl::StrAppend(&outcome_.reason, "; ", member->database->display_name(),
                     ": ", undone.message());
     outcome_.retry_cause = RetryCause::kNone;  // A retry would repeat them.
+    outcome_.is_refusal = true;
   }
 
   // Keeps the first error as the outcome's reason.
@@ -194,8 +195,9 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     const std::string name = member.database->display_name() + ": ";
     outcome_.reason =
         absl::StrCat(name, absl::StripPrefix(status.message(), name));
-    if (outcome_.decision == Decision::kAbort)
-      outcome_.retry_cause = internal::RetryCauseOf(status);
+    if (outcome_.decision != Decision::kAbort) return;
+    outcome_.retry_cause = internal::RetryCauseOf(status);
+    outcome_.is_refusal = !internal::MaySucceedLater(status);
   }
 
   Databases::Impl& all_;
@@ -212,6 +214,15 @@ DatabaseTransaction::~DatabaseTransaction() = default;
 
 absl::StatusOr<Outcome> DatabaseTransaction::Commit() {
   return impl_->Commit();
+}
+
+absl::Status DatabaseTransaction::CommitOrError() {
+  const absl::StatusOr<Outcome> outcome = Commit();
+  if (outcome.ok()) return outcome->ToStatus();
+  // A user's Database may fail Begin with this code, and nothing has committed.
+  if (absl::IsUnknown(outcome.status()))
+    return absl::InternalError(outcome.status().message());
+  return outcome.status();
 }
 
 absl::Status DatabaseTransaction::Join(

@@ -16,6 +16,7 @@
 #include "absl/strings/strip.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/databases/retry_cause.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/wait.h"
@@ -106,7 +107,11 @@ class ResourceDatabase::Part final : public DatabaseBranch {
   absl::StatusOr<std::string> AwaitPrepare() override {
     const absl::StatusOr<Vote> vote = calls_.Wait(pending_);
     if (!vote.ok()) return vote.status();
-    if (vote->kind == Vote::kNo) return absl::AbortedError(vote->reason);
+    if (vote->kind == Vote::kNo) {
+      absl::Status no = absl::AbortedError(vote->reason);
+      if (!vote->is_refusal) no.SetPayload(internal::kNoRefusalPayload, {});
+      return no;
+    }
     return vote->kind == Vote::kYes ? "w" + absl::WebSafeBase64Escape(work_)
                                     : "";
   }

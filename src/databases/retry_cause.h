@@ -32,6 +32,14 @@ inline RetryCause RetryCauseOf(const absl::Status& error) {
                                     : RetryCause::kNone;
 }
 
+// Marks an error that a retry may cure, although it has no RetryCause.
+inline constexpr char kNoRefusalPayload[] = "trivet/no-refusal";
+
+inline bool MaySucceedLater(const absl::Status& error) {
+  return RetryCauseOf(error) != RetryCause::kNone ||
+         error.GetPayload(kNoRefusalPayload).has_value();
+}
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -33,6 +33,7 @@
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/results.h"
 #include "src/txn/step_hook.h"
 #include "src/txn/txn_driver.h"
 #include "trivet/host/executor.h"
@@ -498,6 +499,11 @@ absl::StatusOr<Outcome> Coordinator::Run(std::vector<Branch> branches) {
       impl_->executor(), [&](RunDone done) {
         impl_->RunAsync(std::move(branches), {}, std::move(done));
       });
+}
+
+absl::StatusOr<std::vector<std::string>> Coordinator::RunOrError(
+    std::vector<Branch> branches) {
+  return internal::ResultsOf(Run(std::move(branches)));
 }
 
 absl::StatusOr<std::optional<Decision>> Coordinator::OutcomeOf(

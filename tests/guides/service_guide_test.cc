@@ -4,10 +4,12 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/databases/sql_session.h"
@@ -57,11 +59,12 @@ std::unique_ptr<SqliteResource> OpenAccount(const std::string& path,
 // [request]
 std::string Pay(ElectedCoordinator& bank, const std::string& request_id,
                 const std::string& cents) {
-  const absl::StatusOr<Outcome> paid = bank.RunOnce(
+  const absl::StatusOr<std::vector<std::string>> results = bank.RunOnceOrError(
       request_id, {{"east", "-" + cents}, {"west", cents}}, absl::Seconds(30));
-  if (!paid.ok()) return "send it again: " + paid.status().ToString();
-  if (paid->is_refusal) return "refused: " + paid->reason;
-  return "paid; east has " + paid->results[0];
+  if (results.ok()) return "paid; east has " + results->front();
+  const std::string why(results.status().message());
+  return absl::IsFailedPrecondition(results.status()) ? why  // A refusal.
+                                                      : "send it again: " + why;
 }
 // [/request]
 
@@ -84,8 +87,10 @@ TEST(ServiceGuideTest, PaysOnceOverRestarts) {
     const auto bank = ElectedCoordinator::Start(net, "bank", where).value();
     // [/start]
     EXPECT_EQ(Pay(*bank, "request-1", "60"), "paid; east has 40");
-    EXPECT_EQ(Pay(*bank, "request-2", "60"), "refused: no funds");
-    EXPECT_EQ(Pay(*bank, "request-3", "x").find("refused: not an amount"), 0U);
+    EXPECT_EQ(Pay(*bank, "request-2", "60"),
+              "refused: participant \"east\": no funds");
+    EXPECT_THAT(Pay(*bank, "request-3", "x"),
+                ::testing::MatchesRegex("refused: .*: not an amount.*"));
   }
 }
 

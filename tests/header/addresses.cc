@@ -260,6 +260,7 @@ ADDRESS(Coordinator::Open);
 ADDRESS(Coordinator::OutcomeOf);
 ADDRESS(Coordinator::Receive);
 ADDRESS(Coordinator::Run);
+ADDRESS(Coordinator::RunOrError);
 ADDRESS(Coordinator::Status);
 ADDRESS(Coordinator::Untold);
 ADDRESS(CoordinatorMachine::Effects::Clear);
@@ -298,6 +299,7 @@ ADDRESS(Resource::ListPrepared);
 ADDRESS(Resource::Prepare);
 ADDRESS(Resource::PrepareOnce);
 ADDRESS(TxnEffects::Clear);
+ADDRESS(Outcome::ToStatus);
 ADDRESS(TxnId::Parse);
 ADDRESS(TxnId::ToString);
 
@@ -389,6 +391,7 @@ ADDRESS(DatabaseBranch::RollBack);
 ADDRESS(DatabaseBranch::StartFinish);
 ADDRESS(DatabaseBranch::StartPrepare);
 ADDRESS(DatabaseTransaction::Commit);
+ADDRESS(DatabaseTransaction::CommitOrError);
 ADDRESS(DatabaseTransaction::Join);
 ADDRESS(Databases::Counters);
 ADDRESS(Databases::Health);
@@ -493,6 +496,7 @@ ADDRESS(MemoryLockBackend::Traits);
 
 // trivet::elected
 ADDRESS(ElectedCoordinator::RunOnce);
+ADDRESS(ElectedCoordinator::RunOnceOrError);
 ADDRESS(ElectedCoordinator::Start);
 ADDRESS(ElectedCoordinator::With);
 ADDRESS(ElectedParticipant::Start);

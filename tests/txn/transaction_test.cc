@@ -159,5 +159,23 @@ TEST(OptionsTest, EveryFieldOfAParticipantIsChecked) {
               HasSubstr("max_in_flight is 33554432; it must be 1 to 16777216"));
 }
 
+TEST(OutcomeTest, IsOkOnlyForACommit) {
+  Outcome outcome = {{"bank#1", {2, 3}}, Decision::kCommit, "west is late"};
+  EXPECT_EQ(outcome.ToStatus(), absl::OkStatus());
+  outcome.decision = std::nullopt;
+  EXPECT_EQ(outcome.ToStatus(),
+            absl::UnknownError(
+                "transaction bank#1/2.3 may have committed: west is late"));
+  outcome.decision = Decision::kAbort;
+  EXPECT_EQ(
+      outcome.ToStatus(),
+      absl::AbortedError("rolled back, and may be run again: west is late"));
+  outcome.is_refusal = true;
+  outcome.no_voter = "east";
+  outcome.reason = "no funds";
+  EXPECT_EQ(outcome.ToStatus(), absl::FailedPreconditionError(
+                                    "refused: participant \"east\": no funds"));
+}
+
 }  // namespace
 }  // namespace trivet

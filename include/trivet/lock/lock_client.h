@@ -192,8 +192,9 @@ class TRIVET_EXPORT LockClient {
                     LockDone done);
   absl::StatusOr<Lease> Lock(std::string_view lock, absl::Duration timeout);
 
-  // Makes one attempt. The result is nullopt if another lease holds the lock.
-  // Other errors are those of LockAsync.
+  // Makes one attempt. The result is OK, but nullopt, if another lease holds
+  // the lock; Lock with a zero timeout makes that an error. Other errors are
+  // those of LockAsync.
   void TryLockAsync(std::string_view lock, TryLockDone done);
   absl::StatusOr<std::optional<Lease>> TryLock(std::string_view lock);
 

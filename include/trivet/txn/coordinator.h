@@ -5,8 +5,8 @@
 //
 //   auto coordinator =
 //       Coordinator::Open(&executor, &net, &log, "bank-1", {});
-//   absl::StatusOr<Outcome> outcome =
-//       (*coordinator)->Run({{"shard-a", debit}, {"shard-b", credit}});
+//   const absl::StatusOr<std::vector<std::string>> results =
+//       (*coordinator)->RunOrError({{"shard-a", debit}, {"shard-b", credit}});
 //
 // Callbacks run on the executor, one at a time, and never inside the call that
 // registered them.
@@ -131,6 +131,12 @@ class TRIVET_EXPORT Coordinator {
   // Like RunAsync, but blocks until the outcome is available.
   // REQUIRES: executor->MayBlock().
   absl::StatusOr<Outcome> Run(std::vector<Branch> branches);
+
+  // Like Run, but OK only for a commit, whose Outcome::results it returns. Also
+  // fails like Outcome::ToStatus. A coordinator that has stopped or is draining
+  // gives kUnavailable here, so that kFailedPrecondition means a refusal.
+  absl::StatusOr<std::vector<std::string>> RunOrError(
+      std::vector<Branch> branches);
 
   // Returns kCommit for a commit that is still retained, nullopt for an
   // undecided transaction, and kNotFound otherwise. Returns kInvalidArgument if

@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
 
@@ -114,7 +115,15 @@ enum class RetryCause {
 
 // The result of a transaction. It commits only if every participant voted yes
 // or read-only.
-struct Outcome {
+struct TRIVET_EXPORT Outcome {
+  // OK only for a commit. Otherwise the message has the reason, and the code
+  // says what to do:
+  //   kFailedPrecondition  It was refused, and a retry would not help.
+  //   kAborted             It was rolled back. Run it again from its start.
+  //   kUnknown             It may have committed. Ask OutcomeOf(id), or repeat
+  //                        it with the same request key.
+  absl::Status ToStatus() const;
+
   TxnId id;
   // nullopt if the log failed while writing the decision. Reopen the
   // coordinator and call OutcomeOf(id).
@@ -127,7 +136,8 @@ struct Outcome {
   // After a Coordinator's commit: each branch's Vote::result, in the order of
   // the branches. The coordinator does not log them; see RunOptions::key.
   std::vector<std::string> results = {};
-  // After an abort: whether it was a refusal; see Vote::is_refusal.
+  // After an abort: whether it was a refusal; see Vote::is_refusal. In a
+  // DatabaseTransaction, a violated constraint is one.
   bool is_refusal = false;
   // The participant whose no vote gave `reason`, if there is one.
   std::string no_voter = {};

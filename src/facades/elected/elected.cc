@@ -36,6 +36,7 @@
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/txn/results.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
@@ -382,6 +383,12 @@ absl::StatusOr<Outcome> ElectedCoordinator::RunOnce(
                      "RunOnce on a thread that must not block");
     return impl->RunOnce(key, branches, timeout);
   });
+}
+
+absl::StatusOr<std::vector<std::string>> ElectedCoordinator::RunOnceOrError(
+    const std::string& key, const std::vector<Branch>& branches,
+    absl::Duration timeout) {
+  return internal::ResultsOf(RunOnce(key, branches, timeout));
 }
 
 bool ElectedCoordinator::With(absl::FunctionRef<void(Coordinator&)> use) const {

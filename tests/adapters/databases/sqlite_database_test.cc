@@ -104,6 +104,31 @@ TEST_F(SqliteDatabaseTest, ANoVoteAbortsAndAReadOnlyVoteDoesNot) {
   EXPECT_EQ(all.Counters().aborts, 1U);
 }
 
+TEST_F(SqliteDatabaseTest, CommitOrErrorIsOkOnlyForACommit) {
+  ASSERT_EQ(
+      db.Run("PRAGMA foreign_keys = ON; CREATE TABLE customer (id INTEGER "
+             "PRIMARY KEY); CREATE TABLE sale (customer REFERENCES "
+             "customer DEFERRABLE INITIALLY DEFERRED)"),
+      "");
+  const auto commit = [&](const char* work, const char* sql) {
+    DatabaseTransaction txn(&all);
+    EXPECT_EQ(files.Add(work, &txn), absl::OkStatus());
+    EXPECT_EQ(sqlite->Begin(db.get(), &txn), absl::OkStatus());
+    EXPECT_EQ(db.Run(sql), "");
+    return txn.CommitOrError();
+  };
+  const absl::Status refused = commit("w", "INSERT INTO sale VALUES (7)");
+  EXPECT_TRUE(absl::IsFailedPrecondition(refused)) << refused;
+  EXPECT_THAT(refused.ToString(), HasSubstr("FOREIGN KEY"));
+  // That vote is not marked as a refusal.
+  EXPECT_EQ(commit("no", "INSERT INTO customer VALUES (7)"),
+            absl::AbortedError(
+                "rolled back, and may be run again: resource.files: refused"));
+  EXPECT_THAT(resource.committed(), IsEmpty());
+  EXPECT_EQ(commit("w", "INSERT INTO customer VALUES (7)"), absl::OkStatus());
+  EXPECT_EQ(db.Run("SELECT count(*) FROM customer"), "1");
+}
+
 TEST_F(SqliteDatabaseTest, AHelpersCommitIsNoticed) {
   EXPECT_THAT(Commit("w", "COMMIT; BEGIN; INSERT INTO t VALUES (1)").reason,
               HasSubstr("ended before Commit"));

@@ -23,18 +23,16 @@ absl::Status Exec(MYSQL* connection, const char* sql) {
   return absl::AbortedError(mysql_error(connection));
 }
 
-absl::StatusOr<trivet::Outcome> Transfer(trivet::Databases& all,
-                                         trivet::MysqlDatabase& east_db,
-                                         MYSQL* east,
-                                         trivet::MysqlDatabase& west_db,
-                                         MYSQL* west) {
+absl::Status Transfer(trivet::Databases& all, trivet::MysqlDatabase& east_db,
+                      MYSQL* east, trivet::MysqlDatabase& west_db,
+                      MYSQL* west) {
   trivet::DatabaseTransaction txn(&all);
   absl::Status s = east_db.Begin(east, &txn);
   if (s.ok()) s = west_db.Begin(west, &txn);
   if (s.ok()) s = Exec(east, "UPDATE account SET money = money - 30");
   if (s.ok()) s = Exec(west, "UPDATE account SET money = money + 30");
   if (!s.ok()) return s;  // Rolls back both.
-  return txn.Commit();
+  return txn.CommitOrError();
 }
 // [/transfer]
 
@@ -52,7 +50,7 @@ TEST(MysqlGuideTest, TransfersFromMariaDbToMysql) {
   east.Must("CREATE TABLE account AS SELECT 100 AS money");
   EXPECT_FALSE(transfer().ok());
   west.Must("CREATE TABLE account AS SELECT 100 AS money");
-  EXPECT_EQ(transfer().value().decision, Decision::kCommit);
+  EXPECT_EQ(transfer(), absl::OkStatus());
   EXPECT_EQ(east.Run("SELECT money FROM account"), "70");
   EXPECT_EQ(west.Run("SELECT money FROM account"), "130");
 }

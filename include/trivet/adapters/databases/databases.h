@@ -10,7 +10,7 @@
 //   if (absl::Status s = east_db->Begin(east, &txn); !s.ok()) return s;
 //   if (absl::Status s = west_db->Begin(west, &txn); !s.ok()) return s;
 //   // Run any statements. An early return rolls back both.
-//   const absl::StatusOr<Outcome> result = txn.Commit();
+//   return txn.CommitOrError();
 //
 // See src/databases/README.md for the set-up and the limits.
 
@@ -137,7 +137,16 @@ class TRIVET_EXPORT DatabaseTransaction {
   DatabaseTransaction(const DatabaseTransaction&) = delete;
   DatabaseTransaction& operator=(const DatabaseTransaction&) = delete;
 
-  // Commits all branches or none, and blocks until that is done. After kCommit
+  // Commits all branches or none, and blocks until that is done. OK only if it
+  // has committed. After kUnknown it may have; recovery then finishes it one
+  // way or the other. After any other error, it was rolled back:
+  //   kAborted             A conflict or an outage. Run it again.
+  //   kFailedPrecondition  It was refused, for example by a constraint.
+  //   The errors of Commit.
+  absl::Status CommitOrError();
+
+  // The same, with the details. The result is OK also after a rollback, so
+  // check Outcome::decision or Outcome::ToStatus. After kCommit
   // the changes are visible in every database, unless `reason` names one that
   // recovery must finish. An Outcome without a decision means that the commit
   // point became unreachable; see Databases::OutcomeOf. After kAbort,

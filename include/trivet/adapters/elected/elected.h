@@ -163,7 +163,7 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   // Runs `branches` with the request key `key` (see RunOptions) until they
   // commit or are refused, through time-outs and new terms. On a standby it
   // waits to be elected. The Outcome is a commit with its results, or a
-  // refusal.
+  // refusal, so OK does not mean that it has committed.
   //   kDeadlineExceeded, kCancelled, kDataLoss
   //       The request may have committed. Repeat it, on any candidate. The
   //       message has the last cause.
@@ -172,6 +172,12 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   absl::StatusOr<Outcome> RunOnce(const std::string& key,
                                   const std::vector<Branch>& branches,
                                   absl::Duration timeout);
+
+  // Like RunOnce, but OK only for a commit, whose results it returns in the
+  // order of the branches. A refusal is kFailedPrecondition.
+  absl::StatusOr<std::vector<std::string>> RunOnceOrError(
+      const std::string& key, const std::vector<Branch>& branches,
+      absl::Duration timeout);
 
   // Calls `use` if the role is open here, and returns whether it did. The term
   // cannot end meanwhile, so `use` must not block, call this object or keep the

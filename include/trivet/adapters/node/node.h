@@ -10,8 +10,8 @@
 //                        {"shard-b", "127.0.0.1:7002"}};
 //   auto process = Node::Open(options);
 //   auto coordinator = (*process)->AddCoordinator("bank");
-//   auto result =
-//       (*coordinator)->Run({{"shard-a", debit}, {"shard-b", credit}});
+//   auto results =
+//       (*coordinator)->RunOrError({{"shard-a", debit}, {"shard-b", credit}});
 //
 // See src/facades/node/README.md and examples/10_three_processes.
 //

@@ -24,4 +24,4 @@ set(paid "request-1: east has 40000, west has 160000\n")
 set_tests_properties(
   ThreeProcesses.ReadmeCommandWorks
   PROPERTIES LABELS servers TIMEOUT 120 PASS_REGULAR_EXPRESSION
-             "^${paid}east is killed[^\n]*\n${paid}request-2: refused: insufficient funds\n$")
+             "^${paid}east is killed[^\n]*\n${paid}request-2: refused: participant .east.: insufficient funds\n$")
