@@ -27,6 +27,7 @@
 #include "src/adapters/postgres/postgres_keywords.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/internal/argument_checks.h"
+#include "src/internal/url_blanks.h"
 #include "src/io/background_log.h"
 #include "src/io/dialer.h"
 #include "src/io/poll_loop.h"
@@ -253,6 +254,13 @@ absl::StatusOr<PostgresTarget> PostgresTargetOf(
   status.Update(CheckDuration("PostgresOptions.answer_timeout",
                               options.answer_timeout, absl::Milliseconds(10),
                               absl::Minutes(1)));
+  // Between keywords, libpq skips blanks. In a URI they are part of a name.
+  const auto text = absl::StripLeadingAsciiWhitespace(options.connection);
+  const bool is_uri = absl::StartsWith(text, "postgres://") ||
+                      absl::StartsWith(text, "postgresql://");
+  if (is_uri)
+    status.Update(
+        CheckUrlBlanks("PostgresOptions.connection", options.connection));
   if (!status.ok()) return status;
   char* error = nullptr;
   PQconninfoOption* const parsed =
@@ -275,8 +283,6 @@ absl::StatusOr<PostgresTarget> PostgresTargetOf(
         "has a port that is not a number; in a URI, write a password's '/', "
         "':', '@' and '?' as %XX");
   }
-  const bool is_uri = absl::StartsWith(options.connection, "postgres://") ||
-                      absl::StartsWith(options.connection, "postgresql://");
   if (is_uri && (absl::StrContains(GetParameter(given, "host"), '@') ||
                  absl::StrContains(GetParameter(given, "dbname"), '@'))) {
     return ConnectionStringError(

@@ -81,7 +81,9 @@ std::string StoreUrl(const StoreChoice& choice) {
   const std::filesystem::path file = DefaultFile(choice);
   if (!file.is_absolute() && !choice.all_users) return "";
   return "sqlite://" +
-         absl::StrReplaceAll(file.string(), {{"%", "%25"}, {"?", "%3F"}});
+         absl::StrReplaceAll(
+             file.string(),
+             {{"%", "%25"}, {"?", "%3F"}, {"\n", "%0A"}, {"\r", "%0D"}});
 }
 
 absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(

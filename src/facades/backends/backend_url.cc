@@ -20,6 +20,7 @@
 #include "src/facades/backends/misplaced_password.h"
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
+#include "src/internal/url_blanks.h"
 #include "trivet/adapters/backends/register_store.h"
 
 namespace trivet {
@@ -165,6 +166,9 @@ std::string OptionForMessage(const StoreUrl& url, const std::string& name) {
 }
 
 absl::StatusOr<StoreUrl> ParseBackendUrl(std::string_view text) {
+  if (absl::Status clean = CheckUrlBlanks("the backend's URL", text);
+      !clean.ok())
+    return clean;
   StoreUrl url;
   const std::string advice = "; " + AdviceOnUrl(text);
   const bool has_misplaced_password = HasMisplacedPassword(text);

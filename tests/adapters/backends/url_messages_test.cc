@@ -2,6 +2,7 @@
 //
 // Connection strings in the syntax of other clients.
 
+#include <filesystem>
 #include <string>
 #include <utility>
 
@@ -11,8 +12,10 @@
 #include "src/facades/backends/backend_url.h"
 #include "src/facades/backends/stores.h"
 #include "src/facades/backends/url_options.h"
+#include "tests/support/temp_dir.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
+#include "trivet/adapters/postgres/postgres_lock_backend.h"
 
 namespace trivet {
 namespace url_messages_test {
@@ -96,6 +99,43 @@ TEST(UrlMessagesTest, AStoreThatIsNotBuiltNamesItsPackageAndOption) {
                             : "protobuf-compiler-grpc), and build trivet with "
                               "-DTRIVET_WITH_ETCD=ON"));
 }
+
+TEST(UrlMessagesTest, ALineEndOrAnOuterBlankIsRefusedByName) {
+  const TempDir folder;
+  const std::string file = "sqlite://" + folder.Sub("locks.db");
+  for (const std::string& url :
+       {file, std::string("etcd://127.0.0.1:1?prefix=SECRET")}) {
+    for (const auto& [blank, advice] :
+         {std::pair("\n", "line feed; remove it, or write %0A"),
+          std::pair("\r\n", "carriage return; remove it, or write %0D"),
+          std::pair("\nx", "line feed; remove it, or write %0A"),
+          std::pair(" ", "space; remove it, or write %20"),
+          std::pair("\t", "tab; remove it, or write %09"),
+          std::pair("\xC2\xA0",
+                    "no-break space; remove it, or write %C2%A0")}) {
+      EXPECT_THAT(ErrorOf(url + blank),
+                  AllOf(HasSubstr("INVALID_ARGUMENT"), HasSubstr(advice),
+                        Not(HasSubstr("SECRET"))));
+      EXPECT_THAT(OpenVersionedStore(url + blank).status().ToString(),
+                  HasSubstr(advice));
+    }
+    EXPECT_THAT(ErrorOf(" " + url), HasSubstr("begins with a space"));
+    EXPECT_THAT(ErrorOf("\xEF\xBB\xBF" + url), HasSubstr("byte-order mark"));
+  }
+  EXPECT_TRUE(std::filesystem::is_empty(folder.path()));
+  EXPECT_EQ(internal::ParseBackendUrl("sqlite:///my locks.db%0A").value().path,
+            "/my locks.db\n");
+}
+
+#ifdef TRIVET_HAS_POSTGRES
+TEST(UrlMessagesTest, ALibpqUrlWithALineEndIsRefusedButKeywordsAreNot) {
+  EXPECT_THAT(PostgresLockBackend::Open({"postgres://127.0.0.1:1/shop\n"})
+                  .status()
+                  .ToString(),
+              HasSubstr("connection ends with a line feed"));
+  EXPECT_TRUE(PostgresLockBackend::Open({"host=127.0.0.1\nport=1\n"}).ok());
+}
+#endif
 
 }  // namespace
 }  // namespace url_messages_test

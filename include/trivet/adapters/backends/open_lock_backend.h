@@ -42,10 +42,12 @@
 //   s3              region, endpoint, credentials_file, profile, ca
 //   both of these   answer_timeout=2s, clock_skew=1m, wait_for_server=true
 //
-// Write reserved characters as %XX (RFC 3986). Each adapter's headers explain
-// its options and guarantees; see also the backend's Traits(). Opening does not
-// wait for a server. The first request reports connection errors.
-// RegisterStore in register_store.h adds a scheme of your own.
+// Write reserved characters as %XX (RFC 3986). A URL with a line end, or with a
+// blank at either end, is refused, because it would name another store. Each
+// adapter's headers explain its options and guarantees; see also the backend's
+// Traits(). Opening does not wait for a server. The first request reports
+// connection errors. RegisterStore in register_store.h adds a scheme of your
+// own.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_OPEN_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_BACKENDS_OPEN_LOCK_BACKEND_H_
