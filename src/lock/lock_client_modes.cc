@@ -115,16 +115,16 @@ LockClient::Waiting LockClient::LockOncePerAsync(std::string_view lock,
                                                  absl::Duration timeout,
                                                  TryLockDone done,
                                                  const OnceOptions& options) {
+  const absl::Time at = options.TimeOfCall();
   const auto make_group = [&](const LeaseKey& key, uint64_t seed) {
     const internal::OnceMachine::Job job = {
-        period, (options.at - absl::UnixEpoch()) / period,
-        options.until_success};
+        period, (at - absl::UnixEpoch()) / period, options.until_success};
     return std::make_unique<internal::LeaseTable::Group>(
         internal::OnceMachine(key, job, impl_->options(), seed));
   };
   return impl_->Start(
-      internal::CheckOnce(lock, period, options.at, impl_->traits()), lock,
-      timeout, make_group,
+      internal::CheckOnce(lock, period, at, impl_->traits()), lock, timeout,
+      make_group,
       [done = std::move(done)](absl::StatusOr<Lease> lease) mutable {
         if (absl::IsAlreadyExists(lease.status()))
           return std::move(done)(std::optional<Lease>());

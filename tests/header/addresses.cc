@@ -300,6 +300,7 @@ ADDRESS(Resource::Prepare);
 ADDRESS(Resource::PrepareOnce);
 ADDRESS(TxnEffects::Clear);
 ADDRESS(Outcome::ToStatus);
+ADDRESS(OnceOptions::TimeOfCall);
 ADDRESS(TxnId::Parse);
 ADDRESS(TxnId::ToString);
 

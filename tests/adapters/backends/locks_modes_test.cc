@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -38,7 +39,7 @@ struct LocksModesTest : ::testing::Test {
   }
 
   const std::unique_ptr<Locks> locks = Locks::Open("memory:").value();
-  OnceOptions options;
+  OnceOptions options = {false, absl::FromUnixSeconds(1'700'000'000)};
 };
 
 TEST_F(LocksModesTest, ATimeOutNamesTheSharedHolders) {
@@ -81,6 +82,32 @@ TEST_F(LocksModesTest, UntilSuccessCountsOnlyWorkThatWasCompleted) {
   auto again = other->LockOncePerAsync("job", absl::Hours(1), kPatience,
                                        kFuture, options);
   EXPECT_TRUE(again.get().value().has_value());
+}
+
+TEST_F(LocksModesTest, ReusedOptionsRunTheJobInLaterPeriods) {
+  OnceOptions reused;
+  reused.until_success = true;
+  int runs = 0;
+  const auto work = [&](const HeldLock& /*held*/) {
+    ++runs;
+    return absl::OkStatus();
+  };
+  Eventually([&] {
+    EXPECT_TRUE(
+        locks->RunOncePer("job", absl::Seconds(1), kPatience, work, reused)
+            .ok());
+    return runs == 2;
+  });
+}
+
+TEST(OnceOptionsTest, ATimeThatWasSetOrChangedStays) {
+  const absl::Time before = absl::Now();
+  OnceOptions changed;
+  EXPECT_GE(changed.at, before);
+  changed.at -= absl::Hours(1);
+  EXPECT_EQ(changed.TimeOfCall(), changed.at);
+  const OnceOptions set = {true, before};
+  EXPECT_EQ(set.TimeOfCall(), before);
 }
 
 }  // namespace
