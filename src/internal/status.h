@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "trivet/config.h"
@@ -16,12 +17,26 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-inline constexpr char kPermanentPayload[] = "trivet/permanent";
+// A store passes this mark to LockClient through a public interface. A program
+// that calls the store itself can see it, so it reads as a sentence.
+inline constexpr char kPermanentPayload[] = "trivet/note";
 
 // Makes `error` end a wait although its code is one that is normally retried.
 inline absl::Status Permanent(absl::Status error) {
-  error.SetPayload(kPermanentPayload, absl::Cord());
+  error.SetPayload(kPermanentPayload, absl::Cord("a retry will not help"));
   return error;
+}
+
+// Removes the mark of Permanent. Call it wherever a store's error leaves
+// trivet.
+inline absl::Status Unmarked(absl::Status status) {
+  status.ErasePayload(kPermanentPayload);
+  return status;
+}
+template <typename T>
+absl::StatusOr<T> Unmarked(absl::StatusOr<T> result) {
+  if (result.ok()) return result;
+  return Unmarked(result.status());
 }
 
 // Returns whether repeating the request cannot cure `error`.

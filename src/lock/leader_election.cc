@@ -18,6 +18,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/status.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -222,11 +223,13 @@ class LeaderObserver::Impl
   void Poll() {
     if (!gate_.Enter()) return;
     // The callback keeps the key alive, but not the user's `on_change`.
-    backend_.Inspect(*key_, executor_.Now() + interval_,
-                     [weak = weak_from_this(), key = key_](Leader leader) {
-                       const auto self = weak.lock();
-                       if (self != nullptr) self->PostResult(std::move(leader));
-                     });
+    backend_.Inspect(
+        *key_, executor_.Now() + interval_,
+        [weak = weak_from_this(), key = key_](Leader leader) {
+          const auto self = weak.lock();
+          if (self != nullptr)
+            self->PostResult(internal::Unmarked(std::move(leader)));
+        });
     gate_.Leave();
   }
   void Close() { gate_.Close(); }

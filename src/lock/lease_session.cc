@@ -67,7 +67,8 @@ std::shared_ptr<LockClient::Impl> Lease::Session::OpenClient() const {
 
 absl::Status Lease::Session::WithLockName(const absl::Status& status) const {
   if (status.ok()) return status;
-  return internal::WithContext("lock " + internal::Quoted(key.lock), status);
+  return internal::WithContext("lock " + internal::Quoted(key.lock),
+                               internal::Unmarked(status));
 }
 
 FencingToken Lease::Session::token() const {
@@ -113,8 +114,8 @@ absl::Duration Lease::Session::ValidFor() const {
 absl::Status Lease::Session::RenewalStatus() const {
   const auto client = OpenClient();
   if (client == nullptr) return absl::OkStatus();
-  return client->Inspect(
-      [this](const LeaseTable& table) { return table.RenewalStatus(id); });
+  return internal::Unmarked(client->Inspect(
+      [this](const LeaseTable& table) { return table.RenewalStatus(id); }));
 }
 
 void Lease::Session::OnLost(LostDone on_lost) {

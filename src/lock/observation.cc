@@ -4,6 +4,7 @@
 
 #include <string_view>
 
+#include "src/internal/status.h"
 #include "trivet/lock/lock_observer.h"
 
 namespace trivet {
@@ -42,13 +43,13 @@ void Observation::ReportTo(LockObserver* observer,
     case Kind::kGrant:
       return observer->OnGrant(lock, token, duration);
     case Kind::kGiveUp:
-      return observer->OnGiveUp(lock, status, duration);
+      return observer->OnGiveUp(lock, Unmarked(status), duration);
     case Kind::kRenewal:
-      return observer->OnRenewal(lock, status, duration);
+      return observer->OnRenewal(lock, Unmarked(status), duration);
     case Kind::kRelease:
       return observer->OnRelease(lock, duration);
     case Kind::kLoss:
-      return observer->OnLoss(lock, status, duration);
+      return observer->OnLoss(lock, Unmarked(status), duration);
   }
 }
 

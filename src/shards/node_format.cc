@@ -137,7 +137,7 @@ absl::StatusOr<NodeZones> DecodeZones(const VersionedValue& stored) {
 }
 
 absl::Status OfRegister(const std::string& key, const absl::Status& status) {
-  return WithContext("register " + Quoted(key, key.size()), status);
+  return WithContext("register " + Quoted(key, key.size()), Unmarked(status));
 }
 
 }  // namespace internal

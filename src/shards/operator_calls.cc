@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/quoted.h"
+#include "src/internal/status.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node_format.h"
 #include "src/shards/report.h"
@@ -167,14 +168,14 @@ void OperatorCalls::Modify(const std::string& key, int attempts, Change change,
                       const absl::StatusOr<VersionedValue>& stored) mutable {
     absl::StatusOr<std::string> value =
         stored.ok() ? change(*stored) : stored.status();
-    if (!value.ok()) return std::move(done)(value.status());
+    if (!value.ok()) return std::move(done)(Unmarked(value.status()));
     calls.store->CompareAndSet(
         key, stored->version, *std::move(value),
         [calls, key, attempts, change = std::move(change),
          done =
              std::move(done)](const absl::StatusOr<uint64_t>& version) mutable {
           if (!absl::IsAborted(version.status()))
-            return std::move(done)(version.status());
+            return std::move(done)(Unmarked(version.status()));
           if (attempts > 1) {
             return calls.Modify(key, attempts - 1, std::move(change),
                                 std::move(done));

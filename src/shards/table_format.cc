@@ -129,7 +129,7 @@ absl::Status TableWentBackError(uint64_t from, uint64_t to) {
 }
 
 absl::Status OfTable(const std::string& name, const absl::Status& status) {
-  return WithContext("shard table " + Quoted(name), status);
+  return WithContext("shard table " + Quoted(name), Unmarked(status));
 }
 
 }  // namespace internal

@@ -79,7 +79,7 @@ absl::StatusOr<LogHead> LogHead::Parse(const std::string& epoch,
 }
 
 absl::Status LogTable::Named(const absl::Status& status) const {
-  return WithContext("log " + Quoted(name()), status);
+  return WithContext("log " + Quoted(name()), Unmarked(status));
 }
 
 std::string TakeLogBatch(LogIndex first,

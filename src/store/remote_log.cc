@@ -20,6 +20,7 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/status.h"
 #include "src/io/batch_thread.h"
 #include "src/store/log_table.h"
 #include "trivet/host/log_store.h"
@@ -210,7 +211,7 @@ class RemoteLog final : public PlacedLog, ForkGuard {
 
   absl::StatusOr<std::string> Place() override {
     const MutexLock lock(&state_->writer_mu);
-    return state_->writer->table()->Place();
+    return Unmarked(state_->writer->table()->Place());
   }
 
  private:
@@ -251,26 +252,35 @@ class RemoteLog final : public PlacedLog, ForkGuard {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<LogStore>> CreateRemoteLog(
-    OpenedLogTable table) {
+absl::StatusOr<std::unique_ptr<PlacedLog>> OpenPlacedLog(OpenedLogTable table,
+                                                         bool create) {
   if (!table.ok()) return table.status();
-  const absl::StatusOr<bool> created = (*table)->Create();
-  if (!created.ok()) return (*table)->Named(created.status());
-  if (!*created)
-    return (*table)->Named(
-        absl::AlreadyExistsError("it exists already; open it instead"));
-  return OpenRemoteLog(std::move(table));
-}
-
-absl::StatusOr<std::unique_ptr<LogStore>> OpenRemoteLog(OpenedLogTable table) {
-  if (!table.ok()) return table.status();
+  const auto named = [&table](const absl::Status& error) {
+    return WithMessage(error, std::string((*table)->Named(error).message()));
+  };
+  if (create) {
+    const absl::StatusOr<bool> created = (*table)->Create();
+    if (!created.ok()) return named(created.status());
+    if (!*created)
+      return named(
+          absl::AlreadyExistsError("it exists already; open it instead"));
+  }
   const absl::StatusOr<LogHead> head = (*table)->ReadHead();
-  if (!head.ok()) return (*table)->Named(head.status());
+  if (!head.ok()) return named(head.status());
   auto log = std::make_unique<RemoteLog>(
       std::make_unique<TableWriter>(*std::move(table), *head));
   absl::Status started = log->Start();
   if (!started.ok()) return started;
   return log;
+}
+
+absl::StatusOr<std::unique_ptr<LogStore>> CreateRemoteLog(
+    OpenedLogTable table) {
+  return Unmarked(OpenPlacedLog(std::move(table), /*create=*/true));
+}
+
+absl::StatusOr<std::unique_ptr<LogStore>> OpenRemoteLog(OpenedLogTable table) {
+  return Unmarked(OpenPlacedLog(std::move(table), /*create=*/false));
 }
 
 absl::Status ReadRemoteLog(const OpenedLogTable& table,

@@ -23,7 +23,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The type of the logs that the functions below return.
 class PlacedLog : public LogStore {
  public:
   virtual absl::StatusOr<std::string> Place() = 0;  // See LogTable.
@@ -31,6 +30,11 @@ class PlacedLog : public LogStore {
 
 // Each function passes on the error of opening the table.
 using OpenedLogTable = absl::StatusOr<std::unique_ptr<LogTable>>;
+
+// With `create`, fails if the log exists. Unlike the others, its errors keep
+// the mark of Permanent.
+absl::StatusOr<std::unique_ptr<PlacedLog>> OpenPlacedLog(OpenedLogTable table,
+                                                         bool create);
 
 absl::StatusOr<std::unique_ptr<LogStore>> CreateRemoteLog(OpenedLogTable table);
 absl::StatusOr<std::unique_ptr<LogStore>> OpenRemoteLog(OpenedLogTable table);

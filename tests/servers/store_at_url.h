@@ -15,10 +15,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/internal/random.h"
-#include "src/internal/status.h"
 #include "tests/servers/fake_dns.h"
 #include "tests/servers/locks_on.h"
 #include "tests/servers/nemesis.h"
@@ -91,8 +91,10 @@ inline absl::Status ErrorOfWait(const std::string& url,
                                 const std::string& secret = "secret") {
   const auto locks = Locks::Open(url);
   absl::Status error = locks.status();
+  const absl::Time end = absl::Now() + kPatience;
   if (locks.ok()) error = (*locks)->Lock("job", kPatience).status();
-  EXPECT_TRUE(internal::IsPermanent(error)) << error;
+  EXPECT_TRUE(!error.ok() && absl::Now() < end) << error;
+  EXPECT_EQ(error, absl::Status(error.code(), error.message()));  // No payload.
   EXPECT_FALSE(absl::StrContains(error.ToString(), secret)) << error;
   return error;
 }

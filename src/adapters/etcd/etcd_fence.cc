@@ -12,6 +12,7 @@
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/status.h"
 #include "src/store/fenced_write.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/lock/fencing_token.h"
@@ -74,7 +75,7 @@ class EtcdFence::Impl : public internal::ForkGuard {
   absl::StatusOr<Response> Call(const char* method, const Request& request,
                                 EtcdClient::Retry retry) {
     if (IsForked()) return CheckNotForked();
-    return client_->Call<Response>(method, request, retry);
+    return internal::Unmarked(client_->Call<Response>(method, request, retry));
   }
 
   const std::unique_ptr<EtcdClient> client_;

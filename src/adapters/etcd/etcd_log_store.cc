@@ -15,6 +15,7 @@
 #include "absl/strings/str_replace.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
+#include "src/adapters/etcd/etcd_placed_log.h"
 #include "src/internal/argument_checks.h"
 #include "src/store/log_table.h"
 #include "src/store/remote_log.h"
@@ -164,6 +165,12 @@ class EtcdLogTable final : public LogTable {
 };
 
 }  // namespace
+
+absl::StatusOr<std::unique_ptr<PlacedLog>> OpenPlacedEtcdLog(
+    const EtcdOptions& options, const std::string& name, bool create) {
+  return OpenPlacedLog(EtcdLogTable::Open(options, name), create);
+}
+
 }  // namespace internal
 
 absl::StatusOr<std::unique_ptr<LogStore>> CreateEtcdLog(

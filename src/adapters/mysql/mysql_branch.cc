@@ -252,7 +252,7 @@ absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginMysqlBranch(
   auto branch = std::make_unique<MysqlBranch>(connection, own);
   absl::Status status = CheckNoReconnect(connection);
   if (status.ok()) status = branch->Begin();
-  if (!status.ok()) return WithContext(own.target().name, status);
+  if (!status.ok()) return WithContext(own.target().name, Unmarked(status));
   return branch;
 }
 

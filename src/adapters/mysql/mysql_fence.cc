@@ -70,8 +70,8 @@ absl::Status Admit(MYSQL* connection, std::string_view resource,
 
 absl::Status AdmitInMysql(st_mysql* connection, std::string_view resource,
                           FencingToken token) {
-  return internal::WithContext("AdmitInMysql",
-                               Admit(connection, resource, token));
+  return internal::WithContext(
+      "AdmitInMysql", internal::Unmarked(Admit(connection, resource, token)));
 }
 
 TRIVET_NAMESPACE_END

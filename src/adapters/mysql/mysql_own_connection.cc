@@ -63,8 +63,10 @@ MysqlReply MysqlOwnConnection::Run(const std::string& sql) {
   };
   Result result =
       Block<Result>([&](auto done) { lane_->Add("", run, std::move(done)); });
-  return result.ok() ? *std::move(result)
-                     : MysqlReply{result.status(), 0, true};
+  MysqlReply reply =
+      result.ok() ? *std::move(result) : MysqlReply{result.status(), 0, true};
+  reply.status = Unmarked(reply.status);
+  return reply;
 }
 
 absl::Status MysqlOwnConnection::Delete(const MysqlTable& table,

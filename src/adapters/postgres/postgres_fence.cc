@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/internal/argument_checks.h"
+#include "src/internal/status.h"
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
@@ -49,7 +50,7 @@ absl::StatusOr<PostgresResult> Run(PGconn* connection, const char* sql,
         "AdmitInPostgres: there is no table trivet_fence; create it as shown "
         "in postgres_fence.h");
   }
-  return internal::StatusOf(result.get());
+  return internal::Unmarked(internal::StatusOf(result.get()));
 }
 
 absl::Status Check(const PGconn* connection, std::string_view resource,

@@ -162,7 +162,7 @@ absl::Status PostgresFencedConnection::Connect() {
   connection_ = nullptr;
   const PostgresTarget& target = server_->target;
   auto connection = target.ConnectAndWait();
-  if (!connection.ok()) return connection.status();
+  if (!connection.ok()) return Unmarked(connection.status());
   connection_ = *std::move(connection);
   pid_ = PQbackendPID(handle());
   const QueryReply reply = Continue(kSessionSettings);

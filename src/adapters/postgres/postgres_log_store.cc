@@ -14,6 +14,7 @@
 #include "absl/strings/substitute.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_blocking_connection.h"
+#include "src/adapters/postgres/postgres_placed_log.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/postgres_waits.h"
@@ -173,6 +174,12 @@ class PostgresLogTable final : public LogTable {
 };
 
 }  // namespace
+
+absl::StatusOr<std::unique_ptr<PlacedLog>> OpenPlacedPostgresLog(
+    const PostgresOptions& options, const std::string& name, bool create) {
+  return OpenPlacedLog(PostgresLogTable::Open(options, name), create);
+}
+
 }  // namespace internal
 
 absl::StatusOr<std::unique_ptr<LogStore>> CreatePostgresLog(

@@ -161,7 +161,7 @@ QueryReply PostgresOwnConnection::Run(const std::string& sql, bool is_durable) {
 
 absl::StatusOr<PostgresTarget::Connection> PostgresOwnConnection::Connect() {
   auto connection = target_.ConnectAndWait();
-  if (!connection.ok()) return Named(connection.status());
+  if (!connection.ok()) return Named(Unmarked(connection.status()));
   const QueryReply reply =
       PostgresQuery(connection->get(), target_.answer_timeout).Run(kIdentify);
   if (!reply.status.ok()) return Named(reply.status);

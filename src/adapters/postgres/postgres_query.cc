@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_waits.h"
+#include "src/internal/status.h"
 #include "src/io/poll_loop.h"
 
 namespace trivet {
@@ -35,7 +36,7 @@ void AddResult(PGresult* result, QueryReply* reply) {
     if (severity == nullptr || std::string_view(severity) != "ERROR")
       reply->lost = true;
     if (severity == nullptr || !reply->status.ok()) return;
-    reply->status = StatusOf(result);
+    reply->status = Unmarked(StatusOf(result));
     reply->sqlstate = SqlStateOf(result);
     return;
   }

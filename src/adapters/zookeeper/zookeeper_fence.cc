@@ -16,6 +16,7 @@
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
+#include "src/internal/status.h"
 #include "src/io/background_log.h"
 #include "src/store/fenced_write.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
@@ -145,14 +146,14 @@ absl::Status ZooKeeperFence::Write(const std::string& fence, FencingToken token,
                                    const Changes& changes) {
   absl::Status valid = internal::CheckFencedWrite(fence, token, changes);
   if (!valid.ok()) return valid;
-  return internal::RetryOnConflict(
-      [&] { return impl_->TryWrite(fence, token, changes); });
+  return internal::Unmarked(internal::RetryOnConflict(
+      [&] { return impl_->TryWrite(fence, token, changes); }));
 }
 
 absl::StatusOr<std::optional<std::string>> ZooKeeperFence::Read(
     const std::string& path) {
   const auto nodes = impl_->Get({path});
-  if (!nodes.ok()) return nodes.status();
+  if (!nodes.ok()) return internal::Unmarked(nodes.status());
   if (!nodes->front().status.ok()) return std::nullopt;
   return nodes->front().text;
 }

@@ -9,9 +9,11 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "src/adapters/etcd/etcd_placed_log.h"
 #include "src/adapters/mysql/mysql_inventory.h"
 #include "src/adapters/postgres/postgres_inventory.h"
 #include "src/adapters/postgres/postgres_keywords.h"
+#include "src/adapters/postgres/postgres_placed_log.h"
 #include "src/databases/inventory.h"
 #include "src/facades/backends/stores.h"
 #include "src/facades/backends/url_options.h"
@@ -111,7 +113,7 @@ Store EtcdRow() {
     return ReadEtcdLog(*EtcdOptionsOf(url), name, visit);
   };
   row.open_log = [](Url url, const std::string& name, bool create) {
-    return (create ? CreateEtcdLog : OpenEtcdLog)(*EtcdOptionsOf(url), name);
+    return OpenPlacedEtcdLog(*EtcdOptionsOf(url), name, create);
   };
 #endif
   row.txn_syntax = "etcd://...?log=NAME";
@@ -137,8 +139,7 @@ Store PostgresRow() {
     return ReadPostgresLog(*kOptionsOf(url), name, visit);
   };
   row.open_log = [](Url url, const std::string& name, bool create) {
-    return (create ? CreatePostgresLog : OpenPostgresLog)(*kOptionsOf(url),
-                                                          name);
+    return OpenPlacedPostgresLog(*kOptionsOf(url), name, create);
   };
 #ifdef TRIVET_HAS_TXN
   row.open_databases = [](Url url) {

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/databases/inventory.h"
+#include "src/store/remote_log.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
@@ -44,7 +45,7 @@ struct Store {
   const char* txn_syntax = nullptr;  // Also if this build lacks the store.
 
   // For elected roles. With `create`, it fails if the log exists.
-  std::function<absl::StatusOr<std::unique_ptr<LogStore>>(
+  std::function<absl::StatusOr<std::unique_ptr<PlacedLog>>(
       const StoreUrl&, const std::string& name, bool create)>
       open_log = {};
 

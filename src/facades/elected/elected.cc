@@ -243,9 +243,10 @@ class ElectedRole::Impl : public internal::ForkGuard {
 
   MonotonicTime Now() const { return network_.executor->Now(); }
   absl::Status Named(const absl::Status& status) const {
-    return status.ok() ? status
-                       : internal::WithContext(
-                             "role " + internal::Quoted(name_), status);
+    return status.ok()
+               ? status
+               : internal::WithContext("role " + internal::Quoted(name_),
+                                       internal::Unmarked(status));
   }
 
   const RoleNetwork network_;
