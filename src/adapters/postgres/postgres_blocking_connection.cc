@@ -39,8 +39,10 @@ QueryReply PostgresBlockingConnection::Run(bool is_durable, Exchange exchange) {
       if (!reply.status.ok()) connection_ = nullptr;
       return reply;
     }
-    query.Rollback();
-    if (!reply.lost && reply.sqlstate != kReadOnlyTransaction) return reply;
+    if (retry_ == Retry::kOnce) query.Rollback();
+    if (connection_ != nullptr && !reply.lost &&
+        reply.sqlstate != kReadOnlyTransaction)
+      return reply;
     connection_ = nullptr;
     if (is_new) return reply;
   }

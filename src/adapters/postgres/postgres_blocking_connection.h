@@ -8,6 +8,8 @@
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_BLOCKING_CONNECTION_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_BLOCKING_CONNECTION_H_
 
+#include <libpq-fe.h>
+
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -31,6 +33,8 @@ class PostgresBlockingConnection {
     // For idempotent statements. They run again on a new connection if an old
     // one turns out to be dead or to lead to a standby.
     kOnce,
+    // The same, but a transaction stays open, and `exchange` may call Close.
+    kOnceAndStayOpen,
   };
 
   using Connect =
@@ -50,6 +54,10 @@ class PostgresBlockingConnection {
   // Returns the reply of `exchange`, or the error of `connect`. `is_durable`:
   // the statements wait for the synchronous standbys.
   QueryReply Run(bool is_durable, Exchange exchange);
+
+  // For further statements of an open transaction. Null if it is closed.
+  PGconn* handle() const { return connection_.get(); }
+  void Close() { connection_ = nullptr; }
 
  private:
   bool IsAlive();

@@ -86,7 +86,7 @@ class PostgresBranch final : public DatabaseBranch {
     id_ = id;
     query_.Send(absl::StrCat(
         limit_waits_, "SELECT ", kStandbysAndMessages,
-        ", current_setting('trivet.mark', true), ", kMakeDurable,
+        ", current_setting('trivet.mark', true), ", MakeDurableSql(),
         ", 1 / (current_user = ", SqlLiteral(database_.user), ")::int, ",
         ReceiptColumns(database_), "; PREPARE TRANSACTION ",
         SqlLiteral(GidPrefix(database_) + id.ToString())));
@@ -172,7 +172,7 @@ class PostgresBranch final : public DatabaseBranch {
     return absl::StrCat("INSERT INTO ", settings_.table,
                         " (txn, parts) VALUES (", key, ", ", SqlLiteral(parts),
                         ") RETURNING ", kStandbysAndMessages, ", ",
-                        kMakeDurable, "; COMMIT");
+                        MakeDurableSql(), "; COMMIT");
   }
 
   absl::Status CheckNothingWritten() {

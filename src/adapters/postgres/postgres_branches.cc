@@ -132,7 +132,7 @@ Vote PostgresBranches::RunBranch(const PostgresTerm& term, const TxnId& id,
   // Only the role that prepares a branch may finish it.
   reply = connection_.Continue(absl::StrCat(
       "RESET ROLE; SET LOCAL client_min_messages = warning; SELECT ",
-      kMakeDurable, "; ",
+      MakeDurableSql(), "; ",
       key.empty() ? ""
                   : connection_.Sql(kAddKey, term.participant, Bytea(key),
                                     Bytea(work), Bytea(*result)),

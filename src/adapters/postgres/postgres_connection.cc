@@ -40,6 +40,9 @@ constexpr char kAsyncCommit[] = "SET LOCAL synchronous_commit TO off";
 // Applies the settings and returns the session's process id. They last for the
 // session if that id is {own}, and otherwise for the transaction.
 //
+// synchronous_commit is exactly on. With remote_apply, a standby that replays
+// slowly would delay renewals.
+//
 // {lock_wait_ms} limits the wait for a locked row, because the whole batch
 // waits with it. {idle_seconds} limits how long the server waits for this
 // client. Without it, a client that vanished mid-transaction would keep its row

@@ -31,8 +31,6 @@ namespace {
 
 // The last setting lets a cancelled wait for a standby be noticed.
 constexpr char kSessionSettings[] = R"sql(
-SELECT set_config('synchronous_commit', 'on', false)
-WHERE current_setting('synchronous_commit') IN ('off', 'local');
 SET default_transaction_isolation = 'read committed';
 SET client_min_messages = warning;
 SELECT pg_backend_pid(), current_setting('max_prepared_transactions'))sql";
@@ -76,20 +74,25 @@ WHERE locktype = 'advisory' AND objsubid = 2 AND pid <> pg_backend_pid()
 }  // namespace
 
 absl::Status PostgresFencedConnection::CreateTables() {
-  absl::Status status = Connect();
-  if (!status.ok()) return status;
-  const QueryReply found = Continue(Sql(kHasResourceTables, ""));
+  const QueryReply found =
+      connection_.Run(/*is_durable=*/false, [this](PostgresQuery*, bool) {
+        return Continue(Sql(kHasResourceTables, ""));
+      });
   if (!found.status.ok() || found.Value(0) == "t") return found.status;
   return Continue(Sql(kCreateResourceTables, "")).status;
 }
 
 absl::StatusOr<Resource::Identity> PostgresFencedConnection::Identify(
     const std::string& participant) {
-  absl::Status status = Connect();
-  if (!status.ok()) return status;
-  const QueryReply reply = Continue(
-      LimitLockWaitsSql(server_->target.answer_timeout) +
-      Sql(kAddParticipant, participant, UniqueId()) + IdentitySql(participant));
+  bool has_connected = false;
+  const QueryReply reply =
+      connection_.Run(/*is_durable=*/false, [&](PostgresQuery*, bool) {
+        has_connected = true;
+        return Continue(LimitLockWaitsSql(server_->target.answer_timeout) +
+                        Sql(kAddParticipant, participant, UniqueId()) +
+                        IdentitySql(participant));
+      });
+  if (!has_connected) return reply.status;
   Resource::Identity identity = {reply.Value(0), 0, reply.Value(2)};
   if (reply.status.ok() && absl::SimpleAtoi(reply.Value(1), &identity.epoch))
     return identity;
@@ -116,16 +119,26 @@ absl::StatusOr<PostgresTerm> PostgresFencedConnection::Fence(
 
 QueryReply PostgresFencedConnection::Begin(const PostgresTerm& term,
                                            const std::string& sql) {
-  while (true) {
-    const bool is_new = term_.identity.epoch == 0 ||
-                        term_.identity.epoch != term.identity.epoch ||
-                        term_.participant != term.participant;
-    QueryReply reply;
-    if (is_new) reply.status = Join(term);
-    if (reply.status.ok()) reply.status = EndAbandoned();
-    if (reply.status.ok()) reply = Continue(sql);
-    if (is_new || connection_ != nullptr) return reply;
+  QueryReply reply;
+  if (term.identity.epoch == 0) {
+    reply.status = Deposed();
+    return reply;
   }
+  if (term_.identity.epoch != term.identity.epoch ||
+      term_.participant != term.participant) {
+    term_ = {};
+    connection_.Close();
+  }
+  reply = connection_.Run(/*is_durable=*/false, [&](PostgresQuery*, bool) {
+    QueryReply failed;
+    if (term_.identity.epoch == 0) failed.status = Join(term);
+    if (failed.status.ok()) failed.status = EndAbandoned();
+    return failed.status.ok() ? Continue(sql) : failed;
+  });
+  // With its own code, an error of connecting could read as a final one.
+  if (handle() == nullptr && !absl::IsAborted(reply.status))
+    reply.status = absl::UnavailableError(reply.status.message());
+  return reply;
 }
 
 QueryReply PostgresFencedConnection::Continue(const std::string& sql) {
@@ -139,13 +152,13 @@ QueryReply PostgresFencedConnection::Continue(const std::string& sql) {
 }
 
 void PostgresFencedConnection::End() {
-  if (connection_ == nullptr) return;
+  if (handle() == nullptr) return;
   PostgresQuery(handle(), server_->target.answer_timeout).Rollback();
   if (PQtransactionStatus(handle()) != PQTRANS_IDLE) Abandon();
 }
 
 void PostgresFencedConnection::Abandon() {
-  connection_ = nullptr;
+  connection_.Close();
   if (std::exchange(term_.identity.epoch, 0) == 0) return;
   const PlainLock lock(&server_->mu);
   server_->abandoned.insert(pid_);
@@ -157,22 +170,22 @@ std::string PostgresFencedConnection::IdentitySql(
              server_->target.PlaceSql("trivet_participant"));
 }
 
-absl::Status PostgresFencedConnection::Connect() {
-  term_ = {};
-  connection_ = nullptr;
+absl::StatusOr<PostgresTarget::Connection> PostgresFencedConnection::Connect() {
   const PostgresTarget& target = server_->target;
   auto connection = target.ConnectAndWait();
   if (!connection.ok()) return Unmarked(connection.status());
-  connection_ = *std::move(connection);
-  pid_ = PQbackendPID(handle());
-  const QueryReply reply = Continue(kSessionSettings);
-  if (!reply.status.ok()) return reply.status;
+  pid_ = PQbackendPID(connection->get());
+  const QueryReply reply =
+      PostgresQuery(connection->get(), target.answer_timeout)
+          .Run(absl::StrCat("SELECT ", MakeDurableSql(/*for_session=*/true),
+                            ";", kSessionSettings));
+  if (!reply.status.ok()) return WithContext(target.name, reply.status);
   if (reply.Value(0) != absl::StrCat(pid_)) {
     return absl::FailedPreconditionError(
         target.name +
         " is a pooler; PostgresResource needs a direct connection");
   }
-  if (reply.Value(1) != "0") return absl::OkStatus();
+  if (reply.Value(1) != "0") return connection;
   return absl::FailedPreconditionError(
       target.name +
       ": max_prepared_transactions is 0; raise it and restart the server");
@@ -180,9 +193,6 @@ absl::Status PostgresFencedConnection::Connect() {
 
 absl::Status PostgresFencedConnection::Join(const PostgresTerm& term) {
   const Epoch epoch = term.identity.epoch;
-  if (epoch == 0) return Deposed();
-  const absl::Status status = Connect();
-  if (!status.ok()) return absl::UnavailableError(status.message());
   const QueryReply stored =
       Continue(Sql(kTakeEpochLock, term.participant, epoch) +
                IdentitySql(term.participant));
@@ -191,7 +201,7 @@ absl::Status PostgresFencedConnection::Join(const PostgresTerm& term) {
   if (stored.Value(0) != term.identity.id ||
       stored.Value(2) != term.identity.place ||
       stored.Value(1) != absl::StrCat(epoch)) {
-    connection_ = nullptr;
+    connection_.Close();
     return Deposed();
   }
   term_ = term;

@@ -6,9 +6,10 @@
 // COMMIT PREPARED and ROLLBACK PREPARED cannot share a transaction with a check
 // of the epoch, so the fence works on sessions:
 //
-//   a session  takes the advisory lock (participant, epoch), THEN reads the
-//   epoch Fence      stores the epoch, THEN ends the sessions that hold older
-//   locks
+//   a session  takes the advisory lock (participant, epoch),
+//              THEN reads the epoch
+//   Fence      stores the epoch,
+//              THEN ends the sessions that hold older locks
 //
 // In either order of events, an old session is refused or ended.
 //
@@ -28,6 +29,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/substitute.h"
+#include "src/adapters/postgres/postgres_blocking_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/plain_mutex.h"
@@ -61,7 +63,11 @@ struct PostgresServerState {
 class PostgresFencedConnection {
  public:
   explicit PostgresFencedConnection(PostgresServerState* server)
-      : server_(server) {}
+      : server_(server),
+        connection_([this] { return Connect(); }, server->target.answer_timeout,
+                    PostgresBlockingConnection::Retry::kOnceAndStayOpen) {}
+  PostgresFencedConnection(const PostgresFencedConnection&) = delete;
+  PostgresFencedConnection& operator=(const PostgresFencedConnection&) = delete;
 
   // Each of these three needs an object of its own.
   absl::Status CreateTables();
@@ -80,7 +86,7 @@ class PostgresFencedConnection {
   // Ends the call, and rolls back its transaction if that is still open.
   void End();
 
-  PGconn* handle() const { return connection_.get(); }
+  PGconn* handle() const { return connection_.handle(); }
 
   // Formats SQL in which $0 is the schema, $1 the participant, and $2 and later
   // are `values`.
@@ -93,7 +99,7 @@ class PostgresFencedConnection {
 
  private:
   std::string IdentitySql(const std::string& participant) const;
-  absl::Status Connect();
+  absl::StatusOr<PostgresTarget::Connection> Connect();
   void Abandon();
   absl::Status Join(const PostgresTerm& term);
   absl::Status EndAbandoned();
@@ -101,7 +107,7 @@ class PostgresFencedConnection {
                            const std::string& which);
 
   PostgresServerState* const server_;
-  PostgresTarget::Connection connection_{nullptr, nullptr};
+  PostgresBlockingConnection connection_;
   int pid_ = 0;
   PostgresTerm term_;  // Its epoch is 0 unless the session holds its lock.
 };

@@ -75,7 +75,7 @@ std::string BeginDurableSql(absl::Duration answer_timeout) {
   return absl::StrCat("BEGIN ISOLATION LEVEL READ COMMITTED, READ WRITE; ",
                       LimitLockWaitsSql(answer_timeout),
                       "SET LOCAL client_min_messages = warning; SELECT ",
-                      kMakeDurable, "; ");
+                      MakeDurableSql(), "; ");
 }
 
 void PostgresQuery::Send(const std::string& sql) {

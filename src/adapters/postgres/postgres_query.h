@@ -24,10 +24,14 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Raises synchronous_commit for this transaction. Stronger settings stay.
-inline constexpr char kMakeDurable[] =
-    "CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') "
-    "THEN set_config('synchronous_commit', 'on', true) END";
+// An expression that raises synchronous_commit for this transaction, or for the
+// session. Stronger settings stay.
+inline std::string MakeDurableSql(bool for_session = false) {
+  return std::string(
+             "CASE WHEN current_setting('synchronous_commit') IN ('off', "
+             "'local') THEN set_config('synchronous_commit', 'on', ") +
+         (for_session ? "false" : "true") + ") END";
+}
 
 // Begins a transaction on a connection of trivet's. Its commit is durable, and
 // a cancelled wait for a standby is noticed.
