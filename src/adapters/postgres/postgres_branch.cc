@@ -50,7 +50,7 @@ absl::Status ErrorOf(const QueryReply& reply) {
   if (reply.lost) {
     return absl::UnavailableError(absl::StrCat(
         reply.status.message(),
-        absl::StartsWith(reply.status.message(), "no answer")
+        reply.timed_out
             ? "; if deferred checks take that long, run SET CONSTRAINTS ALL "
               "IMMEDIATE before Commit"
             : ""));

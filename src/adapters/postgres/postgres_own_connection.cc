@@ -154,7 +154,7 @@ QueryReply PostgresOwnConnection::Run(const std::string& sql, bool is_durable) {
         if (check_standbys)
           answer = query->Run(CheckStandbysSql(target_.answer_timeout));
         if (answer.status.ok()) answer = query->Run(sql);
-        answer.status = Named(answer.status);
+        answer.status = ErrorOf(answer);
         return answer;
       });
 }
@@ -164,7 +164,7 @@ absl::StatusOr<PostgresTarget::Connection> PostgresOwnConnection::Connect() {
   if (!connection.ok()) return Named(Unmarked(connection.status()));
   const QueryReply reply =
       PostgresQuery(connection->get(), target_.answer_timeout).Run(kIdentify);
-  if (!reply.status.ok()) return Named(reply.status);
+  if (!reply.status.ok()) return ErrorOf(reply);
   // A list of hosts names the database also after a fail-over.
   const bool has_list = absl::StrContains(target_.name, ',');
   const PostgresIdentity found =
@@ -187,13 +187,17 @@ absl::StatusOr<PostgresTarget::Connection> PostgresOwnConnection::Connect() {
 
 absl::Status PostgresOwnConnection::Named(const absl::Status& status) const {
   if (status.ok()) return status;
-  std::string message(absl::StripPrefix(status.message(), target_.name + ": "));
-  if (identity().is_pooled && absl::StrContains(message, "no answer")) {
-    message +=
-        "; its pooler may be full of clients that wait for a prepared row; "
-        "give PostgresDatabase::Open a direct connection or a pool of its own";
-  }
+  const std::string message(
+      absl::StripPrefix(status.message(), target_.name + ": "));
   return WithContext(identity().name, WithMessage(status, message));
+}
+
+absl::Status PostgresOwnConnection::ErrorOf(const QueryReply& reply) const {
+  if (!reply.timed_out || !identity().is_pooled) return Named(reply.status);
+  return Named(absl::UnavailableError(absl::StrCat(
+      reply.status.message(),
+      "; its pooler may be full of clients that wait for a prepared row; "
+      "give PostgresDatabase::Open a direct connection or a pool of its own")));
 }
 
 }  // namespace internal

@@ -85,6 +85,7 @@ class PostgresOwnConnection : ForkGuard {
   absl::StatusOr<PostgresTarget::Connection> Connect();
   absl::Status CheckSame(const PostgresIdentity& other) const;
   absl::Status Named(const absl::Status& status) const;
+  absl::Status ErrorOf(const QueryReply& reply) const;
 
   const PostgresTarget target_;
   const PostgresIdentity unknown_;

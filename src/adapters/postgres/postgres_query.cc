@@ -109,7 +109,7 @@ void PostgresQuery::ReadResults(QueryReply* reply) {
   while (sent_) {
     if (!AwaitResult()) {
       shutdown(PQsocket(connection_), SHUT_RDWR);
-      reply->lost = true;
+      reply->lost = reply->timed_out = true;
       reply->status.Update(absl::UnavailableError(
           "no answer for " + absl::FormatDuration(timeout_)));
     }

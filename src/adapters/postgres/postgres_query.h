@@ -61,6 +61,8 @@ struct QueryReply {
 
   // The statements ran, but `status` is kUnavailable: no standby may have them.
   bool unreplicated = false;
+
+  bool timed_out = false;  // It is `lost`, because no answer came in time.
 };
 
 // One round trip of one or more statements.

@@ -16,7 +16,6 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/substitute.h"
@@ -192,12 +191,11 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
     if (add_tables && (!identity.ok() || identity->empty())) {
       identity = Write("EXTRA", absl::StrCat(kDecisionTables, ";", read));
     }
-    if (absl::EndsWith(identity.status().message(), "table: trivet_identity")) {
-      return absl::Status(
-          identity.status().code(),
-          absl::StrCat(identity.status().message(),
-                       "; no DatabaseTransaction has used this file. For a "
-                       "participant's branches, name its log"));
+    if (!identity.ok() && !add_tables && LacksIdentityTable()) {
+      return absl::NotFoundError(
+          path +
+          " has no table trivet_identity, so no DatabaseTransaction has used "
+          "it. For a participant's branches, name its log");
     }
     if (!identity.ok()) return identity.status();
     if (identity->size() != 1) {
@@ -284,6 +282,12 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
   }
 
  private:
+  bool LacksIdentityTable() {
+    const auto tables =
+        Query("SELECT name FROM sqlite_master WHERE name = 'trivet_identity'");
+    return tables.ok() && tables->empty();
+  }
+
   absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginBranch(
       sqlite3* connection) {
     const std::string file =

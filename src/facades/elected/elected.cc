@@ -21,7 +21,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/databases/sql_votes.h"
 #include "src/facades/elected/election.h"
 #include "src/facades/elected/home.h"
 #include "src/facades/elected/resource_probe.h"
@@ -63,10 +62,6 @@ bool IsFinal(const absl::StatusOr<Outcome>& outcome) {
     return outcome->decision == Decision::kCommit || outcome->is_refusal;
   return absl::IsInvalidArgument(outcome.status()) ||
          absl::IsNotFound(outcome.status());
-}
-
-bool MetEarlierTry(const absl::StatusOr<Outcome>& outcome) {
-  return outcome.ok() && outcome->reason == internal::VoteInProgress().reason;
 }
 
 std::string CauseOf(const absl::StatusOr<Outcome>& outcome) {
@@ -267,6 +262,8 @@ absl::StatusOr<Outcome> ElectedRole::Impl::RunOnce(
   constexpr absl::Duration kGrace = absl::Milliseconds(100);
   const MonotonicTime end = Now() + timeout;
   std::string cause;
+  // Later tries may only meet the branches that such a try has left running.
+  std::string timed_out;
   for (uint32_t attempt = 0; Now() < end; ++attempt) {
     const absl::Status health = election_.AwaitServing(end - Now());
     if (!election_.Sleep(absl::ZeroDuration()))
@@ -286,20 +283,20 @@ absl::StatusOr<Outcome> ElectedRole::Impl::RunOnce(
         pending.Wait(left + kGrace);
     if (!outcome.has_value()) break;
     if (IsFinal(*outcome)) return *std::move(outcome);
-    // A try that the deadline cut short, or that met an earlier try, says less
-    // than the one before it.
-    if (cause.empty() || (Now() < end && !MetEarlierTry(*outcome))) {
-      cause = CauseOf(*outcome);
-      if (Now() - begin >= prepare_timeout) {
-        absl::StrAppend(&cause, " (prepare_timeout is ",
-                        absl::FormatDuration(prepare_timeout), ")");
-      }
+    if (Now() - begin >= prepare_timeout) {
+      timed_out = absl::StrCat(CauseOf(*outcome), " (prepare_timeout is ",
+                               absl::FormatDuration(prepare_timeout), ")");
+      cause.clear();
+    } else if (Now() < end || (cause.empty() && timed_out.empty())) {
+      cause = CauseOf(*outcome);  // A try that was cut short says less.
     }
     election_.Sleep(std::min(
         end - Now(),
         internal::BackoffDelay(absl::Milliseconds(2), absl::Milliseconds(250),
                                attempt, internal::RandomSeed())));
   }
+  if (!cause.empty() && !timed_out.empty()) cause += "; before that: ";
+  cause += timed_out;
   return Named(absl::DeadlineExceededError(absl::StrCat(
       "request ", internal::Quoted(key), " has no outcome after ",
       absl::FormatDuration(timeout), "; repeat it with the same key",

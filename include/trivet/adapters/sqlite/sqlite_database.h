@@ -35,7 +35,8 @@ class TRIVET_EXPORT SqliteDatabase : public Database {
   static absl::StatusOr<std::unique_ptr<SqliteDatabase>> Open(
       const std::string& path);
 
-  // Like Open, but adds nothing, and fails if the tables are missing.
+  // Like Open, but adds nothing, and fails with kNotFound if the tables are
+  // missing.
   static absl::StatusOr<std::unique_ptr<SqliteDatabase>> OpenUnchanged(
       const std::string& path);
 
