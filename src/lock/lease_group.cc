@@ -31,6 +31,23 @@ bool IsFinal(LeaseState state) {
 
 }  // namespace
 
+LeaseGroup::Call LeaseGroup::Call::Of(const LeaseMachine::Request& request) {
+  const auto with = [&](Method own) {
+    return Call{request.id, own, request.deadline};
+  };
+  switch (request.method) {
+    case LeaseMachine::Method::kAcquire:
+      return with(Method::kAcquire);
+    case LeaseMachine::Method::kRenew:
+      return with(Method::kRenew);
+    case LeaseMachine::Method::kRelease:
+      return with(Method::kRelease);
+    case LeaseMachine::Method::kAwaitRelease:
+      break;
+  }
+  return with(Method::kAwaitRelease);
+}
+
 bool LeaseGroup::Part::IsWaiting() const {
   return machine.state() == LeaseState::kAcquiring ||
          machine.state() == LeaseState::kWaiting;
@@ -145,7 +162,8 @@ void LeaseGroup::StepPart(PartId id, Part* part, LeaseMachine::Event&& event) {
   part->machine.Step(now_, std::move(event), &own);
   if (own.entered.has_value()) part->why = std::move(own.why);
   for (const LeaseMachine::Request& request : own.requests)
-    effects_->requests.push_back({request, {id, part->key, options_.ttl}});
+    effects_->requests.push_back(
+        {Call::Of(request), {id, part->key, options_.ttl}});
 }
 
 void LeaseGroup::Drop(PartId part) {

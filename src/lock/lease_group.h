@@ -59,10 +59,18 @@ class LeaseGroup {
     PartId part = kWhole;
     std::shared_ptr<const LeaseKey> key = nullptr;
     absl::Duration ttl = {};
-    bool inspects = false;  // In place of the request's method.
+  };
+  // LeaseMachine's methods, and the one that only a group needs.
+  enum class Method { kAcquire, kRenew, kRelease, kAwaitRelease, kInspect };
+  struct Call {
+    TRIVET_EXPORT static Call Of(const LeaseMachine::Request& request);
+
+    uint64_t id;
+    Method method;
+    MonotonicTime deadline;
   };
   struct Request {
-    LeaseMachine::Request request;
+    Call request;
     Target target;
   };
   struct Effects {

@@ -120,7 +120,8 @@ void LeaseTable::StepEntry(MonotonicTime now, Entry* entry,
   scratch_.Clear();
   entry->machine.Step(now, std::move(event), &scratch_);
   for (const LeaseMachine::Request& request : scratch_.requests) {
-    effects->requests.push_back({entry->session, request, now});
+    effects->requests.push_back(
+        {entry->session, LeaseGroup::Call::Of(request), now});
   }
   AfterStep(now, entry, entry->machine, kNoSlot, std::move(scratch_.why),
             effects);

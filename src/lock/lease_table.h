@@ -75,7 +75,7 @@ class TRIVET_EXPORT LeaseTable {
   // --- Effects ---------------------------------------------------------------
   struct Request {
     SessionId session;
-    LeaseMachine::Request request;
+    LeaseGroup::Call request;
     MonotonicTime sent_at;
     LeaseGroup::Target target = {};  // Without a key, that of the session.
   };

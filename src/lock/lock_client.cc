@@ -228,25 +228,24 @@ void LockClient::Impl::Send(const LeaseTable::Request& request) {
   const LeaseKey& key = target.key == nullptr ? session->key : *target.key;
   const absl::Duration ttl = target.key == nullptr ? options_.ttl : target.ttl;
   const MonotonicTime deadline = request.request.deadline;
-  if (target.inspects) {
-    return backend_->Inspect(
-        key, deadline,
-        Reply<LeaseGroup::Inspected>(self, std::move(session), request));
-  }
   switch (request.request.method) {
-    case LeaseMachine::Method::kAcquire:
+    case LeaseGroup::Method::kInspect:
+      return backend_->Inspect(
+          key, deadline,
+          Reply<LeaseGroup::Inspected>(self, std::move(session), request));
+    case LeaseGroup::Method::kAcquire:
       return backend_->Acquire(
           key, ttl, deadline,
           Reply<LeaseMachine::Acquired>(self, std::move(session), request));
-    case LeaseMachine::Method::kRenew:
+    case LeaseGroup::Method::kRenew:
       return backend_->Renew(
           key, ttl, deadline,
           Reply<LeaseMachine::Renewed>(self, std::move(session), request));
-    case LeaseMachine::Method::kRelease:
+    case LeaseGroup::Method::kRelease:
       return backend_->Release(
           key, deadline,
           Reply<LeaseMachine::Released>(self, std::move(session), request));
-    case LeaseMachine::Method::kAwaitRelease:
+    case LeaseGroup::Method::kAwaitRelease:
       if (!traits_.notifies) return;  // L6: the retry timer polls.
       return backend_->AwaitRelease(
           key, [weak = std::weak_ptr<Impl>(self), session, target] {

@@ -264,14 +264,14 @@ void OnceMachine::Send(Phase phase, size_t place) {
       phase == Phase::kEvict ? marks_[place].value_or(own_) : own_;
   const PartId part = NewPartId();
   sent_[part] = place;
-  const auto method = phase == Phase::kWrite ? LeaseMachine::Method::kAcquire
-                                             : LeaseMachine::Method::kRelease;
+  Method method = Method::kRelease;
+  if (phase == Phase::kRead) method = Method::kInspect;
+  if (phase == Phase::kWrite) method = Method::kAcquire;
   auto mark_key = std::make_shared<const LeaseKey>(LeaseKey{
       MarkName(key().lock, job_.length, place), mark.lease_id, mark.Encode()});
   effects().requests.push_back(
       {{part, method, now() + options().request_timeout},
-       {part, std::move(mark_key), job_.length + kMarkRetention,
-        /*inspects=*/phase == Phase::kRead}});
+       {part, std::move(mark_key), job_.length + kMarkRetention}});
 }
 
 }  // namespace internal

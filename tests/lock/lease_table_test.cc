@@ -41,15 +41,15 @@ class Twin {
     const auto at = asks_.begin() + static_cast<int64_t>(Below(asks_.size()));
     const auto [session, request, sent_at, target] = *at;
     asks_.erase(at);
-    if (request.method == LeaseMachine::Method::kAwaitRelease) {
+    if (request.method == internal::LeaseGroup::Method::kAwaitRelease) {
       return Tell(session, LeaseMachine::MaybeFreed{});
     }
     const std::optional<LeaseGrant> grant =
         Below(3) == 0 ? std::optional<LeaseGrant>()
                       : LeaseGrant{{0, session}, absl::Seconds(15)};
-    if (request.method == LeaseMachine::Method::kAcquire) {
+    if (request.method == internal::LeaseGroup::Method::kAcquire) {
       Tell(session, LeaseMachine::Acquired{request.id, grant});
-    } else if (request.method == LeaseMachine::Method::kRenew) {
+    } else if (request.method == internal::LeaseGroup::Method::kRenew) {
       Tell(session, LeaseMachine::Renewed{request.id, grant});
     } else {
       Tell(session, LeaseMachine::Released{request.id, true});
