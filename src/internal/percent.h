@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads the names that the stores have escaped.
+// Reads %XX escapes, in URLs and in the names that the stores have escaped.
 
 #ifndef TRIVET_SRC_INTERNAL_PERCENT_H_
 #define TRIVET_SRC_INTERNAL_PERCENT_H_
@@ -16,6 +16,18 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+// Whether two hexadecimal digits follow each '%'.
+inline bool HasValidEscapes(std::string_view text) {
+  for (size_t at = text.find('%'); at != text.npos;
+       at = text.find('%', at + 1)) {
+    const std::string_view digits = text.substr(at + 1, 2);
+    if (digits.size() < 2 ||
+        digits.find_first_not_of("0123456789abcdefABCDEF") != digits.npos)
+      return false;
+  }
+  return true;
+}
 
 // Replaces each %XX by its byte, and keeps all else. To know that the result is
 // the original name, escape it again and compare.

@@ -38,10 +38,8 @@ bool Endpoint::IsValid(const std::string& text) {
   const size_t colon = text.rfind(':');
   const bool has_host = colon != std::string::npos && colon > 0 &&
                         (text[0] == '[' || text.find(':') == colon);
-  int number = 0;
   return has_host && text.find_first_of("/@ ") == std::string::npos &&
-         absl::SimpleAtoi(text.substr(colon + 1), &number) && number > 0 &&
-         number <= 65535;
+         IsPort(text.substr(colon + 1));
 }
 
 std::string Endpoint::ToString() const {

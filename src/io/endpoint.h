@@ -7,10 +7,12 @@
 
 #include <sys/socket.h>
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -23,6 +25,20 @@ struct Endpoint {
 
   // Whether `text` has one of these forms, with a port in 1..65535.
   static bool IsValid(const std::string& text);
+
+  // Returns the text after the host's colon; nullopt if there is no such colon.
+  static std::optional<std::string> PortTextOf(const std::string& text) {
+    const size_t colon = text.find(':', text[0] == '[' ? text.find(']') : 0);
+    if (colon == std::string::npos) return std::nullopt;
+    return text.substr(colon + 1);
+  }
+
+  // Whether `text` is a number in 1..65535.
+  static bool IsPort(const std::string& text) {
+    int number = 0;
+    return text.find_first_not_of("0123456789") == std::string::npos &&
+           absl::SimpleAtoi(text, &number) && number >= 1 && number <= 65535;
+  }
 
   // The inverse of Parse; or the path.
   std::string ToString() const;

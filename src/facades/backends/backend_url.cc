@@ -6,21 +6,21 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "src/facades/backends/misplaced_password.h"
+#include "src/internal/percent.h"
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
 #include "src/internal/url_blanks.h"
+#include "src/io/endpoint.h"
 #include "trivet/adapters/backends/register_store.h"
 
 namespace trivet {
@@ -36,32 +36,12 @@ std::string_view TakeUntil(std::string_view* text, std::string_view ends) {
   return taken;
 }
 
-absl::StatusOr<std::string> Decoded(std::string_view text) {
-  std::string bytes;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      bytes += text[i];
-      continue;
-    }
-    const std::string_view digits = text.substr(i + 1, 2);
-    const bool valid =
-        digits.size() == 2 &&
-        std::all_of(digits.begin(), digits.end(),
-                    [](unsigned char c) { return absl::ascii_isxdigit(c); });
-    if (!valid) {
-      return UrlError(
-          "has a % without two hexadecimal digits; write a literal % as %25");
-    }
-    bytes += static_cast<char>(std::stoi(std::string(digits), nullptr, 16));
-    i += 2;
-  }
-  return bytes;
-}
-
 absl::Status DecodeInto(std::string_view text, std::string* to) {
-  absl::StatusOr<std::string> bytes = Decoded(text);
-  if (!bytes.ok()) return bytes.status();
-  *to = *std::move(bytes);
+  if (!HasValidEscapes(text)) {
+    return UrlError(
+        "has a % without two hexadecimal digits; write a literal % as %25");
+  }
+  *to = PercentDecoded(text);
   return absl::OkStatus();
 }
 
@@ -69,17 +49,9 @@ absl::Status DecodeInto(std::string_view text, std::string* to) {
 absl::Status CheckPorts(std::string_view servers) {
   const std::vector<std::string> all = absl::StrSplit(Sv(servers), ',');
   for (const std::string& server : all) {
-    // Skip the colons of an IPv6 address, as in "[::1]:80".
-    const size_t address_end = server[0] == '[' ? server.find(']') : 0;
-    const size_t colon = server.find(':', address_end);
-    const std::string port =
-        colon == std::string::npos ? "" : server.substr(colon + 1);
-    int number = 0;
-    if (port.empty()) continue;
-    if (port.find_first_not_of("0123456789") != std::string::npos ||
-        !absl::SimpleAtoi(port, &number) || number < 1 || number > 65535) {
+    const std::string port = Endpoint::PortTextOf(server).value_or("");
+    if (!port.empty() && !Endpoint::IsPort(port))
       return UrlError("has an invalid port; use a number in 1..65535");
-    }
   }
   return absl::OkStatus();
 }

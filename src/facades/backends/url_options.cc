@@ -3,7 +3,6 @@
 #include "src/facades/backends/url_options.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <map>
 #include <string>
 #include <vector>
@@ -21,6 +20,7 @@
 #include "absl/time/time.h"
 #include "src/facades/backends/backend_url.h"
 #include "src/internal/quoted.h"
+#include "src/io/endpoint.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/adapters/kubernetes/kubernetes_options.h"
@@ -127,8 +127,7 @@ class UrlReader {
   std::vector<std::string> Servers(const char* port) const {
     std::vector<std::string> servers = absl::StrSplit(url_.servers, ',');
     for (std::string& server : servers) {
-      const size_t colon = server.find_last_of(":]");
-      if (colon == std::string::npos || server[colon] == ']') server += port;
+      if (!Endpoint::PortTextOf(server).has_value()) server += port;
     }
     return servers;
   }
