@@ -3,6 +3,7 @@
 #include "trivet/adapters/etcd/etcd_log_store.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -17,6 +18,8 @@
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/adapters/etcd/etcd_placed_log.h"
 #include "src/internal/argument_checks.h"
+#include "src/internal/percent.h"
+#include "src/internal/status.h"
 #include "src/store/log_table.h"
 #include "src/store/remote_log.h"
 #include "trivet/adapters/etcd/etcd_options.h"
@@ -27,6 +30,8 @@ TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
 namespace {
+
+constexpr char kLogsKey[] = "/trivet/log/";
 
 // Every write has at most four operations, far below etcd's limit of 128.
 class EtcdLogTable final : public LogTable {
@@ -46,7 +51,7 @@ class EtcdLogTable final : public LogTable {
       : client_(std::move(client)),
         name_(name),
         base_(absl::StrCat(
-            prefix, "/trivet/log/",
+            prefix, kLogsKey,
             absl::StrReplaceAll(name, {{"%", "%25"}, {"/", "%2F"}}), "/")) {}
 
   std::string name() const override { return name_; }
@@ -169,6 +174,34 @@ class EtcdLogTable final : public LogTable {
 absl::StatusOr<std::unique_ptr<PlacedLog>> OpenPlacedEtcdLog(
     const EtcdOptions& options, const std::string& name, bool create) {
   return OpenPlacedLog(EtcdLogTable::Open(options, name), create);
+}
+
+// Reads one key of each log. '0' follows '/'.
+absl::StatusOr<std::vector<std::string>> ListEtcdLogs(
+    const EtcdOptions& options) {
+  const auto client = EtcdClient::Open(options);
+  if (!client.ok()) return client.status();
+  const std::string base = options.prefix + kLogsKey;
+  trivet_etcd::RangeRequest request;
+  request.set_key(base);
+  request.set_range_end(base.substr(0, base.size() - 1) + "0");
+  request.set_limit(1);
+  request.set_keys_only(true);
+  std::vector<std::string> names;
+  while (true) {
+    const auto range = (*client)->Call<trivet_etcd::RangeResponse>(
+        EtcdClient::kRange, request, EtcdClient::Retry::kAllowed);
+    if (!range.ok()) return Unmarked(range.status());
+    if (range->kvs().empty()) return names;
+    const std::string& key = range->kvs(0).key();
+    const size_t end = key.find('/', base.size());
+    if (end == std::string::npos) {  // Not trivet's.
+      request.set_key(key + '\0');
+      continue;
+    }
+    names.push_back(PercentDecoded(key.substr(base.size(), end - base.size())));
+    request.set_key(key.substr(0, end) + "0");
+  }
 }
 
 }  // namespace internal

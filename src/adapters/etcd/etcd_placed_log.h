@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "src/store/remote_log.h"
@@ -20,6 +21,10 @@ namespace internal {
 // See OpenPlacedLog.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<PlacedLog>> OpenPlacedEtcdLog(
     const EtcdOptions& options, const std::string& name, bool create);
+
+// Returns the names of the logs below options.prefix. Writes nothing.
+TRIVET_EXPORT absl::StatusOr<std::vector<std::string>> ListEtcdLogs(
+    const EtcdOptions& options);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

@@ -19,7 +19,7 @@
 #include "absl/strings/str_replace.h"
 #include "src/cli/lock/reporter.h"
 #include "src/cli/text.h"
-#include "src/facades/backends/backend_url.h"
+#include "src/facades/backends/stores.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/host/connection_log.h"
 #include "trivet/host/executor.h"
@@ -63,17 +63,6 @@ void CreateForAllUsers(const std::filesystem::path& file) {
   umask(mask);
 }
 
-absl::Status CheckExists(const std::string& text) {
-  const auto url = internal::ParseBackendUrl(text);
-  std::error_code error;  // OpenLockBackend reports all other faults.
-  if (!url.ok() || url->scheme != "sqlite" ||
-      std::filesystem::exists(url->path, error) || error)
-    return absl::OkStatus();
-  return absl::NotFoundError(absl::StrCat(
-      Shown(url->path),
-      " does not exist, so no lock was ever taken there; check the URL"));
-}
-
 }  // namespace
 
 std::string StoreUrl(const StoreChoice& choice) {
@@ -89,7 +78,8 @@ std::string StoreUrl(const StoreChoice& choice) {
 absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
     const StoreChoice& choice, Executor* executor, Reporter* reporter) {
   if (choice.must_exist) {
-    if (absl::Status found = CheckExists(GivenUrl(choice)); !found.ok())
+    if (absl::Status found = internal::CheckStoreExists(GivenUrl(choice));
+        !found.ok())
       return found;
   }
   // Creation errors are ignored here, because OpenLockBackend then fails.

@@ -3,7 +3,6 @@
 #include "src/cli/shards/shards_command.h"
 
 #include <sys/poll.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <ostream>
@@ -13,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "src/cli/shards/report_text.h"
 #include "src/cli/text.h"
-#include "src/facades/backends/backend_url.h"
+#include "src/facades/backends/stores.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
 #include "trivet/host/completion.h"
 #include "trivet/shards/shard_report.h"
@@ -68,12 +67,8 @@ absl::Status ShowStatus(const ShardRouter& router, bool json,
 
 absl::Status RunShards(ShardsVerb verb, const ShardsCommand& command,
                        std::ostream& out) {
-  // Opening would create a mistyped file.
-  const auto url = internal::ParseBackendUrl(command.url);
-  if (url.ok() && url->scheme == "sqlite" &&
-      access(url->path.c_str(), F_OK) != 0) {
-    return absl::NotFoundError("cannot find the file " + Shown(url->path));
-  }
+  if (absl::Status found = internal::CheckStoreExists(command.url); !found.ok())
+    return found;
   const auto store = OpenVersionedStore(command.url);
   if (!store.ok()) return store.status();
   const ShardRouter router(store->get(), command.table);

@@ -66,7 +66,19 @@ Store SqliteRow() {
   };
 #endif
 #endif
-  row.txn_syntax = "sqlite:///FILE";
+  row.txn_syntax = "sqlite:///FILE[?log=NAME]";
+  row.log_folder = [](Url url) { return url.path + ".logs"; };
+  row.role_syntax = "sqlite:///FILE";
+  row.path_is_file = true;
+  return row;
+}
+
+// It has no leases, because the file lock of a log elects.
+Store FileRow() {
+  Store row = {{{"file"}}, CheckIsFolder};
+  row.txn_syntax = "file:///FOLDER[?log=NAME]";
+  row.log_folder = [](Url url) { return url.path; };
+  row.role_syntax = "file:///FOLDER";
   return row;
 }
 
@@ -115,8 +127,10 @@ Store EtcdRow() {
   row.open_log = [](Url url, const std::string& name, bool create) {
     return OpenPlacedEtcdLog(*EtcdOptionsOf(url), name, create);
   };
+  row.list_logs = [](Url url) { return ListEtcdLogs(*EtcdOptionsOf(url)); };
 #endif
-  row.txn_syntax = "etcd://...?log=NAME";
+  row.txn_syntax = "etcd://...[?log=NAME]";
+  row.role_syntax = "etcd://...";
   return row;
 }
 
@@ -148,6 +162,7 @@ Store PostgresRow() {
 #endif
 #endif
   row.txn_syntax = "postgres://...[?log=NAME]";
+  row.role_syntax = "postgres://...";
   return row;
 }
 
@@ -254,7 +269,8 @@ const std::vector<Store>& BuiltInStores() {
       Optional(KubernetesRow(), "KUBERNETES",
                "libcurl4-openssl-dev libssl-dev nlohmann-json3-dev"),
       Optional(S3Row(), "S3", "libcurl4-openssl-dev libssl-dev"),
-      MemoryRow()};
+      MemoryRow(),
+      FileRow()};
   return *rows;
 }
 

@@ -5,9 +5,11 @@
 #include "src/facades/backends/stores.h"
 
 #include <atomic>
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -15,6 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/facades/backends/backend_url.h"
@@ -63,6 +66,14 @@ std::string KnownSchemes() {
   return absl::StrJoin(names, ", ");
 }
 
+std::string SchemesWithRegisters() {
+  std::vector<std::string> names;
+  for (const Store& store : internal::BuiltInStores()) {
+    if (store.open_registers) names.push_back(store.schemes[0].name);
+  }
+  return names.empty() ? "" : "; use one of " + absl::StrJoin(names, ", ");
+}
+
 // As the first base, the registers outlive the CasLockBackend.
 struct OwnedRegisters {
   std::unique_ptr<VersionedStore> registers;
@@ -78,6 +89,21 @@ class OwningCasBackend final : private OwnedRegisters, public CasLockBackend {
 
 const Store* internal::FindStore(const std::string& scheme) {
   if (const Store* store = FindUserStore(user_stores, scheme)) return store;
+  return FindBuiltInStore(scheme);
+}
+
+absl::Status internal::CheckStoreExists(const std::string& text) {
+  const absl::StatusOr<StoreUrl> url = ParseBackendUrl(text);
+  const Store* const store = url.ok() ? FindStore(url->scheme) : nullptr;
+  std::error_code error;
+  if (store == nullptr || !store->path_is_file ||
+      std::filesystem::exists(url->path, error) || error)
+    return absl::OkStatus();
+  return absl::NotFoundError(absl::Utf8SafeCHexEscape(url->path) +
+                             " does not exist; check the URL");
+}
+
+const Store* internal::FindBuiltInStore(const std::string& scheme) {
   for (const Store& store : BuiltInStores()) {
     for (const Store::Scheme& known : store.schemes) {
       if (known.name == scheme) return &store;
@@ -145,7 +171,7 @@ absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackendWithLog(
   if (!url.ok()) return url.status();
   url->log = std::move(log);
   const Store* const store = internal::FindStore(url->scheme);
-  if (store == nullptr) {
+  if (store == nullptr || !store->has_leases()) {
     return internal::UrlError("names the unknown store " + Quoted(url->scheme) +
                               "; use one of " + KnownSchemes());
   }
@@ -172,9 +198,9 @@ absl::StatusOr<std::unique_ptr<VersionedStore>> OpenVersionedStoreWithLog(
   if (store != nullptr && !store->how_to_build.empty())
     return absl::UnimplementedError(internal::NotBuilt(*store, url->scheme));
   if (store == nullptr || !store->open_registers) {
-    return absl::UnimplementedError(
-        "this trivet has no registers for " + Quoted(url->scheme) +
-        "; use sqlite, postgres, mysql, etcd, kubernetes or s3");
+    return absl::UnimplementedError("this trivet has no registers for " +
+                                    Quoted(url->scheme) +
+                                    SchemesWithRegisters());
   }
   if (absl::Status valid = store->check(*url); !valid.ok()) return valid;
   return store->open_registers(*url);

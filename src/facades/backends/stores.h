@@ -29,6 +29,10 @@ struct Store {
     const char* syntax = nullptr;  // What follows the colon; null for an alias.
   };
 
+  bool has_leases() const {
+    return open_locks || open_registers || !how_to_build.empty();
+  }
+
   std::vector<Scheme> schemes;
 
   // The functions below REQUIRE a URL that passes this one.
@@ -49,6 +53,16 @@ struct Store {
       const StoreUrl&, const std::string& name, bool create)>
       open_log = {};
 
+  // For elected roles whose logs are files. It returns their folder.
+  std::function<std::string(const StoreUrl&)> log_folder = {};
+  const char* role_syntax = nullptr;  // Also if this build lacks the store.
+
+  // For `trivet txn`, if open_databases does not list the logs.
+  std::function<absl::StatusOr<std::vector<std::string>>(const StoreUrl&)>
+      list_logs = {};
+
+  bool path_is_file = false;  // Opening creates the file if it is missing.
+
   // For a store that is not in this build: what to do about that.
   std::string how_to_build = {};
 };
@@ -56,12 +70,19 @@ struct Store {
 // trivet's own rows.
 TRIVET_EXPORT const std::vector<Store>& BuiltInStores();
 
+// Returns null for an unknown scheme.
+TRIVET_EXPORT const Store* FindBuiltInStore(const std::string& scheme);
+
 // Also finds the rows of RegisterStore. Returns null for an unknown scheme.
 TRIVET_EXPORT const Store* FindStore(const std::string& scheme);
 
 // Says that the store is not in this build, and how to add it.
 TRIVET_EXPORT std::string NotBuilt(const Store& store,
                                    const std::string& scheme);
+
+// For a tool that only looks. kNotFound: opening that URL would create a file.
+// Opening reports all other faults.
+TRIVET_EXPORT absl::Status CheckStoreExists(const std::string& text);
 
 // The syntax of every store's URL, for --help.
 TRIVET_EXPORT std::string BackendUrlHelp();

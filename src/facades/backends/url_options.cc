@@ -211,6 +211,15 @@ absl::Status CheckIsBare(const StoreUrl& url) {
   return in.Finish(true).status();
 }
 
+absl::Status CheckIsFolder(const StoreUrl& url) {
+  UrlReader in(url);
+  in.FailIf(
+      url.path.empty() || absl::StrContains(url.path, '\0') ||
+          !(url.servers + url.user).empty(),
+      "must be file:///FOLDER, with three slashes before an absolute path");
+  return in.Finish(true).status();
+}
+
 absl::StatusOr<SqliteOptions> SqliteOptionsOf(const StoreUrl& url) {
   UrlReader in(url);
   SqliteOptions options;

@@ -33,6 +33,9 @@ absl::Status CheckOptionNames(const StoreUrl& url,
 // For "memory:".
 absl::Status CheckIsBare(const StoreUrl& url);
 
+// For a URL that has only an absolute path.
+absl::Status CheckIsFolder(const StoreUrl& url);
+
 // The file is `url.path`.
 TRIVET_EXPORT absl::StatusOr<SqliteOptions> SqliteOptionsOf(
     const StoreUrl& url);

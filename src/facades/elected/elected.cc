@@ -104,14 +104,14 @@ class ElectedRole::Impl : public internal::ForkGuard {
   // `open` makes a Coordinator or Participant from the log.
   template <typename Open>
   absl::Status Start(const Open& open) {
-    return Named(election_.Start([this, open](LogStore* log,
+    return Named(election_.Start([this, open](const internal::OpenedLog& log,
                                               const HeldLock* lease) {
       const absl::StatusOr<internal::Home> here = Locate(log);
       if (!here.ok()) return here.status();
       auto home = internal::HomeLog::Check(election_.log(), *here,
                                            election_.options().moved_to);
       if (!home.ok()) return home.status();
-      const auto role = open(log);
+      const auto role = open(log.store.get());
       if (absl::IsDataLoss(role.status())) {
         return absl::DataLossError(absl::StrCat(
             role.status().message(), " (the log is in '", here->log,
@@ -164,8 +164,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
   Resource* resource = nullptr;    // A participant's.
 
  private:
-  absl::StatusOr<internal::Home> Locate(LogStore* log) const {
-    const absl::StatusOr<std::string> place = election_.log().PlaceOf(log);
+  absl::StatusOr<internal::Home> Locate(const internal::OpenedLog& log) const {
+    const absl::StatusOr<std::string> place = log.place();
     if (!place.ok()) return place.status();
     if (resource == nullptr) return internal::Home{*place};
     const absl::StatusOr<Resource::Identity> data = resource->Identify(name_);

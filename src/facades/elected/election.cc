@@ -93,7 +93,7 @@ absl::Status Election::Attempt(const HeldLock* lease) {
     is_elected_ = lease != nullptr;
   }
   const auto log = log_.Open();
-  absl::Status status = log.ok() ? term_(log->get(), lease) : log.status();
+  absl::Status status = log.ok() ? term_(*log, lease) : log.status();
   // Trying again could only disturb the candidates that have the right data.
   if (absl::IsDataLoss(status)) End(status);
   const MutexLock lock(&mu_);

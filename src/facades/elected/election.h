@@ -23,7 +23,6 @@
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/elected/elected.h"
 #include "trivet/config.h"
-#include "trivet/host/log_store.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -34,7 +33,7 @@ class Election {
   // Serves until the term is over, and returns why it is. `lease` is null if
   // the log's file lock elects.
   using Term =
-      std::function<absl::Status(LogStore* log, const HeldLock* lease)>;
+      std::function<absl::Status(const OpenedLog& log, const HeldLock* lease)>;
 
   Election(std::string name, ElectedOptions options, RoleLog log)
       : name_(std::move(name)),

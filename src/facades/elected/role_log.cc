@@ -7,11 +7,13 @@
 #include <string>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "src/facades/backends/backend_url.h"
 #include "src/facades/backends/stores.h"
 #include "src/facades/log_folder.h"
@@ -26,7 +28,22 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-constexpr char kHomeSuffix[] = ".home";
+std::string UrlsWithLogs() {
+  std::vector<std::string> forms;
+  for (const Store& store : BuiltInStores()) {
+    if (store.role_syntax != nullptr) forms.emplace_back(store.role_syntax);
+  }
+  return absl::StrJoin(forms, ", ");
+}
+
+absl::StatusOr<std::string> PlaceInFolder(const std::string& folder,
+                                          const std::string& name) {
+  std::error_code error;
+  std::string path = std::filesystem::canonical(folder + "/" + name, error);
+  if (!error) return path;
+  return absl::UnavailableError(
+      absl::StrCat("its log in '", folder, "': ", error.message()));
+}
 
 }  // namespace
 
@@ -37,37 +54,25 @@ absl::StatusOr<RoleLog> RoleLog::At(const std::string& store,
         "name is ", Quoted(name), "; it must not end in ", kHomeSuffix));
   }
   if (!absl::StrContains(store, ':')) {
-    return absl::InvalidArgumentError(
-        "ElectedOptions.store must be a URL: postgres://..., etcd://..., "
-        "sqlite:///FILE or file:///FOLDER");
+    return absl::InvalidArgumentError("ElectedOptions.store must be a URL: " +
+                                      UrlsWithLogs());
   }
   absl::StatusOr<StoreUrl> url = ParseBackendUrl(store);
   if (!url.ok()) return WithContext("ElectedOptions.store", url.status());
-  if (url->scheme == "file") {
-    if (url->path.empty() || absl::StrContains(url->path, '\0') ||
-        !url->servers.empty() || !url->user.empty() || !url->options.empty()) {
-      return absl::InvalidArgumentError(
-          "ElectedOptions.store must be file:///FOLDER, with three slashes "
-          "before an absolute path, and without options");
-    }
-    return RoleLog(*url, url->path, std::move(name));
+  const Store* const row = FindBuiltInStore(url->scheme);
+  if (row == nullptr || row->role_syntax == nullptr) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("ElectedOptions.store: this trivet has no log in ",
+                     Quoted(url->scheme), "; use one of ", UrlsWithLogs(),
+                     ". Any store can elect through ElectedOptions.locks"));
   }
-  const Store* const row = FindStore(url->scheme);
-  const bool is_sqlite = url->scheme == "sqlite";
-  if ((row == FindStore("postgres") || row == FindStore("etcd")) &&
-      !row->how_to_build.empty()) {
+  if (!row->open_log && !row->log_folder) {
     return absl::InvalidArgumentError("ElectedOptions.store: " +
                                       NotBuilt(*row, url->scheme));
   }
-  if (row == nullptr || (!row->open_log && !is_sqlite)) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "ElectedOptions.store: this trivet has no log in ", Quoted(url->scheme),
-        "; use postgres, etcd, sqlite or file. "
-        "Any store can elect through ElectedOptions.locks"));
-  }
   const absl::Status valid = row->check(*url);
   if (!valid.ok()) return WithContext("ElectedOptions.store", valid);
-  return RoleLog(*url, is_sqlite ? url->path + ".logs" : "", std::move(name));
+  return RoleLog(row, *std::move(url), std::move(name));
 }
 
 absl::Status RoleLog::SetUp(bool create) const {
@@ -78,28 +83,30 @@ absl::Status RoleLog::SetUp(bool create) const {
 
 absl::StatusOr<std::unique_ptr<LogStore>> RoleLog::OpenHomeLog() const {
   auto log = Open(name_ + kHomeSuffix, false);
-  if (!absl::IsNotFound(log.status())) return log;
-  return Open(name_ + kHomeSuffix, true);
-}
-
-absl::StatusOr<std::string> RoleLog::PlaceOf(LogStore* log) const {
-  if (is_shared()) return static_cast<PlacedLog*>(log)->Place();
-  std::error_code error;
-  std::string path = std::filesystem::canonical(folder_ + "/" + name_, error);
-  if (!error) return path;
-  return absl::UnavailableError(
-      absl::StrCat("its log in '", folder_, "': ", error.message()));
+  if (absl::IsNotFound(log.status())) log = Open(name_ + kHomeSuffix, true);
+  if (!log.ok()) return log.status();
+  return std::move(log->store);
 }
 
 absl::Status RoleLog::CheckFilesRemain() const {
-  return is_shared() ? absl::OkStatus() : PlaceOf(nullptr).status();
+  return is_shared() ? absl::OkStatus()
+                     : PlaceInFolder(folder_, name_).status();
 }
 
-absl::StatusOr<std::unique_ptr<LogStore>> RoleLog::Open(const std::string& name,
-                                                        bool create) const {
-  if (!is_shared())
-    return OpenLogInFolder(folder_, name, create, "ElectedOptions.create", {});
-  return FindStore(url_.scheme)->open_log(url_, name, create);
+absl::StatusOr<OpenedLog> RoleLog::Open(const std::string& name,
+                                        bool create) const {
+  if (is_shared()) {
+    auto log = row_->open_log(url_, name, create);
+    if (!log.ok()) return log.status();
+    PlacedLog* const placed = log->get();
+    return OpenedLog{*std::move(log), [placed] { return placed->Place(); }};
+  }
+  auto log =
+      OpenLogInFolder(folder_, name, create, "ElectedOptions.create", {});
+  if (!log.ok()) return log.status();
+  return OpenedLog{*std::move(log), [folder = folder_, name] {
+                     return PlaceInFolder(folder, name);
+                   }};
 }
 
 }  // namespace internal

@@ -7,12 +7,14 @@
 #ifndef TRIVET_SRC_FACADES_ELECTED_ROLE_LOG_H_
 #define TRIVET_SRC_FACADES_ELECTED_ROLE_LOG_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "src/facades/backends/stores.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
@@ -20,6 +22,12 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+struct OpenedLog {
+  std::unique_ptr<LogStore> store;
+  // Where it is. A copy has another place.
+  std::function<absl::StatusOr<std::string>()> place;
+};
 
 class RoleLog {
  public:
@@ -29,15 +37,10 @@ class RoleLog {
   // Creates a missing log if `create`, and otherwise reports it.
   absl::Status SetUp(bool create) const;
 
-  absl::StatusOr<std::unique_ptr<LogStore>> Open() const {
-    return Open(name_, false);
-  }
+  absl::StatusOr<OpenedLog> Open() const { return Open(name_, false); }
 
   // Creates it if it is missing. See home.h.
   absl::StatusOr<std::unique_ptr<LogStore>> OpenHomeLog() const;
-
-  // REQUIRES: `log` comes from Open.
-  absl::StatusOr<std::string> PlaceOf(LogStore* log) const;
 
   // A writer does not notice by itself that its files have been deleted.
   absl::Status CheckFilesRemain() const;
@@ -48,17 +51,18 @@ class RoleLog {
   }
 
   bool is_shared() const { return folder_.empty(); }
-  bool has_leases() const { return url_.scheme != "file"; }
+  bool has_leases() const { return row_->has_leases(); }
 
  private:
-  RoleLog(StoreUrl url, std::string folder, std::string name)
-      : url_(std::move(url)),
-        folder_(std::move(folder)),
+  RoleLog(const Store* row, StoreUrl url, std::string name)
+      : row_(row),
+        url_(std::move(url)),
+        folder_(row->log_folder ? row->log_folder(url_) : ""),
         name_(std::move(name)) {}
 
-  absl::StatusOr<std::unique_ptr<LogStore>> Open(const std::string& name,
-                                                 bool create) const;
+  absl::StatusOr<OpenedLog> Open(const std::string& name, bool create) const;
 
+  const Store* row_;
   StoreUrl url_;
   std::string folder_;  // Of a log in files.
   std::string name_;

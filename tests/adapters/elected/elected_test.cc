@@ -45,6 +45,7 @@ namespace elected_test {
 namespace {
 
 using ::testing::AllOf;
+using ::testing::ContainsRegex;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
@@ -404,7 +405,7 @@ TEST_F(ElectedTest, RefusesWrongOptionsAtOnce) {
   options.store = "redis://127.0.0.1:1";
   EXPECT_THAT(StartError(), HasSubstr("no log in \"redis\""));
   options.store = "";
-  EXPECT_THAT(StartError(), HasSubstr("must be a URL: postgres://"));
+  EXPECT_THAT(StartError(), ContainsRegex("must be a URL: .*postgres://"));
   EXPECT_THAT(
       ElectedCoordinator::Start(net, "a.home", options).status().ToString(),
       HasSubstr("must not end in .home"));

@@ -40,7 +40,8 @@ struct ShardsToolTest : ::testing::Test {
 };
 
 TEST_F(ShardsToolTest, ShowsNodesMovesAndMissingCopies) {
-  EXPECT_THAT(Run("status", "--json", 1), HasSubstr("cannot find the file"));
+  EXPECT_THAT(Run("status", "--json", 1),
+              HasSubstr("does not exist; check the URL"));
   Store("shards", internal::EncodeShardTable(TableOf({"ac", "a>b"}, "c")));
   Store("shards/status/a", internal::EncodeStatus({{}, 0, 1}));
   Store("shards/status/b", internal::EncodeStatus({{}, 0, 2}));
