@@ -63,9 +63,23 @@ void AddBranch(const std::string& name, const internal::LoggedBranch& logged,
 
 class LogSource : public TxnSource {
  public:
-  explicit LogSource(LogReader reader) : reader_(std::move(reader)) {}
+  LogSource(LogReader reader, std::string found_as, int tries)
+      : reader_(std::move(reader)),
+        found_as_(std::move(found_as)),
+        tries_(tries) {}
 
   absl::Status Read(TxnReports* reports) override {
+    absl::Status status = ReadOnce(reports);
+    for (int i = 1; i < tries_ && !status.ok(); ++i) status = ReadOnce(reports);
+    if (status.ok() || found_as_.empty() || absl::IsUnavailable(status))
+      return status;
+    unread_ = absl::StrCat(found_as_, "; ", status.message());
+    return absl::OkStatus();
+  }
+
+  std::string unread() const override { return unread_; }
+
+  absl::Status ReadOnce(TxnReports* reports) {
     internal::PeerTable peers;
     std::vector<LoggedRecord> records;
     absl::Status read = reader_([&](LogIndex index, std::string_view bytes) {
@@ -128,26 +142,24 @@ class LogSource : public TxnSource {
 
  private:
   const LogReader reader_;
+  const std::string found_as_;
+  const int tries_;
+  std::string unread_;
   std::string log_id_;  // Only a coordinator's log has one.
   std::string participant_;
 };
 
 class FileLogSource final : public LogSource {
  public:
-  explicit FileLogSource(const std::string& directory)
-      : LogSource([directory](LogStore::Visitor visit) {
-          return internal::LogFiles::Read(internal::FileOps::Posix(), directory,
-                                          visit);
-        }),
-        directory_(directory) {}
-
   // A concurrent trim can look like damage, but not every time.
-  absl::Status Read(TxnReports* reports) override {
-    absl::Status status = LogSource::Read(reports);
-    for (int retry = 0; retry < 10 && !status.ok(); ++retry)
-      status = LogSource::Read(reports);
-    return status;
-  }
+  FileLogSource(const std::string& directory, std::string found_as)
+      : LogSource(
+            [directory](LogStore::Visitor visit) {
+              return internal::LogFiles::Read(internal::FileOps::Posix(),
+                                              directory, visit);
+            },
+            std::move(found_as), /*tries=*/11),
+        directory_(directory) {}
 
   absl::Status Lock() override { return Open("stop its participant first"); }
 
@@ -194,12 +206,15 @@ class FileLogSource final : public LogSource {
 
 }  // namespace
 
-std::unique_ptr<TxnSource> NewFileLogSource(const std::string& directory) {
-  return std::make_unique<FileLogSource>(directory);
+std::unique_ptr<TxnSource> NewFileLogSource(const std::string& directory,
+                                            std::string found_as) {
+  return std::make_unique<FileLogSource>(directory, std::move(found_as));
 }
 
-std::unique_ptr<TxnSource> NewLogSource(LogReader reader) {
-  return std::make_unique<LogSource>(std::move(reader));
+std::unique_ptr<TxnSource> NewLogSource(LogReader reader,
+                                        std::string found_as) {
+  return std::make_unique<LogSource>(std::move(reader), std::move(found_as),
+                                     /*tries=*/1);
 }
 
 }  // namespace cli

@@ -25,11 +25,13 @@ void AddTxn(CLI::App* app, std::vector<Subcommand>* commands) {
       "A SOURCE is one of:\n"
       "  DIRECTORY                 the file log of a coordinator or "
       "participant\n"
-      "  postgres://...?log=NAME   such a log in PostgreSQL\n"
-      "  etcd://...?log=NAME       such a log in etcd\n"
-      "  postgres://...            a database, with all its schemas\n"
+      "  file:///FOLDER            the logs of elected roles\n"
+      "  etcd://...                the logs of elected roles\n"
+      "  postgres://...            a database, with all its schemas, and its "
+      "logs\n"
+      "  sqlite:///FILE            a database, and the logs in FILE.logs\n"
       "  mysql://...               a database of MySQL or MariaDB\n"
-      "  sqlite:///FILE            a database");
+      "  URL?log=NAME              only that log");
   CLI::App* const list = txn->add_subcommand(
       "list", "List unfinished transactions; changes nothing");
   CLI::App* const show = txn->add_subcommand(

@@ -2,10 +2,12 @@
 
 #include "src/cli/txn/txn_source.h"
 
+#include <filesystem>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -17,6 +19,7 @@
 #include "src/databases/inventory.h"
 #include "src/facades/backends/backend_url.h"
 #include "src/facades/backends/stores.h"
+#include "src/facades/log_folder.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/host/log_store.h"
@@ -26,44 +29,59 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
+bool IsUrl(const std::string& text) {
+  const std::string scheme = text.substr(0, text.find(":/"));
+  return absl::StrContains(text, "://") ||
+         (scheme != text && internal::FindStore(scheme) != nullptr);
+}
+
+// Returns the names of the subfolders, in order.
+absl::StatusOr<std::set<std::string>> FoldersIn(const std::string& folder) {
+  std::set<std::string> names;
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(folder, error), end;
+       !error && at != end; at.increment(error)) {
+    std::error_code unknown;  // Reading it then reports the cause.
+    if (at->is_directory(unknown) || unknown)
+      names.insert(at->path().filename());
+  }
+  if (!error) return names;
+  return absl::Status(absl::ErrnoToStatusCode(error.value()),
+                      Shown(folder) + ": " + error.message());
+}
+
 class SourceOpener {
  public:
   absl::Status Add(const std::string& text) {
-    if (!absl::StrContains(text, "://")) {
-      inputs_.sources.push_back(NewFileLogSource(text));
+    if (!IsUrl(text)) {
+      AddFileLog(text, "");
       return absl::OkStatus();
     }
     auto url = internal::ParseBackendUrl(text);
     if (!url.ok()) return url.status();
     const std::string log = url->Option("log");
-    const bool is_log = url->options.erase("log") > 0;
+    url->options.erase("log");
     const internal::Store* const store = internal::FindStore(url->scheme);
-    if (store != nullptr && store->txn_syntax != nullptr &&
-        !store->how_to_build.empty())
+    if (store == nullptr || store->txn_syntax == nullptr)
+      return Unreadable(*url);
+    if (!store->how_to_build.empty())
       return absl::InvalidArgumentError(
           internal::NotBuilt(*store, url->scheme));
-    if (store == nullptr ||
-        (is_log ? !store->read_log : !store->open_databases))
+    if (!log.empty() && !store->read_log && !store->log_folder)
       return Unreadable(*url);
     if (absl::Status valid = store->check(*url); !valid.ok()) return valid;
-    const std::string server =
-        absl::StrCat(store->schemes[0].name, url->servers, url->Option("host"),
-                     ":", url->Option("port"));
-    const std::string place = server + url->path;
-    if (!is_log)
-      return AddDatabases(store->open_databases(*url), server, place);
-    const std::string schema = url->Option("schema");
-    named_.insert(LogKey(place, schema.empty() ? kDefaultSchema : schema, log));
-    inputs_.sources.push_back(NewLogSource([=](LogStore::Visitor visit) {
-      return store->read_log(*url, log, visit);
-    }));
+    if (log.empty()) return AddEverything(*store, *url);
+    AddLog(*store, *url, log, /*is_named=*/true);
     return absl::OkStatus();
   }
 
   TxnInputs Finish() && {
     for (const auto& [key, text] : nearby_) {
-      if (named_.count(key) == 0) inputs_.unread.push_back(text);
+      if (named_.count(key) + logs_.count(key) == 0)
+        inputs_.unread.push_back(text);
     }
+    for (auto& [key, source] : logs_)
+      inputs_.sources.push_back(std::move(source));
     return std::move(inputs_);
   }
 
@@ -85,13 +103,84 @@ class SourceOpener {
     return absl::StrCat(place, " ", schema, " ", log);
   }
 
-  absl::Status AddDatabases(absl::StatusOr<internal::Inventory> found,
-                            const std::string& server,
-                            const std::string& place) {
+  static std::string ServerOf(const internal::Store& store,
+                              const StoreUrl& url) {
+    return absl::StrCat(store.schemes[0].name, url.servers, url.Option("host"),
+                        ":", url.Option("port"));
+  }
+
+  static std::string SchemaOf(const StoreUrl& url) {
+    const std::string schema = url.Option("schema");
+    return schema.empty() ? kDefaultSchema : schema;
+  }
+
+  // Each log is read once, because resolving locks it.
+  void AddFileLog(const std::string& directory, const std::string& found_as) {
+    std::error_code error;
+    const std::string real = std::filesystem::canonical(directory, error);
+    auto& source = logs_[error ? directory : real];
+    if (source == nullptr || found_as.empty())
+      source = NewFileLogSource(directory, found_as);
+  }
+
+  void AddLog(const internal::Store& store, const StoreUrl& url,
+              const std::string& log, bool is_named) {
+    if (!is_named && absl::EndsWith(log, internal::kHomeSuffix)) return;
+    const std::string found_as = is_named ? "" : "the log " + Shown(log);
+    if (store.log_folder)
+      return AddFileLog(store.log_folder(url) + "/" + log, found_as);
+    auto& source =
+        logs_[LogKey(ServerOf(store, url) + url.path + url.Option("prefix"),
+                     SchemaOf(url), log)];
+    if (source != nullptr && !is_named) return;
+    source = NewLogSource(
+        [read = store.read_log, url, log](LogStore::Visitor visit) {
+          return read(url, log, visit);
+        },
+        found_as);
+  }
+
+  // Adds all that a service with this URL stores.
+  absl::Status AddEverything(const internal::Store& store,
+                             const StoreUrl& url) {
+    std::vector<std::string> logs;
+    if (store.list_logs) {
+      auto listed = store.list_logs(url);
+      if (!listed.ok()) return listed.status();
+      logs = *std::move(listed);
+    } else if (store.log_folder) {
+      const auto found = FoldersIn(store.log_folder(url));
+      if (found.ok()) {
+        logs.assign(found->begin(), found->end());
+      } else if (!absl::IsNotFound(found.status()) || !store.open_databases) {
+        return found.status();
+      }
+    }
+    for (const std::string& log : logs)
+      AddLog(store, url, log, /*is_named=*/false);
+    if (store.open_databases) {
+      // A SQLite file that only elects has no tables of DatabaseTransaction.
+      const absl::Status added = AddDatabases(store, url);
+      return absl::IsNotFound(added) && !logs.empty() ? absl::OkStatus()
+                                                      : added;
+    }
+    if (!logs.empty()) return absl::OkStatus();
+    return absl::NotFoundError(
+        "this " + url.scheme +
+        " URL has no logs; use the one in ElectedOptions.store");
+  }
+
+  absl::Status AddDatabases(const internal::Store& store, const StoreUrl& url) {
+    absl::StatusOr<internal::Inventory> found = store.open_databases(url);
     if (!found.ok()) return found.status();
+    const std::string server = ServerOf(store, url);
+    const std::string place = server + url.path;
     const std::string name = found->databases.front()->display_name();
     named_.insert(place);
     for (const auto& [schema, log] : found->logs) {
+      if (absl::EndsWith(log, internal::kHomeSuffix)) continue;
+      if (schema == SchemaOf(url) && !log.empty())
+        AddLog(store, url, log, /*is_named=*/false);
       const std::string in_schema =
           schema == kDefaultSchema ? "" : "&schema=" + schema;
       nearby_[LogKey(place, schema, log)] =
@@ -117,6 +206,7 @@ class SourceOpener {
   TxnInputs inputs_;
   // Logs and databases, by their place in a URL.
   std::set<std::string> named_;
+  std::map<std::string, std::unique_ptr<TxnSource>> logs_;
   std::map<std::string, std::string> nearby_;
 };
 

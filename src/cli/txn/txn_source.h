@@ -103,8 +103,11 @@ struct TxnInputs {
 // Each text is the directory of a file log, or a URL.
 absl::StatusOr<TxnInputs> OpenTxnSources(const std::vector<std::string>& texts);
 
-std::unique_ptr<TxnSource> NewFileLogSource(const std::string& directory);
-std::unique_ptr<TxnSource> NewLogSource(LogReader reader);
+// `found_as` describes a log that the user has not named, and is otherwise
+// empty. If such a log is unreadable, it is only reported as unread.
+std::unique_ptr<TxnSource> NewFileLogSource(const std::string& directory,
+                                            std::string found_as);
+std::unique_ptr<TxnSource> NewLogSource(LogReader reader, std::string found_as);
 
 // Unless it `is_named` by the user, missing rights only leave its table unread.
 std::unique_ptr<TxnSource> NewDatabaseSource(std::unique_ptr<Database> database,

@@ -135,6 +135,21 @@ TEST_F(TxnLogTest, ResolveRefusesWhileTheCoordinatorsLogIsInUse) {
   EXPECT_THAT(TxnTool(abort, "abort"), HasSubstr("resolved: abort"));
 }
 
+TEST_F(TxnLogTest, ResolvesInAFolderAndNamesWhatIsNoLog) {
+  const std::string id = LeaveInDoubt();
+  Stop();
+  net.Unregister("bank");
+  bank = nullptr;
+  bank_log = nullptr;
+  const std::string url = "file://" + folder.path();
+  EXPECT_THAT(TxnTool({{url}}), HasSubstr("not read: the log prepared; "));
+  EXPECT_THAT(TxnTool({{url, a_path + "/."}, id, Decision::kAbort}, "abort"),
+              HasSubstr("resolved: abort"));
+  EXPECT_THAT(TxnTool({{url + "/absent"}}), HasSubstr("NOT_FOUND"));
+  EXPECT_THAT(TxnTool({{url + "/done"}}), HasSubstr("has no logs"));
+  EXPECT_THAT(TxnTool({{url + "\n"}}), HasSubstr("line feed"));
+}
+
 TEST_F(TxnLogTest, NamesBadInput) {
   EXPECT_THAT(TxnTool({{folder.path()}}), HasSubstr("holds no log"));
   EXPECT_THAT(TxnTool({{"ftp://x"}}), HasSubstr("this build reads"));

@@ -146,8 +146,11 @@ TEST_F(DatabaseToolTest, NamesWhatItDidNotRead) {
   EXPECT_EQ(TxnTool({both}), "0 unfinished\n");
   ASSERT_TRUE(CreatePostgresLog(At(east), "bank").ok());
   const std::string url = Source(east, "postgres");
-  EXPECT_THAT(TxnTool({{url}}), HasSubstr("add its URL with ?log=bank\nnone "));
-  EXPECT_EQ(TxnTool({{url, url + "&log=bank"}}), "0 unfinished\n");
+  EXPECT_EQ(TxnTool({{url}}), "0 unfinished\n");
+  const std::string elsewhere = url + "&schema=elsewhere";
+  EXPECT_THAT(TxnTool({{elsewhere}}),
+              HasSubstr("add its URL with ?log=bank\nnone "));
+  EXPECT_EQ(TxnTool({{elsewhere, url + "&log=bank"}}), "0 unfinished\n");
 
   Session(east).Run(
       "CREATE SCHEMA shop; CREATE TABLE shop.trivet_decision (LIKE "
