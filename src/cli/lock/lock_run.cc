@@ -19,10 +19,9 @@
 #include "src/cli/lock/store.h"
 #include "src/cli/lock/waiter.h"
 #include "src/cli/text.h"
-#include "src/facades/backends/draining_backend.h"
 #include "src/facades/backends/holder.h"
 #include "src/lock/lease_timing.h"
-#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/adapters/backends/locks.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -60,7 +59,7 @@ class Supervisor {
     Waiter::Taken taken = waiter_.Take(locks);
     reporter_.PrintWarnings(backend);
     if (waiter_.ended_by() != 0)
-      return 128 + waiter_.ended_by();  // ~LockClient cancels.
+      return 128 + waiter_.ended_by();  // ~Locks cancels.
     if (!taken.ok()) {
       const int status = ReportError(
           reporter_,
@@ -189,20 +188,12 @@ int RunUnderLock(const LockRun& run) {
   Reporter reporter;
   if (!reporter.status().ok()) return ReportError(reporter, reporter.status());
   if (!signals.ok()) return ReportError(reporter, signals.status());
-  const absl::StatusOr<std::unique_ptr<ThreadExecutor>> executor =
-      ThreadExecutor::Create({1});
-  if (!executor.ok()) return ReportError(reporter, executor.status());
-  absl::StatusOr<std::unique_ptr<LockBackend>> store =
-      OpenStore(run.store, executor->get(), &reporter);
-  if (!store.ok()) return ReportError(reporter, store.status());
-  internal::DrainingBackend backend(*std::move(store));
-  const absl::StatusOr<std::unique_ptr<LockClient>> locks = LockClient::Create(
-      executor->get(), &backend, internal::DefaultOwner(), OptionsOf(run));
-  if (!locks.ok()) return ReportError(reporter, locks.status());
-  const int status = Supervisor(run, *signals, executor->get(), &reporter)
-                         .Run(*backend.inner(), locks->get());
-  backend.Close();
-  return status;
+  const absl::StatusOr<std::unique_ptr<Locks>> opened =
+      OpenLocks(run.store, OptionsOf(run), &reporter);
+  if (!opened.ok()) return ReportError(reporter, opened.status());
+  const Locks& locks = **opened;
+  return Supervisor(run, *signals, locks.executor(), &reporter)
+      .Run(*locks.backend(), locks.client());
 }
 
 }  // namespace cli

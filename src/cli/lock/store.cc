@@ -20,10 +20,12 @@
 #include "src/cli/lock/reporter.h"
 #include "src/cli/text.h"
 #include "src/facades/backends/stores.h"
+#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/host/connection_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -75,8 +77,12 @@ std::string StoreUrl(const StoreChoice& choice) {
              {{"%", "%25"}, {"?", "%3F"}, {"\n", "%0A"}, {"\r", "%0D"}});
 }
 
-absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
-    const StoreChoice& choice, Executor* executor, Reporter* reporter) {
+namespace {
+
+// Calls `open` with the store's URL and a ConnectionLog.
+template <typename T, typename Open>
+absl::StatusOr<std::unique_ptr<T>> OpenChosen(const StoreChoice& choice,
+                                              Reporter* reporter, Open open) {
   if (choice.must_exist) {
     if (absl::Status found = internal::CheckStoreExists(GivenUrl(choice));
         !found.ok())
@@ -101,9 +107,8 @@ absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
       reporter->Print(event.message);
     };
   }
-  auto backend =
-      OpenLockBackendWithLog(StoreUrl(choice), executor, std::move(log));
-  const absl::Status error = backend.status();
+  auto opened = open(StoreUrl(choice), std::move(log));
+  const absl::Status error = opened.status();
   if (choice.all_users &&
       (absl::IsNotFound(error) || absl::IsPermissionDenied(error))) {
     return absl::Status(
@@ -111,7 +116,29 @@ absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
                                    ". To set up the shared store, run once: "
                                    "sudo trivet lock status --all-users NAME"));
   }
-  return backend;
+  return opened;
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
+    const StoreChoice& choice, Executor* executor, Reporter* reporter) {
+  return OpenChosen<LockBackend>(
+      choice, reporter, [executor](const std::string& url, ConnectionLog log) {
+        return OpenLockBackendWithLog(url, executor, std::move(log));
+      });
+}
+
+absl::StatusOr<std::unique_ptr<Locks>> OpenLocks(
+    const StoreChoice& choice, const LockClientOptions& client,
+    Reporter* reporter) {
+  return OpenChosen<Locks>(
+      choice, reporter, [&client](const std::string& url, ConnectionLog log) {
+        LocksOptions options;
+        options.client = client;
+        options.log = std::move(log);
+        return Locks::Open(url, std::move(options));
+      });
 }
 
 }  // namespace cli

@@ -10,9 +10,11 @@
 
 #include "absl/status/statusor.h"
 #include "src/cli/lock/reporter.h"
+#include "trivet/adapters/backends/locks.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -32,6 +34,11 @@ std::string StoreUrl(const StoreChoice& choice);
 // `reporter` must outlive the store.
 absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
     const StoreChoice& choice, Executor* executor, Reporter* reporter);
+
+// The same with a client, whose ttl the store must support.
+absl::StatusOr<std::unique_ptr<Locks>> OpenLocks(
+    const StoreChoice& choice, const LockClientOptions& client,
+    Reporter* reporter);
 
 }  // namespace cli
 TRIVET_NAMESPACE_END
