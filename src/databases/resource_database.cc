@@ -19,6 +19,7 @@
 #include "src/databases/retry_cause.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
@@ -36,6 +37,8 @@ class ResourceDatabase::Calls : public std::enable_shared_from_this<Calls> {
 
   Calls(Resource* resource, absl::Duration timeout)
       : resource_(resource), timeout_(timeout) {}
+
+  Resource& resource() const { return *resource_; }
 
   Pending Prepare(const TxnId& id, const std::string& work) {
     return Start(
@@ -131,6 +134,10 @@ ResourceDatabase::ResourceDatabase(const std::string& name, Resource* resource,
                                    absl::Duration timeout)
     : id_("resource." + name),
       calls_(std::make_shared<Calls>(resource, timeout)) {}
+
+absl::Status ResourceDatabase::EnsureId() {
+  return internal::WithContext(id_, calls_->resource().JoinDatabases(id_));
+}
 
 absl::Status ResourceDatabase::Add(std::string work, DatabaseTransaction* txn) {
   return txn->Join(

@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
 #include "trivet/config.h"
+#include "trivet/host/log_store.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -64,6 +65,21 @@ inline Vote VoteRepeated(bool is_same_work, std::string result) {
 inline absl::Status Deposed() {
   return absl::AbortedError("the resource is fenced at another epoch");
 }
+
+// For a call of a resource that has no epoch yet.
+inline absl::Status NotFenced() {
+  return absl::AbortedError(
+      "the resource has no epoch; a wrapper around it must forward Fence and "
+      "JoinDatabases");
+}
+
+// In a DatabaseTransaction, a resource stores this in place of a participant's
+// name. Its epoch never rises, because the commit point decides, and no process
+// needs to be shut out.
+inline std::string ParticipantOf(const std::string& database) {
+  return "the ResourceDatabase " + database;
+}
+inline constexpr Epoch kDatabaseEpoch = 1;
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

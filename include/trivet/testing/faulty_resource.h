@@ -61,6 +61,9 @@ class TRIVET_EXPORT FaultyResource : public Resource {
   absl::Status Fence(const std::string& participant, Epoch epoch) override {
     return resource_->Fence(participant, epoch);
   }
+  absl::Status JoinDatabases(const std::string& database) override {
+    return resource_->JoinDatabases(database);
+  }
 
  private:
   template <typename T>

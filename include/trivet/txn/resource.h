@@ -125,6 +125,15 @@ class TRIVET_EXPORT Resource {
       const std::string& /*participant*/) {
     return absl::UnimplementedError("the resource does not implement Identify");
   }
+
+  // ResourceDatabase calls this in place of Identify and Fence, until it has
+  // succeeded. From then on, every process that passes the same `database` may
+  // use the data at once, and a Participant must be refused: it would abort
+  // their branches. It may block. A wrapper must forward this method.
+  //   kFailedPrecondition  The resource serves a Participant.
+  virtual absl::Status JoinDatabases(const std::string& /*database*/) {
+    return absl::OkStatus();
+  }
 };
 
 TRIVET_NAMESPACE_END

@@ -117,11 +117,24 @@ absl::StatusOr<PostgresTerm> PostgresFencedConnection::Fence(
   return PostgresTerm{participant, *std::move(identity)};
 }
 
+absl::StatusOr<PostgresTerm> PostgresFencedConnection::JoinDatabases(
+    const std::string& database) {
+  const std::string participant = ParticipantOf(database);
+  absl::StatusOr<Resource::Identity> identity = Identify(participant);
+  if (!identity.ok()) return identity.status();
+  const QueryReply raised =
+      Continue(LimitLockWaitsSql(server_->target.answer_timeout) +
+               Sql(kRaiseEpoch, participant, kDatabaseEpoch));
+  if (!raised.status.ok()) return raised.status;
+  identity->epoch = kDatabaseEpoch;
+  return PostgresTerm{participant, *std::move(identity), /*is_database=*/true};
+}
+
 QueryReply PostgresFencedConnection::Begin(const PostgresTerm& term,
                                            const std::string& sql) {
   QueryReply reply;
   if (term.identity.epoch == 0) {
-    reply.status = Deposed();
+    reply.status = NotFenced();
     return reply;
   }
   if (term_.identity.epoch != term.identity.epoch ||

@@ -45,6 +45,7 @@ namespace internal {
 struct PostgresTerm {
   std::string participant;
   Resource::Identity identity;
+  bool is_database = false;  // It comes from JoinDatabases.
 };
 
 // What the connections of one resource share.
@@ -69,11 +70,12 @@ class PostgresFencedConnection {
   PostgresFencedConnection(const PostgresFencedConnection&) = delete;
   PostgresFencedConnection& operator=(const PostgresFencedConnection&) = delete;
 
-  // Each of these three needs an object of its own.
+  // Each of these four needs an object of its own.
   absl::Status CreateTables();
   absl::StatusOr<Resource::Identity> Identify(const std::string& participant);
   absl::StatusOr<PostgresTerm> Fence(const std::string& participant,
                                      Epoch epoch);
+  absl::StatusOr<PostgresTerm> JoinDatabases(const std::string& database);
 
   // Runs the first statements of a call, which must be idempotent: they run
   // again if an old connection turns out to be dead. The status is kAborted

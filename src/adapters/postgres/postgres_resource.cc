@@ -25,6 +25,7 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
+#include "src/internal/quoted.h"
 #include "src/io/background_thread.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/databases/sql_session.h"
@@ -74,9 +75,18 @@ class BranchThreads {
     queues_[lane].wake.notify_one();
   }
 
-  void SetTerm(PostgresTerm term) {
+  // Calls do not say whose they are, so an object serves one kind of host.
+  absl::Status SetTerm(absl::StatusOr<PostgresTerm> term) {
+    if (!term.ok()) return term.status();
     const PlainLock lock(&mu_);
-    term_ = std::move(term);
+    if (term_.identity.epoch != 0 && term_.participant != term->participant &&
+        (term_.is_database || term->is_database)) {
+      return absl::FailedPreconditionError("this PostgresResource belongs to " +
+                                           Quoted(term_.participant, 200) +
+                                           "; open another one");
+    }
+    term_ = *std::move(term);
+    return absl::OkStatus();
   }
 
   PostgresServerState* server() { return &server_; }
@@ -125,10 +135,14 @@ class PostgresResourceImpl final : public PostgresResource, ForkGuard {
 
   absl::Status Fence(const std::string& participant, Epoch epoch) override {
     if (IsForked()) return CheckNotForked();
-    auto term =
-        PostgresFencedConnection(threads_->server()).Fence(participant, epoch);
-    if (term.ok()) threads_->SetTerm(*term);
-    return term.status();
+    return threads_->SetTerm(
+        PostgresFencedConnection(threads_->server()).Fence(participant, epoch));
+  }
+
+  absl::Status JoinDatabases(const std::string& database) override {
+    if (IsForked()) return CheckNotForked();
+    return threads_->SetTerm(
+        PostgresFencedConnection(threads_->server()).JoinDatabases(database));
   }
 
   void Prepare(const TxnId& id, std::string work,

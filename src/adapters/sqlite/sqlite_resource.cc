@@ -83,9 +83,10 @@ absl::StatusOr<Resource::Identity> IdentityIn(SqlSession& sql,
 }
 
 absl::Status CheckEpochIn(SqlSession& sql, Epoch epoch) {
+  if (epoch == 0) return NotFenced();
   const auto rows = sql.Run("SELECT epoch FROM trivet_participant");
-  const bool is_current = epoch != 0 && !rows.empty() &&
-                          static_cast<Epoch>(rows[0][0].number) == epoch;
+  const bool is_current =
+      !rows.empty() && static_cast<Epoch>(rows[0][0].number) == epoch;
   return is_current ? absl::OkStatus() : Deposed();
 }
 
@@ -132,6 +133,20 @@ class SqliteResourceImpl final : public SqliteResource {
         });
     if (fenced.ok()) epoch_ = epoch;
     return fenced.status();
+  }
+
+  absl::Status JoinDatabases(const std::string& database) override {
+    const auto joined =
+        Await<bool>([&](SqlSession& sql) -> absl::StatusOr<bool> {
+          const auto stored = IdentityIn(sql, ParticipantOf(database));
+          if (!stored.ok())
+            return absl::FailedPreconditionError(stored.status().message());
+          sql.Run("UPDATE trivet_participant SET epoch = $1 WHERE epoch = 0",
+                  {static_cast<int64_t>(kDatabaseEpoch)});
+          return true;
+        });
+    if (joined.ok()) epoch_ = kDatabaseEpoch;
+    return joined.status();
   }
 
   absl::Status Transact(std::function<void(SqlSession&)> function) override {

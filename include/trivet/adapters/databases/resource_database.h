@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ResourceDatabase: lets a Resource, such as a folder of files, take part in a
-// DatabaseTransaction. It needs no Participant and no log. Do not share the
-// resource with a Participant, which would abort these branches.
+// ResourceDatabase: lets a Resource, such as a SqliteResource or a folder of
+// files, take part in a DatabaseTransaction. It needs no Participant and no
+// log. Do not share the resource with a Participant, which would abort these
+// branches. The SQL resources refuse that; see Resource::JoinDatabases.
 //
 // Thread safety: thread-safe.
 
@@ -42,6 +43,7 @@ class TRIVET_EXPORT ResourceDatabase : public Database {
   absl::Status Add(std::string work, DatabaseTransaction* txn);
 
   const std::string& id() const override { return id_; }
+  absl::Status EnsureId() override;
   bool can_prepare() const override { return true; }
   absl::StatusOr<std::vector<PreparedBranch>> ListPrepared() override;
   absl::Status Finish(const TxnId& txn, Decision decision,

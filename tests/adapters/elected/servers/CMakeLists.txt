@@ -11,6 +11,13 @@ target_compile_definitions(elected_servers_test
                            PRIVATE TRIVET_CANDIDATE="$<TARGET_FILE:candidate>")
 add_dependencies(elected_servers_test candidate)
 
+if(TARGET trivet_cli_txn)
+  trivet_test(NAME parts_test SOURCES parts_test.cc
+              DEPS ${deps} trivet::node trivet_cli_txn trivet_test_servers
+                   PostgreSQL::PostgreSQL SQLite3::SQLite3
+              LABELS servers TIMEOUT 300)
+endif()
+
 set(example ${PROJECT_SOURCE_DIR}/examples/10_three_processes)
 add_executable(bank ${example}/main.cc)
 add_executable(account ${example}/account.cc)
