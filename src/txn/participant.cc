@@ -221,6 +221,10 @@ RoleStatus Participant::Impl::StatusWithWarnings() const {
         "process can roll back its successor's branches; implement "
         "Resource::Fence");
   }
+  if (status.health.ok()) {
+    for (std::string& warning : resource_->SafetyWarnings())
+      status.warnings.push_back(std::move(warning));
+  }
   const absl::Status scan =
       Inspect([](const Machine& machine) { return machine.scan_error(); });
   if (!scan.ok() && status.health.ok()) {

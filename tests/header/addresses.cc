@@ -299,6 +299,7 @@ ADDRESS(Resource::JoinDatabases);
 ADDRESS(Resource::ListPrepared);
 ADDRESS(Resource::Prepare);
 ADDRESS(Resource::PrepareOnce);
+ADDRESS(Resource::SafetyWarnings);
 ADDRESS(TxnEffects::Clear);
 ADDRESS(Outcome::ToStatus);
 ADDRESS(OnceOptions::TimeOfCall);

@@ -125,8 +125,9 @@ class TRIVET_EXPORT Participant {
   absl::Status Health() const;
 
   // Lists the branches that are in doubt, unapplied or mixed. Warns if
-  // ListPrepared fails, or if the log is shared and the resource has no fence.
-  // Sorts all branches in memory, so call it at the rate of a health check.
+  // ListPrepared fails, or if the log is shared and the resource has no fence,
+  // and adds Resource::SafetyWarnings. Sorts all branches in memory, so call it
+  // at the rate of a health check.
   RoleStatus Status() const;
 
   TxnCounters Counters() const;

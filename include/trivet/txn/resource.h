@@ -134,6 +134,10 @@ class TRIVET_EXPORT Resource {
   virtual absl::Status JoinDatabases(const std::string& /*database*/) {
     return absl::OkStatus();
   }
+
+  // Dangers that do not stop the resource, each with its remedy.
+  // Participant::Status shows them. It must not block.
+  virtual std::vector<std::string> SafetyWarnings() const { return {}; }
 };
 
 TRIVET_NAMESPACE_END

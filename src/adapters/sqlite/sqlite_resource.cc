@@ -90,6 +90,15 @@ absl::Status CheckEpochIn(SqlSession& sql, Epoch epoch) {
   return is_current ? absl::OkStatus() : Deposed();
 }
 
+// At COMMIT, such a violation would fail every call of the batch.
+bool HasDeferredViolation(SqliteConnection* database) {
+  int violations = 0;
+  int unused = 0;
+  sqlite3_db_status(database->handle(), SQLITE_DBSTATUS_DEFERRED_FKS,
+                    &violations, &unused, /*resetFlg=*/0);
+  return violations != 0;
+}
+
 class SqliteResourceImpl final : public SqliteResource {
  public:
   explicit SqliteResourceImpl(SqliteResourceOptions options)
@@ -100,16 +109,20 @@ class SqliteResourceImpl final : public SqliteResource {
 
   absl::Status Start(const std::string& path) {
     auto worker = SqliteWorker::Open(
-        path, options_.file, [&](SqliteConnection* database) {
+        path, options_.file,
+        [&](SqliteConnection* database) {
           path_ = sqlite3_db_filename(database->handle(), "main");
           absl::Status status = MakeResourceTables(database);
           if (!status.ok()) return status;
-          status =
-              SqliteStatements(database->handle()).RunScript(options_.schema);
+          // The schema runs without foreign keys, so it may switch them off.
+          status = SqliteStatements(database->handle(), [this](bool is_on) {
+                     if (is_on) NotePragma(is_on);
+                   }).RunScript(options_.schema);
           if (status.ok() || absl::IsUnavailable(status)) return status;
           return absl::InvalidArgumentError(
               absl::StrCat("SqliteResourceOptions.schema: ", status.message()));
-        });
+        },
+        options_.foreign_keys ? "PRAGMA foreign_keys = ON" : nullptr);
     if (worker.ok()) worker_ = *worker;
     return worker.status();
   }
@@ -208,7 +221,19 @@ class SqliteResourceImpl final : public SqliteResource {
         std::move(done));
   }
 
+  std::vector<std::string> SafetyWarnings() const override {
+    if (!has_ignored_pragma_) return {};
+    return {absl::StrCat(
+        path_, ": PRAGMA foreign_keys has no effect, so foreign keys are ",
+        options_.foreign_keys ? "" : "not ",
+        "enforced; use SqliteResourceOptions.foreign_keys")};
+  }
+
  private:
+  void NotePragma(bool is_on) {
+    if (is_on != options_.foreign_keys) has_ignored_pragma_ = true;
+  }
+
   template <typename T>
   using Operation = std::function<absl::StatusOr<T>(SqlSession&)>;
 
@@ -252,7 +277,8 @@ class SqliteResourceImpl final : public SqliteResource {
                              std::optional<Epoch> epoch,
                              const Operation<T>& operation) {
     if (statements_ == nullptr)
-      statements_ = MakeForkSafe<SqliteStatements>(database->handle());
+      statements_ = MakeForkSafe<SqliteStatements>(
+          database->handle(), [this](bool is_on) { NotePragma(is_on); });
     if (const absl::Status begun = database->Execute("SAVEPOINT trivet");
         !begun.ok())
       return absl::UnavailableError(begun.message());
@@ -261,6 +287,8 @@ class SqliteResourceImpl final : public SqliteResource {
         epoch.has_value() ? CheckEpochIn(sql, *epoch) : absl::OkStatus();
     absl::StatusOr<T> result = current.ok() ? operation(sql) : current;
     if (!sql.status().ok()) result = sql.status();
+    if (result.ok() && HasDeferredViolation(database))
+      result = absl::FailedPreconditionError("FOREIGN KEY constraint failed");
     if (!result.ok()) database->Execute("ROLLBACK TO trivet").IgnoreError();
     database->Execute("RELEASE trivet").IgnoreError();
     return result;
@@ -326,6 +354,7 @@ class SqliteResourceImpl final : public SqliteResource {
   const SqliteResourceOptions options_;
   std::string path_;  // Absolute, and without symbolic links.
   std::atomic<Epoch> epoch_{0};
+  std::atomic<bool> has_ignored_pragma_{false};
   std::shared_ptr<SqliteWorker> worker_;
   std::shared_ptr<SqliteStatements> statements_;  // For the worker's thread.
 };

@@ -5,6 +5,7 @@
 #include <sqlite3.h>
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -24,15 +25,6 @@ namespace {
 
 // Bounds the cache if a program builds its SQL anew for every call.
 constexpr size_t kCachedStatementsMax = 256;
-
-int Authorize(void* is_guarded, int action, const char* /*operation*/,
-              const char* name, const char* /*database*/,
-              const char* /*trigger*/) {
-  const bool ends_ours = action == SQLITE_TRANSACTION ||
-                         (action == SQLITE_SAVEPOINT &&
-                          absl::EqualsIgnoreCase(name, kSavepointName));
-  return *static_cast<bool*>(is_guarded) && ends_ours ? SQLITE_DENY : SQLITE_OK;
-}
 
 int BindValue(sqlite3_stmt* statement, int index, const SqlValue& value) {
   const std::string& bytes = value.text;
@@ -69,9 +61,28 @@ SqlValue ColumnOf(sqlite3_stmt* statement, int column) {
 
 }  // namespace
 
-SqliteStatements::SqliteStatements(sqlite3* connection)
-    : connection_(connection) {
-  sqlite3_set_authorizer(connection_, Authorize, &is_guarded_);
+SqliteStatements::SqliteStatements(sqlite3* connection,
+                                   std::function<void(bool)> on_foreign_keys)
+    : connection_(connection), on_foreign_keys_(std::move(on_foreign_keys)) {
+  sqlite3_set_authorizer(connection_, Authorize, this);
+}
+
+int SqliteStatements::Authorize(void* self, int action, const char* first,
+                                const char* second, const char* /*database*/,
+                                const char* /*trigger*/) {
+  const auto& statements = *static_cast<const SqliteStatements*>(self);
+  if (!statements.is_guarded_) return SQLITE_OK;
+  if (action == SQLITE_PRAGMA && second != nullptr &&
+      absl::EqualsIgnoreCase(first, "foreign_keys")) {
+    bool is_on = false;
+    statements.on_foreign_keys_(absl::SimpleAtob(second, &is_on)
+                                    ? is_on
+                                    : absl::EqualsIgnoreCase(second, "on"));
+  }
+  const bool ends_ours = action == SQLITE_TRANSACTION ||
+                         (action == SQLITE_SAVEPOINT &&
+                          absl::EqualsIgnoreCase(second, kSavepointName));
+  return ends_ours ? SQLITE_DENY : SQLITE_OK;
 }
 
 SqliteStatements::~SqliteStatements() {

@@ -9,6 +9,7 @@
 
 #include <sqlite3.h>
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -33,8 +34,10 @@ class SqliteStatements {
  public:
   using Rows = std::vector<SqlSession::Row>;
 
-  // Does not own `connection`, which must outlive it.
-  explicit SqliteStatements(sqlite3* connection);
+  // Does not own `connection`, which must outlive it. Calls `on_foreign_keys`
+  // with the value of each PRAGMA foreign_keys, which a transaction ignores.
+  SqliteStatements(sqlite3* connection,
+                   std::function<void(bool)> on_foreign_keys);
   ~SqliteStatements();
   SqliteStatements(const SqliteStatements&) = delete;
   SqliteStatements& operator=(const SqliteStatements&) = delete;
@@ -46,12 +49,16 @@ class SqliteStatements {
  private:
   using Statement = std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)>;
 
+  static int Authorize(void* self, int action, const char* first,
+                       const char* second, const char* database,
+                       const char* trigger);
   absl::StatusOr<sqlite3_stmt*> Prepare(const std::string& sql);
   absl::Status Bind(sqlite3_stmt* statement,
                     const SqlSession::Row& parameters) const;
   absl::Status LastError() const;
 
   sqlite3* const connection_;
+  const std::function<void(bool)> on_foreign_keys_;
   bool is_guarded_ = false;
   absl::flat_hash_map<std::string, Statement> cache_;
 };

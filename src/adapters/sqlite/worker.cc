@@ -48,7 +48,8 @@ SqliteWorker::SqliteWorker(absl::Duration busy_timeout)
 
 absl::StatusOr<std::shared_ptr<SqliteWorker>> SqliteWorker::Open(
     const std::string& path, const SqliteOptions& options,
-    absl::FunctionRef<absl::Status(SqliteConnection* database)> prepare) {
+    absl::FunctionRef<absl::Status(SqliteConnection* database)> prepare,
+    const char* setting) {
   absl::Status status = Check(path, options);
   if (!status.ok()) return status;
   auto worker = MakeForkSafe<SqliteWorker>(options.busy_timeout);
@@ -63,6 +64,8 @@ absl::StatusOr<std::shared_ptr<SqliteWorker>> SqliteWorker::Open(
   worker->database_ = *std::move(database);
   absl::Status started = worker->Transact(
       /*durable=*/true, [&] { return prepare(worker->database_.get()); });
+  if (started.ok() && setting != nullptr)
+    started = worker->database_->Execute(setting);
   if (started.ok()) {
     started = worker->thread_.Start(
         [self = worker.get()](std::vector<Request>* batch) {

@@ -33,10 +33,12 @@ namespace internal {
 
 class SqliteWorker : public ForkGuard {
  public:
-  // `prepare` creates the tables, inside a transaction.
+  // `prepare` creates the tables, inside a transaction. `setting` is a
+  // statement that runs after that transaction, or null.
   static absl::StatusOr<std::shared_ptr<SqliteWorker>> Open(
       const std::string& path, const SqliteOptions& options,
-      absl::FunctionRef<absl::Status(SqliteConnection* database)> prepare);
+      absl::FunctionRef<absl::Status(SqliteConnection* database)> prepare,
+      const char* setting = nullptr);
 
   explicit SqliteWorker(absl::Duration busy_timeout);  // For Open.
 

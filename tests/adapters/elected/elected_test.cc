@@ -178,6 +178,19 @@ TEST_F(ElectedTest, ALeaderRestoresARouteThatAnotherCandidateRemoved) {
   EXPECT_TRUE(Pay(*bank, "b").ok());
 }
 
+TEST_F(ElectedTest, StatusShowsAPragmaThatHasNoEffect) {
+  SqliteResourceOptions hopeful = SqliteAccount();
+  hopeful.reserve = [](SqlSession& sql, const std::string& /*work*/) {
+    sql.Run("PRAGMA foreign_keys = 1");
+    return "";
+  };
+  const Account east = Start("east", hopeful);
+  ASSERT_TRUE(
+      StartBank()->RunOnceOrError("a", {{"east", "a 1"}}, kPatience).ok());
+  EXPECT_THAT(east.role->Status().warnings,
+              ElementsAre(HasSubstr("SqliteResourceOptions.foreign_keys")));
+}
+
 TEST_F(ElectedTest, ATimeOutNamesItsCause) {
   SqliteResourceOptions wrong = SqliteAccount();
   wrong.reserve = [](SqlSession& sql, const std::string& /*work*/) {

@@ -126,6 +126,35 @@ struct SqliteResourceTest : ::testing::Test {
       SqliteResource::Open(path, Options()).value();
 };
 
+TEST_F(SqliteResourceTest, EnforcesForeignKeysOnRequest) {
+  SqliteResourceOptions options = Options();
+  options.schema +=
+      "; PRAGMA foreign_keys = ON; CREATE TABLE IF NOT EXISTS ticket (now "
+      "REFERENCES seat (n), later REFERENCES seat (n) DEFERRABLE INITIALLY "
+      "DEFERRED)";
+  EXPECT_THAT(SqliteResource::Open(path, options).value()->SafetyWarnings(),
+              ::testing::ElementsAre(HasSubstr(
+                  "not enforced; use SqliteResourceOptions.foreign_keys")));
+
+  options.foreign_keys = true;
+  east = SqliteResource::Open(path, options).value();
+  ASSERT_EQ(east->Fence("east", 2), absl::OkStatus());
+  EXPECT_THAT(east->SafetyWarnings(), ::testing::IsEmpty());
+  for (const char* const values : {"7, NULL", "NULL, 7"}) {
+    const Vote vote = VoteOf(
+        *east, ++txns,
+        absl::StrCat("INSERT INTO ticket VALUES (", values, ") RETURNING 1"));
+    EXPECT_TRUE(vote.is_refusal) << values;
+    EXPECT_EQ(vote.reason, "FOREIGN KEY constraint failed");
+  }
+  EXPECT_EQ(east->Transact([](SqlSession& sql) {
+    sql.Run("INSERT INTO ticket VALUES (NULL, 7)");
+    sql.Run(Take(7));
+  }),
+            absl::OkStatus());
+  EXPECT_EQ(Query("SELECT count(*) FROM ticket"), "1");
+}
+
 TEST_F(SqliteResourceTest, ValuesStayValues) {
   EXPECT_EQ(east->Transact(ExpectValuesStayValues), absl::OkStatus());
   const absl::Status cut = east->Transact([](SqlSession& sql) {

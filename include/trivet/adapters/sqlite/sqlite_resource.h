@@ -54,6 +54,11 @@ struct SqliteResourceOptions {
   absl::Duration key_retention = absl::Hours(24);
 
   SqliteOptions file = {};
+
+  // Enforces foreign keys in the functions and in Transact, at the end of each.
+  // `schema` runs without them, so that it can rebuild a table. The PRAGMA has
+  // no effect here, and only adds one of the SafetyWarnings.
+  bool foreign_keys = false;
 };
 
 class TRIVET_EXPORT SqliteResource : public Resource {
