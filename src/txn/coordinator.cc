@@ -525,6 +525,10 @@ void Coordinator::Drain(absl::AnyInvocable<void() &&> done) {
 
 absl::Status Coordinator::Health() const { return impl_->Health(); }
 
+void Coordinator::OnStop(absl::AnyInvocable<void() &&> callback) {
+  impl_->OnStop(std::move(callback));
+}
+
 RoleStatus Coordinator::Status() const { return impl_->Status(); }
 
 TxnCounters Coordinator::Counters() const { return impl_->Counters(); }

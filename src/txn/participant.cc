@@ -413,6 +413,10 @@ void Participant::Drain(absl::AnyInvocable<void() &&> done) {
 
 absl::Status Participant::Health() const { return impl_->Health(); }
 
+void Participant::OnStop(absl::AnyInvocable<void() &&> callback) {
+  impl_->OnStop(std::move(callback));
+}
+
 RoleStatus Participant::Status() const { return impl_->StatusWithWarnings(); }
 
 TxnCounters Participant::Counters() const { return impl_->Counters(); }

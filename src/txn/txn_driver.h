@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "src/internal/backoff.h"
 #include "src/internal/crc32c.h"
@@ -84,6 +85,14 @@ class TxnDriver : public Pump<Machine> {
     const PlainLock lock(&mu_);
     return health_;
   }
+  void OnStop(absl::AnyInvocable<void() &&> callback) {
+    if (this->IsForked()) return;
+    {
+      const PlainLock lock(&mu_);
+      if (health_.ok()) return on_stop_.push_back(std::move(callback));
+    }
+    this->CallBack(std::move(callback));
+  }
   TxnCounters Counters() const {
     if (this->IsForked()) return {};
     const PlainLock lock(&mu_);
@@ -135,8 +144,13 @@ class TxnDriver : public Pump<Machine> {
   }
 
   void Stop(const absl::Status& why) {
-    const PlainLock lock(&mu_);
-    health_ = why;
+    std::vector<absl::AnyInvocable<void() &&>> callbacks;
+    {
+      const PlainLock lock(&mu_);
+      health_ = why;
+      callbacks.swap(on_stop_);
+    }
+    for (auto& callback : callbacks) this->CallBack(std::move(callback));
   }
 
   // Decodes an envelope and enqueues `to_event(message)` for each message.
@@ -215,6 +229,7 @@ class TxnDriver : public Pump<Machine> {
 
   mutable PlainMutex mu_;
   absl::Status health_ ABSL_GUARDED_BY(mu_);
+  std::vector<absl::AnyInvocable<void() &&>> on_stop_ ABSL_GUARDED_BY(mu_);
   TxnCounters counters_ ABSL_GUARDED_BY(mu_);
 };
 

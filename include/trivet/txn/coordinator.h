@@ -171,6 +171,10 @@ class TRIVET_EXPORT Coordinator {
   // coordinator sends nothing. To recover, destroy it and call Open again.
   absl::Status Health() const;
 
+  // Calls `callback` on the executor once Health() is no longer OK. Destroying
+  // a coordinator that has not stopped does not call it.
+  void OnStop(absl::AnyInvocable<void() &&> callback);
+
   // Lists the committed branches that are not acknowledged. Takes time linear
   // in the number of transactions.
   RoleStatus Status() const;

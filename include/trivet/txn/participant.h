@@ -124,6 +124,10 @@ class TRIVET_EXPORT Participant {
   // which deposes a successor.
   absl::Status Health() const;
 
+  // Calls `callback` on the executor once Health() is no longer OK. Destroying
+  // a participant that has not stopped does not call it.
+  void OnStop(absl::AnyInvocable<void() &&> callback);
+
   // Lists the branches that are in doubt, unapplied or mixed. Warns if
   // ListPrepared fails, or if the log is shared and the resource has no fence,
   // and adds Resource::SafetyWarnings. Sorts all branches in memory, so call it

@@ -3,6 +3,7 @@
 #include "trivet/adapters/backends/locks.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -17,6 +18,7 @@
 #include "src/facades/backends/draining_backend.h"
 #include "src/facades/backends/holder.h"
 #include "src/facades/backends/shutdown.h"
+#include "src/facades/backends/stop_listener.h"
 #include "src/facades/backends/stop_state.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/call_gate.h"
@@ -115,6 +117,16 @@ Locks::~Locks() {
 
 void Locks::RequestStop() { impl_->shutdown.Request(); }
 bool Locks::StopRequested() const { return impl_->shutdown.requested(); }
+
+internal::StopListener::StopListener(Locks* locks,
+                                     std::function<void()> on_stop)
+    : locks_(locks), on_stop_(std::move(on_stop)) {
+  locks_->impl_->shutdown.Listen(&on_stop_);
+}
+
+internal::StopListener::~StopListener() {
+  locks_->impl_->shutdown.Unlisten(&on_stop_);
+}
 
 LockClient* Locks::client() const { return impl_->client.get(); }
 LockBackend* Locks::backend() const { return impl_->backend->inner(); }

@@ -5,6 +5,7 @@
 #include <semaphore.h>
 
 #include <cerrno>
+#include <functional>
 #include <memory>
 #include <set>
 
@@ -46,6 +47,17 @@ void Shutdown::Remove(const std::shared_ptr<StopState>& work) {
   running_.erase(work);
 }
 
+void Shutdown::Listen(const std::function<void()>* listener) {
+  const MutexLock lock(&mu_);
+  if (requested_) return (*listener)();
+  listeners_.insert(listener);
+}
+
+void Shutdown::Unlisten(const std::function<void()>* listener) {
+  const MutexLock lock(&mu_);
+  listeners_.erase(listener);
+}
+
 void Shutdown::Run(LockClient* client) {
   while (sem_wait(&wake_) != 0 && errno == EINTR) {
   }
@@ -54,6 +66,7 @@ void Shutdown::Run(LockClient* client) {
   {
     const MutexLock lock(&mu_);
     running.swap(running_);
+    for (const auto* const listener : listeners_) (*listener)();
   }
   for (const auto& work : running) work->Request();
 }

@@ -13,6 +13,7 @@
 #include <semaphore.h>
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <set>
 
@@ -47,6 +48,10 @@ class Shutdown {
   void Add(const std::shared_ptr<StopState>& work);
   void Remove(const std::shared_ptr<StopState>& work);
 
+  // From Listen until Unlisten, a request also calls `listener`, under a mutex.
+  void Listen(const std::function<void()>* listener);
+  void Unlisten(const std::function<void()>* listener);
+
  private:
   void Run(LockClient* client);
 
@@ -55,6 +60,7 @@ class Shutdown {
   sem_t wake_{};
   absl::Mutex mu_;
   std::set<std::shared_ptr<StopState>> running_ ABSL_GUARDED_BY(mu_);
+  std::set<const std::function<void()>*> listeners_ ABSL_GUARDED_BY(mu_);
   BackgroundThread thread_;
 };
 

@@ -3,34 +3,28 @@
 #include "trivet/adapters/elected/elected.h"
 
 #include <algorithm>
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/cleanup/cleanup.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/facades/elected/election.h"
-#include "src/facades/elected/home.h"
-#include "src/facades/elected/resource_probe.h"
 #include "src/facades/elected/role_log.h"
+#include "src/facades/elected/terms.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/backoff.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
@@ -40,7 +34,6 @@
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
-#include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
@@ -52,9 +45,6 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace {
-
-// How often a term checks its role and its lease.
-constexpr absl::Duration kWatchInterval = absl::Milliseconds(50);
 
 // Whether trying again would give the same answer.
 bool IsFinal(const absl::StatusOr<Outcome>& outcome) {
@@ -101,34 +91,27 @@ class ElectedRole::Impl : public internal::ForkGuard {
         name_(std::move(name)),
         election_(name_, std::move(options), std::move(log)) {}
 
-  // `open` makes a Coordinator or Participant from the log.
-  template <typename Open>
-  absl::Status Start(const Open& open) {
-    return Named(election_.Start([this, open](const internal::OpenedLog& log,
-                                              const HeldLock* lease) {
-      const absl::StatusOr<internal::Home> here = Locate(log);
-      if (!here.ok()) return here.status();
-      auto home = internal::HomeLog::Check(election_.log(), *here,
-                                           election_.options().moved_to);
-      if (!home.ok()) return home.status();
-      const auto role = open(log.store.get());
-      if (absl::IsDataLoss(role.status())) {
-        return absl::DataLossError(absl::StrCat(
-            role.status().message(), " (the log is in '", here->log,
-            here->data.empty() ? "" : "', the data in '", here->data, "')"));
-      }
-      const absl::Status status = role.ok() ? home->Settle() : role.status();
-      return status.ok() ? Serve(role->get(), lease) : status;
-    }));
+  // `open` makes the role from the log. A coordinator has no `resource`.
+  template <typename Role>
+  absl::Status Start(Resource* resource,
+                     typename internal::TermsOf<Role>::Open open) {
+    terms_ = std::make_unique<internal::TermsOf<Role>>(
+        network_, name_, &election_, resource, std::move(open));
+    return Named(election_.Start(
+        [this](const internal::OpenedLog& log, const HeldLock* lease) {
+          return terms_->Run(log, lease);
+        }));
   }
 
+  // REQUIRES: Start had this Role.
   template <typename Role>
   bool With(absl::FunctionRef<void(Role&)> use) const {
-    if (IsForked()) return false;
-    const internal::ReaderMutexLock lock(&role_mu_);
-    Role* const role = std::get<Role*>(role_);
-    if (role != nullptr) use(*role);
-    return role != nullptr;
+    return !IsForked() &&
+           static_cast<const internal::TermsOf<Role>&>(*terms_).With(use);
+  }
+
+  RoleStatus Status() const {
+    return IsForked() ? RoleStatus() : terms_->Status();
   }
 
   // Runs a call for whose end the destructor waits.
@@ -152,90 +135,16 @@ class ElectedRole::Impl : public internal::ForkGuard {
     if (IsForked()) return false;
     election_.Stop();
     calls_.Close();
-    return is_drained_;
+    return terms_->is_drained();
   }
 
   const RoleNetwork& network() const { return network_; }
   const std::string& name() const { return name_; }
   const internal::Election& election() const { return election_; }
 
-  // Set before Start.
-  absl::Duration prepare_timeout;  // A coordinator's.
-  Resource* resource = nullptr;    // A participant's.
+  absl::Duration prepare_timeout;  // A coordinator's. Set before Start.
 
  private:
-  absl::StatusOr<internal::Home> Locate(const internal::OpenedLog& log) const {
-    const absl::StatusOr<std::string> place = log.place();
-    if (!place.ok()) return place.status();
-    if (resource == nullptr) return internal::Home{*place};
-    const absl::StatusOr<Resource::Identity> data = resource->Identify(name_);
-    if (data.ok()) return internal::Home{*place, data->id, data->place};
-    if (absl::IsUnimplemented(data.status())) return internal::Home{*place};
-    return internal::WithContext("its resource", data.status());
-  }
-
-  template <typename Role>
-  absl::Status Serve(Role* role, const HeldLock* lease) {
-    const auto is_elected = [lease] {
-      return lease == nullptr || !lease->StopRequested();
-    };
-    absl::Status deposed =
-        absl::UnavailableError("it could not renew its lease");
-    // Checked after the claim, so that the next holder's claim is a later one.
-    if (!is_elected()) return deposed;
-    Publish(role);
-    std::weak_ptr<const void> route = Route(role);
-    election_.SetServing(true);
-    internal::ResourceProbe probe(resource, election_.options().lease_ttl,
-                                  Now());
-    absl::Status fault;
-    while (fault.ok() && election_.Sleep(kWatchInterval) && is_elected() &&
-           role->Health().ok()) {
-      const absl::Status trouble = probe.Poll(Now());
-      election_.SetTrouble(trouble);
-      fault = probe.HasGivenUp(Now()) ? trouble
-                                      : election_.log().CheckFilesRemain();
-      // A deposed candidate on the same transport has removed the route.
-      if (route.expired()) route = Route(role);
-    }
-    election_.SetServing(false);
-    is_drained_ = Drain(role, lease);
-    network_.route(name_, nullptr);
-    Publish<Role>(nullptr);
-    absl::Status end = role->Health();
-    end.Update(fault);
-    end.Update(deposed);
-    return end;
-  }
-
-  // The result expires when the transport drops the route.
-  template <typename Role>
-  std::weak_ptr<const void> Route(Role* role) {
-    const auto target = std::make_shared<Role*>(role);
-    network_.route(name_, [target](Envelope envelope) {
-      (*target)->Receive(std::move(envelope));
-    });
-    return target;
-  }
-
-  template <typename Role>
-  bool Drain(Role* role, const HeldLock* lease) {
-    const internal::PendingResult<bool> drained;
-    role->Drain([done = drained.Callback()] { done(true); });
-    const MonotonicTime end = Now() + election_.options().drain_timeout;
-    do {
-      if (drained.Wait(std::min(kWatchInterval, end - Now())).has_value())
-        return role->Health().ok();
-    } while (Now() < end && (lease == nullptr || lease->CheckHeld().ok()));
-    return false;
-  }
-
-  template <typename Role>
-  void Publish(Role* role) {
-    const internal::MutexLock lock(&role_mu_);
-    std::get<Role*>(role_) = role;
-  }
-
   MonotonicTime Now() const { return network_.executor->Now(); }
   absl::Status Named(const absl::Status& status) const {
     return status.ok()
@@ -247,11 +156,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
   const RoleNetwork network_;
   const std::string name_;
   internal::CallGate calls_;
-  std::atomic<bool> is_drained_{true};  // The last term was.
-
-  mutable absl::Mutex role_mu_;
-  std::tuple<Coordinator*, Participant*> role_ ABSL_GUARDED_BY(role_mu_);
-
+  std::unique_ptr<internal::Terms> terms_;
   internal::Election election_;
 };
 
@@ -322,9 +227,7 @@ bool ElectedRole::IsStandby() const {
 }
 
 RoleStatus ElectedRole::Status() const {
-  RoleStatus status;
-  impl_->With<Coordinator>([&](Coordinator& role) { status = role.Status(); });
-  impl_->With<Participant>([&](Participant& role) { status = role.Status(); });
+  RoleStatus status = impl_->Status();
   status.health = Health();
   return status;
 }
@@ -346,8 +249,8 @@ absl::StatusOr<std::unique_ptr<ElectedCoordinator>> ElectedCoordinator::Start(
   if (!created.ok()) return created.status();
   Impl* const impl = created->get();
   impl->prepare_timeout = options.prepare_timeout;
-  status =
-      impl->Start([impl, options, tell = std::move(on_untold)](LogStore* log) {
+  status = impl->Start<Coordinator>(
+      nullptr, [impl, options, tell = std::move(on_untold)](LogStore* log) {
         const RoleNetwork& net = impl->network();
         auto role = Coordinator::Open(net.executor, net.transport, log,
                                       impl->name(), options);
@@ -406,7 +309,6 @@ absl::StatusOr<std::unique_ptr<ElectedParticipant>> ElectedParticipant::Start(
       Impl::Create(std::move(network), std::move(name), std::move(elected));
   if (!created.ok()) return created.status();
   Impl* const impl = created->get();
-  impl->resource = resource;
   // No epoch is below 0, so this changes nothing.
   if (impl->election().log().is_shared() &&
       absl::IsUnimplemented(resource->Fence(impl->name(), 0))) {
@@ -415,11 +317,12 @@ absl::StatusOr<std::unique_ptr<ElectedParticipant>> ElectedParticipant::Start(
         "Resource::Fence; a deposed process could otherwise roll back its "
         "successor's branches");
   }
-  status = impl->Start([impl, resource, options](LogStore* log) {
-    const RoleNetwork& net = impl->network();
-    return Participant::Open(net.executor, net.transport, log, resource,
-                             impl->name(), options);
-  });
+  status = impl->Start<Participant>(
+      resource, [impl, resource, options](LogStore* log) {
+        const RoleNetwork& net = impl->network();
+        return Participant::Open(net.executor, net.transport, log, resource,
+                                 impl->name(), options);
+      });
   if (!status.ok()) return status;
   return std::unique_ptr<ElectedParticipant>(
       new ElectedParticipant(*std::move(created)));

@@ -4,11 +4,13 @@
 
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/facades/backends/stop_listener.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/status.h"
 #include "trivet/adapters/backends/locks.h"
@@ -48,6 +50,8 @@ absl::Status Election::Start(Term term) {
     last_error_ = found.ok() ? Opening() : found;
   }
   return thread_.Start([this, locks, found] {
+    std::optional<StopListener> listener;
+    if (locks != nullptr) listener.emplace(locks, [this] { End(Stopped()); });
     if (!AwaitStore(found)) return;
     if (locks != nullptr) return CompeteForLease(locks);
     do {
@@ -60,8 +64,6 @@ absl::Status Election::Start(Term term) {
 bool Election::AwaitStore(absl::Status status) {
   while (!status.ok()) {
     if (!Sleep(options_.pause)) return false;
-    if (options_.locks != nullptr && options_.locks->StopRequested())
-      End(Stopped());
     status = log_.SetUp(/*create=*/false);
     const MutexLock lock(&mu_);
     last_error_ = status.ok() ? Opening() : status;
@@ -78,10 +80,7 @@ void Election::CompeteForLease(Locks* locks) {
     const MutexLock lock(&mu_);
     worker_ = &worker;
   }
-  // A signal handler can only set a flag, so that is polled.
-  while (Sleep(absl::Milliseconds(100))) {
-    if (locks->StopRequested()) End(Stopped());
-  }
+  Sleep(absl::InfiniteDuration());
   const MutexLock lock(&mu_);
   worker_ = nullptr;
 }
@@ -104,8 +103,11 @@ absl::Status Election::Attempt(const HeldLock* lease) {
 }
 
 void Election::End(const absl::Status& why) {
-  const MutexLock lock(&mu_);
-  end_.Update(why);
+  {
+    const MutexLock lock(&mu_);
+    end_.Update(why);
+  }
+  alarm_->Ring();
 }
 
 void Election::Stop() {

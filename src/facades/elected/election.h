@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/facades/elected/alarm.h"
 #include "src/facades/elected/role_log.h"
 #include "src/io/background_thread.h"
 #include "trivet/adapters/backends/locks.h"
@@ -58,6 +59,9 @@ class Election {
   bool IsStandby() const;
   absl::Status AwaitServing(absl::Duration timeout) const;
 
+  // Rings when the election is over. Callbacks may keep it for longer.
+  const std::shared_ptr<Alarm>& alarm() const { return alarm_; }
+
   const RoleLog& log() const { return log_; }
   const ElectedOptions& options() const { return options_; }
 
@@ -77,6 +81,7 @@ class Election {
   const std::string name_;
   const ElectedOptions options_;
   const RoleLog log_;
+  const std::shared_ptr<Alarm> alarm_ = std::make_shared<Alarm>();
   Term term_;
   std::unique_ptr<Locks> own_locks_;
 

@@ -8,7 +8,10 @@
 #ifndef TRIVET_SRC_FACADES_ELECTED_RESOURCE_PROBE_H_
 #define TRIVET_SRC_FACADES_ELECTED_RESOURCE_PROBE_H_
 
+#include <algorithm>
+#include <functional>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -27,11 +30,18 @@ namespace internal {
 
 class ResourceProbe {
  public:
-  // Asks three times in `patience`. With a null `resource`, it never fails.
-  ResourceProbe(Resource* resource, absl::Duration patience, MonotonicTime now)
-      : resource_(resource), patience_(patience), asked_(now), answered_(now) {}
+  // Asks three times in `patience`, and calls `on_answer` on any thread. With a
+  // null `resource`, it never fails.
+  ResourceProbe(Resource* resource, absl::Duration patience, MonotonicTime now,
+                std::function<void()> on_answer)
+      : resource_(resource),
+        patience_(patience),
+        on_answer_(std::move(on_answer)),
+        asked_(now),
+        answered_(now) {}
 
-  // Call it often. Returns the latest error, if no success has followed.
+  // Call it after each answer and at NextPoll. Returns the latest error, if no
+  // success has followed.
   absl::Status Poll(MonotonicTime now) {
     const bool is_due = resource_ != nullptr && now - asked_ >= patience_ / 3;
     if (!answer_.has_value()) {
@@ -46,6 +56,14 @@ class ResourceProbe {
     return WithContext("its resource", trouble_);
   }
 
+  MonotonicTime NextPoll() const {
+    if (resource_ == nullptr) return MonotonicTime::InfiniteFuture();
+    const MonotonicTime due = asked_ + patience_ / 3;
+    if (trouble_.ok()) return due;
+    const MonotonicTime give_up_at = answered_ + patience_;
+    return answer_.has_value() ? give_up_at : std::min(due, give_up_at);
+  }
+
   bool HasGivenUp(MonotonicTime now) const {
     return !trouble_.ok() && now - answered_ >= patience_;
   }
@@ -54,16 +72,19 @@ class ResourceProbe {
   // This call changes no branch, and uses the resource's own connections.
   void Ask(MonotonicTime now) {
     asked_ = now;
-    resource_->ListPrepared([done = answer_.emplace().Callback()](
-                                const absl::StatusOr<std::vector<TxnId>>& ids) {
-      // With its own code, an error could read as the role's final one.
-      done(ids.ok() ? absl::OkStatus()
-                    : absl::UnavailableError(ids.status().message()));
-    });
+    resource_->ListPrepared(
+        [done = answer_.emplace().Callback(),
+         tell = on_answer_](const absl::StatusOr<std::vector<TxnId>>& ids) {
+          // With its own code, an error could read as the role's final one.
+          done(ids.ok() ? absl::OkStatus()
+                        : absl::UnavailableError(ids.status().message()));
+          tell();
+        });
   }
 
   Resource* const resource_;
   const absl::Duration patience_;
+  const std::function<void()> on_answer_;
   MonotonicTime asked_;
   MonotonicTime answered_;
   std::optional<PendingResult<absl::Status>> answer_;

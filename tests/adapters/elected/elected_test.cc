@@ -4,6 +4,8 @@
 
 #include "trivet/adapters/elected/elected.h"
 
+#include <sys/resource.h>
+
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -13,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/base/config.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
@@ -48,6 +51,13 @@ using ::testing::AllOf;
 using ::testing::ContainsRegex;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+
+// ThreadSanitizer has a thread that wakes ten times a second.
+#ifdef ABSL_HAVE_THREAD_SANITIZER
+constexpr int kWaitsOfASanitizer = 10;
+#else
+constexpr int kWaitsOfASanitizer = 0;
+#endif
 
 struct Account {
   std::unique_ptr<SqliteResource> data;
@@ -189,6 +199,23 @@ TEST_F(ElectedTest, StatusShowsAPragmaThatHasNoEffect) {
       StartBank()->RunOnceOrError("a", {{"east", "a 1"}}, kPatience).ok());
   EXPECT_THAT(east.role->Status().warnings,
               ElementsAre(HasSubstr("SqliteResourceOptions.foreign_keys")));
+}
+
+// It counts wake-ups, which a slow machine can only make fewer.
+TEST_F(ElectedTest, AnIdleRoleWaitsForEvents) {
+  options.store = "sqlite://" + folder.Sub("leases.db");
+  const auto bank = StartBank();
+  ASSERT_TRUE(bank->AwaitServing(kPatience).ok());
+  const auto waits = [] {
+    rusage usage{};
+    getrusage(RUSAGE_SELF, &usage);
+    return usage.ru_nvcsw;
+  };
+  Eventually([&] {  // The first seconds may still have the work of starting.
+    const auto before = waits();
+    LetTimePass(absl::Seconds(1));
+    return waits() - before < 10 + kWaitsOfASanitizer;
+  });
 }
 
 TEST_F(ElectedTest, ATimeOutNamesItsCause) {

@@ -41,6 +41,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
+class StopListener;
 class StopState;
 }  // namespace internal
 
@@ -156,6 +157,7 @@ class TRIVET_EXPORT Locks {
 
  private:
   friend class LockedWorker;
+  friend class internal::StopListener;
   struct Impl;
   using BackendOpener =
       absl::FunctionRef<absl::StatusOr<std::unique_ptr<LockBackend>>(

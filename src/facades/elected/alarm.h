@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Alarm: wakes the thread of a term when something may have changed.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_FACADES_ELECTED_ALARM_H_
+#define TRIVET_SRC_FACADES_ELECTED_ALARM_H_
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/internal/mutex_lock.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class Alarm {
+ public:
+  void Ring() {
+    const MutexLock lock(&mu_);
+    has_rung_ = true;
+  }
+
+  // Returns at once if it has rung since the last Wait.
+  void Wait(absl::Duration timeout) {
+    const MutexLock lock(&mu_);
+    mu_.AwaitWithTimeout(absl::Condition(&has_rung_), timeout);
+    has_rung_ = false;
+  }
+
+ private:
+  absl::Mutex mu_;
+  bool has_rung_ ABSL_GUARDED_BY(mu_) = false;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_FACADES_ELECTED_ALARM_H_
