@@ -4,7 +4,17 @@
 // keeps a counter, its mark, on that disk and in the register TABLE/disk/ID. It
 // raises both in rounds, while it holds its lease:
 //
-//   kReadLocal -> kReadShared -> kJudged -> kWriteLocal -> kWriteShared
+//   step          the call             then
+//   kReadLocal    read the disk        kReadShared
+//   kReadShared   read the register    kJudged, or stop for a foreign disk
+//   kJudged       none                 kWriteLocal; but kReadLocal after `poll`
+//                                      while the table is unknown, or lists
+//                                      copies on a disk that is behind
+//   kWriteLocal   write the disk       kWriteShared
+//   kWriteShared  write the register   kReadLocal, and the round counts
+//
+// An error of the disk stops the node. An error of the register, or a new
+// lease, leads to kReadLocal.
 //
 // An empty disk, a backup and a clone all fall behind the register.
 
@@ -73,23 +83,24 @@ class TRIVET_EXPORT MarkMachine {
   absl::Status ForeignDiskError() const;
 
   DiskMark next_;  // The mark that this round writes.
+  // The marks as this round has read them, and their registers' versions.
   DiskMark local_;
   DiskMark shared_;
   uint64_t local_version_ = 0;
   uint64_t shared_version_ = 0;
   std::optional<uint64_t> first_version_;  // Of the register, in this process.
-  const uint64_t new_series_;
-  bool kept_data_;
+  const uint64_t new_series_;              // For a register that has none yet.
+  bool kept_data_;  // The option, until this process has written the disk.
 
   Step step_ = Step::kReadLocal;
-  std::optional<MonotonicTime> calling_since_;
+  std::optional<MonotonicTime> calling_since_;  // While a call is outstanding.
   bool is_outdated_ = false;  // The call began under an earlier lease.
   MonotonicTime next_round_ = MonotonicTime::InfinitePast();
-  uint64_t rounds_ = 0;  // Under this lease.
-  bool is_behind_ = false;
-  bool must_yield_ = false;
-  bool has_entered_ = false;  // Under this lease.
-  absl::Status shared_error_;
+  uint64_t rounds_ = 0;        // Completed under this lease.
+  bool is_behind_ = false;     // The disk is older than the register.
+  bool must_yield_ = false;    // It was accepted, and the node has not entered.
+  bool has_entered_ = false;   // The table, under this lease.
+  absl::Status shared_error_;  // The register's latest, until a round ends.
 };
 
 }  // namespace internal

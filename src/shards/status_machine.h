@@ -4,6 +4,15 @@
 // there what is wrong, and finds what must outlast a process: a drain, and the
 // number of short runs. Every `poll` it reads the register, and writes it if it
 // has to change. No data depends on this register, so its errors stop nothing.
+//
+//   step      the call             then
+//   kIdle     none                 kReading, when a round is due
+//   kReading  read the register    kRead
+//   kRead     none                 kWriting if it has to change, else kIdle
+//   kWriting  write the register   kIdle
+//
+// An error leads to kIdle, and to a new round within a second; a conflict, at
+// once. No round begins while the role is kNone.
 
 #ifndef TRIVET_SRC_SHARDS_STATUS_MACHINE_H_
 #define TRIVET_SRC_SHARDS_STATUS_MACHINE_H_
@@ -64,25 +73,27 @@ class TRIVET_EXPORT StatusMachine {
   NodeStatus Update(const StepContext& context, Notes notes);
   void EndRound();
 
-  const uint64_t process_;
+  const uint64_t process_;  // Tells this process from earlier ones.
   Role role_ = Role::kNone;
   Step step_ = Step::kIdle;
   MonotonicTime next_round_ = MonotonicTime::InfinitePast();
-  NodeStatus stored_;
-  uint64_t version_ = 0;
-  absl::Status error_;
+  NodeStatus stored_;     // As last read.
+  uint64_t version_ = 0;  // Of `stored_`.
+  absl::Status error_;    // The latest, until a round ends.
 
-  NodeStatus::Drain drain_ = NodeStatus::Drain::kNone;
+  NodeStatus::Drain drain_ = NodeStatus::Drain::kNone;  // Of the last round.
   std::optional<NodeStatus::Drain> wanted_;  // By SetDrain, and not yet stored.
   bool saves_wanted_ = false;                // This round stores it.
 
   uint64_t earlier_runs_ = 0;  // Short ones in a row, before this process.
   bool counts_ = false;        // This round counts the run.
-  bool has_counted_ = false;
+  bool has_counted_ = false;   // A round has, or has failed to.
+  // From then on, this run is no short one.
   MonotonicTime long_run_at_ = MonotonicTime::InfiniteFuture();
 
-  uint64_t twin_beats_ = 0;
-  MonotonicTime twin_gone_at_ = MonotonicTime::InfinitePast();
+  // A twin is another process with this id. It raises a count in each round.
+  uint64_t twin_beats_ = 0;  // The count as last seen.
+  MonotonicTime twin_gone_at_ = MonotonicTime::InfinitePast();  // If it stays.
 };
 
 }  // namespace internal
