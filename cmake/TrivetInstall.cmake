@@ -134,6 +134,11 @@ foreach(component IN LISTS TRIVET_COMPONENTS)
     DESTINATION ${cmake_dir})
 endforeach()
 
+get_property(private_libraries GLOBAL PROPERTY TRIVET_PRIVATE_LIBRARIES)
+foreach(library IN LISTS private_libraries)
+  install(EXPORT trivet-${library}-targets NAMESPACE trivet:: DESTINATION ${cmake_dir})
+endforeach()
+
 get_property(TRIVET_NOT_BUILT GLOBAL PROPERTY TRIVET_NOT_BUILT)
 foreach(component IN LISTS TRIVET_NOT_BUILT)
   get_property(reason GLOBAL PROPERTY TRIVET_${component}_REASON)

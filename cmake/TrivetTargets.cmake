@@ -54,14 +54,14 @@ function(trivet_compiled_library target)
 endfunction()
 
 # trivet_library(NAME ring SOURCES a.cc ... [PUBLIC_DEPS ...] [PRIVATE_DEPS ...]
-#                [HEADERS dir ...] [TXN_SOURCES b.cc ...])
+#                [HEADERS dir ...] [TXN_SOURCES b.cc ...] [PRIVATE_LIBRARIES io ...])
 # Defines the target trivet_NAME, known to users as trivet::NAME and installed
 # as the component NAME together with the public headers of the folders HEADERS
 # below include/trivet (NAME if none is given). TXN_SOURCES are built, and link
 # trivet::databases, only with the txn module. Without SOURCES, it has only headers.
 function(trivet_library)
   cmake_parse_arguments(arg "" "NAME"
-                        "SOURCES;PUBLIC_DEPS;PRIVATE_DEPS;HEADERS;TXN_SOURCES"
+                        "SOURCES;PUBLIC_DEPS;PRIVATE_DEPS;HEADERS;TXN_SOURCES;PRIVATE_LIBRARIES"
                         ${ARGN})
   if(arg_TXN_SOURCES AND TARGET trivet_databases)
     list(APPEND arg_SOURCES ${arg_TXN_SOURCES})
@@ -70,6 +70,15 @@ function(trivet_library)
   if(NOT arg_HEADERS)
     set(arg_HEADERS ${arg_NAME})
   endif()
+  set(archives "")
+  foreach(library IN LISTS arg_PRIVATE_LIBRARIES)
+    if(BUILD_SHARED_LIBS)
+      list(APPEND arg_SOURCES $<TARGET_OBJECTS:trivet_${library}>)
+    else()
+      list(APPEND archives trivet::${library})
+      trivet_install_private_library(${library})
+    endif()
+  endforeach()
   set(target trivet_${arg_NAME})
   if(arg_SOURCES)
     trivet_compiled_library(${target} ${arg_SOURCES})
@@ -79,6 +88,10 @@ function(trivet_library)
     add_library(${target} INTERFACE)
     target_link_libraries(${target} INTERFACE ${arg_PUBLIC_DEPS})
   endif()
+  foreach(archive IN LISTS archives)
+    target_link_libraries(${target} INTERFACE $<LINK_ONLY:${archive}>)
+  endforeach()
+  list(APPEND arg_PRIVATE_DEPS ${archives})
   add_library(trivet::${arg_NAME} ALIAS ${target})
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${arg_NAME})
 
@@ -144,18 +157,43 @@ function(trivet_add_component name)
   endforeach()
 endfunction()
 
-# trivet_objects(NAME SOURCE...)
-# Defines the object library trivet_NAME. It is no component: each library that
-# needs it lists $<TARGET_OBJECTS:trivet_NAME> among its sources.
-function(trivet_objects name)
+# trivet_private_library(NAME SOURCES ... [DEPS ...])
+# Defines trivet_NAME, which several components use; see PRIVATE_LIBRARIES. It is
+# no component. Each shared library contains a hidden copy. Static ones share one
+# archive, because copies would clash under --whole-archive.
+function(trivet_private_library name)
+  cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
   set(target trivet_${name})
-  add_library(${target} OBJECT EXCLUDE_FROM_ALL ${ARGN})
+  if(BUILD_SHARED_LIBS)
+    add_library(${target} OBJECT EXCLUDE_FROM_ALL ${arg_SOURCES})
+  else()
+    add_library(${target} STATIC EXCLUDE_FROM_ALL ${arg_SOURCES})
+    add_library(trivet::${name} ALIAS ${target})
+    set_target_properties(${target} PROPERTIES EXPORT_NAME ${name})
+    set_property(GLOBAL PROPERTY TRIVET_${name}_PRIVATE_DEPS trivet::host ${arg_DEPS})
+  endif()
+  set(others ${arg_DEPS})
+  list(FILTER others EXCLUDE REGEX "^trivet::")
+  target_link_libraries(${target} PUBLIC ${others})
+  if(NOT BUILD_SHARED_LIBS AND "trivet::io" IN_LIST arg_DEPS)
+    target_link_libraries(${target} INTERFACE $<LINK_ONLY:trivet::io>)
+  endif()
   trivet_compile_options(${target})
   target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${target} PRIVATE trivet::host)
   set_target_properties(${target} PROPERTIES CXX_VISIBILITY_PRESET hidden
                                              VISIBILITY_INLINES_HIDDEN ON
                                              POSITION_INDEPENDENT_CODE ON)
+endfunction()
+
+# Installs the archive of a private library, once some component needs it.
+function(trivet_install_private_library name)
+  get_property(installed GLOBAL PROPERTY TRIVET_PRIVATE_LIBRARIES)
+  if(TRIVET_INSTALL AND NOT name IN_LIST installed)
+    set_property(GLOBAL APPEND PROPERTY TRIVET_PRIVATE_LIBRARIES ${name})
+    set_target_properties(trivet_${name} PROPERTIES EXCLUDE_FROM_ALL OFF)
+    install(TARGETS trivet_${name} EXPORT trivet-${name}-targets)
+  endif()
 endfunction()
 
 # trivet_add_room(FOLDER [TARGETS ...])

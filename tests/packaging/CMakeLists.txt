@@ -47,6 +47,16 @@ if(TARGET trivet_cli)
   endif()
 endif()
 
+# A plug-in or a binding takes all of the archives, so no symbol may be in two.
+if(NOT BUILD_SHARED_LIBS)
+  add_test(NAME packaging.whole_archive
+           COMMAND sh -c [["$0" -shared -o "$2" -Wl,--whole-archive "$1"/libtrivet_*.a -Wl,--no-whole-archive]]
+                   ${CMAKE_CXX_COMPILER} ${TRIVET_TEST_PREFIX}/${CMAKE_INSTALL_LIBDIR}
+                   ${CMAKE_CURRENT_BINARY_DIR}/whole_archive.so)
+  set_tests_properties(packaging.whole_archive PROPERTIES LABELS "packaging;slow"
+                       FIXTURES_REQUIRED trivet_package)
+endif()
+
 # What is refused, and how.
 trivet_stranger_test(
   NAME packaging.unknown_component PROJECT ${stranger} LABELS packaging

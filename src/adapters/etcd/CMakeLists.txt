@@ -2,9 +2,7 @@
 trivet_protoc(generated etcd_messages)
 trivet_library(
   NAME etcd
-  SOURCES $<TARGET_OBJECTS:trivet_io>
-          $<TARGET_OBJECTS:trivet_remote_log>
-          etcd_calls.cc
+  SOURCES etcd_calls.cc
           etcd_client.cc
           etcd_connector.cc
           etcd_errors.cc
@@ -19,6 +17,7 @@ trivet_library(
           etcd_versioned_store.cc
           etcd_watches.cc
           ${generated}
+  PRIVATE_LIBRARIES io remote_log
   HEADERS adapters/etcd
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::strings gRPC::grpc++ protobuf::libprotobuf ${tls_deps})

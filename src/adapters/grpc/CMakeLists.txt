@@ -7,9 +7,10 @@ else()
 endif()
 trivet_library(
   NAME grpc
-  SOURCES $<TARGET_OBJECTS:trivet_io> full_sockets.cc grpc_peer.cc grpc_service.cc
+  SOURCES full_sockets.cc grpc_peer.cc grpc_service.cc
           grpc_settings.cc grpc_transport.cc listen_check.cc ${own_certificate}
           ${generated}
+  PRIVATE_LIBRARIES io
   HEADERS adapters/grpc
   PUBLIC_DEPS trivet::inprocess
   PRIVATE_DEPS absl::cleanup absl::strings gRPC::grpc++ protobuf::libprotobuf

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME kubernetes
-  SOURCES ${object_store_sources} kubernetes_kinds.cc kubernetes_open.cc
+  SOURCES kubernetes_kinds.cc kubernetes_open.cc
           kubernetes_session.cc
+  PRIVATE_LIBRARIES io http_store
   HEADERS adapters/kubernetes
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS ${object_store_deps})

@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME mysql
-  SOURCES $<TARGET_OBJECTS:trivet_io>
-          mysql_connection.cc
+  SOURCES mysql_connection.cc
           mysql_fence.cc
           mysql_lease_sql.cc
           mysql_lock_backend.cc
@@ -11,6 +10,7 @@ trivet_library(
           mysql_versioned_store.cc
   TXN_SOURCES mysql_branch.cc mysql_database.cc mysql_own_connection.cc
               mysql_prepared.cc
+  PRIVATE_LIBRARIES io
   HEADERS adapters/mysql
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::cord absl::strings libmariadb::libmariadb ${tls_deps})

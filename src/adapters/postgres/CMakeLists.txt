@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME postgres
-  SOURCES $<TARGET_OBJECTS:trivet_io>
-          $<TARGET_OBJECTS:trivet_remote_log>
-          postgres_blocking_connection.cc
+  SOURCES postgres_blocking_connection.cc
           postgres_client.cc
           postgres_connection.cc
           postgres_fence.cc
@@ -26,6 +24,7 @@ trivet_library(
               postgres_receipt.cc
               postgres_resource.cc
               postgres_session.cc
+  PRIVATE_LIBRARIES io remote_log
   HEADERS adapters/postgres
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::cord absl::strings PostgreSQL::PostgreSQL ${tls_deps})

@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME redis
-  SOURCES $<TARGET_OBJECTS:trivet_io>
-          $<TARGET_OBJECTS:trivet_stream>
-          redis_choice.cc
+  SOURCES redis_choice.cc
           redis_client.cc
           redis_connection.cc
           redis_discovery.cc
@@ -18,6 +16,7 @@ trivet_library(
           redis_scripts.cc
           redis_settings.cc
           redis_topology.cc
+  PRIVATE_LIBRARIES io stream
   HEADERS adapters/redis
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::strings absl::span hiredis::hiredis ${tls_deps})

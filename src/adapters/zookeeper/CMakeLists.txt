@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME zookeeper
-  SOURCES $<TARGET_OBJECTS:trivet_io>
-          $<TARGET_OBJECTS:trivet_stream>
-          option_checks.cc
+  SOURCES option_checks.cc
           session_life.cc
           zookeeper_client.cc
           zookeeper_connection.cc
@@ -12,6 +10,7 @@ trivet_library(
           zookeeper_lock_backend.cc
           zookeeper_names.cc
           zookeeper_wire.cc
+  PRIVATE_LIBRARIES io stream
   HEADERS adapters/zookeeper
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::strings ${tls_deps})
