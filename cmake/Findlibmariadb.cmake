@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # libmariadb::libmariadb: MariaDB Connector/C, which has no CMake package.
+include("${CMAKE_CURRENT_LIST_DIR}/TrivetOwnModule.cmake")
+if(_trivet_other_module)
+  return()
+endif()
 
 # vcpkg and Conan each add one. Only these list what the static library links.
 find_package(unofficial-libmariadb CONFIG QUIET)

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# trivet_find_package(NAME)
+# trivet_find_package(NAME [VERSION])
 # Looks for a dependency and sets NAME_FOUND. A missing one is not an error.
 # A project that builds the dependency itself has its targets already, and a second
 # copy from the system would clash with them.
 # Both trivet's build and its installed package use this file.
+set(_trivet_modules "${CMAKE_CURRENT_LIST_DIR}")
 macro(trivet_find_package package)
   if("${package}" STREQUAL "gRPC" AND TARGET grpc++ AND NOT TARGET gRPC::grpc++)
     # gRPC's own build has no names with a namespace.
@@ -16,6 +17,12 @@ macro(trivet_find_package package)
   set(_trivet_target_Boost Boost::headers)
   set(_trivet_target_gRPC gRPC::grpc++)
   set(_trivet_target_Protobuf protobuf::libprotobuf)
+  set(_trivet_target_CURL CURL::libcurl)
+  set(_trivet_target_hiredis hiredis::hiredis)
+  set(_trivet_target_libmariadb libmariadb::libmariadb)
+  set(_trivet_target_OpenSSL OpenSSL::SSL)
+  set(_trivet_target_PostgreSQL PostgreSQL::PostgreSQL)
+  set(_trivet_target_SQLite3 SQLite::SQLite3)
   set(_trivet_own_absl "")
   if(TARGET absl::status)
     get_target_property(_trivet_own_absl absl::status ALIASED_TARGET)
@@ -36,7 +43,14 @@ macro(trivet_find_package package)
       find_package(gRPC CONFIG QUIET)
     endif()
   else()
-    find_package(${package} QUIET)
+    find_package(${package} ${ARGN} QUIET)
+    if(DEFINED _trivet_target_${package} AND NOT TARGET "${_trivet_target_${package}}")
+      # The project's own find module may only set variables.
+      set(_trivet_module_path "${CMAKE_MODULE_PATH}")
+      set(CMAKE_MODULE_PATH "${_trivet_modules}")
+      find_package(${package} ${ARGN} QUIET)
+      set(CMAKE_MODULE_PATH "${_trivet_module_path}")
+    endif()
   endif()
   # Newer CMake deprecates SQLite::SQLite3; older CMake has no other name.
   if(TARGET SQLite::SQLite3 AND NOT TARGET SQLite3::SQLite3)

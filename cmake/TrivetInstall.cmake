@@ -158,6 +158,7 @@ write_basic_package_version_file(
 install(FILES ${PROJECT_SOURCE_DIR}/cmake/Findhiredis.cmake
               ${PROJECT_SOURCE_DIR}/cmake/Findlibmariadb.cmake
               ${PROJECT_SOURCE_DIR}/cmake/TrivetFindPackage.cmake
+              ${PROJECT_SOURCE_DIR}/cmake/TrivetOwnModule.cmake
               ${PROJECT_BINARY_DIR}/package/trivet-config.cmake
               ${PROJECT_BINARY_DIR}/package/trivet-config-version.cmake
         DESTINATION ${cmake_dir})

@@ -47,6 +47,14 @@ if(TARGET trivet_cli)
   endif()
 endif()
 
+if(TARGET trivet_backends)
+  foreach(when before after)
+    trivet_stranger_test(
+      NAME packaging.own_modules_${when} PROJECT ${CMAKE_CURRENT_SOURCE_DIR}/own_modules
+      LABELS packaging slow ARGS -DWHEN=${when} RUN use_backends)
+  endforeach()
+endif()
+
 # A plug-in or a binding takes all of the archives, so no symbol may be in two.
 if(NOT BUILD_SHARED_LIBS)
   add_test(NAME packaging.whole_archive
