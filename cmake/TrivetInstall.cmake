@@ -36,13 +36,20 @@ function(trivet_component_closure component out)
   set(${out} ${closure} PARENT_SCOPE)
 endfunction()
 
-# trivet-COMPONENT.pc. Every abseil target ABSL::X has a pkg-config file absl_X.
+# trivet-COMPONENT.pc, or trivet.pc. Every abseil target ABSL::X has a pkg-config file absl_X.
 # It lists trivet's other libraries itself and requires each package once, because
 # pkgconf 1.8 walks abseil's files anew for each path that leads to them.
 function(trivet_install_pkgconfig component)
   file(RELATIVE_PATH PC_PREFIX ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig
        ${CMAKE_INSTALL_PREFIX})
-  set(PC_NAME ${component})
+  set(PC_NAME trivet-${component})
+  set(PC_OPTIONS "")
+  if(component STREQUAL "trivet")
+    set(PC_NAME trivet)
+    if(NOT TRIVET_PORTABLE_ONLY)
+      set(PC_OPTIONS " -Wl,--as-needed")
+    endif()
+  endif()
   set(PC_LIBS "")
   set(PC_REQUIRES "")
   set(all_deps "")
@@ -82,8 +89,8 @@ function(trivet_install_pkgconfig component)
   list(REMOVE_DUPLICATES PC_REQUIRES)
   list(JOIN PC_REQUIRES " " PC_REQUIRES)
   configure_file(${PROJECT_SOURCE_DIR}/cmake/trivet.pc.in
-                 ${PROJECT_BINARY_DIR}/package/trivet-${component}.pc @ONLY)
-  install(FILES ${PROJECT_BINARY_DIR}/package/trivet-${component}.pc
+                 ${PROJECT_BINARY_DIR}/package/${PC_NAME}.pc @ONLY)
+  install(FILES ${PROJECT_BINARY_DIR}/package/${PC_NAME}.pc
           DESTINATION ${pkgconfig_dir})
 endfunction()
 
@@ -103,10 +110,6 @@ foreach(guide LICENSE README.md CHANGELOG.md ${guides})
   install(FILES ${root}/${guide} OPTIONAL
           DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/doc/trivet/${folder})
 endforeach()
-
-# What every component's headers include.
-install(FILES ${PROJECT_SOURCE_DIR}/include/trivet/config.h
-        DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/trivet)
 
 get_property(TRIVET_COMPONENTS GLOBAL PROPERTY TRIVET_COMPONENTS)
 set(TRIVET_COMPONENT_FACTS "")

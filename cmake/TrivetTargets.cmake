@@ -54,20 +54,22 @@ function(trivet_compiled_library target)
 endfunction()
 
 # trivet_library(NAME ring SOURCES a.cc ... [PUBLIC_DEPS ...] [PRIVATE_DEPS ...]
-#                [HEADERS dir ...] [TXN_SOURCES b.cc ...] [PRIVATE_LIBRARIES io ...])
+#                [HEADERS dir ...] [TXN_SOURCES b.cc ...] [PRIVATE_LIBRARIES io ...]
+#                [TOP_HEADERS ring.h ...])
 # Defines the target trivet_NAME, known to users as trivet::NAME and installed
 # as the component NAME together with the public headers of the folders HEADERS
 # below include/trivet (NAME if none is given). TXN_SOURCES are built, and link
 # trivet::databases, only with the txn module. Without SOURCES, it has only headers.
+# TOP_HEADERS are files in include/trivet itself.
 function(trivet_library)
   cmake_parse_arguments(arg "" "NAME"
-                        "SOURCES;PUBLIC_DEPS;PRIVATE_DEPS;HEADERS;TXN_SOURCES;PRIVATE_LIBRARIES"
+                        "SOURCES;PUBLIC_DEPS;PRIVATE_DEPS;HEADERS;TXN_SOURCES;PRIVATE_LIBRARIES;TOP_HEADERS"
                         ${ARGN})
   if(arg_TXN_SOURCES AND TARGET trivet_databases)
     list(APPEND arg_SOURCES ${arg_TXN_SOURCES})
     list(APPEND arg_PUBLIC_DEPS trivet::databases)
   endif()
-  if(NOT arg_HEADERS)
+  if(NOT arg_HEADERS AND NOT arg_TOP_HEADERS)
     set(arg_HEADERS ${arg_NAME})
   endif()
   set(archives "")
@@ -97,7 +99,7 @@ function(trivet_library)
 
   # For the package (TrivetInstall) and for the tests of headers and rules.
   set_property(GLOBAL APPEND PROPERTY TRIVET_COMPONENTS ${arg_NAME})
-  foreach(part PUBLIC_DEPS PRIVATE_DEPS HEADERS)
+  foreach(part PUBLIC_DEPS PRIVATE_DEPS HEADERS TOP_HEADERS)
     set_property(GLOBAL PROPERTY TRIVET_${arg_NAME}_${part} ${arg_${part}})
   endforeach()
 
@@ -110,6 +112,8 @@ function(trivet_library)
         FILES_MATCHING
         PATTERN "*.h")
     endforeach()
+    list(TRANSFORM arg_TOP_HEADERS PREPEND ${PROJECT_SOURCE_DIR}/include/trivet/)
+    install(FILES ${arg_TOP_HEADERS} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/trivet)
   elseif(NOT PROJECT_IS_TOP_LEVEL)
     # A project that embeds trivet compiles only the components that it links.
     set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -39,8 +39,8 @@ foreach(project IN LISTS projects)
   file(READ ${project} text)
 
   # An example is tried where everything that it asks for is built.
-  string(REGEX MATCH "COMPONENTS([a-z \n]+)\\)" found "${text}")
-  separate_arguments(components UNIX_COMMAND "${CMAKE_MATCH_1}")
+  string(REGEX MATCH "COMPONENTS([a-z \n]+)\\)|components:([a-z ]+)" found "${text}")
+  separate_arguments(components UNIX_COMMAND "${CMAKE_MATCH_1}${CMAKE_MATCH_2}")
   set(missing "")
   foreach(component IN LISTS components)
     if(NOT TARGET trivet_${component})

@@ -2,7 +2,8 @@
 cmake_minimum_required(VERSION 3.22)
 project(run_locked LANGUAGES CXX)
 
-find_package(trivet 0.2 CONFIG REQUIRED COMPONENTS backends sqlite)
+# It needs a trivet with these components: backends sqlite
+find_package(trivet 0.8 CONFIG REQUIRED)
 
 add_executable(run_locked main.cc)
-target_link_libraries(run_locked PRIVATE trivet::backends)
+target_link_libraries(run_locked PRIVATE trivet::trivet)

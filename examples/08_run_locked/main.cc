@@ -14,7 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "trivet/adapters/backends/locks.h"
+#include "trivet/locks.h"
 
 absl::Status WriteReport(const trivet::HeldLock& held) {
   std::ofstream report("report.txt", std::ios::app);
@@ -27,11 +27,9 @@ absl::Status WriteReport(const trivet::HeldLock& held) {
 }
 
 absl::Status Run(const std::string& url) {
-  // [readme]
   const auto locks = trivet::Locks::Open(url);  // sqlite:///..., redis://...
   if (!locks.ok()) return locks.status();
   return (*locks)->RunLocked("report", absl::Seconds(30), WriteReport);
-  // [/readme]
 }
 
 int main(int argc, char** argv) {

@@ -2,14 +2,11 @@
 //
 // Moves money from one PostgreSQL server to another, atomically.
 
-#include <libpq-fe.h>
-
 #include <iostream>
 #include <memory>
 
 #include "absl/status/status.h"
-#include "trivet/adapters/databases/databases.h"
-#include "trivet/adapters/postgres/postgres_database.h"
+#include "trivet/databases.h"
 
 using Connection = std::unique_ptr<PGconn, void (*)(PGconn*)>;
 

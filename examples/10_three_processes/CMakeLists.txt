@@ -2,9 +2,10 @@
 cmake_minimum_required(VERSION 3.22)
 project(three_processes LANGUAGES CXX)
 
-find_package(trivet 0.4 CONFIG REQUIRED COMPONENTS elected node sqlite)
+# It needs a trivet with these components: elected node sqlite
+find_package(trivet 0.8 CONFIG REQUIRED)
 
 add_executable(bank main.cc)
-target_link_libraries(bank PRIVATE trivet::elected trivet::node)
+target_link_libraries(bank PRIVATE trivet::trivet)
 add_executable(account account.cc)
-target_link_libraries(account PRIVATE trivet::elected trivet::node trivet::sqlite)
+target_link_libraries(account PRIVATE trivet::trivet)

@@ -11,9 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
 #include "cluster.h"
-#include "trivet/adapters/databases/sql_session.h"
-#include "trivet/adapters/elected/elected.h"
-#include "trivet/adapters/sqlite/sqlite_resource.h"
+#include "trivet/service.h"
 
 namespace {
 

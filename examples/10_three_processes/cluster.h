@@ -16,8 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "trivet/adapters/elected/elected.h"
-#include "trivet/adapters/node/node.h"
+#include "trivet/service.h"
 
 template <typename T>
 T OrExit(absl::StatusOr<T> result) {

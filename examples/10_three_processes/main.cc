@@ -12,8 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "cluster.h"
-#include "trivet/adapters/elected/elected.h"
-#include "trivet/txn/transaction.h"
+#include "trivet/service.h"
 
 // NOLINTNEXTLINE(bugprone-exception-escape): bad_alloc may end the process.
 int main(int argc, char** argv) {

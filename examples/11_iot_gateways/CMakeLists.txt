@@ -2,7 +2,8 @@
 cmake_minimum_required(VERSION 3.22)
 project(iot LANGUAGES CXX)
 
-find_package(trivet 0.6 CONFIG REQUIRED COMPONENTS shards backends file sqlite)
+# It needs a trivet with these components: shards backends file sqlite
+find_package(trivet 0.8 CONFIG REQUIRED)
 
 add_executable(iot main.cc)
-target_link_libraries(iot PRIVATE trivet::shards trivet::backends trivet::file)
+target_link_libraries(iot PRIVATE trivet::trivet)

@@ -18,9 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "shard.h"
-#include "trivet/host/executor.h"
-#include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_node.h"
+#include "trivet/shards.h"
 
 class Gateway final : public trivet::ShardHost {
  public:

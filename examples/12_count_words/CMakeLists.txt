@@ -2,7 +2,8 @@
 cmake_minimum_required(VERSION 3.22)
 project(count_words LANGUAGES CXX)
 
-find_package(trivet 0.2 CONFIG REQUIRED COMPONENTS shards backends sqlite)
+# It needs a trivet with these components: shards backends sqlite
+find_package(trivet 0.8 CONFIG REQUIRED)
 
 add_executable(count_words main.cc)
-target_link_libraries(count_words PRIVATE trivet::shards trivet::backends)
+target_link_libraries(count_words PRIVATE trivet::trivet)

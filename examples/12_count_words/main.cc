@@ -24,12 +24,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "trivet/adapters/backends/open_lock_backend.h"
-#include "trivet/adapters/backends/open_versioned_store.h"
-#include "trivet/adapters/thread/thread_executor.h"
-#include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_node.h"
-#include "trivet/shards/shard_options.h"
+#include "trivet/shards.h"
 
 namespace {
 

@@ -2,7 +2,8 @@
 cmake_minimum_required(VERSION 3.22)
 project(leader LANGUAGES CXX)
 
-find_package(trivet 0.5 CONFIG REQUIRED COMPONENTS backends kubernetes)
+# It needs a trivet with these components: backends kubernetes
+find_package(trivet 0.8 CONFIG REQUIRED)
 
 add_executable(leader main.cc)
-target_link_libraries(leader PRIVATE trivet::backends)
+target_link_libraries(leader PRIVATE trivet::trivet)

@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "trivet/adapters/backends/locks.h"
+#include "trivet/locks.h"
 
 absl::Status Lead(const trivet::HeldLock& held) {
   std::cerr << "leading in term " << held.fencing_token().value << "\n";

@@ -2,7 +2,8 @@
 cmake_minimum_required(VERSION 3.22)
 project(share_work LANGUAGES CXX)
 
-find_package(trivet 0.6 CONFIG REQUIRED COMPONENTS backends sqlite)
+# It needs a trivet with these components: backends sqlite
+find_package(trivet 0.8 CONFIG REQUIRED)
 
 add_executable(share_work main.cc)
-target_link_libraries(share_work PRIVATE trivet::backends)
+target_link_libraries(share_work PRIVATE trivet::trivet)

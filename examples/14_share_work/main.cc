@@ -16,7 +16,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "trivet/adapters/backends/locks.h"
+#include "trivet/locks.h"
 
 auto Say(const char* what) {
   return [what](const trivet::HeldLock&) {  // slot() would name the GPU.

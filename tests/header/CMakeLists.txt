@@ -5,20 +5,23 @@
 get_property(components GLOBAL PROPERTY TRIVET_COMPONENTS)
 foreach(component IN LISTS components)
   get_property(folders GLOBAL PROPERTY TRIVET_${component}_HEADERS)
-  set(sources "")
+  get_property(headers GLOBAL PROPERTY TRIVET_${component}_TOP_HEADERS)
+  list(TRANSFORM headers PREPEND trivet/)
   foreach(folder IN LISTS folders)
-    file(GLOB_RECURSE headers CONFIGURE_DEPENDS
+    file(GLOB_RECURSE found CONFIGURE_DEPENDS
          RELATIVE ${PROJECT_SOURCE_DIR}/include
          ${PROJECT_SOURCE_DIR}/include/trivet/${folder}/*.h)
-    # Whoever includes this one links GoogleTest: see tests/conformance.
-    list(REMOVE_ITEM headers trivet/testing/conformance/gtest.h)
-    foreach(header IN LISTS headers)
-      set(source ${CMAKE_CURRENT_BINARY_DIR}/${header}.cc)
-      file(CONFIGURE OUTPUT ${source} CONTENT "#include \"${header}\"
+    list(APPEND headers ${found})
+  endforeach()
+  # Whoever includes this one links GoogleTest: see tests/conformance.
+  list(REMOVE_ITEM headers trivet/testing/conformance/gtest.h)
+  set(sources "")
+  foreach(header IN LISTS headers)
+    set(source ${CMAKE_CURRENT_BINARY_DIR}/${header}.cc)
+    file(CONFIGURE OUTPUT ${source} CONTENT "#include \"${header}\"
 #include \"${header}\"  // Its guard holds.
 ")
-      list(APPEND sources ${source})
-    endforeach()
+    list(APPEND sources ${source})
   endforeach()
   set(target trivet_header_test_${component})
   add_executable(${target} main.cc ${sources})

@@ -6,6 +6,9 @@
 include(TrivetStranger)
 get_property(components GLOBAL PROPERTY TRIVET_COMPONENTS)
 get_property(not_built GLOBAL PROPERTY TRIVET_NOT_BUILT)
+if(NOT TARGET trivet_ring)
+  list(REMOVE_ITEM components trivet)  # Its program uses the ring.
+endif()
 set(stranger ${CMAKE_CURRENT_SOURCE_DIR}/stranger)
 
 add_test(
@@ -46,6 +49,25 @@ if(TARGET trivet_cli)
                          FIXTURES_REQUIRED trivet_package)
   endif()
 endif()
+
+# Those of the README's programs whose components are built.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/README.md)
+file(STRINGS ${PROJECT_SOURCE_DIR}/README.md markers REGEX "^<!-- program: ")
+set(readme_programs "")
+foreach(marker IN LISTS markers)
+  string(REGEX MATCHALL "[a-z]+" needs "${marker}")
+  list(POP_FRONT needs unused program unused)
+  list(REMOVE_ITEM needs ${components})
+  if(needs)
+    message(STATUS "  not the README's program ${program}: it needs ${needs}")
+  else()
+    list(APPEND readme_programs ${program})
+  endif()
+endforeach()
+list(JOIN readme_programs "," joined)
+trivet_stranger_test(
+  NAME packaging.readme PROJECT ${CMAKE_CURRENT_SOURCE_DIR}/readme
+  LABELS packaging ARGS -DPROGRAMS=${joined} RUN ${readme_programs})
 
 if(TARGET trivet_backends)
   foreach(when before after)

@@ -26,6 +26,9 @@ bool IsLibrary(const Source& source) {
 std::string RoomOf(std::string path) {
   static const std::regex in_room(
       R"((include/)?(trivet|src)/((adapters/)?\w+)[/.].*)");
+  static const std::regex front_door(
+      R"((include/)?trivet/(ring|locks|databases|service|shards)\.h)");
+  if (std::regex_match(path, front_door)) return "front door";
   std::smatch match;
   if (!std::regex_match(path, match, in_room)) return "";
   // These layers have their public headers below trivet/adapters.
@@ -76,13 +79,14 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
       {"testing", {"host", "internal", "ring", "lock", "txn", "shards"}},
   };
   static const std::set<std::string> interfaces = {
-      "src/lock/backend_checks.h",     "src/lock/lease_timing.h",
-      "trivet/lock/fencing_token.h",   "trivet/lock/lock_backend.h",
-      "trivet/lock/lock_observer.h",   "trivet/txn/resource.h",
-      "trivet/txn/transaction.h",      "src/lock/cas_register.h",
+      "src/lock/backend_checks.h",      "src/lock/lease_timing.h",
+      "trivet/lock/fencing_token.h",    "trivet/lock/lock_backend.h",
+      "trivet/lock/lock_observer.h",    "trivet/txn/resource.h",
+      "trivet/txn/transaction.h",       "src/lock/cas_register.h",
       "trivet/lock/cas_lock_backend.h", "src/lock/inspect_all.h"};
   const std::string target = RoomOf(header);
   if (target == room || target == "config" || room == "cli") return true;
+  if (room == "front door") return target != "testing";
   const auto layer = [](const std::string& name) {
     return name.substr(0, name.find('/'));
   };
@@ -102,8 +106,8 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
 // standard library's.
 bool RoomMayIncludeForeign(const Source& source, const std::string& room,
                            const Include& include) {
-  if (room == "cli" || room == "facades" || room == "io" ||
-      StartsWith(room, "adapters/")) {
+  if (room == "cli" || room == "facades" || room == "front door" ||
+      room == "io" || StartsWith(room, "adapters/")) {
     return true;
   }
   if (room == "store" && include.name == "openssl/sha.h") return true;

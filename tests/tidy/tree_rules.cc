@@ -82,6 +82,10 @@ Violations CheckSnippetsOf(const Tree& tree, const Source& page) {
     while (++i < lines.size() && lines[i] != "```") shown.push_back(lines[i]);
     static const std::regex marker(R"(<!-- snippet: (\S+)#(\w+) -->)");
     std::smatch match;
+    // tests/packaging/readme builds these from the page itself.
+    if (first >= 2 && page.path == "README.md" &&
+        StartsWith(lines[first - 2], "<!-- program: "))
+      continue;
     if (first < 2 || !std::regex_match(lines[first - 2], match, marker)) {
       violations.push_back({page.path, first, "no marker names its source"});
       continue;
@@ -118,7 +122,8 @@ Violations CheckReach(const Tree& tree) {
       }
     }
   };
-  forbid("(include/trivet|src)/ring/.*", "trivet/(host|lock|txn|testing)/.*");
+  forbid("(include/trivet|src)/ring[/.].*",
+         "trivet/(host|lock|txn|testing)/.*");
   forbid("(include/trivet|src)/lock/.*", "trivet/(ring|txn|testing)/.*");
   forbid("(include/trivet|src)/txn/.*", "trivet/(ring|lock|testing)/.*");
   forbid("(include/trivet|src)/.*_machine\\.(h|cc)",

@@ -9,7 +9,8 @@ if(BY_PKG_CONFIG)
   set(ENV{PKG_CONFIG_PATH} "${CMAKE_PREFIX_PATH}/lib/pkgconfig:$ENV{PKG_CONFIG_PATH}")
   # One call for each. pkg_check_modules makes twenty, which takes minutes in all.
   foreach(component IN LISTS COMPONENTS)
-    execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --cflags --libs trivet-${component}
+    string(REPLACE trivet-trivet trivet package trivet-${component})
+    execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --cflags --libs ${package}
                     OUTPUT_VARIABLE flags COMMAND_ERROR_IS_FATAL ANY)
     separate_arguments(flags UNIX_COMMAND "${flags}")
     add_library(trivet::${component} INTERFACE IMPORTED)

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One commit over several databases, on your own connections. Start with
+// DatabaseTransaction. Link trivet::trivet, which also brings the databases'
+// client libraries; src/databases/README.md is the guide.
+
+#ifndef TRIVET_DATABASES_H_
+#define TRIVET_DATABASES_H_
+
+// IWYU pragma: begin_exports
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/databases/resource_database.h"
+#include "trivet/txn/transaction.h"
+
+// These are installed only if trivet was built with them.
+#if __has_include("trivet/adapters/mysql/mysql_database.h")
+#include "trivet/adapters/mysql/mysql_database.h"
+#endif
+#if __has_include("trivet/adapters/postgres/postgres_database.h")
+#include "trivet/adapters/postgres/postgres_database.h"
+#endif
+#if __has_include("trivet/adapters/sqlite/sqlite_database.h")
+#include "trivet/adapters/sqlite/sqlite_database.h"
+#endif
+#if __has_include(<libpq-fe.h>)
+#include <libpq-fe.h>
+#endif
+// IWYU pragma: end_exports
+
+#endif  // TRIVET_DATABASES_H_

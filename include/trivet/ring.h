@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Consistent hashing: which node owns a key? Start with HashRing. Link
+// trivet::trivet; src/ring/README.md is the guide.
+
+#ifndef TRIVET_RING_H_
+#define TRIVET_RING_H_
+
+// IWYU pragma: begin_exports
+#include "trivet/ring/hash_ring.h"
+#include "trivet/ring/hash_tag.h"
+#include "trivet/ring/placement.h"
+#include "trivet/ring/ring_diff.h"
+// IWYU pragma: end_exports
+
+#endif  // TRIVET_RING_H_

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Data that moves between nodes by itself. Start with ShardNode. Link
+// trivet::trivet; src/shards/README.md is the guide.
+
+#ifndef TRIVET_SHARDS_H_
+#define TRIVET_SHARDS_H_
+
+// IWYU pragma: begin_exports
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/completion.h"
+#include "trivet/host/executor.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_node.h"
+#include "trivet/shards/shard_options.h"
+#include "trivet/shards/shard_report.h"
+#include "trivet/shards/shard_router.h"
+
+// These are installed only if trivet was built with them.
+#if __has_include("trivet/adapters/backends/locks.h")
+#include "trivet/adapters/backends/locks.h"
+#endif
+#if __has_include("trivet/adapters/backends/open_lock_backend.h")
+#include "trivet/adapters/backends/open_lock_backend.h"
+#endif
+#if __has_include("trivet/adapters/backends/open_versioned_store.h")
+#include "trivet/adapters/backends/open_versioned_store.h"
+#endif
+#if __has_include("trivet/adapters/file/file_versioned_store.h")
+#include "trivet/adapters/file/file_versioned_store.h"
+#endif
+// IWYU pragma: end_exports
+
+#endif  // TRIVET_SHARDS_H_
