@@ -146,19 +146,18 @@ function(trivet_why_not reason name)
   endforeach()
 endfunction()
 
-# trivet_add_component(NAME... [NEEDS MODULE...])
-# add_subdirectory of the first NAME, which defines these components, unless
-# trivet_why_not has a reason.
+# trivet_add_component(NAME [NEEDS MODULE...] [FOLDER folder])
+# add_subdirectory of NAME, or of FOLDER, unless trivet_why_not has a reason.
 function(trivet_add_component name)
-  cmake_parse_arguments(arg "" "" "NEEDS" ${ARGN})
+  cmake_parse_arguments(arg "" "FOLDER" "NEEDS" ${ARGN})
   trivet_why_not(reason ${name} ${arg_NEEDS})
-  if(NOT reason)
+  if(reason)
+    trivet_not_built(${name} "${reason}")
+  elseif(arg_FOLDER)
+    add_subdirectory(${arg_FOLDER})
+  else()
     add_subdirectory(${name})
-    return()
   endif()
-  foreach(component ${name} ${arg_UNPARSED_ARGUMENTS})
-    trivet_not_built(${component} "${reason}")
-  endforeach()
 endfunction()
 
 # trivet_private_library(NAME SOURCES ... [DEPS ...])

@@ -11,7 +11,7 @@
 
 #include "absl/time/time.h"
 #include "bench/locks/stores.h"
-#include "src/adapters/postgres/postgres_sql.h"
+#include "src/adapters/postgres/locks/postgres_sql.h"
 #include "tests/servers/postgres_server.h"
 #include "trivet/adapters/postgres/postgres_lock_backend.h"
 #include "trivet/adapters/postgres/postgres_options.h"

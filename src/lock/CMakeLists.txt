@@ -2,9 +2,9 @@
 # Leases with fencing tokens.
 trivet_library(
   NAME lock
-  SOURCES cas_lock_backend.cc
-          cas_register.cc
-          cas_watch.cc
+  SOURCES cas/cas_lock_backend.cc
+          cas/cas_register.cc
+          cas/cas_watch.cc
           fencing_token.cc
           inspect_all.cc
           leader_election.cc

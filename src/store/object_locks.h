@@ -19,7 +19,7 @@
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
 #include "src/lock/backend_checks.h"
-#include "src/lock/cas_register.h"
+#include "src/lock/cas/cas_register.h"
 #include "src/lock/lease_timing.h"
 #include "src/store/lane_registers.h"
 #include "src/store/lanes.h"

@@ -28,7 +28,7 @@
 #include "src/io/http_client.h"
 #include "src/io/poll_loop.h"
 #include "src/lock/backend_checks.h"
-#include "src/lock/cas_register.h"
+#include "src/lock/cas/cas_register.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/lock/lock_backend.h"

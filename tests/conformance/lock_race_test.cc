@@ -14,7 +14,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/lock/cas_register.h"
+#include "src/lock/cas/cas_register.h"
 #include "tests/conformance/broken_by.h"
 #include "tests/support/manual_executor.h"
 #include "trivet/host/monotonic_time.h"

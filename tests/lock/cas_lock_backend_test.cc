@@ -18,7 +18,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/lock/cas_register.h"
+#include "src/lock/cas/cas_register.h"
 #include "tests/lock/support/fake_store.h"
 #include "tests/support/manual_executor.h"
 #include "trivet/host/monotonic_time.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/lock/cas_register.h"
+#include "src/lock/cas/cas_register.h"
 
 #include <cstddef>
 #include <cstdint>

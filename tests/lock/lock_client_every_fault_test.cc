@@ -20,7 +20,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/lock/cas_register.h"
+#include "src/lock/cas/cas_register.h"
 #include "tests/lock/support/fake_store.h"
 #include "tests/lock/support/fate.h"
 #include "tests/lock/support/flaky_backend.h"

@@ -15,7 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
-#include "src/lock/cas_register.h"
+#include "src/lock/cas/cas_register.h"
 #include "tests/sim/history.h"
 #include "trivet/adapters/memory/memory_lock_backend.h"
 #include "trivet/lock/cas_lock_backend.h"

@@ -13,7 +13,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/lock/cas_register.h"
+#include "src/lock/cas/cas_register.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

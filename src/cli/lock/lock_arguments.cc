@@ -23,7 +23,7 @@
 #include "src/cli/lock/store.h"
 #include "src/cli/subcommand.h"
 #include "src/cli/text.h"
-#include "src/facades/backends/stores.h"
+#include "src/facades/urls/stores.h"
 #include "src/lock/shared_names.h"
 #include "trivet/lock/lock_client.h"
 

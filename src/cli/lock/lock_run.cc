@@ -19,7 +19,7 @@
 #include "src/cli/lock/store.h"
 #include "src/cli/lock/waiter.h"
 #include "src/cli/text.h"
-#include "src/facades/backends/holder.h"
+#include "src/facades/locks/holder.h"
 #include "src/lock/lease_timing.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/executor.h"

@@ -19,7 +19,7 @@
 #include "absl/strings/str_replace.h"
 #include "src/cli/lock/reporter.h"
 #include "src/cli/text.h"
-#include "src/facades/backends/stores.h"
+#include "src/facades/urls/stores.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/host/connection_log.h"

@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "src/cli/shards/report_text.h"
 #include "src/cli/text.h"
-#include "src/facades/backends/stores.h"
+#include "src/facades/urls/stores.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
 #include "trivet/host/completion.h"
 #include "trivet/shards/shard_report.h"

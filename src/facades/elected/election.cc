@@ -10,7 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/facades/backends/stop_listener.h"
+#include "src/facades/locks/stop_listener.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/status.h"
 #include "trivet/adapters/backends/locks.h"

@@ -14,7 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/facades/backends/stores.h"
+#include "src/facades/urls/stores.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"

@@ -2,7 +2,7 @@
 //
 // What a process leaves in the store when it exits during a request.
 
-#include "src/facades/backends/draining_backend.h"
+#include "src/facades/locks/draining_backend.h"
 
 #include <memory>
 #include <optional>

@@ -15,7 +15,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/facades/backends/stop_state.h"
+#include "src/facades/locks/stop_state.h"
 #include "tests/support/fork.h"
 #include "tests/support/manual_executor.h"
 #include "tests/support/real_time.h"

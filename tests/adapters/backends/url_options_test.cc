@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/facades/backends/url_options.h"
+#include "src/facades/urls/url_options.h"
 
 #include <fstream>
 #include <map>
@@ -10,7 +10,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/facades/backends/backend_url.h"
+#include "src/facades/urls/backend_url.h"
 #include "tests/support/nonsense_server.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"

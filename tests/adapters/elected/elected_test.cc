@@ -22,7 +22,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/facades/backends/stores.h"
+#include "src/facades/urls/stores.h"
 #include "tests/adapters/elected/account.h"
 #include "tests/support/fork.h"
 #include "tests/support/hex.h"

@@ -13,7 +13,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/cli/txn/txn_command.h"
-#include "src/facades/backends/stores.h"
+#include "src/facades/urls/stores.h"
 #include "tests/cli/lock/lock_run_fixture.h"
 #include "tests/cli/txn/txn_tool.h"
 #include "tests/support/file_resource.h"

@@ -1,0 +1,253 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/postgres/database/postgres_branch.h"
+
+#include <libpq-fe.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/adapters/postgres/database/postgres_own_connection.h"
+#include "src/adapters/postgres/database/postgres_receipt.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/postgres_waits.h"
+#include "src/databases/retry_cause.h"
+#include "src/internal/quoted.h"
+#include "src/internal/random.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// A warning of a cancelled wait does not reach the client at this level.
+constexpr char kStandbysAndMessages[] =
+    "current_setting('synchronous_standby_names'), "
+    "current_setting('client_min_messages')";
+
+// Fails in a read-only transaction, and leaves that intact. It assigns no xid.
+constexpr char kCheckWritable[] =
+    "SAVEPOINT trivet; SET LOCAL transaction_read_only = off; RELEASE trivet; ";
+
+absl::Status EndedEarly() {
+  return absl::AbortedError(
+      "the branch's transaction was ended before Commit, and may have "
+      "committed alone, or its settings were reset; do not run COMMIT, "
+      "ROLLBACK or RESET ALL in it, or roll back to a savepoint from before "
+      "Adopt");
+}
+
+absl::Status ErrorOf(const QueryReply& reply) {
+  if (reply.lost) {
+    return absl::UnavailableError(absl::StrCat(
+        reply.status.message(),
+        reply.timed_out
+            ? "; if deferred checks take that long, run SET CONSTRAINTS ALL "
+              "IMMEDIATE before Commit"
+            : ""));
+  }
+  if (reply.sqlstate.empty()) return reply.status;
+  RetryCause cause = RetryCause::kNone;
+  if (reply.sqlstate == "40001") cause = RetryCause::kSerializationFailure;
+  if (reply.sqlstate == "40P01") cause = RetryCause::kDeadlock;
+  if (reply.sqlstate == "55P03") cause = RetryCause::kLockTimeout;
+  return WithRetryCause(
+      absl::AbortedError(absl::StrCat(reply.status.message(), " (SQLSTATE ",
+                                      reply.sqlstate, ")")),
+      cause);
+}
+
+// trivet.mark is set for one transaction only. If it has changed, a statement
+// of the caller has ended the transaction and begun another.
+class PostgresBranch final : public DatabaseBranch {
+ public:
+  PostgresBranch(PGconn* connection, const PostgresBranchSettings& settings,
+                 std::string mark, bool adopted)
+      : settings_(settings),
+        database_(settings.own->identity()),
+        timeout_(settings.own->target().answer_timeout),
+        mark_(std::move(mark)),
+        limit_waits_(adopted ? LimitLockWaitsSql(timeout_) : ""),
+        query_(connection, timeout_) {}
+  ~PostgresBranch() override { query_.Rollback(); }
+
+  // Only the role that prepares a branch may finish it, and SET LOCAL ROLE ends
+  // with PREPARE. So the division fails under another role.
+  void StartPrepare(const TxnId& id) override {
+    id_ = id;
+    query_.Send(absl::StrCat(
+        limit_waits_, "SELECT ", kStandbysAndMessages,
+        ", current_setting('trivet.mark', true), ", MakeDurableSql(),
+        ", 1 / (current_user = ", SqlLiteral(database_.user), ")::int, ",
+        ReceiptColumns(database_), "; PREPARE TRANSACTION ",
+        SqlLiteral(GidPrefix(database_) + id.ToString())));
+  }
+
+  absl::StatusOr<std::string> AwaitPrepare() override {
+    const QueryReply reply = query_.Await();
+    if (reply.sqlstate == "22012" && reply.rows.empty()) {
+      return absl::AbortedError(absl::StrCat(
+          "the current role is not ", Quoted(database_.user),
+          ", so trivet could not finish the branch; run RESET ROLE before "
+          "Commit"));
+    }
+    if (reply.lost || !reply.sqlstate.empty()) return ErrorOf(reply);
+    // PREPARE can also answer ROLLBACK, without an error.
+    if (reply.tag != "PREPARE TRANSACTION") return EndedEarly();
+    absl::Status status = reply.Value(2) == mark_ ? reply.status : EndedEarly();
+    if (status.ok() && MayMissCancel(reply))
+      status = settings_.own->AwaitStandbys();
+    if (!status.ok()) {
+      // If this fails, recovery aborts the branch.
+      query_.Run(FinishSql(database_, id_, Decision::kAbort));
+      return status;
+    }
+    ignores_standbys_ = MayMissCancel(reply) ||
+                        (!reply.Value(0).empty() && !SessionAwaitsStandbys());
+    return ReceiptIn(reply, 5);
+  }
+
+  void StartFinish(Decision decision) override {
+    query_.Send(FinishSql(database_, id_, decision));
+  }
+
+  // No setting can be changed for COMMIT PREPARED alone. The error hands over
+  // to PostgresDatabase::Finish, which waits for the standbys.
+  absl::Status AwaitFinish() override {
+    absl::Status status = query_.Await().status;
+    if (ignores_standbys_)
+      status.Update(absl::UnavailableError("not replicated"));
+    return status;
+  }
+
+  absl::Status CommitWithDecision(const TxnId& id,
+                                  const std::string& parts) override {
+    const std::string key = SqlLiteral(id.ToString());
+    QueryReply reply = query_.Run(absl::StrCat(
+        limit_waits_, kCheckWritable,
+        DecideSql(
+            absl::StrCat("CASE WHEN current_setting('trivet.mark', true) = '",
+                         mark_, "' THEN ", key, " END"),
+            parts)));
+    if (reply.sqlstate == "25001" && reply.tag == "SAVEPOINT") {
+      // A branch without changes need not commit together with the decision.
+      if (absl::Status clean = CheckNothingWritten(); !clean.ok()) return clean;
+      reply = query_.Run("COMMIT; " + BeginDurableSql(timeout_) +
+                         DecideSql(key, parts));
+    }
+    if (reply.tag == "COMMIT" && !reply.rows.empty()) {
+      // kUnavailable makes the caller settle the row, which waits for standbys.
+      if (reply.unreplicated) return absl::UnavailableError(kNotReplicated);
+      return MayMissCancel(reply)
+                 ? absl::UnavailableError("no standby has confirmed the commit")
+                 : absl::OkStatus();
+    }
+    const bool insert_failed =
+        !absl::StartsWith(reply.tag, "INSERT") && !reply.lost;
+    // There is no transaction, or the key is NULL.
+    if (insert_failed &&
+        (reply.sqlstate == "25P01" || reply.sqlstate == "23502"))
+      return EndedEarly();
+    if (insert_failed && reply.sqlstate == "23505") {  // A duplicate key.
+      return WithRetryCause(
+          absl::AbortedError(
+              "the commit took so long that recovery aborted it"),
+          RetryCause::kUnavailable);
+    }
+    return ErrorOf(reply);
+  }
+
+ private:
+  std::string DecideSql(const std::string& key,
+                        const std::string& parts) const {
+    return absl::StrCat("INSERT INTO ", settings_.table,
+                        " (txn, parts) VALUES (", key, ", ", SqlLiteral(parts),
+                        ") RETURNING ", kStandbysAndMessages, ", ",
+                        MakeDurableSql(), "; COMMIT");
+  }
+
+  absl::Status CheckNothingWritten() {
+    const QueryReply reply = query_.Run(
+        "ROLLBACK TO trivet; SELECT current_setting('trivet.mark', true), "
+        "pg_current_xact_id_if_assigned()");
+    if (!reply.status.ok()) return ErrorOf(reply);
+    if (reply.Value(0) != mark_) return EndedEarly();
+    if (!reply.Value(1).empty()) {
+      return absl::AbortedError(
+          "the commit point became read-only after it had written; set READ "
+          "ONLY first, or begin another database first");
+    }
+    return absl::OkStatus();
+  }
+
+  // COMMIT PREPARED runs with the session's settings, which SET LOCAL hides
+  // until the branch is prepared.
+  bool SessionAwaitsStandbys() {
+    const QueryReply reply = query_.Run(
+        "SELECT current_setting('synchronous_commit') NOT IN ('off', 'local') "
+        "AND current_setting('client_min_messages') <> 'error'");
+    return reply.Value(0) == "t";
+  }
+
+  // Whether the wait for a standby may have been cancelled without notice.
+  // REQUIRES: `reply` starts with kStandbysAndMessages.
+  bool MayMissCancel(const QueryReply& reply) const {
+    return !reply.Value(0).empty() &&
+           (reply.Value(1) == "error" || !query_.SeesWarnings());
+  }
+
+  const PostgresBranchSettings& settings_;
+  const PostgresIdentity& database_;
+  const absl::Duration timeout_;
+  const std::string mark_;
+  const std::string limit_waits_;  // For Adopt; Begin sets a lock_timeout.
+  PostgresQuery query_;
+  TxnId id_;
+  bool ignores_standbys_ = false;
+};
+
+}  // namespace
+
+std::string GidPrefix(const PostgresIdentity& database) {
+  return absl::StrCat("trivet:", database.oid, ":");
+}
+
+std::string FinishSql(const PostgresIdentity& database, const TxnId& id,
+                      Decision decision) {
+  return absl::StrCat(decision == Decision::kCommit ? "COMMIT" : "ROLLBACK",
+                      " PREPARED ",
+                      SqlLiteral(GidPrefix(database) + id.ToString()));
+}
+
+absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginPostgresBranch(
+    PGconn* connection, const PostgresBranchSettings& settings, bool adopt) {
+  const uint64_t mark = RandomSeed();
+  // With jitter, one side of a deadlock gives up first and the other succeeds.
+  const std::string begin =
+      adopt ? ""
+            : absl::StrCat(
+                  "BEGIN; SET LOCAL lock_timeout = ", 4500 + mark % 1000,
+                  "; SET LOCAL idle_in_transaction_session_timeout = 60000; ");
+  PostgresQuery query(connection, settings.own->target().answer_timeout);
+  const QueryReply reply =
+      query.Run(absl::StrCat(begin, "SET LOCAL trivet.mark = '", mark, "'"));
+  if (reply.status.ok()) {
+    return std::make_unique<PostgresBranch>(connection, settings,
+                                            absl::StrCat(mark), adopt);
+  }
+  if (!adopt) query.Rollback();
+  return reply.status;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/postgres/postgres_database.h"
+
+#include <libpq-fe.h>
+
+#include <cstddef>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/adapters/postgres/database/postgres_branch.h"
+#include "src/adapters/postgres/database/postgres_decision_table.h"
+#include "src/adapters/postgres/database/postgres_inventory.h"
+#include "src/adapters/postgres/database/postgres_own_connection.h"
+#include "src/adapters/postgres/database/postgres_receipt.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/postgres_target.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/quoted.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/postgres/postgres_options.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+namespace internal {
+namespace {
+
+constexpr char kListPrepared[] = R"sql(
+SELECT gid, extract(epoch FROM clock_timestamp() - prepared)
+FROM pg_prepared_xacts WHERE database = current_database())sql";
+
+class PostgresDatabaseImpl final : public PostgresDatabase {
+ public:
+  PostgresDatabaseImpl(std::shared_ptr<PostgresOwnConnection> own,
+                       std::string schema)
+      : own_(std::move(own)), schema_(std::move(schema)) {}
+
+  absl::Status Begin(PGconn* connection, DatabaseTransaction* txn) override {
+    return Join(connection, txn, /*adopt=*/false);
+  }
+  absl::Status Adopt(PGconn* connection, DatabaseTransaction* txn) override {
+    return Join(connection, txn, /*adopt=*/true);
+  }
+
+  absl::Status EnsureId() override { return own_->Identify(); }
+  const std::string& id() const override { return own_->identity().id; }
+  std::string display_name() const override { return own_->identity().name; }
+  bool can_prepare() const override { return own_->identity().can_prepare; }
+  bool can_decide() const override { return true; }
+
+  absl::StatusOr<std::vector<PreparedBranch>> ListPrepared() override {
+    const QueryReply reply = own_->Read(kListPrepared);
+    if (!reply.status.ok()) return reply.status;
+    const std::string prefix = GidPrefix(own_->identity());
+    std::vector<PreparedBranch> branches;
+    for (const std::vector<std::string>& row : reply.rows) {
+      double age = 0;
+      if (row.size() < 2 || !absl::StartsWith(row[0], prefix) ||
+          !absl::SimpleAtod(row[1], &age))
+        continue;
+      const auto txn = TxnId::Parse(row[0].substr(prefix.size()));
+      if (txn.ok()) branches.push_back({*txn, absl::Seconds(age)});
+    }
+    return branches;
+  }
+
+  absl::Status Finish(const TxnId& txn, Decision decision,
+                      const std::string& receipt) override {
+    if (absl::Status known = EnsureId(); !known.ok()) return known;
+    const std::string sql = FinishSql(own_->identity(), txn, decision);
+    QueryReply reply = own_->RunDurably(sql);
+    if (reply.sqlstate == "42501") reply = FinishAsOwner(txn, sql);
+    const bool is_gone = reply.sqlstate == "42704";
+    if (!reply.status.ok() && !is_gone) return reply.status;
+    if (decision == Decision::kAbort) return absl::OkStatus();
+    if (is_gone && !receipt.empty()) {
+      absl::Status committed = CheckCommitted(own_.get(), receipt);
+      if (!committed.ok()) return committed;
+    }
+    // Otherwise a fail-over could revive the branch after its row is deleted.
+    return own_->AwaitStandbys();
+  }
+
+  std::string decision_table_id() const override { return table_.id(); }
+  absl::Status CheckDecisionTable() override { return table_.Check(); }
+  absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
+    if (absl::Status known = EnsureId(); !known.ok()) return known;
+    return table_.Settle(txn);
+  }
+  absl::StatusOr<std::vector<DecisionRow>> ReadDecisions(
+      const TxnId* only) override {
+    return table_.Read(only);
+  }
+  absl::Status MarkFinished(const TxnId& txn) override {
+    return table_.MarkFinished(txn);
+  }
+  absl::Status KeepDecision(const TxnId& txn) override {
+    return table_.Keep(txn);
+  }
+  absl::Status Forget(const std::vector<TxnId>& txns) override {
+    return table_.Forget(txns);
+  }
+  absl::Status Expire() override { return table_.Expire(); }
+
+ private:
+  absl::Status Join(PGconn* connection, DatabaseTransaction* txn, bool adopt) {
+    return txn->Join(this,
+                     [&]() -> absl::StatusOr<std::unique_ptr<DatabaseBranch>> {
+                       absl::Status status = CheckConnection(connection, adopt);
+                       if (!status.ok()) return status;
+                       return BeginPostgresBranch(connection, settings_, adopt);
+                     });
+  }
+
+  absl::Status CheckConnection(PGconn* connection, bool adopt) {
+    if (PQstatus(connection) != CONNECTION_OK) {
+      return absl::UnavailableError("the connection is broken; reconnect it");
+    }
+    if (PQtransactionStatus(connection) !=
+        (adopt ? PQTRANS_INTRANS : PQTRANS_IDLE)) {
+      return absl::FailedPreconditionError(
+          adopt ? "Adopt: no transaction is open, or it has failed; use Begin"
+                : "Begin: a transaction is already open; end it, or use Adopt");
+    }
+    // Each session is identified once.
+    constexpr size_t kSessionsMax = 4096;
+    const std::string session =
+        absl::StrCat(PQhost(connection), "\n", PQhostaddr(connection), "\n",
+                     PQport(connection), "\n", PQdb(connection), "\n",
+                     PQuser(connection), "\n", PQbackendPID(connection));
+    {
+      const MutexLock lock(&sessions_mu_);
+      if (sessions_.count(session) > 0) return absl::OkStatus();
+    }
+    absl::Status status = own_->CheckPeer(connection);
+    const MutexLock lock(&sessions_mu_);
+    if (sessions_.size() >= kSessionsMax) sessions_.clear();
+    if (status.ok()) sessions_.insert(session);
+    return status;
+  }
+
+  // Only its owner or a superuser may finish a branch, but a member of the
+  // owner's role may become the owner.
+  QueryReply FinishAsOwner(const TxnId& txn, const std::string& sql) {
+    const PostgresIdentity& me = own_->identity();
+    QueryReply reply = own_->Read(
+        "SELECT owner, pg_has_role(owner, 'MEMBER') FROM pg_prepared_xacts "
+        "WHERE gid = " +
+        SqlLiteral(GidPrefix(me) + txn.ToString()));
+    if (!reply.status.ok()) return reply;
+    if (reply.rows.empty())
+      return own_->RunDurably(sql);  // Finished meanwhile.
+    if (reply.Value(1) == "t" && !me.is_pooled)
+      return own_->RunDurablyAs(reply.Value(0), sql);
+    reply.status = absl::PermissionDeniedError(absl::StrCat(
+        me.name, ": the prepared branch belongs to the role ",
+        Quoted(reply.Value(0)), "; grant that role to ", Quoted(me.user),
+        me.is_pooled ? " and connect without a pooler" : "",
+        ", or run trivet txn resolve as that role or as a superuser"));
+    return reply;
+  }
+
+  const std::shared_ptr<PostgresOwnConnection> own_;
+  const std::string schema_;
+  PostgresDecisionTable table_{own_.get(), schema_};
+  const PostgresBranchSettings settings_{own_.get(), table_.name()};
+  absl::Mutex sessions_mu_;
+  std::set<std::string> sessions_ ABSL_GUARDED_BY(sessions_mu_);
+};
+
+}  // namespace
+
+std::unique_ptr<Database> NewPostgresDatabase(
+    std::shared_ptr<PostgresOwnConnection> own, const std::string& schema) {
+  return std::make_unique<PostgresDatabaseImpl>(std::move(own), schema);
+}
+
+}  // namespace internal
+
+absl::StatusOr<std::unique_ptr<PostgresDatabase>> PostgresDatabase::Open(
+    const PostgresOptions& options) {
+  auto database = OpenLazily(options);
+  if (!database.ok()) return database;
+  if (absl::Status known = (*database)->EnsureId(); !known.ok()) return known;
+  return database;
+}
+
+absl::StatusOr<std::unique_ptr<PostgresDatabase>> PostgresDatabase::OpenLazily(
+    const PostgresOptions& options) {
+  auto target = internal::PostgresTargetOf(options);
+  if (!target.ok()) return target.status();
+  return std::make_unique<internal::PostgresDatabaseImpl>(
+      std::make_shared<internal::PostgresOwnConnection>(*std::move(target)),
+      options.schema);
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

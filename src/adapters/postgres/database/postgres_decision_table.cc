@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/postgres/database/postgres_decision_table.h"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "absl/strings/substitute.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/databases/decision_format.h"
+#include "src/internal/random.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// The first row decides. If another transaction has inserted one, the upsert
+// waits until that has committed or aborted.
+constexpr char kSettle[] = R"sql(
+INSERT INTO $0 (txn, finished) VALUES ($1, now())
+ON CONFLICT (txn) DO UPDATE SET txn = excluded.txn
+RETURNING txn, parts IS NOT NULL, parts)sql";
+
+// An abort must outlive the transaction that it stopped.
+constexpr char kExpire[] = R"sql(
+DELETE FROM $0 WHERE finished < least(now() - interval '1 day',
+  (SELECT min(xact_start) FROM pg_stat_activity)))sql";
+
+// What running the statements cannot show.
+constexpr char kTableFault[] = R"sql(
+SELECT CASE
+  WHEN relpersistence <> 'p' THEN 'it is unlogged, so a crash would empty it'
+  WHEN NOT attnotnull THEN 'txn is not its primary key' ELSE '' END
+FROM pg_class c LEFT JOIN pg_attribute ON attrelid = c.oid AND attname = 'txn'
+WHERE c.oid = to_regclass($0))sql";
+
+// $1 is an abort, $2 a commit. Both must come back as they were written.
+constexpr char kRehearse[] = R"sql(
+$3; INSERT INTO $0 (txn, parts) VALUES ($2, '1'); $4; $5 AND txn = $1;
+SELECT count(*) FROM $0 WHERE (txn = $1 AND parts IS NULL)
+  OR (txn = $2 AND parts = '1' AND finished IS NULL))sql";
+
+absl::StatusOr<std::vector<Database::DecisionRow>> RowsOf(
+    const QueryReply& reply) {
+  if (!reply.status.ok()) return reply.status;
+  std::vector<Database::DecisionRow> rows;
+  for (const std::vector<std::string>& row : reply.rows) {
+    const auto txn = TxnId::Parse(row.size() < 3 ? "" : row[0]);
+    if (!txn.ok()) continue;
+    rows.push_back({*txn, std::nullopt});
+    if (row[1] == "t") rows.back().parts = row[2];
+  }
+  return rows;
+}
+
+}  // namespace
+
+absl::Status PostgresDecisionTable::Check() {
+  if (is_fit_) return absl::OkStatus();
+  QueryReply reply =
+      own_.Read(absl::Substitute(kTableFault, SqlLiteral(name_)));
+  if (reply.status.ok()) {
+    if (reply.rows.empty()) return Unfit("it does not exist");
+    if (!reply.Value(0).empty()) return Unfit(reply.Value(0));
+    // As long as real ids, for a column that limits the length.
+    const std::string stem = absl::StrCat(id(), "#", UniqueId(), "/0.");
+    const std::string abort = SqlLiteral(stem + "1000000000");
+    const std::string commit = SqlLiteral(stem + "2000000000");
+    reply = own_.WriteAndRollBack(
+        absl::Substitute(kRehearse, name_, abort, commit,
+                         absl::Substitute(kSettle, name_, abort),
+                         absl::Substitute(kSettle, name_, commit),
+                         absl::Substitute(kExpire, name_)));
+  }
+  if (absl::IsUnavailable(reply.status) && reply.sqlstate != "P0001")
+    return reply.status;  // P0001 comes from a trigger.
+  if (!reply.status.ok()) {
+    return Unfit(std::string(absl::StripPrefix(reply.status.message(),
+                                               own_.identity().name + ": ")));
+  }
+  if (reply.Value(0) != "2")
+    return Unfit("a default, trigger or policy changes or hides its rows");
+  is_fit_ = true;
+  return absl::OkStatus();
+}
+
+absl::Status PostgresDecisionTable::Unfit(const std::string& why) const {
+  return absl::FailedPreconditionError(absl::StrCat(
+      own_.identity().name, ": cannot store decisions in ", name_, ": ", why,
+      "; a commit point needs SELECT, INSERT, UPDATE and DELETE on this table: "
+      "CREATE TABLE ",
+      name_, " (txn text PRIMARY KEY, parts text, finished timestamptz)"));
+}
+
+absl::StatusOr<Database::DecisionRow> PostgresDecisionTable::Settle(
+    const TxnId& txn) {
+  const bool names_no_table = CommitPointOf(txn) == own_.identity().id;
+  return names_no_table ? SettleInEverySchema(txn) : SettleHere(txn);
+}
+
+absl::StatusOr<Database::DecisionRow> PostgresDecisionTable::SettleHere(
+    const TxnId& txn) {
+  const std::string sql =
+      absl::Substitute(kSettle, name_, SqlLiteral(txn.ToString()));
+  const auto rows = RowsOf(own_.WriteDurably(sql));
+  if (!rows.ok()) return rows.status();
+  if (rows->size() == 1) return rows->front();
+  return absl::DataLossError(own_.identity().name +
+                             ": trivet_decision did not keep a row");
+}
+
+// An id of version 1 may be decided in any schema of the database. It is an
+// abort only once all of them have an abort row.
+absl::StatusOr<Database::DecisionRow>
+PostgresDecisionTable::SettleInEverySchema(const TxnId& txn) {
+  const auto own_rows = Read(&txn);
+  if (!own_rows.ok()) return own_rows.status();
+  if (!own_rows->empty() && own_rows->front().parts.has_value())
+    return SettleHere(txn);
+  const auto schemas = own_.SchemasWith("trivet_decision");
+  if (!schemas.ok()) return schemas.status();
+  for (const std::string& schema : *schemas) {
+    if (schema == schema_) continue;
+    const auto row = PostgresDecisionTable(&own_, schema).SettleHere(txn);
+    if (row.ok() && !row->parts.has_value()) continue;
+    if (absl::IsUnavailable(row.status())) return row.status();
+    return absl::FailedPreconditionError(absl::StrCat(
+        row.ok() ? own_.identity().name + ": the transaction has committed"
+                 : absl::StrCat(row.status().message(),
+                                "; an older trivet may have committed the "
+                                "transaction"),
+        " in the schema ", schema,
+        "; start the service that uses that schema, or run trivet txn resolve "
+        "as a user who may write every trivet_decision"));
+  }
+  if (!exists_ && !schemas->empty()) return Row{txn, std::nullopt};
+  return SettleHere(txn);
+}
+
+absl::StatusOr<std::vector<Database::DecisionRow>> PostgresDecisionTable::Read(
+    const TxnId* only) {
+  const absl::StatusOr<bool> exists = Exists();
+  if (!exists.ok()) return exists.status();
+  if (!*exists) return std::vector<Row>();
+  return RowsOf(own_.Read(absl::StrCat(
+      "SELECT txn, parts IS NOT NULL, parts FROM ", name_, " WHERE ",
+      only == nullptr ? "finished IS NULL"
+                      : "txn = " + SqlLiteral(only->ToString()))));
+}
+
+std::string PostgresDecisionTable::SetFinishedSql(const TxnId& txn,
+                                                  const char* time) const {
+  return absl::StrCat("UPDATE ", name_, " SET finished = ", time,
+                      " WHERE txn = ", SqlLiteral(txn.ToString()));
+}
+
+absl::Status PostgresDecisionTable::MarkFinished(const TxnId& txn) {
+  return own_.WriteLazily(SetFinishedSql(txn, "now()")).status;
+}
+
+absl::Status PostgresDecisionTable::Keep(const TxnId& txn) {
+  return own_.WriteDurably(SetFinishedSql(txn, "'infinity'")).status;
+}
+
+absl::Status PostgresDecisionTable::Forget(const std::vector<TxnId>& txns) {
+  std::string sql = absl::StrCat("DELETE FROM ", name_, " WHERE txn IN (NULL");
+  for (const TxnId& txn : txns)
+    absl::StrAppend(&sql, ",", SqlLiteral(txn.ToString()));
+  return own_.WriteLazily(sql + ")").status;
+}
+
+absl::Status PostgresDecisionTable::Expire() {
+  if (!exists_) return absl::OkStatus();
+  // Recovery calls this in every round, so Health shows an unfit table.
+  if (absl::Status fit = Check(); !fit.ok()) return fit;
+  return own_.WriteLazily(absl::Substitute(kExpire, name_)).status;
+}
+
+absl::StatusOr<bool> PostgresDecisionTable::Exists() {
+  if (exists_) return true;
+  const QueryReply reply =
+      own_.Read("SELECT to_regclass(" + SqlLiteral(name_) + ") IS NOT NULL");
+  if (!reply.status.ok()) return reply.status;
+  return exists_ = reply.Value(0) == "t";
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

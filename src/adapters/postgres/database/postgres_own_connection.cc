@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/postgres/database/postgres_own_connection.h"
+
+#include <libpq-fe.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "absl/strings/substitute.h"
+#include "absl/time/time.h"
+#include "src/adapters/postgres/database/postgres_receipt.h"
+#include "src/adapters/postgres/postgres_blocking_connection.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/postgres_target.h"
+#include "src/adapters/postgres/postgres_waits.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/quoted.h"
+#include "src/internal/status.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// Copies of one cluster share the system identifier. trivet.name tells them
+// apart, as a setting or in the comment, which the database's owner may change.
+constexpr char kIdentify[] = R"sql(
+SELECT concat_ws('.', 'pg', system_identifier, d.oid,
+         left(encode(sha256(convert_to(nullif(concat_ws(' ',
+           nullif(current_setting('trivet.name', true), ''),
+           substring(shobj_description(d.oid, 'pg_database')
+                     FROM 'trivet[.]name *= *([^[:space:]]+)')), ''),
+           'UTF8')), 'hex'), 16)),
+       current_user, d.oid, datname,
+       current_setting('max_prepared_transactions') <> '0', pg_backend_pid()
+FROM pg_control_system(), pg_database d WHERE datname = current_database())sql";
+
+constexpr char kSchemasWith[] = R"sql(
+SELECT nspname FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
+WHERE relname = '$0' AND relkind IN ('r', 'p') AND relpersistence <> 't'
+  AND nspname ~ '^[a-z_][a-z0-9_]*$$' ORDER BY nspname)sql";
+
+std::string ServerOf(const PGconn* connection) {
+  return absl::StrCat("PostgreSQL at ", PQhost(connection), ":",
+                      PQport(connection));
+}
+
+PostgresIdentity IdentityIn(const QueryReply& reply, const PGconn* connection,
+                            const std::string& server) {
+  return {reply.Value(0),
+          reply.Value(1),
+          reply.Value(2),
+          absl::StrCat(reply.Value(3), " (", server, ")"),
+          reply.Value(4) == "t",
+          reply.Value(5) != absl::StrCat(PQbackendPID(connection))};
+}
+
+}  // namespace
+
+PostgresOwnConnection::PostgresOwnConnection(PostgresTarget target)
+    : target_(std::move(target)),
+      unknown_{"", "", "", target_.name},
+      connection_(MakeForkSafe<PostgresBlockingConnection>(
+          [this] { return Connect(); }, target_.answer_timeout,
+          PostgresBlockingConnection::Retry::kOnce)) {}
+
+absl::Status PostgresOwnConnection::Identify() {
+  return is_identified_ ? absl::OkStatus() : Run("SELECT", false).status;
+}
+
+absl::Status PostgresOwnConnection::CheckPeer(PGconn* other) const {
+  const QueryReply reply =
+      PostgresQuery(other, target_.answer_timeout)
+          .Run(CheckStandbysSql(target_.answer_timeout) + ";" + kIdentify);
+  return reply.status.ok()
+             ? CheckSame(IdentityIn(reply, other, ServerOf(other)))
+             : WithContext(identity().name, reply.status);
+}
+
+absl::Status PostgresOwnConnection::CheckSame(
+    const PostgresIdentity& other) const {
+  const PostgresIdentity& own = identity();
+  if (other.id == own.id && other.user == own.user) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the connection leads to ", other.name, ", id ", other.id, ", as ",
+      Quoted(other.user), ", but this PostgresDatabase is ", own.name, ", id ",
+      own.id, ", as ", Quoted(own.user)));
+}
+
+QueryReply PostgresOwnConnection::Read(const std::string& sql) {
+  return Run(LimitLockWaitsSql(target_.answer_timeout) + sql, false);
+}
+
+// One locked row must not delay the recovery of other transactions for long.
+std::string PostgresOwnConnection::Begin() const {
+  return BeginDurableSql(std::min(target_.answer_timeout, absl::Seconds(1.25)));
+}
+
+QueryReply PostgresOwnConnection::WriteDurably(const std::string& sql) {
+  return RunDurably(Begin() + sql + "; COMMIT");
+}
+
+QueryReply PostgresOwnConnection::WriteLazily(const std::string& sql) {
+  return Run(
+      Begin() + "SET LOCAL synchronous_commit = off; " + sql + "; COMMIT",
+      false);
+}
+
+QueryReply PostgresOwnConnection::WriteAndRollBack(const std::string& sql) {
+  return Run(Begin() + sql + "; ROLLBACK", false);
+}
+
+absl::Status PostgresOwnConnection::AwaitStandbys() {
+  return WriteDurably(kAwaitStandbys).status;
+}
+
+QueryReply PostgresOwnConnection::RunDurably(const std::string& sql) {
+  return Run(sql, true);
+}
+
+QueryReply PostgresOwnConnection::RunDurablyAs(const std::string& role,
+                                               const std::string& sql) {
+  PostgresOwnConnection other(target_);
+  QueryReply reply = other.Run(
+      "SELECT set_config('role', " + SqlLiteral(role) + ", false)", false);
+  if (reply.status.ok()) reply.status = CheckSame(other.identity());
+  return reply.status.ok() ? other.RunDurably(sql) : reply;
+}
+
+absl::StatusOr<std::vector<std::string>> PostgresOwnConnection::SchemasWith(
+    const char* table) {
+  const QueryReply reply = Read(absl::Substitute(kSchemasWith, table));
+  if (!reply.status.ok()) return reply.status;
+  return reply.Column();
+}
+
+QueryReply PostgresOwnConnection::Run(const std::string& sql, bool is_durable) {
+  QueryReply reply;
+  reply.status = CheckNotForked();
+  if (!reply.status.ok()) return reply;
+  const MutexLock lock(&mu_);
+  return connection_->Run(
+      is_durable, [&](PostgresQuery* query, bool check_standbys) {
+        QueryReply answer;
+        if (check_standbys)
+          answer = query->Run(CheckStandbysSql(target_.answer_timeout));
+        if (answer.status.ok()) answer = query->Run(sql);
+        answer.status = ErrorOf(answer);
+        return answer;
+      });
+}
+
+absl::StatusOr<PostgresTarget::Connection> PostgresOwnConnection::Connect() {
+  auto connection = target_.ConnectAndWait();
+  if (!connection.ok()) return Named(Unmarked(connection.status()));
+  const QueryReply reply =
+      PostgresQuery(connection->get(), target_.answer_timeout).Run(kIdentify);
+  if (!reply.status.ok()) return ErrorOf(reply);
+  // A list of hosts names the database also after a fail-over.
+  const bool has_list = absl::StrContains(target_.name, ',');
+  const PostgresIdentity found =
+      IdentityIn(reply, connection->get(),
+                 has_list ? target_.name : ServerOf(connection->get()));
+  if (!is_identified_) {
+    const QueryReply probe =
+        PostgresQuery(connection->get(), target_.answer_timeout)
+            .Run(ProbeHistorySql());
+    if (probe.lost) return Named(probe.status);
+    identity_ = found;
+    identity_.shows_history = probe.status.ok();
+    is_identified_ = true;
+  }
+  // Another database at this address has none of the decisions.
+  absl::Status same = CheckSame(found);
+  if (!same.ok()) return same;
+  return connection;
+}
+
+absl::Status PostgresOwnConnection::Named(const absl::Status& status) const {
+  if (status.ok()) return status;
+  const std::string message(
+      absl::StripPrefix(status.message(), target_.name + ": "));
+  return WithContext(identity().name, WithMessage(status, message));
+}
+
+absl::Status PostgresOwnConnection::ErrorOf(const QueryReply& reply) const {
+  if (!reply.timed_out || !identity().is_pooled) return Named(reply.status);
+  return Named(absl::UnavailableError(absl::StrCat(
+      reply.status.message(),
+      "; its pooler may be full of clients that wait for a prepared row; "
+      "give PostgresDatabase::Open a direct connection or a pool of its own")));
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// PostgresOwnConnection: the connection that a PostgresDatabase keeps for
+// recovery. It reconnects, and accepts only the database that it reached first.
+//
+// Statements must be idempotent, because they run again if an old connection
+// turns out to be dead. Errors name the database.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_OWN_CONNECTION_H_
+#define TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_OWN_CONNECTION_H_
+
+#include <libpq-fe.h>
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "src/adapters/postgres/postgres_blocking_connection.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/postgres_target.h"
+#include "src/internal/fork_generation.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+struct PostgresIdentity {
+  std::string id;
+  std::string user;
+  std::string oid;
+  std::string name;  // For people.
+  bool can_prepare = false;
+  bool is_pooled = false;
+  bool shows_history = false;  // See postgres_receipt.h.
+};
+
+class PostgresOwnConnection : ForkGuard {
+ public:
+  explicit PostgresOwnConnection(PostgresTarget target);
+
+  const PostgresTarget& target() const { return target_; }
+
+  // Connects, unless that has succeeded before. Until then the identity has
+  // only a name.
+  absl::Status Identify();
+  const PostgresIdentity& identity() const {
+    return is_identified_ ? identity_ : unknown_;
+  }
+
+  // Fails unless `other` has this database and user, and may write without
+  // waiting for a missing standby.
+  absl::Status CheckPeer(PGconn* other) const;
+
+  QueryReply Read(const std::string& sql);
+
+  // Each of these runs `sql` in a transaction.
+  QueryReply WriteDurably(const std::string& sql);
+  QueryReply WriteLazily(const std::string& sql);
+  QueryReply WriteAndRollBack(const std::string& sql);
+
+  // Returns once the synchronous standbys have every earlier commit.
+  absl::Status AwaitStandbys();
+
+  // Runs `sql`, which waits for the standbys, outside a transaction.
+  QueryReply RunDurably(const std::string& sql);
+
+  // Like RunDurably, but under `role`. REQUIRES: the connection is not pooled,
+  // because the role would pass to another client.
+  QueryReply RunDurablyAs(const std::string& role, const std::string& sql);
+
+  // The schemas that have `table`, and whose names PostgresOptions can hold.
+  absl::StatusOr<std::vector<std::string>> SchemasWith(const char* table);
+
+ private:
+  std::string Begin() const;
+  QueryReply Run(const std::string& sql, bool is_durable);
+  absl::StatusOr<PostgresTarget::Connection> Connect();
+  absl::Status CheckSame(const PostgresIdentity& other) const;
+  absl::Status Named(const absl::Status& status) const;
+  absl::Status ErrorOf(const QueryReply& reply) const;
+
+  const PostgresTarget target_;
+  const PostgresIdentity unknown_;
+  PostgresIdentity identity_;  // Constant once `is_identified_` is set.
+  std::atomic<bool> is_identified_{false};
+
+  absl::Mutex mu_;
+  const std::shared_ptr<PostgresBlockingConnection> connection_
+      ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_OWN_CONNECTION_H_

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The receipt of a PostgreSQL branch, which tells whether a branch that is no
+// longer prepared has committed.
+//
+//   version 1  XID
+//   version 2  XID.LSN.TIMELINE.RUN.TIME
+//
+// A server that has lost the branch assigns its xid again, so version 2 places
+// the branch in the server's history. LSN, with '-' for '/', precedes its
+// PREPARE record. RUN is the server's start and TIME that of PREPARE, as
+// hexadecimal timestamps. Servers that hide their WAL positions get version 1.
+
+#ifndef TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_RECEIPT_H_
+#define TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_RECEIPT_H_
+
+#include <cstddef>
+#include <string>
+
+#include "absl/status/status.h"
+#include "src/adapters/postgres/database/postgres_own_connection.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// The columns that a branch selects for its receipt, just before PREPARE.
+const char* ReceiptColumns(const PostgresIdentity& database);
+std::string ReceiptIn(const QueryReply& reply, size_t first_column);
+
+// A query that fails unless the server supports version 2.
+std::string ProbeHistorySql();
+
+// kDataLoss: the branch was rolled back, or the server has or may have lost it.
+absl::Status CheckCommitted(PostgresOwnConnection* own,
+                            const std::string& receipt);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_RECEIPT_H_

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/postgres/postgres_lock_backend.h"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/adapters/postgres/locks/postgres_client.h"
+#include "src/adapters/postgres/locks/postgres_notifications.h"
+#include "src/adapters/postgres/locks/postgres_sql.h"
+#include "src/adapters/postgres/postgres_result.h"
+#include "src/adapters/postgres/postgres_target.h"
+#include "src/internal/fork_generation.h"
+#include "src/io/poll_loop.h"
+#include "src/lock/backend_checks.h"
+#include "src/lock/lease_timing.h"
+#include "src/store/lease_checks.h"
+#include "trivet/adapters/postgres/postgres_options.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace {
+
+using internal::PostgresClient;
+using internal::PostgresNotifications;
+using internal::PostgresResult;
+using internal::PostgresSql;
+using internal::PostgresTarget;
+using Grant = std::optional<LeaseGrant>;
+
+int64_t InMicroseconds(absl::Duration ttl) {
+  return absl::ToInt64Microseconds(absl::Ceil(ttl, absl::Microseconds(1)));
+}
+
+absl::Status InvalidRowError() {
+  return absl::DataLossError("trivet_lease has an invalid row");
+}
+
+absl::StatusOr<Grant> ParseGrant(const PostgresResult& result,
+                                 absl::Duration ttl) {
+  if (!result.has_row()) return std::nullopt;
+  const std::optional<int64_t> token = result.Int(0);
+  if (!token.has_value() || *token <= 0) return InvalidRowError();
+  return LeaseGrant{{0, static_cast<uint64_t>(*token)}, ttl};
+}
+
+absl::StatusOr<std::vector<HeldLease>> ParseHeld(const PostgresResult& result) {
+  std::vector<HeldLease> held;
+  for (int row = 0; row < result.rows(); ++row) {
+    const std::optional<std::string_view> lock = result.Bytes(0, row);
+    const std::optional<std::string_view> owner = result.Bytes(1, row);
+    const std::optional<int64_t> token = result.Int(2, row);
+    if (!lock.has_value() || !owner.has_value() || !token.has_value())
+      return InvalidRowError();
+    LeaseHolder holder = {std::string(*owner),
+                          {0, static_cast<uint64_t>(*token)},
+                          result.Bytes(3, row) == internal::kBrokenLeaseId};
+    if (const std::optional<int64_t> left = result.Int(4, row))
+      holder.remaining = absl::Microseconds(*left);
+    held.push_back({std::string(*lock), std::move(holder)});
+  }
+  absl::Status fits = internal::CheckListed(held.size());
+  if (!fits.ok()) return fits;
+  return held;
+}
+
+absl::StatusOr<std::optional<LeaseHolder>> ParseHolder(
+    const PostgresResult& result) {
+  const absl::StatusOr<std::vector<HeldLease>> held = ParseHeld(result);
+  if (!held.ok()) return held.status();
+  if (held->empty()) return std::nullopt;
+  return held->front().holder;
+}
+
+}  // namespace
+
+class PostgresLockBackend::Impl : public internal::LeaseChecks {
+ public:
+  explicit Impl(PostgresTarget target)
+      : LeaseChecks(FenceStrength::kMonotonic, Order::kAny, {}),
+        target_(std::move(target)),
+        client_(&target_, sql_.make_leases, &loop_),
+        notifications_(&target_, &sql_.poll, &loop_) {}
+  ~Impl() {
+    loop_.Stop();
+    client_.Close();
+  }
+
+  absl::Status Start() { return loop_.Start({&client_, &notifications_}); }
+
+  PostgresClient& client() { return client_; }
+  const PostgresSql& sql() const { return sql_; }
+  PostgresNotifications& notifications() { return notifications_; }
+  const std::string& schema() const { return target_.schema; }
+
+ private:
+  const PostgresTarget target_;
+  const PostgresSql sql_{target_.schema};
+  internal::PollLoop loop_;
+  PostgresClient client_;
+  PostgresNotifications notifications_;
+};
+
+absl::StatusOr<std::unique_ptr<PostgresLockBackend>> PostgresLockBackend::Open(
+    const PostgresOptions& options) {
+  absl::StatusOr<PostgresTarget> target = internal::PostgresTargetOf(options);
+  if (!target.ok()) return target.status();
+  auto impl = internal::MakeForkSafe<Impl>(*std::move(target));
+  absl::Status started = impl->Start();
+  if (!started.ok()) return started;
+  return std::unique_ptr<PostgresLockBackend>(
+      new PostgresLockBackend(std::move(impl)));
+}
+
+PostgresLockBackend::PostgresLockBackend(std::shared_ptr<Impl> impl)
+    : impl_(std::move(impl)) {}
+
+PostgresLockBackend::~PostgresLockBackend() = default;
+
+LockBackendTraits PostgresLockBackend::Traits() const {
+  return impl_->traits();
+}
+
+void PostgresLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
+                                  MonotonicTime, Done<Grant> done) {
+  const PostgresSql& sql = impl_->sql();
+  impl_->client().RunIfValid(
+      impl_->CheckLease(key, ttl),
+      {{sql.anchor.c_str(), {key.lock}},
+       {sql.acquire.c_str(),
+        {key.lock, key.lease_id, key.owner, InMicroseconds(ttl)}}},
+      PostgresClient::Durability::kSync,
+      [ttl, key = &key,
+       notifications = &impl_->notifications()](const PostgresResult& result) {
+        notifications->OnAcquireReply(key->lock, key->lease_id);
+        return ParseGrant(result, ttl);
+      },
+      std::move(done));
+}
+
+// A renewal must be durable: a server that lost it would end the lease early.
+void PostgresLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
+                                MonotonicTime, Done<Grant> done) {
+  const PostgresSql& sql = impl_->sql();
+  absl::Status valid = impl_->CheckLease(key, ttl);
+  if (valid.ok())
+    impl_->client().ShortenTimeout(internal::RenewalTimeoutFor(ttl));
+  impl_->client().RunIfValid(
+      std::move(valid),
+      {{sql.anchor.c_str(), {key.lock}},
+       {sql.renew.c_str(), {key.lock, key.lease_id, InMicroseconds(ttl)}}},
+      PostgresClient::Durability::kSync,
+      [ttl](const PostgresResult& result) { return ParseGrant(result, ttl); },
+      std::move(done));
+}
+
+// A release need not be durable. If it is lost, the lease expires instead, and
+// any later grant flushes it to disk.
+void PostgresLockBackend::Release(const LeaseKey& key, MonotonicTime,
+                                  Done<bool> done) {
+  if (!impl_->IsForked()) impl_->notifications().GiveUp(key.lock, key.lease_id);
+  impl_->client().RunIfValid(
+      impl_->CheckKey(key),
+      {{impl_->sql().release.c_str(),
+        {key.lock, key.lease_id,
+         internal::PostgresChannelOf(impl_->schema(), key.lock)}}},
+      PostgresClient::Durability::kAsync,
+      [](const PostgresResult&) -> absl::StatusOr<bool> { return true; },
+      std::move(done));
+}
+
+void PostgresLockBackend::AwaitRelease(const LeaseKey& key,
+                                       absl::AnyInvocable<void() &&> done) {
+  if (impl_->IsForked()) return;
+  impl_->notifications().Await(key.lock, key.lease_id, std::move(done));
+}
+
+void PostgresLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
+                                  Done<std::optional<LeaseHolder>> done) {
+  impl_->client().RunIfValid(
+      impl_->CheckName(key.lock), {{impl_->sql().inspect.c_str(), {key.lock}}},
+      PostgresClient::Durability::kAsync, ParseHolder, std::move(done));
+}
+
+void PostgresLockBackend::ListHeld(const std::string& prefix, MonotonicTime,
+                                   Done<std::vector<HeldLease>> done) {
+  impl_->client().RunIfValid(
+      impl_->CheckNotForked(),
+      {{impl_->sql().list.c_str(), {prefix, int64_t{kListedMax + 1}}}},
+      PostgresClient::Durability::kAsync, ParseHeld, std::move(done));
+}
+
+void PostgresLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
+                                     MonotonicTime, Done<bool> done) {
+  impl_->client().RunIfValid(
+      impl_->CheckName(key.lock),
+      {{impl_->sql().break_lease.c_str(),
+        {key.lock, static_cast<int64_t>(token.value),
+         std::string(internal::kBrokenLeaseId)}}},
+      PostgresClient::Durability::kSync,
+      [](const PostgresResult& result) { return result.has_row(); },
+      std::move(done));
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/postgres/locks/postgres_notifications.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/adapters/postgres/locks/postgres_connection.h"
+#include "src/adapters/postgres/postgres_result.h"
+#include "src/adapters/postgres/postgres_target.h"
+#include "src/internal/crc32c.h"
+#include "src/internal/mutex_lock.h"
+#include "src/io/poll_loop.h"
+#include "src/store/waiters.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// How long LISTEN stays active after the last wait.
+constexpr absl::Duration kIdleMax = absl::Seconds(10);
+
+// Makes sure that a poll comes after the expiry.
+constexpr absl::Duration kExpiryMargin = absl::Milliseconds(1);
+
+}  // namespace
+
+int64_t PostgresChannelOf(std::string_view schema, std::string_view lock) {
+  return ExtendCrc32c(Crc32c(schema), lock);
+}
+
+PostgresNotifications::PostgresNotifications(const PostgresTarget* target,
+                                             const std::string* poll_sql,
+                                             PollLoop* loop)
+    : target_(*target),
+      poll_sql_(*poll_sql),
+      loop_(loop),
+      connection_(target, /*setup_sql=*/"") {}
+
+void PostgresNotifications::Await(std::string_view lock,
+                                  std::string_view waiter, ReleaseHint hint) {
+  {
+    const MutexLock guard(&mu_);
+    LockState& state = locks_.Add(lock, waiter, std::move(hint));
+    state.used_at = PollLoop::Now();
+    // A poll in flight serves this waiter too, because any later release sends
+    // a notification.
+    if (state.poll_at < MonotonicTime::InfiniteFuture()) {
+      state.poll_at = state.used_at;
+    }
+  }
+  loop_->Wake();
+}
+
+void PostgresNotifications::OnAcquireReply(std::string_view lock,
+                                           std::string_view waiter) {
+  const MutexLock guard(&mu_);
+  LockState* const state = locks_.Find(lock);
+  if (state == nullptr || !state->waiters.ClearWoken(waiter)) return;
+  state->poll_at = PollLoop::Now();  // Notifications were ignored.
+}
+
+void PostgresNotifications::GiveUp(std::string_view lock,
+                                   std::string_view waiter) {
+  ReleaseHint gone;  // Destroyed after the mutex is released.
+  {
+    const MutexLock guard(&mu_);
+    LockState* const state = locks_.GiveUp(lock, waiter, &gone);
+    if (state == nullptr) return;
+    state->poll_at = PollLoop::Now();
+  }
+  loop_->Wake();
+}
+
+// Wakes no second waiter until the previous one has retried or timed out.
+void PostgresNotifications::WakeFirst(LockState* state, MonotonicTime now,
+                                      ReleaseHints* hints) {
+  const MonotonicTime retry_deadline = state->woken_at + target_.answer_timeout;
+  if (state->waiters.has_woken() && now < retry_deadline) {
+    state->poll_at = retry_deadline;
+    return;
+  }
+  state->poll_at = now + target_.answer_timeout;
+  state->woken_at = now;
+  state->waiters.WakeFirst(hints);
+}
+
+PollLoop::Wait PostgresNotifications::Next() {
+  const MutexLock guard(&mu_);
+  if (locks_.empty() && connection_.is_down()) return {};  // Connect lazily.
+  PollLoop::Wait wait = connection_.Next();
+  if (!connection_.is_idle()) return wait;
+  for (const auto& [lock, state] : locks_) {
+    MonotonicTime next =
+        state.waiters.empty() ? state.used_at + kIdleMax : state.poll_at;
+    if (!state.listening) next = MonotonicTime::InfinitePast();
+    wait.until = std::min(wait.until, next);
+  }
+  return wait;
+}
+
+void PostgresNotifications::Ready(int events) {
+  {
+    const MutexLock guard(&mu_);
+    if (locks_.empty() && connection_.is_down()) return;
+  }
+  const MonotonicTime now = PollLoop::Now();
+  const PostgresConnection::Progress progress =
+      connection_.Advance(events, now);
+  ReleaseHints hints;
+  {
+    const MutexLock guard(&mu_);
+    if (!progress.lost.ok()) {
+      polled_locks_.clear();
+      for (auto& [lock, state] : locks_) {
+        state.listening = false;
+        state.poll_at = now;  // Notifications may have been missed.
+      }
+    }
+    if (progress.outcome.has_value())
+      HandlePollResults(*progress.outcome, now, &hints);
+    if (!progress.notified.empty())
+      HandleNotifications(progress.notified, now, &hints);
+    if (connection_.is_idle()) SendNext(now);
+  }
+  RunHints(std::move(hints));
+}
+
+void PostgresNotifications::HandleNotifications(
+    const std::vector<std::string>& channels, MonotonicTime now,
+    ReleaseHints* hints) {
+  for (auto& [lock, state] : locks_) {
+    const std::string channel =
+        absl::StrCat("trivet_", PostgresChannelOf(target_.schema, lock));
+    if (std::find(channels.begin(), channels.end(), channel) !=
+        channels.end()) {
+      WakeFirst(&state, now, hints);
+    }
+  }
+}
+
+void PostgresNotifications::HandlePollResults(
+    const PostgresConnection::Outcome& outcome, MonotonicTime now,
+    ReleaseHints* hints) {
+  const std::vector<std::string> locks = std::exchange(polled_locks_, {});
+  for (size_t i = 0; i < locks.size(); ++i) {
+    LockState* const state = locks_.Find(locks[i]);
+    if (state == nullptr) continue;
+    // The result is stale if a waiter retried or was woken meanwhile.
+    if (state->poll_at < MonotonicTime::InfiniteFuture()) continue;
+    if (!outcome.status.ok()) {
+      state->poll_at = now + target_.answer_timeout;
+    } else if (const auto left = outcome.results[i].Int(0); left.has_value()) {
+      state->poll_at = now + std::min(absl::Microseconds(*left) + kExpiryMargin,
+                                      target_.answer_timeout);
+    } else {
+      WakeFirst(state, now, hints);
+    }
+  }
+}
+
+// LISTEN takes effect at commit. Polls go in a later transaction, so that no
+// release falls between a poll and LISTEN.
+void PostgresNotifications::SendNext(MonotonicTime now) {
+  std::vector<std::string> listen;
+  std::vector<PostgresStatement> statements;
+  locks_.EraseIf([&](const std::string& lock, LockState& state) {
+    const bool idle = state.waiters.empty() && state.used_at + kIdleMax <= now;
+    // Behind a pooler, LISTEN would stay in a session that other clients get.
+    if (connection_.has_own_session() && (idle || !state.listening)) {
+      listen.push_back(absl::StrCat(idle ? "UNLISTEN" : "LISTEN", " trivet_",
+                                    PostgresChannelOf(target_.schema, lock)));
+    }
+    state.listening = true;
+    return idle;
+  });
+  statements.reserve(listen.size());
+  for (const std::string& sql : listen) statements.push_back({sql.c_str(), {}});
+  if (statements.empty()) {
+    for (auto& [lock, state] : locks_) {
+      if (state.waiters.empty() || now < state.poll_at) continue;
+      state.poll_at = MonotonicTime::InfiniteFuture();
+      polled_locks_.push_back(lock);
+      statements.push_back({poll_sql_.c_str(), {lock}});
+    }
+  }
+  if (statements.empty()) return;
+  std::vector<const PostgresStatement*> pointers;
+  pointers.reserve(statements.size());
+  for (const PostgresStatement& one : statements) pointers.push_back(&one);
+  connection_.Run(pointers, PostgresConnection::Durability::kAsync, now);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/postgres/locks/postgres_sql.h"
+
+#include <string>
+#include <string_view>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "src/internal/strings.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// Concurrent CREATE ... IF NOT EXISTS statements can fail, hence the advisory
+// lock. CREATE is skipped if the table exists, because the user may lack the
+// privilege.
+constexpr char kMake[] = R"sql(
+BEGIN ISOLATION LEVEL READ COMMITTED, READ WRITE;
+SET LOCAL search_path = pg_catalog;
+DO $do$
+BEGIN
+  IF to_regclass('{table}') IS NULL THEN
+    PERFORM pg_advisory_xact_lock(8390891584272000);
+    IF to_regnamespace('{schema}') IS NULL THEN
+      CREATE SCHEMA {schema};
+    END IF;
+    CREATE TABLE IF NOT EXISTS {table} ({columns});
+  END IF;
+  IF (SELECT relpersistence <> 'p' FROM pg_class
+      WHERE oid = to_regclass('{table}')) THEN
+    RAISE object_not_in_prerequisite_state
+      USING MESSAGE = '{table} is unlogged: a crash would empty it';
+  END IF;
+END
+$do$;
+COMMIT;
+)sql";
+
+constexpr char kLeaseColumns[] =
+    "lock bytea PRIMARY KEY, token bigint NOT NULL, lease_id bytea NOT NULL, "
+    "owner bytea NOT NULL, ttl bigint NOT NULL, until bigint NOT NULL, "
+    "clock bigint NOT NULL";
+constexpr char kRegisterColumns[] =
+    "key bytea PRIMARY KEY, version bigint NOT NULL, value bytea NOT NULL";
+
+// {now} is evaluated at each use, because the statement may wait for the row.
+constexpr char kAnchor[] = R"sql(
+UPDATE {lease} SET until = {now} + ttl, clock = {clock}
+WHERE lock = $1 AND lease_id <> ''
+  AND (clock <> {clock} OR until > {now} + ttl))sql";
+
+// NOT EXISTS lets a refused request finish without writing, so it waits for
+// neither the disk nor a row lock. The final WHERE catches a concurrent grant
+// that NOT EXISTS missed.
+//
+// A token is the current time, or the last token + 1 if that is larger. A plain
+// counter would repeat tokens, because a promoted or restored server may have
+// lost its last grants. If such a server's clock is behind, the token jumps by
+// 2^32.
+//
+// excluded.token is the time of the request.
+constexpr char kAcquire[] = R"sql(
+WITH asked AS MATERIALIZED (SELECT {now} AS at)
+INSERT INTO {lease} AS l (lock, token, lease_id, owner, ttl, until, clock)
+SELECT $1, at, $2, $3, $4, at + $4, {clock} FROM asked
+WHERE NOT EXISTS (SELECT FROM {lease} h
+  WHERE h.lock = $1 AND h.lease_id NOT IN ('', $2) AND h.until > at)
+ON CONFLICT (lock) DO UPDATE SET
+  token = CASE
+    WHEN l.lease_id = excluded.lease_id AND l.until > excluded.token
+      THEN l.token
+    WHEN l.token < excluded.token THEN excluded.token
+    WHEN l.clock = excluded.clock THEN l.token + 1
+    ELSE l.token + 4294967296 END,
+  lease_id = excluded.lease_id,
+  owner = excluded.owner,
+  ttl = CASE
+    WHEN l.lease_id = excluded.lease_id AND l.until > excluded.token
+      THEN greatest(l.ttl, excluded.ttl)
+    ELSE excluded.ttl END,
+  until = greatest(l.until, excluded.until),
+  clock = excluded.clock
+WHERE l.lease_id IN ('', excluded.lease_id) OR l.until <= excluded.token
+RETURNING token)sql";
+
+// Never shortens a lease.
+constexpr char kRenew[] = R"sql(
+UPDATE {lease}
+SET ttl = greatest(ttl, $3), until = greatest(until, {now} + $3)
+WHERE lock = $1 AND lease_id = $2 AND until > {now}
+RETURNING token)sql";
+
+// Keeps the row, because the next token must exceed its token.
+constexpr char kRelease[] = R"sql(
+WITH freed AS (
+  UPDATE {lease} SET lease_id = '', owner = '', ttl = 0, until = 0
+  WHERE lock = $1 AND lease_id = $2 RETURNING lock)
+SELECT pg_notify('trivet_' || $3, '') FROM freed)sql";
+
+// After a restart, the remaining time starts again with the next request.
+constexpr char kSelectHeld[] = R"sql(
+SELECT lock, owner, token, lease_id,
+  CASE WHEN clock = {clock} THEN greatest(until - {now}, 0) END
+FROM {lease} WHERE lease_id <> '' AND (clock <> {clock} OR until > {now}))sql";
+
+constexpr char kBreak[] = R"sql(
+UPDATE {lease} SET lease_id = $3
+WHERE lock = $1 AND token = $2 AND lease_id <> ''
+  AND (clock <> {clock} OR until > {now})
+RETURNING token)sql";
+
+constexpr char kPollLease[] = R"sql(
+SELECT until - {now} FROM {lease}
+WHERE lock = $1 AND lease_id <> '' AND clock = {clock}
+  AND until > {now} AND until <= {now} + ttl)sql";
+
+constexpr char kRead[] = "SELECT version, value FROM {register} WHERE key = $1";
+
+// Like tokens, versions follow the clock so that they do not repeat after the
+// server loses writes.
+constexpr char kCreate[] = R"sql(
+INSERT INTO {register} (key, version, value) VALUES ($1, {now}, $2)
+ON CONFLICT (key) DO NOTHING RETURNING version)sql";
+constexpr char kWrite[] = R"sql(
+UPDATE {register} SET version = greatest(version + 1, {now}), value = $2
+WHERE key = $1 AND version = $3 RETURNING version)sql";
+
+}  // namespace
+
+PostgresSql::PostgresSql(std::string_view schema) {
+  // The schema's name may be a reserved word.
+  const std::string quoted = absl::StrCat("\"", Sv(schema), "\"");
+  const std::string lease = absl::StrCat(quoted, ".trivet_lease");
+  const std::string registers = absl::StrCat(quoted, ".trivet_register");
+  const auto sql = [&](const char* text) {
+    return absl::StrReplaceAll(
+        text,
+        {{"{lease}", lease},
+         {"{register}", registers},
+         {"{now}", "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint"},
+         {"{clock}",
+          "(extract(epoch FROM pg_postmaster_start_time()) * "
+          "1000000)::bigint"}});
+  };
+  const auto make = [&](const std::string& table, const char* columns) {
+    return absl::StrReplaceAll(
+        kMake,
+        {{"{table}", table}, {"{schema}", quoted}, {"{columns}", columns}});
+  };
+  make_leases = make(lease, kLeaseColumns);
+  make_registers = make(registers, kRegisterColumns);
+  anchor = sql(kAnchor);
+  acquire = sql(kAcquire);
+  renew = sql(kRenew);
+  release = sql(kRelease);
+  inspect = sql(kSelectHeld) + " AND lock = $1";
+  list = sql(kSelectHeld) + " AND position($1 IN lock) = 1 LIMIT $2";
+  break_lease = sql(kBreak);
+  poll = sql(kPollLease);
+  read = sql(kRead);
+  create = sql(kCreate);
+  write = sql(kWrite);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

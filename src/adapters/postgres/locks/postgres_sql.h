@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// PostgresSql: the SQL statements for leases and registers.
+//
+// Times are microseconds on the server's clock. The column `clock` identifies
+// the server run that wrote `until`, because the clock may differ after a
+// fail-over or restart.
+
+#ifndef TRIVET_SRC_ADAPTERS_POSTGRES_LOCKS_POSTGRES_SQL_H_
+#define TRIVET_SRC_ADAPTERS_POSTGRES_LOCKS_POSTGRES_SQL_H_
+
+#include <string>
+#include <string_view>
+
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+struct PostgresSql {
+  // REQUIRES: `schema` contains no quotes.
+  explicit PostgresSql(std::string_view schema);
+
+  // Create the table if it is missing. Fail if it is unlogged.
+  std::string make_leases;
+  std::string make_registers;
+
+  // In the lease statements, $1 is the lock.
+  //
+  // Runs before `acquire` and `renew`. Restarts a lease's full ttl if its
+  // expiry was written under another clock, or before this clock was set back.
+  std::string anchor;
+
+  std::string acquire;  // $2 lease id, $3 owner, $4 ttl. Token, if granted.
+  std::string renew;    // $2 lease id, $3 ttl. Token, if renewed.
+  std::string release;  // $2 lease id, $3 number of the channel to notify.
+  std::string
+      inspect;       // Lock, owner, token, lease id, remaining time; if held.
+  std::string list;  // The same for the prefix $1, in up to $2 rows.
+  std::string break_lease;  // $2 token, $3 new lease id. Token, if broken.
+  std::string poll;  // The lease's remaining time. No row: try `acquire`.
+
+  // $1 is the key.
+  std::string read;    // Version, value.
+  std::string create;  // $2 value. Version, if the key is new.
+  std::string write;   // $2 value, $3 expected version. Version, if written.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_POSTGRES_LOCKS_POSTGRES_SQL_H_

@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/postgres/resource/postgres_fenced_connection.h"
+
+#include <libpq-fe.h>
+
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/postgres_waits.h"
+#include "src/databases/sql_votes.h"
+#include "src/internal/plain_mutex.h"
+#include "src/internal/random.h"
+#include "src/internal/status.h"
+#include "src/io/poll_loop.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/resource.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// The last setting lets a cancelled wait for a standby be noticed.
+constexpr char kSessionSettings[] = R"sql(
+SET default_transaction_isolation = 'read committed';
+SET client_min_messages = warning;
+SELECT pg_backend_pid(), current_setting('max_prepared_transactions'))sql";
+
+constexpr char kHasResourceTables[] =
+    "SELECT to_regclass('$0.trivet_participant') IS NOT NULL "
+    "AND to_regclass('$0.trivet_request') IS NOT NULL";
+
+constexpr char kCreateResourceTables[] = R"sql(
+SELECT pg_advisory_xact_lock(hashtext('trivet_request'));
+CREATE TABLE IF NOT EXISTS $0.trivet_participant (
+  name text PRIMARY KEY, id text NOT NULL, epoch integer NOT NULL);
+CREATE TABLE IF NOT EXISTS $0.trivet_request (
+  participant text, key bytea, work bytea NOT NULL, result bytea NOT NULL,
+  committed timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (participant, key));
+CREATE INDEX IF NOT EXISTS trivet_request_by_age
+  ON $0.trivet_request (participant, committed))sql";
+
+constexpr char kReadIdentity[] =
+    "SELECT id, epoch, $2 FROM $0.trivet_participant WHERE name = $1";
+
+constexpr char kAddParticipant[] =
+    "INSERT INTO $0.trivet_participant VALUES ($1, '$2', 0) ON CONFLICT DO "
+    "NOTHING; ";
+
+constexpr char kRaiseEpoch[] = R"sql(
+UPDATE $0.trivet_participant SET epoch = $2 WHERE name = $1 AND epoch < $2
+RETURNING id)sql";
+
+// The schema is part of the lock, because another service may use the same
+// name.
+constexpr char kTakeEpochLock[] =
+    "SELECT pg_advisory_lock_shared(hashtext('$0' || $1) & 2147483647, $2); ";
+
+constexpr char kEndSessions[] = R"sql(
+SELECT pg_terminate_backend(pid), pg_sleep(0.005) FROM pg_locks
+WHERE locktype = 'advisory' AND objsubid = 2 AND pid <> pg_backend_pid()
+  AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+  AND classid = (hashtext('$0' || $1) & 2147483647)::oid AND $2)sql";
+
+}  // namespace
+
+absl::Status PostgresFencedConnection::CreateTables() {
+  const QueryReply found =
+      connection_.Run(/*is_durable=*/false, [this](PostgresQuery*, bool) {
+        return Continue(Sql(kHasResourceTables, ""));
+      });
+  if (!found.status.ok() || found.Value(0) == "t") return found.status;
+  return Continue(Sql(kCreateResourceTables, "")).status;
+}
+
+absl::StatusOr<Resource::Identity> PostgresFencedConnection::Identify(
+    const std::string& participant) {
+  bool has_connected = false;
+  const QueryReply reply =
+      connection_.Run(/*is_durable=*/false, [&](PostgresQuery*, bool) {
+        has_connected = true;
+        return Continue(LimitLockWaitsSql(server_->target.answer_timeout) +
+                        Sql(kAddParticipant, participant, UniqueId()) +
+                        IdentitySql(participant));
+      });
+  if (!has_connected) return reply.status;
+  Resource::Identity identity = {reply.Value(0), 0, reply.Value(2)};
+  if (reply.status.ok() && absl::SimpleAtoi(reply.Value(1), &identity.epoch))
+    return identity;
+  // With its own code, a missing table would read as "has no identity".
+  return absl::UnavailableError(reply.status.message());
+}
+
+absl::StatusOr<PostgresTerm> PostgresFencedConnection::Fence(
+    const std::string& participant, Epoch epoch) {
+  absl::StatusOr<Resource::Identity> identity = Identify(participant);
+  if (!identity.ok()) return identity.status();
+  const QueryReply raised =
+      Continue(LimitLockWaitsSql(server_->target.answer_timeout) +
+               Sql(kRaiseEpoch, participant, epoch));
+  if (raised.status.ok() && raised.rows.empty()) return Deposed();
+  const absl::Status status =
+      raised.status.ok()
+          ? EndSessions(participant, absl::StrCat("objid < ", epoch))
+          : raised.status;
+  if (!status.ok()) return absl::UnavailableError(status.message());
+  identity->epoch = epoch;
+  return PostgresTerm{participant, *std::move(identity)};
+}
+
+absl::StatusOr<PostgresTerm> PostgresFencedConnection::JoinDatabases(
+    const std::string& database) {
+  const std::string participant = ParticipantOf(database);
+  absl::StatusOr<Resource::Identity> identity = Identify(participant);
+  if (!identity.ok()) return identity.status();
+  const QueryReply raised =
+      Continue(LimitLockWaitsSql(server_->target.answer_timeout) +
+               Sql(kRaiseEpoch, participant, kDatabaseEpoch));
+  if (!raised.status.ok()) return raised.status;
+  identity->epoch = kDatabaseEpoch;
+  return PostgresTerm{participant, *std::move(identity), /*is_database=*/true};
+}
+
+QueryReply PostgresFencedConnection::Begin(const PostgresTerm& term,
+                                           const std::string& sql) {
+  QueryReply reply;
+  if (term.identity.epoch == 0) {
+    reply.status = NotFenced();
+    return reply;
+  }
+  if (term_.identity.epoch != term.identity.epoch ||
+      term_.participant != term.participant) {
+    term_ = {};
+    connection_.Close();
+  }
+  reply = connection_.Run(/*is_durable=*/false, [&](PostgresQuery*, bool) {
+    QueryReply failed;
+    if (term_.identity.epoch == 0) failed.status = Join(term);
+    if (failed.status.ok()) failed.status = EndAbandoned();
+    return failed.status.ok() ? Continue(sql) : failed;
+  });
+  // With its own code, an error of connecting could read as a final one.
+  if (handle() == nullptr && !absl::IsAborted(reply.status))
+    reply.status = absl::UnavailableError(reply.status.message());
+  return reply;
+}
+
+QueryReply PostgresFencedConnection::Continue(const std::string& sql) {
+  QueryReply reply =
+      PostgresQuery(handle(), server_->target.answer_timeout).Run(sql);
+  reply.status = WithContext(server_->target.name, reply.status);
+  // The server has become a standby.
+  if (reply.sqlstate == "25006") reply.lost = true;
+  if (reply.lost) Abandon();
+  return reply;
+}
+
+void PostgresFencedConnection::End() {
+  if (handle() == nullptr) return;
+  PostgresQuery(handle(), server_->target.answer_timeout).Rollback();
+  if (PQtransactionStatus(handle()) != PQTRANS_IDLE) Abandon();
+}
+
+void PostgresFencedConnection::Abandon() {
+  connection_.Close();
+  if (std::exchange(term_.identity.epoch, 0) == 0) return;
+  const PlainLock lock(&server_->mu);
+  server_->abandoned.insert(pid_);
+}
+
+std::string PostgresFencedConnection::IdentitySql(
+    const std::string& participant) const {
+  return Sql(kReadIdentity, participant,
+             server_->target.PlaceSql("trivet_participant"));
+}
+
+absl::StatusOr<PostgresTarget::Connection> PostgresFencedConnection::Connect() {
+  const PostgresTarget& target = server_->target;
+  auto connection = target.ConnectAndWait();
+  if (!connection.ok()) return Unmarked(connection.status());
+  pid_ = PQbackendPID(connection->get());
+  const QueryReply reply =
+      PostgresQuery(connection->get(), target.answer_timeout)
+          .Run(absl::StrCat("SELECT ", MakeDurableSql(/*for_session=*/true),
+                            ";", kSessionSettings));
+  if (!reply.status.ok()) return WithContext(target.name, reply.status);
+  if (reply.Value(0) != absl::StrCat(pid_)) {
+    return absl::FailedPreconditionError(
+        target.name +
+        " is a pooler; PostgresResource needs a direct connection");
+  }
+  if (reply.Value(1) != "0") return connection;
+  return absl::FailedPreconditionError(
+      target.name +
+      ": max_prepared_transactions is 0; raise it and restart the server");
+}
+
+absl::Status PostgresFencedConnection::Join(const PostgresTerm& term) {
+  const Epoch epoch = term.identity.epoch;
+  const QueryReply stored =
+      Continue(Sql(kTakeEpochLock, term.participant, epoch) +
+               IdentitySql(term.participant));
+  if (!stored.status.ok()) return stored.status;
+  // The address may now lead to another database, or to a copy.
+  if (stored.Value(0) != term.identity.id ||
+      stored.Value(2) != term.identity.place ||
+      stored.Value(1) != absl::StrCat(epoch)) {
+    connection_.Close();
+    return Deposed();
+  }
+  term_ = term;
+  return absl::OkStatus();
+}
+
+absl::Status PostgresFencedConnection::EndAbandoned() {
+  std::set<int> pids;
+  {
+    const PlainLock lock(&server_->mu);
+    pids = server_->abandoned;
+  }
+  if (pids.empty()) return absl::OkStatus();
+  absl::Status status = EndSessions(
+      term_.participant, "pid IN (" + absl::StrJoin(pids, ", ") + ")");
+  if (!status.ok()) return status;
+  const PlainLock lock(&server_->mu);
+  for (const int pid : pids) server_->abandoned.erase(pid);
+  return status;
+}
+
+// Returns once the participant's sessions that match `which` are gone.
+absl::Status PostgresFencedConnection::EndSessions(
+    const std::string& participant, const std::string& which) {
+  const MonotonicTime end = PollLoop::Now() + server_->target.answer_timeout;
+  do {
+    const QueryReply reply = Continue(Sql(kEndSessions, participant, which));
+    if (!reply.status.ok() || reply.rows.empty())
+      return WithContext("ending an earlier session", reply.status);
+  } while (PollLoop::Now() < end);
+  return absl::UnavailableError(
+      server_->target.name +
+      ": an earlier session of the participant does not end");
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// PostgresFencedConnection: a connection of a PostgresResource, which works
+// only while its epoch is the stored one.
+//
+// COMMIT PREPARED and ROLLBACK PREPARED cannot share a transaction with a check
+// of the epoch, so the fence works on sessions:
+//
+//   a session  takes the advisory lock (participant, epoch),
+//              THEN reads the epoch
+//   Fence      stores the epoch,
+//              THEN ends the sessions that hold older locks
+//
+// In either order of events, an old session is refused or ended.
+//
+// Thread safety: PostgresServerState is thread-safe, and a connection is
+// thread-compatible.
+
+#ifndef TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_FENCED_CONNECTION_H_
+#define TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_FENCED_CONNECTION_H_
+
+#include <libpq-fe.h>
+
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/substitute.h"
+#include "src/adapters/postgres/postgres_blocking_connection.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/postgres_target.h"
+#include "src/internal/plain_mutex.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/resource.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// The participant and the epoch that a call was made under.
+struct PostgresTerm {
+  std::string participant;
+  Resource::Identity identity;
+  bool is_database = false;  // It comes from JoinDatabases.
+};
+
+// What the connections of one resource share.
+struct PostgresServerState {
+  explicit PostgresServerState(PostgresTarget to) : target(std::move(to)) {}
+
+  const PostgresTarget target;
+
+  // The server processes of lost connections. One may still run its last
+  // statement, and a late PREPARE or ROLLBACK would hit a later try. So no call
+  // begins before they have ended.
+  PlainMutex mu;
+  std::set<int> abandoned ABSL_GUARDED_BY(mu);
+};
+
+class PostgresFencedConnection {
+ public:
+  explicit PostgresFencedConnection(PostgresServerState* server)
+      : server_(server),
+        connection_([this] { return Connect(); }, server->target.answer_timeout,
+                    PostgresBlockingConnection::Retry::kOnceAndStayOpen) {}
+  PostgresFencedConnection(const PostgresFencedConnection&) = delete;
+  PostgresFencedConnection& operator=(const PostgresFencedConnection&) = delete;
+
+  // Each of these four needs an object of its own.
+  absl::Status CreateTables();
+  absl::StatusOr<Resource::Identity> Identify(const std::string& participant);
+  absl::StatusOr<PostgresTerm> Fence(const std::string& participant,
+                                     Epoch epoch);
+  absl::StatusOr<PostgresTerm> JoinDatabases(const std::string& database);
+
+  // Runs the first statements of a call, which must be idempotent: they run
+  // again if an old connection turns out to be dead. The status is kAborted
+  // only if `term` is not the stored one.
+  QueryReply Begin(const PostgresTerm& term, const std::string& sql);
+
+  // REQUIRES: Begin has succeeded, and no reply since then was lost.
+  QueryReply Continue(const std::string& sql);
+
+  // Ends the call, and rolls back its transaction if that is still open.
+  void End();
+
+  PGconn* handle() const { return connection_.handle(); }
+
+  // Formats SQL in which $0 is the schema, $1 the participant, and $2 and later
+  // are `values`.
+  template <typename... Values>
+  std::string Sql(const char* text, const std::string& participant,
+                  const Values&... values) const {
+    return absl::Substitute(text, '"' + server_->target.schema + '"',
+                            SqlLiteral(participant), values...);
+  }
+
+ private:
+  std::string IdentitySql(const std::string& participant) const;
+  absl::StatusOr<PostgresTarget::Connection> Connect();
+  void Abandon();
+  absl::Status Join(const PostgresTerm& term);
+  absl::Status EndAbandoned();
+  absl::Status EndSessions(const std::string& participant,
+                           const std::string& which);
+
+  PostgresServerState* const server_;
+  PostgresBlockingConnection connection_;
+  int pid_ = 0;
+  PostgresTerm term_;  // Its epoch is 0 unless the session holds its lock.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_FENCED_CONNECTION_H_

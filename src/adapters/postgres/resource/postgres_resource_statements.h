@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// PostgresResourceStatements: the calls of a PostgresResource, as blocking
+// statements on one connection. README.md describes the tables and the names of
+// branches.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_RESOURCE_STATEMENTS_H_
+#define TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_RESOURCE_STATEMENTS_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/postgres_target.h"
+#include "src/adapters/postgres/resource/postgres_fenced_connection.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/adapters/postgres/postgres_resource.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class PostgresResourceStatements {
+ public:
+  // Does not own its arguments.
+  PostgresResourceStatements(PostgresServerState* server, const SqlWork* work,
+                             const PostgresResourceOptions* options)
+      : target_(server->target),
+        work_(*work),
+        options_(*options),
+        connection_(server) {}
+
+  Vote Prepare(const PostgresTerm& term, const TxnId& id,
+               const std::string& key, const std::string& work);
+  absl::Status Finish(const PostgresTerm& term, const TxnId& id,
+                      Decision decision);
+  absl::StatusOr<std::vector<TxnId>> List(const PostgresTerm& term);
+
+  // Deletes one batch of expired keys. Returns whether more may remain.
+  absl::StatusOr<bool> DeleteExpiredKeys(const PostgresTerm& term);
+
+ private:
+  std::string Prefix(const PostgresTerm& term) const;
+  QueryReply BeginBranch(const PostgresTerm& term, const std::string& gid,
+                         const std::string& key);
+  Vote RunBranch(const PostgresTerm& term, const TxnId& id,
+                 const std::string& key, const std::string& work);
+
+  const PostgresTarget& target_;
+  const SqlWork& work_;
+  const PostgresResourceOptions& options_;
+  PostgresFencedConnection connection_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_RESOURCE_STATEMENTS_H_

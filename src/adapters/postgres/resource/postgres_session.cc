@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/postgres/resource/postgres_session.h"
+
+#include <libpq-fe.h>
+#include <postgres_ext.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/internal/quoted.h"
+#include "trivet/adapters/databases/sql_session.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// OIDs from pg_catalog.pg_type. They are the same in every version.
+enum ColumnType : Oid {
+  kInferredType = 0,
+  kBoolType = 16,
+  kByteaType = 17,
+  kInt8Type = 20,
+  kInt2Type = 21,
+  kInt4Type = 23,
+  kFloat4Type = 700,
+  kFloat8Type = 701,
+  kNumericType = 1700,
+};
+
+// Removes the next word from `sql`, and the blanks and comments before it.
+std::string TakeKeyword(absl::string_view* sql) {
+  for (int depth = 0; !sql->empty();) {
+    if (absl::ConsumePrefix(sql, "/*")) {
+      ++depth;
+    } else if (depth > 0 && absl::ConsumePrefix(sql, "*/")) {
+      --depth;
+    } else if (depth == 0 && absl::StartsWith(*sql, "--")) {
+      sql->remove_prefix(std::min(sql->find_first_of("\r\n"), sql->size()));
+    } else if (depth == 0 &&
+               absl::ascii_isalpha(static_cast<unsigned char>(sql->front()))) {
+      break;
+    } else {
+      sql->remove_prefix(1);
+    }
+  }
+  const auto size = static_cast<size_t>(
+      std::find_if_not(sql->begin(), sql->end(), absl::ascii_isalpha) -
+      sql->begin());
+  std::string word = absl::AsciiStrToUpper(sql->substr(0, size));
+  sql->remove_prefix(size);
+  return word;
+}
+
+// A COMMIT would apply the branch whatever the decision. Inside a transaction,
+// a procedure cannot commit, so the first words tell.
+bool IsAllowedInBranch(absl::string_view sql) {
+  const std::string first = TakeKeyword(&sql);
+  if (first == "PREPARE") return TakeKeyword(&sql) != "TRANSACTION";
+  if (first == "ROLLBACK") return TakeKeyword(&sql) == "TO";
+  for (const char* const word :
+       {"", "ABORT", "BEGIN", "COMMIT", "COPY", "END", "START"}) {
+    if (first == word) return false;
+  }
+  return true;
+}
+
+SqlValue CellOf(const PGresult* table, int row, int column) {
+  if (PQgetisnull(table, row, column) != 0) return {};
+  const char* const text = PQgetvalue(table, row, column);
+  switch (PQftype(table, column)) {
+    case kBoolType:
+      return *text == 't';
+    case kInt2Type:
+    case kInt4Type:
+    case kInt8Type:
+    case kNumericType:
+      return SqlValue::Numeric(text);
+    case kFloat4Type:
+    case kFloat8Type: {
+      double real = 0;
+      return absl::SimpleAtod(text, &real) ? SqlValue(real) : SqlValue(text);
+    }
+    case kByteaType: {
+      size_t size = 0;
+      const std::unique_ptr<unsigned char, void (*)(void*)> bytes(
+          PQunescapeBytea(reinterpret_cast<const unsigned char*>(text), &size),
+          PQfreemem);
+      return SqlValue::Blob(std::string(bytes.get(), bytes.get() + size));
+    }
+    default:
+      return text;
+  }
+}
+
+}  // namespace
+
+absl::Status SessionErrorOf(const QueryReply& reply) {
+  if (reply.status.ok()) return reply.status;
+  const std::string kind = reply.lost ? "" : reply.sqlstate.substr(0, 2);
+  const std::string message(reply.status.message());
+  // Invalid data, a constraint, and RAISE.
+  if (kind == "22" || kind == "23" || kind == "P0")
+    return absl::FailedPreconditionError(message);
+  // Syntax, names and rights; an unsupported feature; wrong parameters.
+  if (kind == "42" || kind == "0A" ||
+      (kind == "08" && reply.sqlstate == "08P01"))
+    return absl::InternalError(message);
+  return absl::UnavailableError(message);
+}
+
+absl::StatusOr<std::vector<SqlSession::Row>> PostgresSession::Execute(
+    const std::string& sql, const Row& parameters) {
+  if (!IsAllowedInBranch(sql)) {
+    return absl::InternalError(
+        Quoted(sql) +
+        " is empty, is a COPY, or would begin or end the transaction; "
+        "return an error to undo the work");
+  }
+  std::vector<Oid> types;
+  std::vector<const char*> values;
+  std::vector<int> sizes;
+  std::vector<int> is_binary;
+  for (const SqlValue& value : parameters) {
+    const bool is_blob = value.type == SqlValue::kBlob;
+    types.push_back(is_blob ? kByteaType : kInferredType);
+    values.push_back(value.is_null() ? nullptr : value.text.c_str());
+    sizes.push_back(static_cast<int>(value.text.size()));
+    is_binary.push_back(is_blob ? 1 : 0);
+  }
+  std::vector<Row> rows;
+  const QueryReply reply = query_.RunWith(
+      [&](PGconn* connection) {
+        return PQsendQueryParams(connection, sql.c_str(),
+                                 static_cast<int>(values.size()), types.data(),
+                                 values.data(), sizes.data(), is_binary.data(),
+                                 /*resultFormat=*/0);
+      },
+      [&](const PGresult* table) {
+        for (int i = 0; i < PQntuples(table); ++i) {
+          Row& row = rows.emplace_back();
+          for (int j = 0; j < PQnfields(table); ++j)
+            row.push_back(CellOf(table, i, j));
+        }
+      });
+  if (!reply.status.ok()) return SessionErrorOf(reply);
+  return rows;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// PostgresSession: runs a user's statements inside the transaction of a branch.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_SESSION_H_
+#define TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_SESSION_H_
+
+#include <libpq-fe.h>
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// Returns the reply's error with one of the codes of SqlSession::status.
+absl::Status SessionErrorOf(const QueryReply& reply);
+
+class PostgresSession final : public SqlSession {
+ public:
+  // Does not own `connection`. Gives it up if the server is silent for
+  // `timeout`.
+  PostgresSession(PGconn* connection, absl::Duration timeout)
+      : query_(connection, timeout) {}
+
+ private:
+  absl::StatusOr<std::vector<Row>> Execute(const std::string& sql,
+                                           const Row& parameters) override;
+
+  PostgresQuery query_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_SESSION_H_

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/facades/locks/holder.h"
+
+#include <unistd.h>
+
+#include <array>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/quoted.h"
+#include "src/internal/wait.h"
+#include "src/lock/backend_checks.h"
+#include "src/lock/inspect_all.h"
+#include "src/lock/shared_names.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+std::string NameOf(const LeaseHolder& holder) {
+  if (holder.token == FencingToken()) return "a client other than trivet";
+  return absl::StrCat(Quoted(holder.owner, kLeaseFieldMax), ", token ",
+                      ToString(holder.token),
+                      holder.is_broken ? ", broken" : "");
+}
+
+}  // namespace
+
+std::string DefaultOwner() {
+  std::array<char, 257> host = {};
+  if (gethostname(host.data(), host.size() - 1) != 0) return "trivet";
+  return absl::StrCat(host.data(), ":", getpid());
+}
+
+absl::Status WithHolder(const absl::Status& error, std::string_view lock,
+                        LockBackend* backend, const Executor& executor) {
+  using Answer = absl::StatusOr<std::vector<HeldLease>>;
+  constexpr absl::Duration kTimeout = absl::Seconds(1);
+  constexpr size_t kNamedMax = 4;
+  if (!absl::IsDeadlineExceeded(error)) return error;
+  const auto inspect = [&](const auto& done) {
+    InspectAll(backend, LeaseNamesOf(lock, backend->Traits()),
+               executor.Now() + kTimeout, done);
+  };
+  const std::vector<HeldLease> held = BlockUpTo<Answer>(kTimeout, inspect)
+                                          .value_or(error)
+                                          .value_or(std::vector<HeldLease>());
+  std::string message(error.message());
+  for (size_t i = 0; i < held.size() && i < kNamedMax; ++i) {
+    const Holding holding(held[i]);
+    absl::StrAppend(&message, i == 0 ? ": " : "; ", NameOf(holding.holder));
+    if (holding.slot != kNoSlot) {
+      absl::StrAppend(&message, ", slot ", holding.slot);
+    } else if (held.size() > 1) {
+      absl::StrAppend(&message, ", waiting");
+    }
+  }
+  if (held.size() > kNamedMax)
+    absl::StrAppend(&message, "; and ", held.size() - kNamedMax, " more");
+  return absl::DeadlineExceededError(message);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

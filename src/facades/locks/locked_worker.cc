@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/facades/locks/stop_state.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/invariant.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/wait.h"
+#include "src/io/background_thread.h"
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+class LockedWorker::Impl : public internal::ForkGuard {
+ public:
+  Impl(Locks* locks, std::string lock,
+       std::function<absl::Status(const HeldLock&)> work, absl::Duration pause)
+      : locks_(locks),
+        lock_(std::move(lock)),
+        work_(std::move(work)),
+        pause_(pause) {
+    TRIVET_INVARIANT(locks_ != nullptr && work_ != nullptr,
+                     "REQUIRES: locks and work");
+    const internal::MutexLock guard(&mu_);
+    status_ = thread_.Start([this] {
+      while (const auto stop = NextAttempt()) Attempt(*stop);
+    });
+  }
+
+  ~Impl() {
+    std::shared_ptr<internal::StopState> stop;
+    {
+      const internal::MutexLock guard(&mu_);
+      stopping_ = true;
+      waiting_.Cancel();
+      stop = stop_;
+    }
+    if (stop != nullptr) stop->Request();
+    thread_.Join();
+  }
+
+  absl::Status status() {
+    if (IsForked()) return CheckNotForked();
+    const internal::MutexLock guard(&mu_);
+    return status_;
+  }
+
+ private:
+  // How often status() learns why a wait goes on.
+  static constexpr absl::Duration kStatusInterval = absl::Seconds(5);
+
+  // Returns null if the worker is stopping.
+  std::shared_ptr<internal::StopState> NextAttempt() {
+    const internal::MutexLock guard(&mu_);
+    if (stopping_) return nullptr;
+    if (locks_->StopRequested()) {
+      status_ = absl::CancelledError("the Locks are shutting down");
+      return nullptr;
+    }
+    return stop_ = std::make_shared<internal::StopState>(locks_->executor());
+  }
+
+  // Waits without a time-out. Giving up would count as a failure, and cost a
+  // standby its place in the queue.
+  absl::StatusOr<Lease> Wait() {
+    const internal::PendingResult<absl::StatusOr<Lease>> pending;
+    {
+      const internal::MutexLock guard(&mu_);
+      waiting_ = locks_->client()->LockAsync(lock_, absl::InfiniteDuration(),
+                                             pending.Callback());
+      if (stopping_) waiting_.Cancel();
+    }
+    while (true) {
+      auto lease = pending.Wait(kStatusInterval);
+      if (lease.has_value()) return *std::move(lease);
+      const internal::MutexLock guard(&mu_);
+      status_ = waiting_.status();
+      const bool has_other_holder = absl::IsDeadlineExceeded(status_);
+      if (has_other_holder) status_ = absl::OkStatus();
+    }
+  }
+
+  void Attempt(internal::StopState& stop) {
+    absl::StatusOr<Lease> lease = Wait();
+    absl::Status result = lease.status();
+    {
+      const internal::MutexLock guard(&mu_);
+      status_ = result;
+      if (stopping_) return;
+    }
+    if (lease.ok())
+      result = locks_->RunWithLease(*std::move(lease), stop, work_);
+    const internal::MutexLock guard(&mu_);
+    status_ = result;
+    mu_.AwaitWithTimeout(absl::Condition(&stopping_), pause_);
+  }
+
+  Locks* const locks_;
+  const std::string lock_;
+  const std::function<absl::Status(const HeldLock&)> work_;
+  const absl::Duration pause_;
+
+  absl::Mutex mu_;
+  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  absl::Status status_ ABSL_GUARDED_BY(mu_);
+  LockClient::Waiting waiting_ ABSL_GUARDED_BY(mu_);
+  std::shared_ptr<internal::StopState> stop_ ABSL_GUARDED_BY(mu_);
+  internal::BackgroundThread thread_;
+};
+
+LockedWorker::LockedWorker(Locks* locks, std::string lock,
+                           std::function<absl::Status(const HeldLock&)> work,
+                           absl::Duration pause)
+    : impl_(internal::MakeForkSafe<Impl>(locks, std::move(lock),
+                                         std::move(work), pause)) {}
+
+LockedWorker::~LockedWorker() = default;
+
+absl::Status LockedWorker::status() const { return impl_->status(); }
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

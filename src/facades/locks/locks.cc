@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/backends/locks.h"
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/facades/locks/draining_backend.h"
+#include "src/facades/locks/holder.h"
+#include "src/facades/locks/shutdown.h"
+#include "src/facades/locks/stop_listener.h"
+#include "src/facades/locks/stop_state.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/call_gate.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/quoted.h"
+#include "src/internal/status.h"
+#include "src/internal/wait.h"
+#include "src/lock/lease_timing.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lease_options.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
+#include "trivet/lock/once_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+bool HeldLock::StopRequested() const { return stop_.Poll(); }
+
+bool HeldLock::SleepFor(absl::Duration duration) const {
+  return !stop_.WaitFor(duration);
+}
+
+void HeldLock::OnStop(absl::AnyInvocable<void() &&> callback) const {
+  stop_.OnStop(std::move(callback));
+}
+
+struct Locks::Impl : internal::ForkGuard {
+  // Runs a blocking call, for whose end the destructor waits.
+  template <typename Call>
+  auto Run(Call call) -> decltype(call()) {
+    if (IsForked()) return call();  // The client refuses it.
+    if (shutdown.requested() || !calls.Enter())
+      return absl::CancelledError("the Locks are shutting down");
+    const absl::Cleanup leave = [this] {
+      if (!IsForked()) calls.Leave();
+    };
+    return call();
+  }
+
+  LocksOptions options;
+  std::unique_ptr<ThreadExecutor> executor;
+  std::unique_ptr<internal::DrainingBackend> backend;
+  std::unique_ptr<LockClient> client;
+  internal::Shutdown shutdown;
+  internal::CallGate calls;
+};
+
+absl::StatusOr<std::unique_ptr<Locks>> Locks::OpenWith(
+    LocksOptions options, BackendOpener open_backend) {
+  if (options.stop_before < absl::ZeroDuration()) {
+    return internal::InvalidValue("LocksOptions.stop_before",
+                                  absl::FormatDuration(options.stop_before),
+                                  "0 or more");
+  }
+  if (options.owner.empty()) options.owner = internal::DefaultOwner();
+  auto impl = internal::MakeForkSafe<Impl>();
+  auto executor = ThreadExecutor::Create();
+  if (!executor.ok()) return executor.status();
+  impl->executor = *std::move(executor);
+  absl::StatusOr<std::unique_ptr<LockBackend>> backend =
+      open_backend(impl->executor.get());
+  if (!backend.ok()) return backend.status();
+  impl->backend =
+      std::make_unique<internal::DrainingBackend>(*std::move(backend));
+  auto client = LockClient::Create(impl->executor.get(), impl->backend.get(),
+                                   options.owner, options.client);
+  if (!client.ok()) return client.status();
+  impl->client = *std::move(client);
+  absl::Status started = impl->shutdown.Start(impl->client.get());
+  if (!started.ok()) return started;
+  impl->options = std::move(options);
+  return std::unique_ptr<Locks>(new Locks(std::move(impl)));
+}
+
+absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(
+    std::unique_ptr<LockBackend> backend, LocksOptions options) {
+  if (backend == nullptr) return absl::InvalidArgumentError("backend is null");
+  if (options.log != nullptr) {
+    return absl::InvalidArgumentError(
+        "LocksOptions.log needs a URL; set log in the backend's options");
+  }
+  return OpenWith(std::move(options),
+                  [&](Executor*) { return std::move(backend); });
+}
+
+Locks::Locks(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+Locks::~Locks() {
+  if (impl_->IsForked()) return;
+  RequestStop();
+  impl_->calls.Close();
+  impl_->backend->Close();
+}
+
+void Locks::RequestStop() { impl_->shutdown.Request(); }
+bool Locks::StopRequested() const { return impl_->shutdown.requested(); }
+
+internal::StopListener::StopListener(Locks* locks,
+                                     std::function<void()> on_stop)
+    : locks_(locks), on_stop_(std::move(on_stop)) {
+  locks_->impl_->shutdown.Listen(&on_stop_);
+}
+
+internal::StopListener::~StopListener() {
+  locks_->impl_->shutdown.Unlisten(&on_stop_);
+}
+
+LockClient* Locks::client() const { return impl_->client.get(); }
+LockBackend* Locks::backend() const { return impl_->backend->inner(); }
+Executor* Locks::executor() const { return impl_->executor.get(); }
+
+absl::StatusOr<Lease> Locks::Lock(std::string_view lock,
+                                  absl::Duration timeout) {
+  return impl_->Run([&]() -> absl::StatusOr<Lease> {
+    absl::StatusOr<Lease> lease = client()->Lock(lock, timeout);
+    if (lease.ok()) return lease;
+    return internal::WithHolder(lease.status(), lock, backend(), *executor());
+  });
+}
+
+absl::StatusOr<std::optional<Lease>> Locks::TryLock(std::string_view lock) {
+  return impl_->Run([&] { return client()->TryLock(lock); });
+}
+
+absl::StatusOr<Lease> Locks::LockShared(std::string_view lock,
+                                        absl::Duration timeout, int limit) {
+  return impl_->Run([&]() -> absl::StatusOr<Lease> {
+    absl::StatusOr<Lease> lease = client()->LockShared(lock, timeout, limit);
+    if (lease.ok()) return lease;
+    return internal::WithHolder(lease.status(), lock, backend(), *executor());
+  });
+}
+
+absl::Status Locks::RunLocked(std::string_view lock, absl::Duration timeout,
+                              Work work) {
+  return impl_->Run([&] {
+    absl::StatusOr<Lease> lease = Lock(lock, timeout);
+    if (!lease.ok()) return lease.status();
+    const auto stop = std::make_shared<internal::StopState>(executor());
+    return RunWithLease(*std::move(lease), *stop, work);
+  });
+}
+
+absl::Status Locks::RunShared(std::string_view lock, absl::Duration timeout,
+                              Work work, int limit) {
+  return impl_->Run([&] {
+    absl::StatusOr<Lease> lease = LockShared(lock, timeout, limit);
+    if (!lease.ok()) return lease.status();
+    const auto stop = std::make_shared<internal::StopState>(executor());
+    return RunWithLease(*std::move(lease), *stop, work);
+  });
+}
+
+absl::StatusOr<bool> Locks::RunOncePer(std::string_view lock,
+                                       absl::Duration period,
+                                       absl::Duration timeout, Work work,
+                                       const OnceOptions& options) {
+  return impl_->Run([&]() -> absl::StatusOr<bool> {
+    auto taken = client()->LockOncePer(lock, period, timeout, options);
+    if (!taken.ok())
+      return internal::WithHolder(taken.status(), lock, backend(), *executor());
+    std::optional<Lease>& lease = *taken;
+    if (!lease.has_value()) return false;
+    const auto stop = std::make_shared<internal::StopState>(executor());
+    absl::Status result =
+        RunWithLease(*std::move(lease), *stop, work, options.until_success);
+    if (!result.ok()) return result;
+    return true;
+  });
+}
+
+absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
+                                 Work work, bool marks_done) {
+  const LeaseOptions& timing = impl_->options.client.lease;
+  // The second term covers a store that grants less than the ttl.
+  stop.Attach(&lease, std::min(internal::StopMarginFor(
+                                   timing.ttl, impl_->options.stop_before),
+                               lease.ValidFor() / 2));
+  const std::shared_ptr<internal::StopState> shared = stop.shared_from_this();
+  impl_->shutdown.Add(shared);
+  const auto stopped = [&] {
+    const absl::Status renewal = lease.renewal_status();
+    return absl::AbortedError(absl::StrCat(
+        "lock ", internal::Quoted(lease.lock_name()),
+        ": the work was asked to stop, because ",
+        stop.ran_out() ? "the lease was not renewed in time"
+                       : "its Locks or LockedWorker is shutting down",
+        renewal.ok() ? "" : ": ", renewal.message()));
+  };
+  const absl::Cleanup release = [&] {
+    if (impl_->IsForked()) return;
+    impl_->shutdown.Remove(shared);
+    stop.Detach();
+    if (stop.ran_out()) lease.CountAsLost(stopped());
+    // If the release fails, the lease expires. The work's result stands.
+    internal::BlockUpTo<absl::Status>(timing.request_timeout, [&](auto done) {
+      lease.ReleaseAsync(std::move(done));
+    });
+  };
+  absl::Status result = work(HeldLock(lease, stop));
+  if (!result.ok()) return result;
+  if (const absl::Status held = lease.CheckHeld(); !held.ok()) {
+    return absl::AbortedError(
+        absl::StrCat("the work lost its lease: ", held.message()));
+  }
+  if (stop.requested()) return stopped();
+  if (!marks_done) return result;
+  // Another thread passes RequestStop on, and may not have done so yet.
+  if (impl_->shutdown.requested()) return stopped();
+  return internal::WithContext("the work succeeded, but may run again",
+                               lease.MarkDone());
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

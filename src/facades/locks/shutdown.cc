@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/facades/locks/shutdown.h"
+
+#include <semaphore.h>
+
+#include <cerrno>
+#include <functional>
+#include <memory>
+#include <set>
+
+#include "absl/status/status.h"
+#include "src/facades/locks/stop_state.h"
+#include "src/internal/mutex_lock.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+Shutdown::Shutdown() { sem_init(&wake_, /*pshared=*/0, 0); }
+
+Shutdown::~Shutdown() {
+  Request();
+  thread_.Join();
+  sem_destroy(&wake_);
+}
+
+absl::Status Shutdown::Start(LockClient* client) {
+  return thread_.Start([this, client] { Run(client); });
+}
+
+void Shutdown::Request() {
+  if (!requested_.exchange(true)) sem_post(&wake_);
+}
+
+void Shutdown::Add(const std::shared_ptr<StopState>& work) {
+  {
+    const MutexLock lock(&mu_);
+    running_.insert(work);
+  }
+  if (requested_) work->Request();
+}
+
+void Shutdown::Remove(const std::shared_ptr<StopState>& work) {
+  const MutexLock lock(&mu_);
+  running_.erase(work);
+}
+
+void Shutdown::Listen(const std::function<void()>* listener) {
+  const MutexLock lock(&mu_);
+  if (requested_) return (*listener)();
+  listeners_.insert(listener);
+}
+
+void Shutdown::Unlisten(const std::function<void()>* listener) {
+  const MutexLock lock(&mu_);
+  listeners_.erase(listener);
+}
+
+void Shutdown::Run(LockClient* client) {
+  while (sem_wait(&wake_) != 0 && errno == EINTR) {
+  }
+  client->CancelWaits();
+  std::set<std::shared_ptr<StopState>> running;
+  {
+    const MutexLock lock(&mu_);
+    running.swap(running_);
+    for (const auto* const listener : listeners_) (*listener)();
+  }
+  for (const auto& work : running) work->Request();
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Shutdown: cancels the waits and stops the work of one Locks.
+//
+// A signal handler may take no mutex, so Request only wakes a thread, which
+// does the rest.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_FACADES_LOCKS_SHUTDOWN_H_
+#define TRIVET_SRC_FACADES_LOCKS_SHUTDOWN_H_
+
+#include <semaphore.h>
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <set>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "src/facades/locks/stop_state.h"
+#include "src/io/background_thread.h"
+#include "trivet/config.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class Shutdown {
+ public:
+  Shutdown();
+  ~Shutdown();
+  Shutdown(const Shutdown&) = delete;
+  Shutdown& operator=(const Shutdown&) = delete;
+
+  // Call it once. `client` must outlive this object. kResourceExhausted: the
+  // system has no thread left.
+  absl::Status Start(LockClient* client);
+
+  // Both are async-signal-safe.
+  void Request();
+  bool requested() const { return requested_; }
+
+  // From Add until Remove, a request also stops `work`.
+  void Add(const std::shared_ptr<StopState>& work);
+  void Remove(const std::shared_ptr<StopState>& work);
+
+  // From Listen until Unlisten, a request also calls `listener`, under a mutex.
+  void Listen(const std::function<void()>* listener);
+  void Unlisten(const std::function<void()>* listener);
+
+ private:
+  void Run(LockClient* client);
+
+  static_assert(std::atomic<bool>::is_always_lock_free);
+  std::atomic<bool> requested_{false};
+  sem_t wake_{};
+  absl::Mutex mu_;
+  std::set<std::shared_ptr<StopState>> running_ ABSL_GUARDED_BY(mu_);
+  std::set<const std::function<void()>*> listeners_ ABSL_GUARDED_BY(mu_);
+  BackgroundThread thread_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_FACADES_LOCKS_SHUTDOWN_H_

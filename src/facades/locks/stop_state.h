@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// StopState: decides when one run of work under a lease must stop.
+//
+// Poll reads the clock, so it is right even just after the process was paused.
+// A timer is set only for work that sleeps or registers a callback.
+//
+// Thread safety: thread-safe. Owned by a shared_ptr.
+
+#ifndef TRIVET_SRC_FACADES_LOCKS_STOP_STATE_H_
+#define TRIVET_SRC_FACADES_LOCKS_STOP_STATE_H_
+
+#include <atomic>
+#include <memory>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/internal/call_gate.h"
+#include "src/internal/fork_generation.h"
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
+ public:
+  using Callback = absl::AnyInvocable<void() &&>;
+
+  explicit StopState(Executor* executor) : executor_(executor) {}
+
+  // From Attach until Detach, requests a stop when `lease` has no more than
+  // `margin` left. Detach waits for running callbacks and prevents later ones.
+  void Attach(Lease* lease, absl::Duration margin);
+  void Detach();
+
+  // Requests a stop and runs the callbacks.
+  void Request();
+
+  // Whether a stop has been requested, without checking the lease.
+  bool requested();
+
+  // Whether the reason was that the lease had no more than the margin left.
+  bool ran_out();
+
+  // These implement HeldLock.
+  bool Poll();
+  bool WaitFor(absl::Duration duration);
+  void OnStop(Callback callback);
+
+ private:
+  absl::Duration TimeLeft();
+  void Watch();
+
+  Executor* const executor_;
+  const ForkGuard fork_;
+  CallGate gate_;
+  std::atomic<bool> watched_{false};
+
+  absl::Mutex mu_;
+  const Lease* lease_ ABSL_GUARDED_BY(mu_) = nullptr;
+  absl::Duration margin_ ABSL_GUARDED_BY(mu_);
+  bool requested_ ABSL_GUARDED_BY(mu_) = false;
+  bool ran_out_ ABSL_GUARDED_BY(mu_) = false;
+  std::vector<Callback> callbacks_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_FACADES_LOCKS_STOP_STATE_H_

@@ -1,0 +1,414 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/lock/cas_lock_backend.h"
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/internal/call_gate.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/status.h"
+#include "src/lock/backend_checks.h"
+#include "src/lock/cas/cas_register.h"
+#include "src/lock/cas/cas_watch.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace {
+
+using internal::BackendDestroyedError;
+using internal::CasRegister;
+using internal::CasWatch;
+using internal::CasWatchNote;
+using GrantDone = LockBackend::Done<std::optional<LeaseGrant>>;
+using HolderDone = LockBackend::Done<std::optional<LeaseHolder>>;
+
+// Limits the compare-and-set attempts of one call.
+constexpr int kConflictsMax = 16;
+
+constexpr absl::Duration kTtlMax = absl::Nanoseconds(INT64_MAX);
+
+// How far clocks of the same name may differ; see Executor::ClockName.
+constexpr absl::Duration kSameClockError = absl::Seconds(1);
+
+enum class Method { kAcquire, kRenew, kRelease, kBreak };
+
+}  // namespace
+
+// Every call is a read-modify-write of the register:
+//
+//   Start -> Read -> OnRead -> Finish
+//              ^        +----> Create ---> OnRead
+//              |        +----> ReadNote -> OnNote -> Finish, or Write
+//              |        `----> Write ----> Finish
+//              `---- conflict --'
+class CasLockBackend::Impl
+    : public std::enable_shared_from_this<CasLockBackend::Impl> {
+ public:
+  Impl(Executor* executor, VersionedStore* store)
+      : executor_(executor), store_(store) {}
+
+  void Start(Method method, const LeaseKey& key, absl::Duration ttl,
+             MonotonicTime deadline, GrantDone done, uint64_t token = 0);
+  void Inspect(const LeaseKey& key, HolderDone done);
+  void Close();
+
+ private:
+  struct Call {
+    Method method = Method::kAcquire;
+    LeaseKey key;
+    absl::Duration ttl;
+    MonotonicTime deadline;
+    std::string store_key;
+    uint64_t token = 0;  // Of the lease to break.
+    int conflicts = 0;
+    uint64_t number = 0;
+
+    // The result of an Inspect, which only reads. Null for other calls.
+    std::optional<LeaseHolder>* holder = nullptr;
+    GrantDone done;
+  };
+  using CallPtr = std::shared_ptr<Call>;
+
+  // What a read of the lock's register returned, and when.
+  struct Seen {
+    uint64_t version;
+    CasRegister lease;
+    MonotonicTime at;
+  };
+
+  // Returns a callback for the store that calls `handler`, unless the backend
+  // is closed by then.
+  template <typename Handler>
+  auto WhileOpen(Handler handler) {
+    return [weak = weak_from_this(),
+            handler = std::move(handler)](const auto& reply) {
+      const auto self = weak.lock();
+      if (self == nullptr || !self->gate_.Enter()) return;
+      handler(reply);
+      self->gate_.Leave();
+    };
+  }
+
+  void Begin(const CallPtr& call);
+  void Read(const CallPtr& call);
+  void OnRead(const CallPtr& call, uint64_t read,
+              const absl::StatusOr<VersionedValue>& content);
+  void Create(const CallPtr& call);
+  void ReadNote(const CallPtr& call, const Seen& seen);
+  void OnNote(const CallPtr& call, const Seen& seen, const std::string& clock,
+              const VersionedValue& content);
+  void Grant(const CallPtr& call, uint64_t version);
+  void Write(const CallPtr& call, uint64_t version, const CasRegister& lease);
+  void OnWriteFailed(const CallPtr& call, const absl::Status& error);
+  void Finish(const CallPtr& call,
+              absl::StatusOr<std::optional<LeaseGrant>> result);
+
+  Executor* const executor_;
+  VersionedStore* const store_;
+  internal::CallGate gate_;
+
+  std::atomic<uint64_t> last_read_{0};
+
+  absl::Mutex mu_;
+  internal::CasWatches watches_ ABSL_GUARDED_BY(mu_);
+  uint64_t last_call_ ABSL_GUARDED_BY(mu_) = 0;
+  std::map<uint64_t, CallPtr> calls_ ABSL_GUARDED_BY(mu_);
+};
+
+void CasLockBackend::Impl::Start(Method method, const LeaseKey& key,
+                                 absl::Duration ttl, MonotonicTime deadline,
+                                 GrantDone done, uint64_t token) {
+  const auto call = std::make_shared<Call>();
+  call->method = method;
+  call->key = key;
+  call->ttl = ttl;
+  call->deadline = deadline;
+  call->token = token;
+  call->store_key = internal::CasRegisterKey(key.lock);
+  call->done = std::move(done);
+  Begin(call);
+}
+
+// Unless the store knows ages, reports the holder of an expired lease too.
+void CasLockBackend::Impl::Inspect(const LeaseKey& key, HolderDone done) {
+  const auto holder = std::make_shared<std::optional<LeaseHolder>>();
+  const auto call = std::make_shared<Call>();
+  call->key = key;
+  call->store_key = internal::CasRegisterKey(key.lock);
+  call->holder = holder.get();
+  call->done =
+      [holder, done = std::move(done)](
+          const absl::StatusOr<std::optional<LeaseGrant>>& read) mutable {
+        if (!read.ok()) return std::move(done)(read.status());
+        std::move(done)(std::move(*holder));
+      };
+  Begin(call);
+}
+
+void CasLockBackend::Impl::Begin(const CallPtr& call) {
+  if (!gate_.IsOpen())
+    return std::exchange(call->done, nullptr)(BackendDestroyedError());
+  {
+    const internal::MutexLock lock(&mu_);
+    call->number = ++last_call_;
+    calls_.emplace(call->number, call);
+  }
+  Read(call);
+}
+
+void CasLockBackend::Impl::Read(const CallPtr& call) {
+  store_->Get(call->store_key,
+              WhileOpen([this, call, read = ++last_read_](
+                            const absl::StatusOr<VersionedValue>& content) {
+                OnRead(call, read, content);
+              }));
+}
+
+void CasLockBackend::Impl::OnRead(
+    const CallPtr& call, uint64_t read,
+    const absl::StatusOr<VersionedValue>& content) {
+  if (!content.ok()) return Finish(call, content.status());
+  absl::StatusOr<CasRegister> lease = internal::DecodeCasRegister(*content);
+  if (!lease.ok()) return Finish(call, lease.status());
+  if (call->holder != nullptr) {
+    if (!lease->IsFree() && content->age < lease->ttl)
+      *call->holder = lease->Holder();
+    return Finish(call, std::nullopt);
+  }
+  const uint64_t version = content->version;
+  if (call->method == Method::kBreak) {
+    if (lease->IsFree() || lease->token != call->token || call->token == 0)
+      return Finish(call, std::nullopt);
+    // Contenders then watch the new version for the whole ttl.
+    lease->lease_id = internal::kBrokenLeaseId;
+    ++lease->beat;
+    return Write(call, version, *lease);
+  }
+  const bool acquires = call->method == Method::kAcquire;
+  if (version == 0) return acquires ? Create(call) : Finish(call, std::nullopt);
+  // Count from the reply: the holder may have written after the read was sent.
+  const MonotonicTime now = executor_->Now();
+  absl::Duration watched;
+  {
+    const internal::MutexLock lock(&mu_);
+    watched = watches_.Observe(call->store_key, read, version, *lease, now);
+  }
+  if (lease->lease_id == call->key.lease_id) {
+    if (call->method == Method::kRelease) return Write(call, version, {});
+    // A repeated Acquire also renews. The ttl never shrinks, because the holder
+    // may still rely on the longer one.
+    lease->ttl = std::max(lease->ttl, call->ttl);
+    ++lease->beat;
+    return Write(call, version, *lease);
+  }
+  if (!acquires) return Finish(call, std::nullopt);
+  if (lease->IsFree() || std::max(watched, content->age) >= lease->ttl)
+    return Grant(call, version);
+  // A store that knows the age needs no note.
+  if (content->age > absl::ZeroDuration()) return Finish(call, std::nullopt);
+  ReadNote(call, {version, *std::move(lease), now});
+}
+
+// A grant at version 0 would have the token 1, also after a deletion. A
+// register that has vanished may have had a holder, so it comes back as held.
+void CasLockBackend::Impl::Create(const CallPtr& call) {
+  CasRegister first;
+  {
+    const internal::MutexLock lock(&mu_);
+    if (const CasWatch* const watch = watches_.Find(call->store_key)) {
+      first = {"deleted", "a holder whose register was deleted",
+               std::max(watch->ttl, call->ttl), watch->token};
+    }
+  }
+  const std::string value = internal::EncodeCasRegister(first);
+  store_->CompareAndSet(
+      call->store_key, 0, value,
+      WhileOpen([this, call, value](const absl::StatusOr<uint64_t>& version) {
+        if (!version.ok()) return OnWriteFailed(call, version.status());
+        OnRead(call, ++last_read_, VersionedValue{value, *version});
+      }));
+}
+
+// Once is enough for each lock, because this process then has its own watch.
+// The note only hastens a takeover, so after any error the refusal stands.
+void CasLockBackend::Impl::ReadNote(const CallPtr& call, const Seen& seen) {
+  bool is_first = false;
+  {
+    const internal::MutexLock lock(&mu_);
+    if (CasWatch* const watch = watches_.Find(call->store_key))
+      is_first = !std::exchange(watch->has_read_note, true);
+  }
+  const std::string clock = is_first ? executor_->ClockName() : "";
+  if (clock.empty() || clock.size() > CasWatchNote::kClockNameMax)
+    return Finish(call, std::nullopt);
+  store_->Get(CasWatchNote::KeyOf(call->store_key),
+              WhileOpen([this, call, seen,
+                         clock](const absl::StatusOr<VersionedValue>& content) {
+                if (!content.ok()) return Finish(call, std::nullopt);
+                OnNote(call, seen, clock, *content);
+              }));
+}
+
+void CasLockBackend::Impl::OnNote(const CallPtr& call, const Seen& seen,
+                                  const std::string& clock,
+                                  const VersionedValue& content) {
+  std::optional<CasWatchNote> note = CasWatchNote::Decode(content);
+  if (!note.has_value()) return Finish(call, std::nullopt);
+  if (note->version != seen.version || note->lease_id != seen.lease.lease_id)
+    note = CasWatchNote{seen.version, seen.lease.lease_id};
+  if (const std::optional<MonotonicTime> start = note->StartOn(clock)) {
+    if (executor_->Now() - *start < seen.lease.ttl + kSameClockError)
+      return Finish(call, std::nullopt);
+    return Grant(call, seen.version);
+  }
+  note->Add(clock, seen.at);
+  store_->CompareAndSet(
+      CasWatchNote::KeyOf(call->store_key), content.version, note->Encode(),
+      WhileOpen([this, call](const absl::StatusOr<uint64_t>&) {
+        Finish(call, std::nullopt);
+      }));
+}
+
+void CasLockBackend::Impl::Grant(const CallPtr& call, uint64_t version) {
+  // Tokens must increase, not just differ: a resource orders holders by them.
+  const uint64_t token = version + 1;
+  Write(call, version, {call->key.lease_id, call->key.owner, call->ttl, token});
+}
+
+void CasLockBackend::Impl::Write(const CallPtr& call, uint64_t version,
+                                 const CasRegister& lease) {
+  const LeaseGrant grant{FencingToken{0, lease.token}, lease.ttl};
+  store_->CompareAndSet(
+      call->store_key, version, internal::EncodeCasRegister(lease),
+      WhileOpen([this, call, grant](const absl::StatusOr<uint64_t>& written) {
+        if (!written.ok()) return OnWriteFailed(call, written.status());
+        Finish(call, grant);
+      }));
+}
+
+void CasLockBackend::Impl::OnWriteFailed(const CallPtr& call,
+                                         const absl::Status& error) {
+  if (!absl::IsAborted(error)) return Finish(call, error);
+  // A conflict is not a refusal: an earlier request for this lease may have
+  // won.
+  if (++call->conflicts < kConflictsMax && executor_->Now() < call->deadline) {
+    return Read(call);
+  }
+  Finish(
+      call,
+      absl::UnavailableError(
+          "concurrent writes to the lock's register kept conflicting; retry"));
+}
+
+void CasLockBackend::Impl::Finish(
+    const CallPtr& call, absl::StatusOr<std::optional<LeaseGrant>> result) {
+  GrantDone done = std::move(call->done);  // Frees its captures on return.
+  {
+    const internal::MutexLock lock(&mu_);
+    calls_.erase(call->number);
+  }
+  std::move(done)(std::move(result));
+}
+
+void CasLockBackend::Impl::Close() {
+  gate_.Close();
+  std::vector<CallPtr> calls;
+  {
+    const internal::MutexLock lock(&mu_);
+    calls.reserve(calls_.size());
+    for (const auto& [number, call] : calls_) calls.push_back(call);
+  }
+  for (const CallPtr& call : calls) Finish(call, BackendDestroyedError());
+}
+
+// --- CasLockBackend ----------------------------------------------------------
+
+// Avoids make_shared: weak pointers in pending calls would pin the memory.
+CasLockBackend::CasLockBackend(Executor* executor, VersionedStore* store)
+    : impl_(new Impl(executor, store)) {}
+
+CasLockBackend::~CasLockBackend() { impl_->Close(); }
+
+LockBackendTraits CasLockBackend::Traits() const {
+  LockBackendTraits traits;
+  traits.fence = FenceStrength::kMonotonic;  // Versions are never reused.
+  traits.ttl_max = kTtlMax;
+  traits.lock_name_max = internal::kLockNameMax;
+  return traits;
+}
+
+void CasLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
+                             MonotonicTime deadline,
+                             Done<std::optional<LeaseGrant>> done) {
+  const absl::Status valid =
+      internal::CheckLease(Traits(), key, ttl, internal::kOwnerMax);
+  if (!valid.ok()) return std::move(done)(valid);
+  impl_->Start(Method::kAcquire, key, ttl, deadline, std::move(done));
+}
+
+void CasLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
+                           MonotonicTime deadline,
+                           Done<std::optional<LeaseGrant>> done) {
+  const absl::Status valid =
+      internal::CheckLease(Traits(), key, ttl, internal::kOwnerMax);
+  if (!valid.ok()) return std::move(done)(valid);
+  impl_->Start(Method::kRenew, key, ttl, deadline, std::move(done));
+}
+
+void CasLockBackend::Release(const LeaseKey& key, MonotonicTime deadline,
+                             Done<bool> done) {
+  const LockBackendTraits traits = Traits();  // A subclass may narrow them.
+  const absl::Status valid =
+      internal::CheckLease(traits, key, traits.ttl_max, internal::kOwnerMax);
+  if (!valid.ok()) return std::move(done)(valid);
+  // Reports true also if the lease had already ended.
+  impl_->Start(
+      Method::kRelease, key, kTtlMax, deadline,
+      [done = std::move(done)](
+          const absl::StatusOr<std::optional<LeaseGrant>>& freed) mutable {
+        if (!freed.ok()) return std::move(done)(freed.status());
+        std::move(done)(true);
+      });
+}
+
+void CasLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
+                             Done<std::optional<LeaseHolder>> done) {
+  const absl::Status valid = internal::CheckLockName(Traits(), key.lock);
+  if (!valid.ok()) return std::move(done)(valid);
+  impl_->Inspect(key, std::move(done));
+}
+
+void CasLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
+                                MonotonicTime deadline, Done<bool> done) {
+  const absl::Status valid = internal::CheckLockName(Traits(), key.lock);
+  if (!valid.ok()) return std::move(done)(valid);
+  impl_->Start(
+      Method::kBreak, key, kTtlMax, deadline,
+      [done = std::move(done)](
+          const absl::StatusOr<std::optional<LeaseGrant>>& broken) mutable {
+        if (!broken.ok()) return std::move(done)(broken.status());
+        std::move(done)(broken->has_value());
+      },
+      token.value);
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// CasRegister: the value that CasLockBackend stores for a lock, encoded as:
+//
+//   "TRVL" | u8 format = 1 | bytes lease_id | bytes owner | varint ttl, ns |
+//   varint token | varint beat | u32 CRC-32C of the preceding bytes
+//
+// See src/internal/bytes.h for the field encodings. A lock is free if its
+// lease_id is empty or its register was never written.
+
+#ifndef TRIVET_SRC_LOCK_CAS_CAS_REGISTER_H_
+#define TRIVET_SRC_LOCK_CAS_CAS_REGISTER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/lock/backend_checks.h"
+#include "trivet/config.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+inline constexpr size_t kLockNameMax = 512;
+inline constexpr size_t kLeaseIdMax = 512;
+inline constexpr size_t kOwnerMax = 512;
+
+struct CasRegister {
+  bool IsFree() const { return lease_id.empty(); }
+  LeaseHolder Holder() const {
+    return {owner, {0, token}, lease_id == kBrokenLeaseId};
+  }
+
+  std::string lease_id;
+  std::string owner;
+  absl::Duration ttl;
+  uint64_t token = 0;
+  uint64_t beat = 0;  // Incremented by each renewal.
+};
+
+TRIVET_EXPORT std::string EncodeCasRegister(const CasRegister& lease);
+
+// Returns kDataLoss for a damaged or foreign value, and kUnimplemented for a
+// newer format.
+TRIVET_EXPORT absl::StatusOr<CasRegister> DecodeCasRegister(
+    const VersionedValue& content);
+
+// Returns the store key for `lock`: a prefix and the name, with every byte
+// except letters, digits, '_', '-' and '.' escaped as %XX. Distinct names get
+// distinct keys, which are valid in any store.
+TRIVET_EXPORT std::string CasRegisterKey(std::string_view lock);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_LOCK_CAS_CAS_REGISTER_H_

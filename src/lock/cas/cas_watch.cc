@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/lock/cas/cas_watch.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "src/internal/bytes.h"
+#include "src/internal/crc32c.h"
+#include "src/lock/backend_checks.h"
+#include "src/lock/cas/cas_register.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+constexpr size_t kWatchesMax = 16'384;
+
+constexpr std::string_view kNoteHead = "TRVW\x01";
+constexpr size_t kClocksMax = 32;
+
+}  // namespace
+
+absl::Duration CasWatches::Observe(const std::string& key, uint64_t read,
+                                   uint64_t version, const CasRegister& lease,
+                                   MonotonicTime now) {
+  const auto [at, is_new] = by_key_.try_emplace(key);
+  if (is_new) {
+    at->second = recent_.emplace(recent_.begin(), key, CasWatch());
+  } else {
+    recent_.splice(recent_.begin(), recent_, at->second);
+  }
+  if (recent_.size() > kWatchesMax) {
+    by_key_.erase(recent_.back().first);
+    recent_.pop_back();
+  }
+  CasWatch& watch = recent_.front().second;
+  if (read < watch.read) return absl::ZeroDuration();
+  watch.read = read;
+  // A lower version is a change too: the store went back to a backup.
+  if (version != watch.version || lease.lease_id != watch.lease_id) {
+    watch.version = version;
+    watch.lease_id = lease.lease_id;
+    watch.since = now;
+  }
+  if (!lease.IsFree()) {
+    watch.ttl = lease.ttl;
+    watch.token = lease.token;
+  }
+  return now - watch.since;
+}
+
+CasWatch* CasWatches::Find(const std::string& key) {
+  const auto found = by_key_.find(key);
+  return found == by_key_.end() ? nullptr : &found->second->second;
+}
+
+// The prefix is as long as a lock's, so the key fits wherever that one does.
+std::string CasWatchNote::KeyOf(std::string_view lock_key) {
+  lock_key.remove_prefix(std::string_view(kLockRegisterPrefix).size());
+  return std::string("trivet/seen/").append(lock_key);
+}
+
+std::optional<CasWatchNote> CasWatchNote::Decode(
+    const VersionedValue& content) {
+  CasWatchNote note;
+  if (content.version == 0) return note;
+  ByteReader reader(content.value);
+  reader.Raw(kNoteHead.size());
+  note.version = reader.Varint();
+  note.lease_id = reader.Bytes(kLeaseIdMax);
+  for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
+    std::string clock(reader.Bytes(kClockNameMax));
+    const auto nanos = static_cast<int64_t>(reader.U64());
+    note.Add(std::move(clock),
+             MonotonicTime::FromOrigin(absl::Nanoseconds(nanos)));
+  }
+  // The comparison checks the head, the sizes and the checksum.
+  if (note.Encode() != content.value) return std::nullopt;
+  return note;
+}
+
+std::string CasWatchNote::Encode() const {
+  std::string bytes(kNoteHead);
+  ByteWriter writer(&bytes);
+  writer.Varint(version);
+  writer.Bytes(lease_id);
+  writer.Varint(starts.size());
+  for (const auto& [clock, start] : starts) {
+    writer.Bytes(clock);
+    writer.U64(static_cast<uint64_t>(
+        absl::ToInt64Nanoseconds(start - MonotonicTime())));
+  }
+  writer.U32(Crc32c(bytes));
+  return bytes;
+}
+
+std::optional<MonotonicTime> CasWatchNote::StartOn(
+    const std::string& clock) const {
+  for (const auto& [name, start] : starts) {
+    if (name == clock) return start;
+  }
+  return std::nullopt;
+}
+
+void CasWatchNote::Add(std::string clock, MonotonicTime start) {
+  if (starts.size() == kClocksMax) starts.erase(starts.begin());
+  starts.emplace_back(std::move(clock), start);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
