@@ -17,7 +17,6 @@
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/adapters/sqlite/sqlite_resource.h"
 #include "trivet/adapters/thread/thread_executor.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace service_guide_test {

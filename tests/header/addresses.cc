@@ -119,6 +119,7 @@
 
 #ifdef TRIVET_HAS_ASIO
 #include "trivet/adapters/asio/asio_executor.h"
+#include "trivet/lock/once_options.h"
 #endif
 
 #define ADDRESS(...) \

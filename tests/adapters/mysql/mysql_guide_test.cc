@@ -11,7 +11,6 @@
 #include "tests/servers/mysql_server.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_database.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace mysql_guide_test {

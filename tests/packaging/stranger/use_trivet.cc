@@ -6,6 +6,7 @@
 #include <iostream>
 #include <string>
 
+#include "absl/strings/match.h"
 #include "trivet/ring.h"
 
 int main() {
@@ -17,7 +18,7 @@ int main() {
     for (const char* const library :
          {"/libpq.", "/libsqlite3.", "/libmariadb.", "/libhiredis.", "/libcurl",
           "/libssl.", "/libgrpc", "/libprotobuf."}) {
-      if (line.find(library) == std::string::npos) continue;
+      if (!absl::StrContains(line, library)) continue;
       std::cerr << "it has loaded " << line << "\n";
       return 1;
     }

@@ -58,8 +58,9 @@ enum class Host { kParticipant, kElected, kNode, kDatabaseTransaction };
 
 struct Parts : ::testing::Test {
   std::string PostgresUrl() {
-    if (!postgres.has_value()) {
-      postgres.emplace(std::vector<std::string>{"max_prepared_transactions=8"});
+    if (postgres == nullptr) {
+      postgres = std::make_unique<PostgresServer>(
+          std::vector<std::string>{"max_prepared_transactions=8"});
       Session(*postgres).Run(kAccountSchema);
     }
     return absl::StrCat("postgres://postgres@127.0.0.1:", postgres->port(),
@@ -79,7 +80,7 @@ struct Parts : ::testing::Test {
     if (data == Data::kFiles)
       return absl::StrCat(FileResource(folder.path()).committed().size());
     return data == Data::kSqlite ? SqliteFile(folder.Sub("data")).Run(kCount)
-                                 : Session(postgres.value()).Run(kCount);
+                                 : Session(*postgres).Run(kCount);
   }
 
   // Each of these runs `work` on `resource`, and waits until it is applied.
@@ -159,7 +160,7 @@ struct Parts : ::testing::Test {
   }
 
   const TempDir folder{WhereSyncsAreCheap()};
-  std::optional<PostgresServer> postgres;
+  std::unique_ptr<PostgresServer> postgres;
   const std::unique_ptr<ThreadExecutor> threads =
       ThreadExecutor::Create().value();
   InProcessTransport transport{threads.get()};
