@@ -3,6 +3,7 @@
 trivet_library(
   NAME txn
   SOURCES codec.cc
+          commit_counts.cc
           coordinator.cc
           coordinator_machine.cc
           coordinator_replay.cc

@@ -20,7 +20,9 @@
 #include "absl/strings/str_cat.h"
 #include "src/internal/bytes.h"
 #include "src/internal/crc32c.h"
+#include "src/txn/commit_counts.h"
 #include "src/txn/peer_table.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_message.h"
 #include "trivet/txn/txn_record.h"
@@ -37,6 +39,9 @@ constexpr size_t kFrameHeadSize = 10;
 // break programs that visit the variants.
 constexpr uint8_t kVoteDetailFrame = 8;
 constexpr uint8_t kKeyedPrepareFrame = 9;
+constexpr uint8_t kSeenFrame = 10;
+constexpr uint8_t kStatementFrame = 11;
+constexpr uint8_t kLookUpFrame = 12;
 constexpr uint8_t kPreparedWithResult = 11;
 constexpr uint8_t kOwnerWithResource = 12;
 constexpr uint8_t kRecordTypeMax = kOwnerWithResource;
@@ -66,6 +71,10 @@ auto FieldsOf(T& s) {
   if constexpr (kIs<T, CommitDecided>) return std::tie(s.txn, s.yes_voters);
   if constexpr (kIs<T, Prepared>) return std::tie(s.txn, s.work);
   if constexpr (kIs<T, LogOwner>) return std::tie(s.participant);
+  if constexpr (kIs<T, CommitStatement>) {
+    return std::tie(s.origin, s.next, s.undecided, s.unacknowledged,
+                    s.acknowledged);
+  }
 }
 
 // The same for the types with optional fields.
@@ -75,9 +84,17 @@ auto AllFieldsOf(T& s) {
     return std::tie(s.txn, s.vote.is_refusal, s.vote.result);
   if constexpr (kIs<T, PrepareRequest>)
     return std::tie(s.txn, s.horizon, s.work, s.key);
+  if constexpr (kIs<T, HorizonRequest>) return std::tie(s.coordinator, s.seen);
+  if constexpr (kIs<T, HorizonNotice>)
+    return std::tie(s.coordinator, s.statement);
   if constexpr (kIs<T, Prepared>) return std::tie(s.txn, s.work, s.result);
   if constexpr (kIs<T, LogOwner>)
     return std::tie(s.participant, s.resource, s.epoch_min, s.epoch_max);
+}
+
+template <typename Request>
+auto LookUpFieldsOf(Request& s) {
+  return std::tie(s.txn, s.horizon, s.key);
 }
 
 // Whether a value needs such a type. Each value has exactly one encoding.
@@ -85,6 +102,8 @@ bool NeedsAllFields(const VoteReply& m) {
   return m.vote.is_refusal || !m.vote.result.empty();
 }
 bool NeedsAllFields(const PrepareRequest& m) { return !m.key.empty(); }
+bool NeedsAllFields(const HorizonRequest& m) { return m.seen.has_value(); }
+bool NeedsAllFields(const HorizonNotice& m) { return m.statement.has_value(); }
 bool NeedsAllFields(const Prepared& r) { return !r.result.empty(); }
 bool NeedsAllFields(const LogOwner& r) { return !r.resource.empty(); }
 
@@ -127,9 +146,18 @@ class FieldWriter {
     bytes_.Bytes(
         std::string_view(vote.reason).substr(0, Vote::kReasonBytesMax));
   }
-  void Write(const std::vector<PeerId>& list) {
+  void Write(const CommitStatement& statement) {
+    WriteAll(FieldsOf(statement));
+  }
+  template <typename T>
+  void Write(const std::vector<T>& list) {
     bytes_.Varint(list.size());
-    for (const PeerId peer : list) Write(peer);
+    for (const T& item : list) Write(item);
+  }
+  // The type of its frame, or a flag before it, tells that it is set.
+  template <typename T>
+  void Write(const std::optional<T>& value) {
+    if (value.has_value()) Write(*value);
   }
 
   const PeerTable& peers_;
@@ -143,10 +171,15 @@ class FieldReader {
   FieldReader(std::string_view bytes, Resolver resolve)
       : bytes_(bytes), resolve_(resolve) {}
 
+  template <typename Tuple>
+  void ReadSome(Tuple fields) {
+    std::apply([this](auto&... field) { (this->Read(&field), ...); }, fields);
+  }
+
   // Returns false if the bytes are malformed or the resolver rejects a name.
   template <typename Tuple>
   bool ReadAll(Tuple fields) {
-    std::apply([this](auto&... field) { (this->Read(&field), ...); }, fields);
+    ReadSome(fields);
     return bytes_.Finished();
   }
 
@@ -186,12 +219,19 @@ class FieldReader {
                              : Vote::kReadOnly;
     vote->reason = bytes_.Bytes(Vote::kReasonBytesMax);
   }
-  void Read(std::vector<PeerId>* list) {
+  void Read(CommitStatement* statement) { ReadSome(FieldsOf(*statement)); }
+  template <typename T>
+  void Read(std::vector<T>* list) {
     const uint64_t count = bytes_.Varint();
-    // Each name takes at least one byte, which bounds the allocation.
+    // Each item takes at least one byte, which bounds the allocation.
     if (count > bytes_.remaining()) return bytes_.Fail();
     list->resize(static_cast<size_t>(count));
-    for (PeerId& peer : *list) Read(&peer);
+    for (T& item : *list) Read(&item);
+  }
+  template <typename T>
+  void Read(std::optional<T>* value) {
+    *value = T();
+    Read(&**value);
   }
 
   ByteReader bytes_;
@@ -248,17 +288,41 @@ bool ReadMessage(uint8_t type, FieldReader* reader, TxnMessage* message) {
   if (IsKnownType<TxnMessage>(type)) return ReadBody(type, reader, message);
   if (type == kVoteDetailFrame)
     return ReadAllFields<VoteReply>(reader, message);
+  if (type == kSeenFrame) return ReadAllFields<HorizonRequest>(reader, message);
+  if (type == kStatementFrame)
+    return ReadAllFields<HorizonNotice>(reader, message);
+  if (type == kLookUpFrame) {
+    auto& request = message->emplace<PrepareRequest>();
+    request.is_look_up = true;
+    return reader->ReadAll(LookUpFieldsOf(request));
+  }
   return type == kKeyedPrepareFrame &&
          ReadAllFields<PrepareRequest>(reader, message);
 }
 
-// Adds the fields of frame 8 to `message`. Returns false if that is not the
-// vote which they belong to.
-bool AddDetail(VoteReply* detail, TxnMessage* message) {
-  auto* const reply = std::get_if<VoteReply>(message);
-  if (reply == nullptr || reply->txn != detail->txn) return false;
-  reply->vote.is_refusal = detail->vote.is_refusal;
-  reply->vote.result = std::move(detail->vote.result);
+bool IsDetail(uint8_t type) {
+  return type == kVoteDetailFrame || type == kSeenFrame ||
+         type == kStatementFrame;
+}
+
+// Adds the fields of the previous frame to `message`. Returns false if they
+// belong to another message.
+bool AddDetail(TxnMessage* detail, TxnMessage* message) {
+  if (detail->index() != message->index()) return false;
+  if (auto* const reply = std::get_if<VoteReply>(message)) {
+    auto& from = std::get<VoteReply>(*detail);
+    if (reply->txn != from.txn) return false;
+    reply->vote.is_refusal = from.vote.is_refusal;
+    reply->vote.result = std::move(from.vote.result);
+  } else if (auto* const request = std::get_if<HorizonRequest>(message)) {
+    const auto& from = std::get<HorizonRequest>(*detail);
+    if (request->coordinator != from.coordinator) return false;
+    request->seen = from.seen;
+  } else if (auto* const notice = std::get_if<HorizonNotice>(message)) {
+    auto& from = std::get<HorizonNotice>(*detail);
+    if (notice->coordinator != from.coordinator) return false;
+    notice->statement = std::move(from.statement);
+  }
   return true;
 }
 
@@ -287,11 +351,18 @@ bool ReadRecord(uint8_t type, FieldReader* reader, TxnRecord* record) {
 
 void AppendFrame(const TxnMessage& message, const PeerTable& peers,
                  std::string* payload) {
+  if (const auto* request = std::get_if<PrepareRequest>(&message);
+      request != nullptr && request->is_look_up)
+    return WriteFrame(kLookUpFrame, LookUpFieldsOf(*request), peers, payload);
   if (const auto* request = WithAllFields<PrepareRequest>(message))
     return WriteFrame(kKeyedPrepareFrame, AllFieldsOf(*request), peers,
                       payload);
   if (const auto* reply = WithAllFields<VoteReply>(message))
     WriteFrame(kVoteDetailFrame, AllFieldsOf(*reply), peers, payload);
+  if (const auto* request = WithAllFields<HorizonRequest>(message))
+    WriteFrame(kSeenFrame, AllFieldsOf(*request), peers, payload);
+  if (const auto* notice = WithAllFields<HorizonNotice>(message))
+    WriteFrame(kStatementFrame, AllFieldsOf(*notice), peers, payload);
   std::visit(
       [&](const auto& m) {
         WriteFrame(TypeOf(message), FieldsOf(m), peers, payload);
@@ -312,7 +383,7 @@ DecodedPayload DecodePayload(std::string_view payload,
   decoded.messages.reserve(
       std::min<size_t>(payload.size() / kUsualFrameSize, 256));
   ByteReader frames(payload);
-  std::optional<VoteReply> detail;  // From the previous frame.
+  std::optional<TxnMessage> detail;  // From the previous frame.
   while (frames.remaining() > 0) {
     const std::string_view version_and_type = frames.Raw(2);
     const uint32_t size = frames.U32();
@@ -327,15 +398,15 @@ DecodedPayload DecodePayload(std::string_view payload,
     FieldReader reader(body, resolve);
     TxnMessage& message = decoded.messages.emplace_back();
     const bool ok = version == kVersion && ReadMessage(type, &reader, &message);
-    if (ok && type != kVoteDetailFrame) {
+    if (ok && !IsDetail(type)) {
       if (detail.has_value() && AddDetail(&*detail, &message))
         --decoded.dropped;
       detail.reset();
       continue;
     }
-    ++decoded.dropped;  // For a detail: unless its vote follows.
+    ++decoded.dropped;  // For a detail: unless its message follows.
     detail.reset();
-    if (ok) detail = std::get<VoteReply>(std::move(message));
+    if (ok) detail = std::move(message);
     decoded.messages.pop_back();
   }
   return decoded;
@@ -346,6 +417,11 @@ std::string EncodeRecord(const TxnRecord& record, const PeerTable& peers) {
     return WriteRecord(kPreparedWithResult, AllFieldsOf(*prepared), peers);
   if (const auto* owner = WithAllFields<LogOwner>(record))
     return WriteRecord(kOwnerWithResource, AllFieldsOf(*owner), peers);
+  if (const auto* commit = std::get_if<CommitDecided>(&record);
+      commit != nullptr && !commit->counts.empty()) {
+    const std::vector<std::string> voters = VotersWithCounts(*commit, peers);
+    return WriteRecord(TypeOf(record), std::tie(commit->txn, voters), peers);
+  }
   return std::visit(
       [&](const auto& r) {
         return WriteRecord(TypeOf(record), FieldsOf(r), peers);
@@ -380,7 +456,32 @@ absl::StatusOr<TxnRecord> DecodeRecord(std::string_view bytes,
         absl::StrCat("damaged transaction record of type ",
                      static_cast<int>(type), ", ", bytes.size(), " bytes"));
   }
+  if (auto* const commit = std::get_if<CommitDecided>(&record))
+    SplitCountsFromVoters(*peers, commit);
   return record;
+}
+
+std::string EncodeAudit(const AuditRequest& request) {
+  std::string bytes(1, kVersion);
+  const bool has_statement = request.statement.has_value();
+  FieldWriter(PeerTable(), &bytes)
+      .WriteAll(std::tie(request.horizon, request.lost, has_statement,
+                         request.statement));
+  return bytes;
+}
+
+std::optional<AuditRequest> DecodeAudit(std::string_view bytes) {
+  if (bytes.empty() || bytes[0] != kVersion) return std::nullopt;
+  const auto no_names = [](std::string_view) {
+    return std::optional<PeerId>();
+  };
+  FieldReader reader(bytes.substr(1), no_names);
+  AuditRequest request;
+  bool has_statement = false;
+  reader.ReadSome(std::tie(request.horizon, request.lost, has_statement));
+  if (has_statement) reader.ReadSome(std::tie(request.statement));
+  if (!reader.ReadAll(std::tie())) return std::nullopt;
+  return request;
 }
 
 }  // namespace internal

@@ -15,11 +15,15 @@
 //
 //   frame 8    txn, u8 flags (1: refusal), result   just before its VoteReply
 //   frame 9    txn, horizon, work, key              replaces a PrepareRequest
-//   record 11  txn, work, result                    replaces a Prepared
-//   record 12  participant, resource, two epochs    replaces a LogOwner
+//   frame 10   coordinator, seen                    just before its
+//   HorizonRequest frame 11   coordinator, statement               just before
+//   its HorizonNotice frame 12   txn, horizon, key                    replaces
+//   a look-up's request record 11  txn, work, result replaces a Prepared record
+//   12  participant, resource, two epochs    replaces a LogOwner
 //
-// A release that lacks them counts the vote after frame 8, never runs the work
-// of frame 9 without its key, and refuses a log with an unknown record.
+// A statement is origin, next, two lists of numbers, each after its size, and
+// the count. A release that lacks these types reads the frames after 8, 10 and
+// 11, never runs 9 or 12, and refuses a log with an unknown record.
 //
 // A body must have no trailing bytes. Lengths are
 // checked against the remaining input before any allocation.
@@ -39,6 +43,7 @@
 #include "absl/status/statusor.h"
 #include "src/txn/peer_table.h"
 #include "trivet/config.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/txn_message.h"
 #include "trivet/txn/txn_record.h"
 
@@ -78,6 +83,11 @@ TRIVET_EXPORT std::string EncodeRecord(const TxnRecord& record,
 // malformed one.
 TRIVET_EXPORT absl::StatusOr<TxnRecord> DecodeRecord(std::string_view bytes,
                                                      PeerTable* peers);
+
+// What an audit stores with a finding: u8 version | horizon | lost | u8 1 and
+// the statement, or u8 0. The second returns nullopt for any other bytes.
+TRIVET_EXPORT std::string EncodeAudit(const AuditRequest& request);
+TRIVET_EXPORT std::optional<AuditRequest> DecodeAudit(std::string_view bytes);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

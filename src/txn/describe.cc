@@ -4,10 +4,13 @@
 
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "src/txn/peer_table.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_message.h"
 #include "trivet/txn/txn_record.h"
@@ -24,7 +27,8 @@ class Describer {
 
   std::string operator()(const PrepareRequest& m) const {
     return absl::StrCat("PrepareRequest", Id(m.txn), Horizon(m.horizon),
-                        " work=", Literal(m.work), Optional("key", m.key));
+                        " work=", Literal(m.work), Optional("key", m.key),
+                        m.is_look_up ? " look-up" : "");
   }
   std::string operator()(const VoteReply& m) const {
     return absl::StrCat("VoteReply", Id(m.txn), " ", Describe(m.vote));
@@ -39,11 +43,13 @@ class Describer {
     return absl::StrCat("DecisionInquiry", Id(m.txn));
   }
   std::string operator()(const HorizonRequest& m) const {
-    return absl::StrCat("HorizonRequest", Coordinator(m.coordinator));
+    return absl::StrCat("HorizonRequest", Coordinator(m.coordinator),
+                        m.seen ? " seen=" + Describe(*m.seen) : "");
   }
   std::string operator()(const HorizonNotice& m) const {
     return absl::StrCat("HorizonNotice", Coordinator(m.coordinator),
-                        Horizon(m.horizon));
+                        Horizon(m.horizon),
+                        m.statement ? Describe(*m.statement) : "");
   }
 
   std::string operator()(const LogIdentity& r) const {
@@ -54,7 +60,9 @@ class Describer {
     for (const PeerId voter : r.yes_voters) {
       absl::StrAppend(&voters, voters.empty() ? "" : ",", peers_.Name(voter));
     }
-    return absl::StrCat("CommitDecided", Id(r.txn), " yes-voters=", voters);
+    return absl::StrCat(
+        "CommitDecided", Id(r.txn), " yes-voters=", voters,
+        r.counts.empty() ? "" : " counts=", absl::StrJoin(r.counts, ","));
   }
   std::string operator()(const Ended& r) const {
     return absl::StrCat("Ended", Id(r.txn));
@@ -118,6 +126,20 @@ std::string Describe(Decision decision) {
 
 std::string Describe(TxnNumber number) {
   return absl::StrCat(number.epoch, ".", number.sequence);
+}
+
+std::string Describe(const std::vector<TxnNumber>& numbers) {
+  return absl::StrJoin(numbers, ",", [](std::string* text, TxnNumber number) {
+    *text += Describe(number);
+  });
+}
+
+std::string Describe(const CommitStatement& statement) {
+  return absl::StrCat(" origin=", Describe(statement.origin),
+                      " next=", Describe(statement.next),
+                      " undecided=", Describe(statement.undecided),
+                      " unacknowledged=", Describe(statement.unacknowledged),
+                      " acknowledged=", statement.acknowledged);
 }
 
 std::string Describe(const Vote& vote) {

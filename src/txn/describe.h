@@ -14,9 +14,11 @@
 #define TRIVET_SRC_TXN_DESCRIBE_H_
 
 #include <string>
+#include <vector>
 
 #include "src/txn/peer_table.h"
 #include "trivet/config.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_message.h"
 #include "trivet/txn/txn_record.h"
@@ -28,6 +30,8 @@ namespace internal {
 TRIVET_EXPORT std::string Describe(Decision decision);
 TRIVET_EXPORT std::string Describe(TxnNumber number);
 TRIVET_EXPORT std::string Describe(const Vote& vote);
+TRIVET_EXPORT std::string Describe(const std::vector<TxnNumber>& numbers);
+TRIVET_EXPORT std::string Describe(const CommitStatement& statement);
 TRIVET_EXPORT std::string Describe(const TxnKey& txn, const PeerTable& peers);
 TRIVET_EXPORT std::string Describe(const TxnMessage& message,
                                    const PeerTable& peers);

@@ -89,6 +89,9 @@ TEST_F(CodecTest, MessagesAreTheGoldenBytes) {
   const auto keyed = Golden("txn_message_keys_v1.txt");
   ASSERT_EQ(keyed.size(), 4u);
   golden.insert(golden.end(), keyed.begin(), keyed.end());
+  const auto audits = Golden("txn_message_audit_v1.txt");
+  ASSERT_EQ(audits.size(), 3u);
+  golden.insert(golden.end(), audits.begin(), audits.end());
   for (const auto& [text, bytes] : golden) {
     const std::optional<TxnMessage> message = Message(text);
     ASSERT_TRUE(message) << text;
@@ -106,6 +109,8 @@ TEST_F(CodecTest, RecordsAreTheGoldenBytes) {
   ASSERT_GE(golden.size(), 10u);
   golden.push_back(Golden("txn_record_result_v1.txt").at(0));
   golden.push_back(Golden("txn_record_owner_v1.txt").at(0));
+  golden.push_back(Golden("txn_record_counts_v1.txt").at(0));
+  golden.push_back(Golden("txn_record_counts_v1.txt").at(1));
   for (const auto& [text, bytes] : golden) {
     const auto record = ParseRecord(ScriptLine(text), 0, &peers_);
     ASSERT_TRUE(record) << text;

@@ -43,6 +43,24 @@ TxnNumber Horizon(const ScriptLine& line) {
   return ParseNumber(line.Field("horizon").value_or("0.0"));
 }
 
+std::vector<std::string> Items(const ScriptLine& line, const char* field) {
+  return absl::StrSplit(line.Field(field).value_or(""), ',', absl::SkipEmpty());
+}
+
+std::optional<CommitStatement> Statement(const ScriptLine& line) {
+  if (!line.Field("next")) return std::nullopt;
+  CommitStatement statement;
+  statement.origin = ParseNumber(line.Field("origin").value_or("0.1"));
+  statement.next = ParseNumber(*line.Field("next"));
+  for (const std::string& item : Items(line, "undecided"))
+    statement.undecided.push_back(ParseNumber(item));
+  for (const std::string& item : Items(line, "unacknowledged"))
+    statement.unacknowledged.push_back(ParseNumber(item));
+  statement.acknowledged =
+      std::stoull(line.Field("acknowledged").value_or("0"));
+  return statement;
+}
+
 }  // namespace
 
 ScriptLine::ScriptLine(const std::string& line) {
@@ -116,7 +134,7 @@ std::optional<TxnMessage> ParseMessage(const ScriptLine& line, size_t at,
   const std::string work = line.Field("work").value_or("");
   if (name == "PrepareRequest") {
     return PrepareRequest{Id(line, peers), Horizon(line), work,
-                          line.Field("key").value_or("")};
+                          line.Field("key").value_or(""), line.Has("look-up")};
   }
   if (name == "VoteReply") return VoteReply{Id(line, peers), ParseVote(line)};
   if (name == "DecisionNotice") {
@@ -124,9 +142,14 @@ std::optional<TxnMessage> ParseMessage(const ScriptLine& line, size_t at,
   }
   if (name == "DecisionAck") return DecisionAck{Id(line, peers)};
   if (name == "DecisionInquiry") return DecisionInquiry{Id(line, peers)};
-  if (name == "HorizonRequest") return HorizonRequest{Coordinator(line, peers)};
+  if (name == "HorizonRequest") {
+    HorizonRequest request{Coordinator(line, peers)};
+    if (const auto seen = line.Field("seen")) request.seen = ParseNumber(*seen);
+    return request;
+  }
   if (name == "HorizonNotice") {
-    return HorizonNotice{Coordinator(line, peers), Horizon(line)};
+    return HorizonNotice{Coordinator(line, peers), Horizon(line),
+                         Statement(line)};
   }
   return std::nullopt;
 }
@@ -148,6 +171,8 @@ std::optional<TxnRecord> ParseRecord(const ScriptLine& line, size_t at,
              line.Field("yes-voters").value_or(""), ',', absl::SkipEmpty()))) {
       record.yes_voters.push_back(peers->Intern(voter));
     }
+    for (const std::string& count : Items(line, "counts"))
+      record.counts.push_back(std::stoull(count));
     return record;
   }
   if (name == "Ended") return Ended{Id(line, peers)};

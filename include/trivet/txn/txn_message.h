@@ -24,11 +24,13 @@
 #define TRIVET_TXN_TXN_MESSAGE_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 
 #include "trivet/config.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -67,7 +69,8 @@ struct PrepareRequest {
   TxnKey txn;
   TxnNumber horizon;
   std::string work;
-  std::string key = {};  // See RunOptions.
+  std::string key = {};  // This and the next: see RunOptions.
+  bool is_look_up = false;
 };
 
 // Answers a PrepareRequest. Only a participant's first vote counts.
@@ -83,7 +86,7 @@ struct DecisionNotice {
   Decision decision = Decision::kAbort;
 };
 
-// Confirms that a commit decision is durable at the participant.
+// Confirms that the participant has applied a commit, and has logged that.
 struct DecisionAck {
   TxnKey txn;
 };
@@ -94,13 +97,17 @@ struct DecisionInquiry {
 };
 
 // Asks for a HorizonNotice. Sent by a participant that needs a newer horizon to
-// forget its finished transactions.
+// forget its finished transactions, or a statement for an audit.
 struct HorizonRequest {
   PeerId coordinator{};
+  // If set, asks for a statement. The participant knows that all numbers below
+  // this one have been issued.
+  std::optional<TxnNumber> seen = std::nullopt;
 };
 struct HorizonNotice {
   PeerId coordinator{};
   TxnNumber horizon;
+  std::optional<CommitStatement> statement = std::nullopt;
 };
 
 using TxnMessage =

@@ -8,11 +8,12 @@
 //                                outcome was reported
 //                 Forgotten      lazy, after Coordinator::Forget
 //                 HorizonPassed  forced, if a participant's horizon shows that
-//                                the log is outdated; it never opens again
+//                                the log is outdated; it does not open until
+//                                one with the horizon 0.0 accepts that
 //   participant   LogOwner       lazy, first in a new log, always retained
 //                 Prepared       forced, before VoteReply(kYes)
-//                 Resolved       commit: forced, before DecisionAck
-//                                abort: lazy, after the host rolled back
+//                 Resolved       after the host applied it. A commit is forced,
+//                                before DecisionAck; an abort is lazy
 //                 Applied        lazy, after the host applied a commit or an
 //                                operator's decision
 //                 HorizonPassed  forced, before records below it are trimmed;
@@ -56,6 +57,9 @@ struct LogIdentity {
 struct CommitDecided {
   TxnKey txn;
   std::vector<PeerId> yes_voters;
+  // Only for the number 0.0, which is no transaction and is always Ended. That
+  // record stores how many commits each participant has had.
+  std::vector<uint64_t> counts = {};
 };
 struct Ended {
   TxnKey txn;
