@@ -14,11 +14,14 @@ trivet_library(
           log_writer.cc
           mailer.cc
           participant.cc
+          participant_audit.cc
           participant_horizon.cc
           participant_machine.cc
           participant_replay.cc
           resource_claim.cc
           step_hook.cc
+          symptoms.cc
+          tally.cc
           transaction.cc
           txn_options.cc
   PUBLIC_DEPS trivet::host absl::any_invocable absl::btree absl::flat_hash_map

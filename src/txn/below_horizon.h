@@ -5,10 +5,16 @@
 #ifndef TRIVET_SRC_TXN_BELOW_HORIZON_H_
 #define TRIVET_SRC_TXN_BELOW_HORIZON_H_
 
+#include <optional>
+#include <variant>
+
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/types/span.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_record.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -18,14 +24,26 @@ namespace internal {
 // of the protocol, because the coordinator recognizes it (CO-27).
 inline constexpr char kBelowHorizon[] = "finished long ago";
 
-inline absl::Status OutdatedLogError(TxnNumber refused) {
+inline absl::Status OutdatedLogError(TxnNumber missing) {
   return absl::DataLossError(absl::StrCat(
-      "the coordinator's log is older than its participants', which were "
-      "already past the new transaction ",
-      refused.epoch, ".", refused.sequence,
-      "; it was restored from a backup or copied, and may lack commits. Use "
-      "the current log, or resolve the branches in doubt by hand and create a "
-      "new log"));
+      "the coordinator's log has gone back in time, so it ends before the "
+      "transaction number ",
+      missing.epoch, ".", missing.sequence,
+      "; it was restored, copied or failed over, and may lack commits. Put the "
+      "current log back, or run `trivet txn accept` with the log and the "
+      "participants' databases"));
+}
+
+// Returns the number in CO-28's record, unless a later one has accepted it.
+inline std::optional<TxnNumber> OutdatedAt(
+    absl::Span<const LoggedRecord> records) {
+  TxnNumber last;
+  for (const LoggedRecord& logged : records) {
+    if (const auto* passed = std::get_if<HorizonPassed>(&logged.record))
+      last = passed->horizon;
+  }
+  if (last == TxnNumber()) return std::nullopt;
+  return last;
 }
 
 }  // namespace internal

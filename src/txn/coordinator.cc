@@ -103,12 +103,8 @@ absl::Status CheckLogOwner(const std::vector<LoggedRecord>& records,
 // would pass the participants' horizons, and then presume abort for lost
 // commits.
 absl::Status CheckNotOutdated(const std::vector<LoggedRecord>& records) {
-  for (const LoggedRecord& logged : records) {
-    if (const auto* passed = std::get_if<HorizonPassed>(&logged.record)) {
-      return internal::OutdatedLogError(passed->horizon);
-    }
-  }
-  return absl::OkStatus();
+  const std::optional<TxnNumber> missing = internal::OutdatedAt(records);
+  return missing ? internal::OutdatedLogError(*missing) : absl::OkStatus();
 }
 
 // Returns the log id in `records`, or a new id if the log is empty.
@@ -159,6 +155,7 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
 
   void Perform(Effects& effects) override;
   void Report(Effects& effects);
+  void OnMessageForOtherLog(const Envelope& envelope);
   std::string Names(const std::vector<PeerId>& participants) const;
   void CheckDrained();
   static absl::Status CheckArguments(const std::vector<Branch>& branches,
@@ -198,8 +195,8 @@ absl::Status Coordinator::Impl::CheckArguments(
                        "; merge its work into one branch"));
     }
   }
-  absl::Status key =
-      internal::CheckSize("key", options.key, 0, RunOptions::kKeyBytesMax);
+  absl::Status key = internal::CheckSize(
+      "key", options.key, options.is_look_up ? 1 : 0, RunOptions::kKeyBytesMax);
   if (!key.ok() || !options.prepare_timeout.has_value()) return key;
   return internal::CheckPositive("prepare_timeout", *options.prepare_timeout);
 }
@@ -241,6 +238,7 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
   begun.deadline = executor()->Now() +
                    options.prepare_timeout.value_or(options_.prepare_timeout);
   begun.key = std::move(options.key);
+  begun.is_look_up = options.is_look_up;
   begun.shares.reserve(branches.size());
   for (Branch& branch : branches) {
     begun.shares.push_back(
@@ -293,11 +291,13 @@ void Coordinator::Impl::Forget(const TxnId& id) {
 
 void Coordinator::Impl::Receive(Envelope&& envelope) {
   std::optional<PeerId> from;  // Interned at the first frame that names us.
+  bool names_other_log = false;
   HandleEnvelope(
       envelope,
       [&](std::string_view coordinator) -> std::optional<PeerId> {
         if (coordinator != self_.name) {
           Count(&TxnCounters::misaddressed);
+          names_other_log |= internal::AddressOf(coordinator) == address();
           return std::nullopt;
         }
         if (!from.has_value()) from = peers().InternBounded(envelope.from);
@@ -305,9 +305,31 @@ void Coordinator::Impl::Receive(Envelope&& envelope) {
         Count(&TxnCounters::bad_names);
         return std::nullopt;
       },
-      [&from](TxnMessage&& message) {
+      [&](TxnMessage&& message) {
+        if (std::holds_alternative<VoteReply>(message))
+          symptoms().NoteVoteOf(envelope.from);
         return Received{*from, std::move(message)};
       });
+  if (names_other_log) OnMessageForOtherLog(envelope);
+}
+
+// The sender gets a notice under this log's id, so that it can warn too.
+void Coordinator::Impl::OnMessageForOtherLog(const Envelope& envelope) {
+  const std::optional<PeerId> from = peers().InternBounded(envelope.from);
+  if (!from.has_value()) return;
+  std::string_view other;
+  const internal::DecodedPayload decoded = internal::DecodePayload(
+      envelope.payload, [&](std::string_view name) -> std::optional<PeerId> {
+        if (name == self_.name) return std::nullopt;
+        other = name;
+        return PeerId();
+      });
+  for (const TxnMessage& message : decoded.messages) {
+    if (std::holds_alternative<DecisionInquiry>(message))
+      symptoms().NoteInquiryForOtherLog(envelope.from, other, self_.name,
+                                        executor()->Now());
+  }
+  Enqueue(Received{*from, HorizonRequest{self_.self, TxnNumber()}});
 }
 
 void Coordinator::Impl::Drain(Callback done) {
@@ -354,10 +376,17 @@ void Coordinator::Impl::Report(Effects& effects) {
                                                    : &TxnCounters::aborts);
     }
     if (!finished.silent.empty()) finished.reason += Names(finished.silent);
+    for (const PeerId silent : finished.silent) {
+      symptoms().NoteSilence(peers().Read([&](const PeerTable& table) {
+        return table.Name(silent);
+      }),
+                             executor()->Now());
+    }
     RunDone done = take(finished.call);
     Outcome outcome = {{self_.name, finished.number}, finished.decision,
                        std::move(finished.reason),    RetryCause::kNone,
                        std::move(finished.results),   finished.is_refusal};
+    outcome.key_has_committed = finished.key_has_committed;
     if (const std::optional<PeerId> voter = finished.no_voter) {
       outcome.no_voter = peers().Read(
           [&voter](const PeerTable& table) { return table.Name(*voter); });

@@ -26,6 +26,7 @@
 #include "src/txn/coordinator_state.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/txn/resource.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
@@ -133,6 +134,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     ++in_flight_;
     txn->call = begun.call;
     txn->key = std::move(begun.key);
+    txn->is_look_up = begun.is_look_up;
     txn->deadline = begun.deadline;
     txn->missing_votes = begun.shares.size();
     txn->members.reserve(begun.shares.size());
@@ -195,7 +197,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
         if (member.vote) continue;
         Send(member.participant,
              PrepareRequest{Key(number), Horizon(member.participant),
-                            member.bytes, txn->key});  // CO-29
+                            member.bytes, txn->key, txn->is_look_up});  // CO-29
       }
       resend_at = NextResend(txn);
     }
@@ -231,43 +233,74 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     if (vote.kind == Vote::kNo && vote.reason == internal::kBelowHorizon) {
       return OnBelowHorizon(number, txn);
     }
-    if (vote.kind == Vote::kNo) {  // CO-4
-      const PeerId voter = member->participant;
-      Abort(number, txn,
-            vote.reason.empty() ? "a participant voted no" : vote.reason);
-      out_->finished.back().is_refusal = vote.is_refusal;  // CO-32
-      out_->finished.back().no_voter = voter;
-      return;
+    const bool is_no = vote.kind == Vote::kNo;
+    // CO-33: another participant may know that the key has committed.
+    const bool may_hide_commit = vote.is_refusal && !txn->key.empty() &&
+                                 vote.reason != Resource::kOtherWork;
+    if (is_no && !may_hide_commit) {
+      return AbortForVote(number, txn, member->participant, vote);  // CO-4
     }
-    member->bytes = vote.result;
+    member->bytes = is_no ? vote.reason : vote.result;
     --txn->missing_votes;  // CO-2
     if (txn->missing_votes == 0) Decide(number, txn);
   }
 
-  // CO-27: this machine holds the horizon back for `txn`, so another one has
-  // moved it. That is a successor, or else a past that the log has lost. The
-  // append tells them apart, and makes the finding outlast a restart.
+  void AbortForVote(TxnNumber number, CoordinatorTxn* txn, PeerId voter,
+                    const Vote& no) {
+    const bool key_has_committed =
+        no.is_refusal && !txn->key.empty() &&
+        (no.reason == Resource::kOtherWork ||
+         std::any_of(
+             txn->members.begin(), txn->members.end(),
+             [](const Member& m) { return m.vote == Vote::kReadOnly; }));
+    Abort(number, txn,
+          no.reason.empty() ? "a participant voted no" : no.reason);
+    out_->finished.back().is_refusal = no.is_refusal;  // CO-32
+    out_->finished.back().no_voter = voter;
+    out_->finished.back().key_has_committed = key_has_committed;
+  }
+
+  // This machine holds the horizon back for `txn`, so another one has moved it.
   void OnBelowHorizon(TxnNumber number, CoordinatorTxn* txn) {
     Abort(number, txn,
           "a participant is past this id: the coordinator was deposed, or its "
           "log is outdated");
+    Probe(number);
+  }
+
+  // CO-27: another machine has issued `number`. That is a successor, or else a
+  // past that the log has lost. The append tells them apart, and makes the
+  // finding outlast a restart.
+  void Probe(TxnNumber number) {
     if (std::exchange(probing_, true)) return;
     Write(Durability::kForced, HorizonPassed{self_.self, number},
           {CoordinatorWriteTag::kOutdated, number}, nullptr);
   }
 
-  // REQUIRES: every member has voted yes or read-only.
-  void Decide(TxnNumber number, CoordinatorTxn* txn) {
-    CommitDecided record{Key(number), {}};
-    record.yes_voters.reserve(txn->members.size());
-    for (const Member& member : txn->members) {
+  static CommitDecided CommitOf(const TxnKey& key, const CoordinatorTxn& txn) {
+    CommitDecided record{key, {}};
+    record.yes_voters.reserve(txn.members.size());
+    for (const Member& member : txn.members) {
       if (member.vote == Vote::kYes) {
         record.yes_voters.push_back(member.participant);
       }
     }
+    return record;
+  }
+
+  // REQUIRES: every member has voted.
+  void Decide(TxnNumber number, CoordinatorTxn* txn) {
+    for (const Member& member : txn->members) {
+      if (member.vote != Vote::kNo) continue;
+      Vote refusal(Vote::kNo, member.bytes);  // CO-33
+      refusal.is_refusal = true;
+      return AbortForVote(number, txn, member.participant, refusal);
+    }
+    CommitDecided record = CommitOf(Key(number), *txn);
     txn->unacked = record.yes_voters.size();
     if (txn->unacked == 0) {  // CO-3: all voted read-only.
       ReportOutcome(number, txn, Decision::kCommit, "");
+      out_->finished.back().key_has_committed = !txn->key.empty();
       return Drop(number, txn);
     }
     // CO-30: with a key, read-only means that the work was done before.
@@ -276,10 +309,12 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
             "only some participants have committed this key: it was used for "
             "other branches, or has begun to expire");
       out_->finished.back().is_refusal = true;
+      out_->finished.back().key_has_committed = true;
       return;
     }
     txn->state = State::kDeciding;  // CO-9
     Disarm(txn);
+    counts_.Add(record);
     Write(Durability::kForced, std::move(record),
           {CoordinatorWriteTag::kCommitDecided, number}, &txn->decided_ticket);
   }
@@ -447,6 +482,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     if (txn == nullptr) {
       // CO-18: the number is a successor's, or has not been used yet.
       if (number >= table_.Next()) return;
+      if (probing_) return;  // The log may have lost the commit.
       SendAbort(to, number, nullptr, nullptr);      // CO-17
     } else if (txn->state != State::kCommitting) {  // CO-8
       // Undecided, so there is no answer yet.
@@ -459,7 +495,14 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
 
   void OnMessage(PeerId from, const HorizonRequest& request) {
     if (request.coordinator != self_.self) return;
-    Send(from, HorizonNotice{self_.self, Horizon(from)});  // CO-23
+    if (!request.seen.has_value()) {
+      return Send(from, HorizonNotice{self_.self, Horizon(from)});  // CO-23
+    }
+    if (*request.seen > table_.Next()) Probe(*request.seen);  // CO-35
+    if (probing_ || !identity_durable_) return;
+    if (!counts_.origin().has_value()) Compact();
+    Send(from, HorizonNotice{self_.self, Horizon(from),
+                             StatementFor(from)});  // CO-34
   }
 
   // Messages meant for participants are ignored.
@@ -545,21 +588,27 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   }
 
   void Compact() {  // CO-24
+    const bool restarts_counts = counts_.MustRestart();
+    if (restarts_counts) counts_.Restart(table_.Next());
     log_.BeginCopies();
     Write(Durability::kForced, LogIdentity{LogId()}, {}, &identity_ticket_);
-    table_.ForEach([this](TxnNumber number, CoordinatorTxn& txn) {
+    table_.ForEach([&](TxnNumber number, CoordinatorTxn& txn) {
       if (txn.decided_ticket == 0) return;
-      CommitDecided copy{Key(number), {}};
-      for (const Member& member : txn.members) {
-        if (member.vote == Vote::kYes) {
-          copy.yes_voters.push_back(member.participant);
-        }
-      }
+      CommitDecided copy = CommitOf(Key(number), txn);
+      if (restarts_counts) counts_.Add(copy);
       Write(Durability::kForced, std::move(copy), {}, &txn.decided_ticket);
       if (txn.forgotten_ticket == 0) return;
       Write(Durability::kForced, Forgotten{Key(number)}, {},
             &txn.forgotten_ticket);
     });
+    // With its count, a voter takes at most twice the room.
+    for (TxnRecord& record :
+         counts_.ToRecords(self_.self, (options_.max_branches + 1) / 2)) {
+      uint64_t until_next_compaction = 0;
+      const bool is_live = std::holds_alternative<CommitDecided>(record);
+      Write(Durability::kForced, std::move(record), {},
+            is_live ? &until_next_compaction : nullptr);
+    }
     log_.EndCopies();
   }
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rebuilds the coordinator's state from its log. Every CommitDecided without an
-// Ended resumes as Committing, even if it was already reported (CO-19).
+// Rebuilds the coordinator's state from its log, and states it for an audit.
+// Every CommitDecided without an Ended resumes as Committing, even if it was
+// already reported (CO-19).
 //
 // Compaction can duplicate records and trim a prefix, so an Ended or Forgotten
 // without its CommitDecided is ignored.
@@ -18,6 +19,7 @@
 #include "src/txn/coordinator_state.h"
 #include "src/txn/live_records.h"
 #include "trivet/host/log_store.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
@@ -51,7 +53,9 @@ void Restore(const CommitDecided& record, CoordinatorTxn* txn) {
 
 CoordinatorState::CoordinatorState(RoleIdentity self, size_t max_in_flight,
                                    absl::Span<const LoggedRecord> recovered)
-    : self_(std::move(self)), table_(self_.epoch, 4 * max_in_flight) {
+    : self_(std::move(self)),
+      table_(self_.epoch, 4 * max_in_flight),
+      counts_(recovered) {
   TRIVET_INVARIANT(absl::StrContains(self_.name, "#"),
                    "REQUIRES of the constructor");
   Replay(recovered);
@@ -89,6 +93,24 @@ void CoordinatorState::Replay(absl::Span<const LoggedRecord> recovered) {
   identity_durable_ = identity != 0;
   if (identity_durable_) live.push_back({identity, &identity_ticket_});
   log_.Adopt(std::move(live), recovered.empty() ? 0 : recovered.back().index);
+}
+
+CommitStatement CoordinatorState::StatementFor(PeerId participant) {
+  CommitStatement statement;
+  statement.origin = counts_.origin().value_or(TxnNumber());
+  statement.next = table_.Next();
+  statement.acknowledged = counts_.Of(participant);
+  const auto pinned = pins_.find(participant);
+  if (pinned == pins_.end()) return statement;
+  for (const TxnNumber number : pinned->second) {
+    CoordinatorTxn* const txn = table_.Find(number);
+    const bool is_counted = txn->state != CoordinatorTxn::State::kPreparing &&
+                            txn->Find(participant)->vote == Vote::kYes;
+    if (is_counted) --statement.acknowledged;
+    (txn->decided_durable ? statement.unacknowledged : statement.undecided)
+        .push_back(number);
+  }
+  return statement;
 }
 
 }  // namespace internal

@@ -5,6 +5,7 @@
 //   table_   number -> transaction: state, members, their votes and acks
 //   pins_    participant -> the numbers that hold its horizon back
 //   timers_  resend times and vote deadlines
+//   counts_  participant -> the number of its commits
 //   log_     which records are live
 //
 // Thread safety: thread-compatible.
@@ -22,11 +23,13 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/types/span.h"
+#include "src/txn/commit_counts.h"
 #include "src/txn/live_records.h"
 #include "src/txn/timer_queue.h"
 #include "src/txn/txn_table.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
@@ -38,7 +41,8 @@ namespace internal {
 // A participant's part in one transaction.
 struct Member {
   PeerId participant{};
-  // The work until the member votes. Then its result, until that is reported.
+  // The work until the member votes. Then its result, or the reason of its
+  // refusal, until that is reported.
   std::string bytes;
   std::optional<Vote::Kind> vote;  // The first one.
   bool acked = false;
@@ -54,6 +58,7 @@ struct CoordinatorTxn {
   uint32_t attempt = 0;    // Sends so far, for the backoff.
   uint64_t call = 0;
   std::string key;
+  bool is_look_up = false;
   MonotonicTime deadline;
   MonotonicTime committing_since;
   MonotonicTime due = MonotonicTime::InfiniteFuture();
@@ -107,6 +112,9 @@ class CoordinatorState {
     pins_[participant].erase(number);
   }
 
+  // REQUIRES: counts_.origin() is set.
+  CommitStatement StatementFor(PeerId participant);
+
   void Disarm(CoordinatorTxn* txn) {
     txn->due = MonotonicTime::InfiniteFuture();
   }
@@ -121,6 +129,7 @@ class CoordinatorState {
   TxnTable<CoordinatorTxn> table_;
   absl::flat_hash_map<PeerId, absl::btree_set<TxnNumber>> pins_;
   TimerQueue<TxnNumber> timers_;
+  CommitCounts counts_;  // Includes the commits whose record is in flight.
   LiveRecords<CoordinatorWriteTag> log_;
   size_t in_flight_ = 0;
   uint64_t identity_ticket_ = 0;

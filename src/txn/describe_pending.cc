@@ -2,14 +2,18 @@
 
 #include "src/txn/describe_pending.h"
 
+#include <algorithm>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/shared_peers.h"
+#include "src/txn/symptoms.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/role_status.h"
@@ -37,12 +41,36 @@ absl::Status ErrorOfLinks(const TransportStatus& network,
 
 }  // namespace
 
+bool IsConnected(const TransportStatus& network, const std::string& role) {
+  return std::any_of(network.links.begin(), network.links.end(),
+                     [&](const TransportStatus::Link& link) {
+                       return link.role == role && link.connected;
+                     });
+}
+
+absl::Status CheckNotExpired(const TransportStatus& network) {
+  if (!network.certificate_has_expired) return absl::OkStatus();
+  return absl::UnavailableError("the certificate expired at " +
+                                absl::FormatTime(absl::RFC3339_sec,
+                                                 network.certificate_expiry,
+                                                 absl::UTCTimeZone()) +
+                                ", so new connections fail; replace its files");
+}
+
 void DescribePending(const std::vector<PendingBranch>& pending,
                      MonotonicTime now, const SharedPeers& peers,
                      const Transport& transport, const std::string& self,
-                     RoleStatus* status) {
+                     const Symptoms& symptoms, RoleStatus* status) {
   const TransportStatus network = transport.Diagnose();
   status->certificate_expiry = network.certificate_expiry;
+  status->warnings = symptoms.Warnings(now);
+  if (const absl::Status expired = CheckNotExpired(network); !expired.ok())
+    status->warnings.emplace_back(expired.message());
+  if (!network.certificate_error.ok()) {
+    status->warnings.push_back(
+        absl::StrCat("the new certificate is not in use: ",
+                     network.certificate_error.message()));
+  }
   std::map<PeerId, absl::Status> route_errors;
   for (const PendingBranch& branch : pending) {
     UnfinishedBranch& entry = status->unfinished.emplace_back();
@@ -62,7 +90,17 @@ void DescribePending(const std::vector<PendingBranch>& pending,
     const auto [route, is_new] = route_errors.try_emplace(branch.peer);
     if (is_new) {
       route->second = transport.CheckRoute(self, entry.peer, 0);
-      route->second.Update(ErrorOfLinks(network, entry.peer));
+      const std::optional<std::string> replacement =
+          branch.state == UnfinishedBranch::kInDoubt
+              ? symptoms.DescribeReplacement(entry.id.coordinator)
+              : std::nullopt;
+      if (replacement.has_value()) {
+        route->second = absl::FailedPreconditionError(*replacement);
+        status->warnings.push_back("branches are in doubt: " + *replacement);
+      } else if (!IsConnected(network, entry.peer) ||
+                 !symptoms.WasHeardLately(entry.peer, now)) {
+        route->second.Update(ErrorOfLinks(network, entry.peer));
+      }
     }
     entry.last_error = route->second;
   }

@@ -8,7 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "src/txn/shared_peers.h"
+#include "src/txn/symptoms.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
@@ -23,7 +25,13 @@ namespace internal {
 void DescribePending(const std::vector<PendingBranch>& pending,
                      MonotonicTime now, const SharedPeers& peers,
                      const Transport& transport, const std::string& self,
-                     RoleStatus* status);
+                     const Symptoms& symptoms, RoleStatus* status);
+
+// Whether the transport has a connection to any candidate of `role`.
+TRIVET_EXPORT bool IsConnected(const TransportStatus& network,
+                               const std::string& role);
+
+TRIVET_EXPORT absl::Status CheckNotExpired(const TransportStatus& network);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

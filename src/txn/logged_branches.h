@@ -85,7 +85,7 @@ class LoggedBranches {
     if (branch.prepared.record == nullptr) return true;
     // A branch below the horizon cannot be in doubt. Either it aborted, or it
     // committed and an interrupted compaction left a stray copy of Prepared.
-    // The orphan scan aborts it if the resource still holds it (PA-23).
+    // The scan finds it if the resource still holds it (PA-23).
     return IsPassed(key);
   }
 

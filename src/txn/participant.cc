@@ -22,6 +22,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
+#include "src/txn/describe_pending.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
 #include "src/txn/peer_table.h"
@@ -32,6 +33,8 @@
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
+#include "trivet/txn/audit.h"
+#include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/role_status.h"
@@ -77,6 +80,20 @@ absl::Status CheckLogOwner(const std::vector<LoggedRecord>& records,
       records.front().index, "; the log is damaged"));
 }
 
+Vote VoteOnLookUp(absl::StatusOr<std::optional<std::string>> found) {
+  Vote vote(Vote::kNo, std::string(found.status().message()));
+  vote.is_refusal = absl::IsUnimplemented(found.status());
+  if (!found.ok()) return vote;
+  if (std::optional<std::string>& result = *found) {
+    vote.kind = Vote::kReadOnly;
+    vote.result = *std::move(result);
+  } else {
+    vote.reason = RunOptions::kKeyNotFound;
+    vote.is_refusal = true;
+  }
+  return vote;
+}
+
 }  // namespace
 
 class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
@@ -104,6 +121,8 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
   void ListPrepared();
   void Prepare(Machine::Prepare prepare);
   void Apply(Machine::Apply apply);
+  void Audit(Machine::Audit audit);
+  void WarnOfAudits(std::vector<std::string>* warnings) const;
   std::vector<TxnKey> KeysOf(const std::vector<TxnId>& ids);
 
   // Returns a `done` callback for the resource. It enqueues the event that
@@ -192,7 +211,15 @@ absl::Status Participant::Impl::Resolve(const TxnId& id, Decision decision) {
   const auto coordinator = peers().Find(id.coordinator);
   if (coordinator.has_value()) {
     const TxnKey key{*coordinator, id.number};
-    if (Inspect([&](const Machine& m) { return m.IsInDoubt(key); })) {
+    for (const Machine::Doubt& doubt :
+         Inspect([](const Machine& m) { return m.InDoubt(); })) {
+      if (doubt.txn != key) continue;
+      if (decision == Decision::kCommit && !doubt.can_commit) {
+        return absl::FailedPreconditionError(
+            id.ToString() +
+            " is not in the participant's log, so Apply would lack its work; "
+            "commit it in the resource, and then abort it here");
+      }
       Enqueue(Machine::ResolveRequested{key, decision});
       return absl::OkStatus();
     }
@@ -218,12 +245,13 @@ RoleStatus Participant::Impl::StatusWithWarnings() const {
   if (lacks_fence_) {
     status.warnings.emplace_back(
         "the log is shared, but the resource has no fence, so a deposed "
-        "process can roll back its successor's branches; implement "
+        "process can change the data beside its successor; implement "
         "Resource::Fence");
   }
   if (status.health.ok()) {
     for (std::string& warning : resource_->SafetyWarnings())
       status.warnings.push_back(std::move(warning));
+    WarnOfAudits(&status.warnings);
   }
   const absl::Status scan =
       Inspect([](const Machine& machine) { return machine.scan_error(); });
@@ -234,6 +262,27 @@ RoleStatus Participant::Impl::StatusWithWarnings() const {
         scan.ToString());
   }
   return status;
+}
+
+void Participant::Impl::WarnOfAudits(std::vector<std::string>* warnings) const {
+  for (const Machine::Audited& audit :
+       Inspect([](const Machine& m) { return m.FailedAudits(); })) {
+    const std::string name = peers().IdOf({audit.coordinator, {}}).coordinator;
+    const std::string peer(internal::AddressOf(name));
+    const absl::Status& error = audit.result.status();
+    if (!absl::IsDeadlineExceeded(error)) {
+      warnings->push_back(
+          absl::StrCat("lost commits go unnoticed until Resource::Audit "
+                       "succeeds; it failed with ",
+                       error.message()));
+    } else if (internal::IsConnected(transport().Diagnose(), peer) &&
+               !symptoms().DescribeReplacement(name).has_value()) {
+      warnings->push_back(absl::StrCat(
+          "coordinator ", internal::Quoted(peer),
+          " is connected but does not answer; check that it has a leader, and "
+          "that it can reach this process at one of its addresses"));
+    }
+  }
 }
 
 void Participant::Impl::Drain(Callback done) {
@@ -274,6 +323,9 @@ void Participant::Impl::Perform(Effects& effects) {
   for (Machine::Apply& apply : effects.applies) {
     if (IsOpen()) Apply(std::move(apply));
   }
+  for (Machine::Audit& audit : effects.audits) {
+    if (IsOpen()) Audit(std::move(audit));
+  }
   if (draining) CheckDrained(effects.prepares.size());
 }
 
@@ -304,9 +356,20 @@ void Participant::Impl::ListPrepared() {
 }
 
 void Participant::Impl::Prepare(Machine::Prepare prepare) {
-  auto done = MakeCompletion([txn = prepare.txn](Impl&, Vote&& vote) {
-    return Machine::Voted{txn, std::move(vote)};
-  });
+  if (prepare.is_look_up) {
+    return resource_->FindKey(
+        std::move(prepare.key),
+        MakeCompletion(
+            [txn = prepare.txn](
+                Impl&, absl::StatusOr<std::optional<std::string>> found) {
+              return Machine::Voted{txn, VoteOnLookUp(std::move(found))};
+            }));
+  }
+  auto done = MakeCompletion(
+      [txn = prepare.txn, now = executor()->Now()](Impl& self, Vote&& vote) {
+        self.symptoms().NoteOwnVote(vote, now);
+        return Machine::Voted{txn, std::move(vote)};
+      });
   if (prepare.key.empty()) {
     resource_->Prepare(IdOf(prepare.txn), std::move(prepare.work),
                        std::move(done));
@@ -321,6 +384,17 @@ void Participant::Impl::Apply(Machine::Apply apply) {
       IdOf(apply.txn), apply.decision, std::move(apply.work),
       MakeCompletion([txn = apply.txn](Impl&, absl::Status status) {
         return Machine::ApplyReturned{txn, std::move(status)};
+      }));
+}
+
+void Participant::Impl::Audit(Machine::Audit audit) {
+  resource_->Audit(
+      IdOf({audit.coordinator, {}}).coordinator, std::move(audit.request),
+      MakeCompletion([coordinator = audit.coordinator](
+                         Impl&, absl::StatusOr<AuditResult> result) {
+        return Machine::Listed{
+            std::vector<TxnKey>(),
+            Machine::Audited{coordinator, std::move(result)}};
       }));
 }
 
@@ -369,9 +443,12 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
   }
 
   const Epoch epoch = claimed->epoch;
-  const absl::StatusOr<bool> has_fence = resource_claim->Finish(log, &*claimed);
-  if (!has_fence.ok()) return has_fence.status();
-  const RoleIdentity self{name, table.Intern(name), epoch, *has_fence};
+  RoleIdentity self{name, table.Intern(name), epoch};
+  if (absl::Status fenced =
+          resource_claim->Finish(log, table, &*claimed, &self);
+      !fenced.ok()) {
+    return fenced;
+  }
   const uint64_t seed = internal::JitterSeed(name, epoch);
   Machine machine(self, options, seed, claimed->records);
   internal::StepHook<Machine> hook;

@@ -51,7 +51,7 @@ void ParticipantState::Drop(const TxnKey& txn, LocalBranch* branch) {
   log_.Retire(&branch->heuristic_ticket);
   log_.Retire(&branch->resolved_ticket);
   log_.Retire(&branch->forgotten_ticket);
-  if (listing_) dropped_during_scan_.insert(txn);
+  if (listing_) finished_during_scan_.insert(txn);
   recycler_.Recycle(std::move(branches_.extract(txn).mapped()));
 }
 
@@ -145,11 +145,18 @@ void ParticipantState::TickHorizons() {
     Peer* const peer = &peers_[coordinator];
     peer->request_at = MonotonicTime::InfiniteFuture();
     if (peer->NeedsNewerHorizon() && !peer->received_since_armed) {
-      Send(coordinator, HorizonRequest{coordinator});  // PA-29
+      Send(coordinator, HorizonRequestTo(coordinator, *peer));  // PA-29
     }
     ArmHorizonRequest(coordinator, peer);
   }
   if (horizon_at_ <= now_) WriteHorizons();
+}
+
+// With markers, a reply without a statement must mean an older release.
+HorizonRequest ParticipantState::HorizonRequestTo(PeerId coordinator,
+                                                  const Peer& peer) const {
+  if (!has_markers_) return {coordinator};
+  return {coordinator, std::max(peer.auditor.seen, peer.received)};
 }
 
 MonotonicTime ParticipantState::NextHorizonWakeup() {

@@ -19,6 +19,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/internal/invariant.h"
+#include "src/txn/auditor.h"
 #include "src/txn/below_horizon.h"
 #include "src/txn/participant_state.h"
 #include "trivet/host/log_store.h"
@@ -40,8 +41,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
  public:
   Impl(const RoleIdentity& self, ParticipantOptions options,
        uint64_t jitter_seed, absl::Span<const LoggedRecord> recovered)
-      : ParticipantState(self.name, options, jitter_seed, recovered),
-        has_fence_(self.has_fence) {
+      : ParticipantState(self, options, jitter_seed, recovered),
+        has_fence_(self.has_fence || self.has_markers) {
     TRIVET_INVARIANT(options.Validate().ok(), "REQUIRES of the constructor");
   }
 
@@ -57,20 +58,22 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         },
         std::move(event));
     if (stopped_ || !data_loss_.ok()) return;
+    RunDueAudits(&out_->audits);
     EndStep();
   }
 
   MonotonicTime NextWakeup() {
     if (!started_) return MonotonicTime::InfinitePast();
     if (stopped_ || !data_loss_.ok()) return MonotonicTime::InfiniteFuture();
-    return std::min(
-        {timers_.Earliest(IsCurrent()), NextHorizonWakeup(), scan_at_});
+    return std::min({timers_.Earliest(IsCurrent()), NextHorizonWakeup(),
+                     scan_at_, audit_at_});
   }
 
   std::vector<Doubt> InDoubt() const {
     std::vector<Doubt> doubts;
     for (const TxnKey& key : SortedKeys()) {
-      if (IsInDoubt(key)) doubts.push_back({key, Find(key)->since});
+      if (IsInDoubt(key))
+        doubts.push_back({key, Find(key)->since, CanCommit(*Find(key))});
     }
     return doubts;
   }
@@ -116,7 +119,27 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   }
 
   const absl::Status& scan_error() const { return scan_error_; }
-  bool awaits_host() const { return listing_ || log_.has_writes_in_flight(); }
+  bool awaits_host() const {
+    return listing_ || log_.has_writes_in_flight() ||
+           std::any_of(peers_.begin(), peers_.end(), [](const auto& peer) {
+             return peer.second.auditor.IsInResource();
+           });
+  }
+
+  std::vector<Audited> FailedAudits() const {
+    constexpr uint32_t kAsksWithoutAnswer = 5;
+    std::vector<Audited> failed;
+    for (const auto& [coordinator, peer] : peers_) {
+      if (peer.auditor.asks >= kAsksWithoutAnswer) {
+        failed.push_back(
+            {coordinator, absl::DeadlineExceededError("it does not answer")});
+      } else if (!peer.auditor.error.ok()) {
+        failed.push_back({coordinator, absl::UnavailableError(
+                                           peer.auditor.error.message())});
+      }
+    }
+    return failed;
+  }
 
   size_t in_flight() const { return in_flight_; }
   size_t remembered() const { return branches_.size() - in_flight_; }
@@ -151,7 +174,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (from != txn.coordinator) return;
     Peer* const peer = ObserveHorizon(from, request.horizon);
     if (const LocalBranch* const branch = Find(txn); branch != nullptr) {
-      return OnDuplicatePrepare(txn, *branch);
+      return OnDuplicatePrepare(request, *branch);
     }
     if (txn.number < peer->durable) {  // PA-18
       return SendVote(txn, {Vote::kNo, internal::kBelowHorizon});
@@ -170,18 +193,28 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
                                                " bytes; max_work_bytes is ",
                                                options_.max_work_bytes)});
     }
+    if (!IsOpenTo(from)) return Hold(std::move(request), peer);
     // P4: no Prepare reaches the host below the horizon or for a resolved id.
     TRIVET_INVARIANT(txn.number >= peer->received, "P4");
     LocalBranch* const branch = Add(txn);  // PA-1
     branch->work = request.work;
     branch->since = now_;
-    out_->prepares.push_back(
-        {txn, std::move(request.work), std::move(request.key)});  // PA-37
+    out_->prepares.push_back({txn, std::move(request.work),
+                              std::move(request.key),
+                              request.is_look_up});  // PA-37
   }
 
-  void OnDuplicatePrepare(const TxnKey& txn, const LocalBranch& branch) {
+  void OnDuplicatePrepare(const PrepareRequest& request,
+                          const LocalBranch& branch) {
+    const TxnKey& txn = request.txn;
     if (branch.state == State::kInDoubt) {
-      SendYes(txn, branch);  // PA-8
+      if (branch.is_recorded && request.work != branch.work) {
+        return SendVote(txn, {Vote::kNo, internal::kBelowHorizon});  // PA-47
+      }
+      if (branch.may_vote_yes) return SendYes(txn, branch);  // PA-8
+      // The coordinator does not send its abort to a no-voter.
+      SendVote(txn, {Vote::kNo, "the participant has restarted"});  // PA-48
+      Send(txn.coordinator, DecisionInquiry{txn});
     } else if (branch.Aborting()) {
       SendVote(txn, {Vote::kNo, "aborting"});  // PA-7
     }  // No reply if already decided (PA-16) or about to vote (PA-31).
@@ -234,13 +267,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   void OnMessage(PeerId from, const DecisionNotice& notice) {
     if (from != notice.txn.coordinator) return;
     LocalBranch* const branch = Find(notice.txn);
-    if (branch == nullptr || branch->orphan) {
+    if (branch == nullptr)
       return OnUnknownDecision(notice.txn, notice.decision);
-    }
-    if (branch->answer) {
-      if (notice.decision != *branch->answer) return;  // PA-17: stale.
-      return OnDuplicateDecision(notice.txn, *branch);
-    }
+    if (branch->answer) return OnRepeatedDecision(notice, branch);
     switch (branch->state) {
       case State::kVoting:
       case State::kLogging:
@@ -250,11 +279,12 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         }
         return;
       case State::kInDoubt:
+        if (notice.decision == Decision::kCommit && !CanCommit(*branch))
+          return Probe(notice.txn);
+        if (notice.decision == Decision::kAbort && !IsOpenTo(from))
+          return Hurry(from, &peers_[from]);  // PA-43
         SetAnswer(branch, notice.decision);
-        if (notice.decision == Decision::kCommit) {  // PA-9
-          WriteResolved(notice.txn, branch);
-        }
-        return Apply(notice.txn, branch);  // PA-10
+        return Apply(notice.txn, branch);  // PA-9, PA-10
       case State::kOverriding:
         return SetAnswer(branch, notice.decision);  // PA-13: logged later.
       case State::kApplying:
@@ -263,6 +293,11 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         WriteResolved(notice.txn, branch);  // PA-13
         return CheckFinished(notice.txn, branch);
     }
+  }
+
+  // Without markers, Apply needs the work.
+  bool CanCommit(const LocalBranch& branch) const {
+    return branch.is_recorded || has_markers_;
   }
 
   void SetAnswer(LocalBranch* branch, Decision decision) {
@@ -277,21 +312,41 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (!branch->answer) return;
     const bool commit = branch->answer == Decision::kCommit;
     Write(commit ? Durability::kForced : Durability::kLazy,
-          Resolved{txn, *branch->answer}, {ParticipantWriteTag::kResolved, txn},
+          Resolved{txn, *branch->answer},
+          {commit ? ParticipantWriteTag::kResolved : ParticipantWriteTag::kNone,
+           txn},
           &branch->resolved_ticket);
   }
 
-  void OnDuplicateDecision(const TxnKey& txn, const LocalBranch& branch) {
-    if (branch.answer_durable)
-      Acknowledge(txn, branch.answer_durable);  // PA-15
+  void OnRepeatedDecision(const DecisionNotice& notice, LocalBranch* branch) {
+    if (notice.decision == Decision::kAbort) return;  // PA-17: it may be stale.
+    if (branch->answer == Decision::kCommit)
+      return AcknowledgeIfDone(notice.txn, *branch);  // PA-15
+    if (!has_markers_ || branch->state != State::kDone || branch->verdict)
+      return;
+    // PA-44: the abort was stale, or the branch is lost. The marker tells.
+    log_.Retire(&branch->resolved_ticket);
+    SetAnswer(branch, Decision::kCommit);
+    ApplyAgain(notice.txn, branch);
   }
 
-  // Handles a decision for an unknown id or an orphan.
   void OnUnknownDecision(const TxnKey& txn, Decision decision) {
-    if (decision == Decision::kAbort) return;  // PA-22
+    if (decision == Decision::kAbort) {  // PA-22
+      if (has_markers_)
+        peers_[txn.coordinator].auditor.requests.erase(txn.number);
+      return;
+    }
     if (txn.number < peers_[txn.coordinator].durable) {
       return Acknowledge(txn, true);  // PA-20
     }
+    if (!has_markers_) return Probe(txn);
+    LocalBranch* const branch = Add(txn);  // PA-44
+    branch->is_recorded = false;
+    SetAnswer(branch, Decision::kCommit);
+    Apply(txn, branch);
+  }
+
+  void Probe(const TxnKey& txn) {
     // PA-21: either the log was lost, or a successor voted. Only an append can
     // tell, so the owner's record is written again.
     data_loss_ = absl::DataLossError(absl::StrCat(
@@ -320,8 +375,20 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     TRIVET_INVARIANT(matches_answer || branch->verdict_durable, "P2");
     branch->state = State::kApplying;
     branch->retry_at = MonotonicTime::InfiniteFuture();
+    if (has_markers_ && branch->verdict && !branch->is_waived)
+      return WantWaiver(txn);
     branch->apply_pending = true;
     out_->applies.push_back({txn, branch->decision(), branch->work});
+  }
+
+  // REQUIRES: the branch is kDone, and Apply does not need its work.
+  void ApplyAgain(const TxnKey& txn, LocalBranch* branch) {
+    peers_[txn.coordinator].finished.erase(txn.number);
+    log_.Retire(&branch->prepared_ticket);
+    branch->applied = false;
+    branch->since = now_;
+    ++in_flight_;
+    Apply(txn, branch);
   }
 
   void On(const ApplyReturned& returned) {
@@ -331,20 +398,24 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       return;
     if (IsDeposedBy(returned.status)) return Stop(returned.status);
     branch->apply_error = returned.status;
+    if (absl::IsDataLoss(returned.status)) WantAudit(txn.coordinator, now_);
     if (!returned.status.ok()) {  // PA-14
       branch->retry_at =
           AfterBackoff(options_.apply_retry_min, options_.apply_retry_max,
                        branch->retries++);
       return timers_.Arm(branch->retry_at, txn, IsCurrent());
     }
-    if (branch->orphan) return Drop(txn, branch);  // PA-23
+    if (listing_) finished_during_scan_.insert(txn);
     branch->applied = true;
     branch->state = State::kDone;
     branch->work = std::string();
     branch->result = std::string();
     --in_flight_;
     if (branch->verdict || branch->answer == Decision::kCommit) {
+      if (branch->resolved_ticket == 0) WriteResolved(txn, branch);  // PA-9
       Write(Durability::kLazy, Applied{txn}, {}, nullptr);
+      AcknowledgeIfDone(txn, *branch);
+      WantAudit(txn.coordinator, now_ + options_.inquire_min);
     } else if (branch->prepared_ticket != 0) {  // PA-10
       WriteResolved(txn, branch);
     }
@@ -367,6 +438,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   void On(ResolveRequested resolve) {  // PA-12
     LocalBranch* const branch = Find(resolve.txn);
     if (branch == nullptr || branch->state != State::kInDoubt) return;
+    if (resolve.decision == Decision::kCommit && !CanCommit(*branch)) return;
     branch->state = State::kOverriding;
     branch->verdict = resolve.decision;
     branch->since = now_;
@@ -415,18 +487,15 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   void OnPreparedDurable(const TxnKey& txn, LocalBranch* branch) {
     if (branch->answer) return Apply(txn, branch);  // PA-7
     branch->state = State::kInDoubt;                // PA-4
+    branch->may_vote_yes = true;
     branch->since = now_;
     SendYes(txn, *branch);
     ArmInquiry(txn, branch);
   }
 
-  // `branch` may be null: an aborted branch does not wait for its Resolved.
   void OnResolvedAppended(const TxnKey& txn, LocalBranch* branch) {
-    if (branch == nullptr) return;
-    if (branch->answer == Decision::kCommit) {  // An abort's is lazy.
-      branch->answer_durable = true;
-      Acknowledge(txn, branch->answer_durable);  // PA-9
-    }
+    branch->answer_durable = true;
+    AcknowledgeIfDone(txn, *branch);  // PA-9
     CheckFinished(txn, branch);
   }
 
@@ -450,40 +519,132 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     out_->stopped = std::move(why);
   }
 
-  // --- Orphans -------------------------------------------------------------
+  // --- Scans ---------------------------------------------------------------
 
   void Scan() {
     out_->list_prepared = true;
     listing_ = true;
     scan_at_ = MonotonicTime::InfiniteFuture();
+    for (auto& [coordinator, peer] : peers_) {
+      peer.auditor.may_advance = true;
+      WantAudit(coordinator, now_);
+    }
   }
 
-  // PA-23: an orphan is prepared in the resource but unknown here. A crash came
-  // before Prepared was durable, so no yes was sent and aborting is safe.
   void On(Listed listed) {
+    if (listed.audited) return OnAudited(*listed.audited);
     if (!std::exchange(listing_, false)) return;
     scan_error_ = listed.prepared.status();
     if (IsDeposedBy(scan_error_)) return Stop(scan_error_);
-    scan_at_ = now_ + options_.orphan_scan;
+    const bool holds_requests = has_markers_ && !has_scanned_;
+    has_scanned_ = has_scanned_ || scan_error_.ok();
+    scan_at_ = now_ + (has_markers_ && !has_scanned_ ? options_.inquire_min
+                                                     : options_.orphan_scan);
     if (listed.prepared.ok()) {
       for (const TxnKey& txn : *listed.prepared) {
-        // A branch dropped during the scan may be listed but is not an orphan.
-        if (Find(txn) != nullptr || dropped_during_scan_.contains(txn))
-          continue;
-        LocalBranch* const branch = Add(txn);
-        branch->orphan = true;
-        branch->since = now_;
-        branch->answer = Decision::kAbort;
-        Apply(txn, branch);
+        if (!finished_during_scan_.contains(txn)) OnListed(txn);
       }
     }
-    dropped_during_scan_.clear();
+    finished_during_scan_.clear();
+    if (!holds_requests) return;
+    for (auto& [coordinator, peer] : peers_) Release(coordinator, &peer);
+  }
+
+  void OnListed(const TxnKey& txn) {
+    if (LocalBranch* const known = Find(txn)) {
+      // PA-41: the data has gone back, or a crash came before a verdict's
+      // Apply.
+      if (known->state == State::kDone &&
+          (has_markers_ || known->decision() == Decision::kAbort))
+        ApplyAgain(txn, known);
+      return;
+    }
+    // PA-23: the log may have lost its yes vote, so only the coordinator knows.
+    LocalBranch* const branch = Add(txn);
+    branch->is_recorded = false;
+    branch->state = State::kInDoubt;
+    branch->since = now_;
+    Distrust(txn.coordinator);
+    Inquire(txn, branch);
+  }
+
+  // --- Audits --------------------------------------------------------------
+
+  // PA-43
+  void Hold(PrepareRequest request, Peer* peer) {
+    const TxnKey txn = request.txn;
+    Hurry(txn.coordinator, peer);
+    const absl::Status& error =
+        has_scanned_ ? peer->auditor.error : scan_error_;
+    if (!error.ok())
+      return SendVote(txn, {Vote::kNo, std::string(error.message())});
+    auto& requests = peer->auditor.requests;
+    requests.erase(requests.begin(), requests.lower_bound(peer->received));
+    if (requests.size() < options_.max_in_flight)
+      requests.try_emplace(txn.number, std::move(request));
+  }
+
+  // The coordinator is up and waiting, so a backoff would only delay it.
+  void Hurry(PeerId coordinator, Peer* peer) {
+    const internal::Auditor& auditor = peer->auditor;
+    if (auditor.has_passed || auditor.IsInResource() || auditor.waiver ||
+        now_ < auditor.asked_at + options_.apply_retry_min)
+      return;
+    AskForStatement(coordinator, peer);
+  }
+
+  // Runs, refuses or keeps the requests that were held. An abort is asked for
+  // again, because it may have come from an outdated log.
+  void Release(PeerId coordinator, Peer* peer) {
+    for (auto& [number, request] : std::exchange(peer->auditor.requests, {})) {
+      if (number >= peer->received) OnMessage(coordinator, request);
+    }
+    if (!IsOpenTo(coordinator)) return;
+    for (const Doubt& doubt : InDoubt()) {
+      if (doubt.txn.coordinator == coordinator)
+        Send(coordinator, DecisionInquiry{doubt.txn});
+    }
+  }
+
+  void OnAudited(const Audited& audited) {
+    const PeerId coordinator = audited.coordinator;
+    Peer* const peer = &peers_[coordinator];
+    if (!peer->auditor.IsInResource()) return;
+    if (IsDeposedBy(audited.result.status()))
+      return Stop(audited.result.status());
+    if (audited.result.ok() && !audited.result->finding.empty()) {  // PA-45
+      return Stop(absl::DataLossError(
+          audited.result->finding +
+          ". Put the current data or log back, or run `trivet txn accept` with "
+          "the database; then restart the participant"));
+    }
+    const bool was_open = IsOpenTo(coordinator);
+    const bool has_waived =
+        audited.result.ok() &&
+        peer->auditor.phase == internal::Auditor::Phase::kWaiving;
+    EndAudit(coordinator, audited.result);
+    if (has_waived) ApplyVerdictsBelow({coordinator, peer->auditor.waived});
+    if (!was_open) Release(coordinator, peer);
+  }
+
+  void ApplyVerdictsBelow(const TxnKey& end) {  // PA-46
+    for (const TxnKey& txn : SortedKeys()) {
+      LocalBranch* const branch = Find(txn);
+      if (txn.coordinator != end.coordinator || txn.number >= end.number ||
+          branch->state != State::kApplying || !branch->verdict ||
+          branch->is_waived)
+        continue;
+      branch->is_waived = true;
+      Apply(txn, branch);
+    }
   }
 
   // --- Horizons ------------------------------------------------------------
 
-  void OnMessage(PeerId from, const HorizonNotice& notice) {
-    if (from == notice.coordinator) ObserveHorizon(from, notice.horizon);
+  void OnMessage(PeerId from, HorizonNotice& notice) {
+    if (from != notice.coordinator) return;
+    ObserveHorizon(from, notice.horizon);
+    OnStatement(std::move(notice), &out_->audits);
   }
 
   // Messages meant for coordinators are ignored.
@@ -524,10 +685,15 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     SendVote(txn, std::move(yes));
   }
 
-  void Acknowledge(const TxnKey& txn, bool resolved_is_durable) {
-    // P3: an ack is sent only after Resolved, or a horizon above it, is
-    // durable.
-    TRIVET_INVARIANT(resolved_is_durable, "P3");
+  void AcknowledgeIfDone(const TxnKey& txn, const LocalBranch& branch) {
+    if (branch.answer_durable && branch.applied)
+      Acknowledge(txn, branch.answer_durable && branch.applied);
+  }
+
+  void Acknowledge(const TxnKey& txn, bool is_done) {
+    // P3: an ack is sent only after Apply has returned OK, and Resolved or a
+    // horizon above it is durable.
+    TRIVET_INVARIANT(is_done, "P3");
     Send(txn.coordinator, DecisionAck{txn});
   }
 
@@ -552,6 +718,7 @@ void ParticipantMachine::Effects::Clear() {
   prepares.clear();
   applies.clear();
   list_prepared = false;
+  audits.clear();
 }
 
 ParticipantMachine::ParticipantMachine(const RoleIdentity& self,
@@ -585,6 +752,10 @@ std::vector<PendingBranch> ParticipantMachine::Unfinished() const {
 }
 absl::Status ParticipantMachine::scan_error() const {
   return impl_->scan_error();
+}
+std::vector<ParticipantMachine::Audited> ParticipantMachine::FailedAudits()
+    const {
+  return impl_->FailedAudits();
 }
 bool ParticipantMachine::awaits_host() const { return impl_->awaits_host(); }
 size_t ParticipantMachine::in_flight() const { return impl_->in_flight(); }

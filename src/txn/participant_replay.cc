@@ -40,11 +40,14 @@ std::unique_ptr<LocalBranch> RestoreBranch(const LoggedBranch& logged) {
 
 }  // namespace
 
-ParticipantState::ParticipantState(std::string name,
+ParticipantState::ParticipantState(const RoleIdentity& self,
                                    const ParticipantOptions& options,
                                    uint64_t jitter_seed,
                                    absl::Span<const LoggedRecord> recovered)
-    : owner_{std::move(name)}, options_(options), random_(jitter_seed) {
+    : owner_{self.name},
+      options_(options),
+      has_markers_(self.has_markers),
+      random_(jitter_seed) {
   Replay(recovered);
 }
 
@@ -64,6 +67,9 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
   }
   for (const auto& [key, fact] : facts.branches) {
     std::unique_ptr<LocalBranch> branch = RestoreBranch(fact);
+    // A restored coordinator may have issued the id again, and the resource may
+    // have committed the branch under its first use.
+    branch->may_vote_yes = !has_markers_;
     Peer& peer = peers_[key.coordinator];
     if (branch->Finished()) {
       if (facts.IsPassed(key)) continue;

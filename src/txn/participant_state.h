@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The in-memory state of a ParticipantMachine, with its replay and garbage
-// collection. The protocol's transitions are in participant_machine.cc.
+// The in-memory state of a ParticipantMachine, with its replay, audits and
+// garbage collection. The protocol's transitions are in participant_machine.cc.
 //
 //   branches_  id -> branch: state, work, decisions
 //   peers_     coordinator -> its horizon, and the branches that wait for one
@@ -25,16 +25,19 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
+#include "src/txn/auditor.h"
 #include "src/txn/live_records.h"
 #include "src/txn/recycler.h"
 #include "src/txn/timer_queue.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
@@ -56,14 +59,16 @@ struct LocalBranch {
     kDone,        // Applied; kept until a horizon passes it.
   };
   State state = State::kVoting;
-  bool orphan = false;  // Known only from ListPrepared.
-  std::string work;     // Until kDone.
-  std::string result;   // Until kDone.
+  bool is_recorded = true;    // False if the log has no Prepared for it.
+  bool may_vote_yes = false;  // For kInDoubt.
+  std::string work;           // Until kDone.
+  std::string result;         // Until kDone.
 
   std::optional<Decision> answer;   // The coordinator's decision.
   bool answer_durable = false;      // Set only for a commit.
   std::optional<Decision> verdict;  // An operator's decision.
   bool verdict_durable = false;
+  bool is_waived = false;  // The data no longer audits it.
   bool forgotten = false;  // By the operator.
 
   bool apply_pending = false;  // Apply has not returned yet.
@@ -121,6 +126,8 @@ struct Peer {
   uint32_t requests = 0;
   bool received_since_armed = false;
 
+  Auditor auditor;  // Only with markers.
+
   // Returns whether making `received` durable would drop a branch or allow a no
   // vote.
   bool NeedsHorizonWrite() const {
@@ -143,7 +150,7 @@ class ParticipantState {
  protected:
   using Timer = TimerQueue<TxnKey>::Timer;
 
-  ParticipantState(std::string name, const ParticipantOptions& options,
+  ParticipantState(const RoleIdentity& self, const ParticipantOptions& options,
                    uint64_t jitter_seed,
                    absl::Span<const LoggedRecord> recovered);
 
@@ -181,6 +188,20 @@ class ParticipantState {
   void CheckFinished(const TxnKey& txn, LocalBranch* branch);
   void TickHorizons();
   MonotonicTime NextHorizonWakeup();
+  HorizonRequest HorizonRequestTo(PeerId coordinator, const Peer& peer) const;
+
+  // --- Audits ---------------------------------------------------------------
+  using Audits = std::vector<ParticipantMachine::Audit>;
+  // Whether the coordinator's requests and aborts may reach the resource.
+  bool IsOpenTo(PeerId coordinator) const;
+  void WantAudit(PeerId coordinator, MonotonicTime when);
+  void WantWaiver(const TxnKey& txn);
+  // Closes the participant to the coordinator until another audit has passed.
+  void Distrust(PeerId coordinator);
+  void AskForStatement(PeerId coordinator, Peer* peer);
+  void RunDueAudits(Audits* audits);
+  void OnStatement(HorizonNotice notice, Audits* audits);
+  void EndAudit(PeerId coordinator, const absl::StatusOr<AuditResult>& result);
 
   // --- Effects -------------------------------------------------------------
   template <typename Message>
@@ -200,6 +221,7 @@ class ParticipantState {
 
   LogOwner owner_;
   const ParticipantOptions options_;
+  const bool has_markers_;
   absl::flat_hash_map<TxnKey, std::unique_ptr<LocalBranch>> branches_;
   Recycler<LocalBranch> recycler_;
   size_t in_flight_ = 0;          // Branches that are not kDone.
@@ -208,8 +230,12 @@ class ParticipantState {
   LiveRecords<ParticipantWriteTag> log_;
   uint64_t owner_ticket_ = 0;
 
-  bool listing_ = false;  // ListPrepared is in progress.
-  absl::flat_hash_set<TxnKey> dropped_during_scan_;
+  bool listing_ = false;      // ListPrepared is in progress.
+  bool has_scanned_ = false;  // It has succeeded in this term.
+  absl::flat_hash_set<TxnKey> finished_during_scan_;
+
+  // No auditor is due before this time.
+  MonotonicTime audit_at_ = MonotonicTime::InfiniteFuture();
 
   MonotonicTime now_;  // Valid during a step.
 

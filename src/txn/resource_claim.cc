@@ -2,9 +2,12 @@
 
 #include "src/txn/resource_claim.h"
 
+#include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -15,10 +18,14 @@
 #include "src/internal/wait.h"
 #include "src/txn/codec.h"
 #include "src/txn/log_writer.h"
+#include "src/txn/logged_branches.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/tally.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_message.h"
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
@@ -35,7 +42,46 @@ LogOwner LastOwner(const ClaimedLog& claimed) {
   return last;
 }
 
+// For each coordinator, the id above all branches that the log has known.
+std::vector<TxnId> WaiversFor(const ClaimedLog& claimed,
+                              const PeerTable& peers) {
+  const LoggedBranches log(claimed.records);
+  std::map<PeerId, TxnNumber> ends;
+  for (const auto& [coordinator, last] : log.horizons)
+    ends[coordinator] = last.record->horizon;
+  for (const auto& [txn, branch] : log.branches)
+    ends[txn.coordinator] = std::max(ends[txn.coordinator], After(txn.number));
+  std::vector<TxnId> waivers;
+  waivers.reserve(ends.size());
+  for (const auto& [coordinator, end] : ends)
+    waivers.push_back({peers.Name(coordinator), end});
+  return waivers;
+}
+
 }  // namespace
+
+std::string DescribeMismatch(const LogOwner& owner,
+                             const Resource::Identity& data) {
+  if (owner.resource.empty()) {
+    if (data.epoch == 0) return "";
+    return "the resource has been used with another log; check the log's "
+           "location, and that its disk is mounted";
+  }
+  if (owner.resource != data.id) {
+    return "the log belongs to another resource; check the location of both, "
+           "and "
+           "that the resource's data was not lost";
+  }
+  if (data.epoch > owner.epoch_max) {
+    return absl::StrCat("the resource is at epoch ", data.epoch,
+                        " and the log at ", owner.epoch_max,
+                        ", so the log is a backup; put the current log back");
+  }
+  if (data.epoch >= owner.epoch_min) return "";
+  return absl::StrCat("the resource is at epoch ", data.epoch, " but was at ",
+                      owner.epoch_min,
+                      ", so it is a backup or a clone; use the current data");
+}
 
 absl::StatusOr<ResourceClaim> ResourceClaim::Begin(
     Resource* resource, const std::string& participant) {
@@ -45,23 +91,28 @@ absl::StatusOr<ResourceClaim> ResourceClaim::Begin(
   return claim;
 }
 
-absl::StatusOr<bool> ResourceClaim::Finish(LogStore* log, ClaimedLog* claimed) {
+absl::Status ResourceClaim::Finish(LogStore* log, const PeerTable& peers,
+                                   ClaimedLog* claimed, RoleIdentity* self) {
   const bool has_identity = !identity_.id.empty();
   absl::Status status;
   if (has_identity) status = Compare(LastOwner(*claimed));
   if (has_identity && status.ok())
     status = Record(identity_.epoch, log, claimed);
   if (!status.ok()) return status;
-  status = resource_->Fence(participant_, claimed->epoch);  // P7
-  if (absl::IsUnimplemented(status)) return false;
+  status = resource_->FenceWithMarkers(participant_, claimed->epoch,
+                                       WaiversFor(*claimed, peers));
+  self->has_markers = !absl::IsUnimplemented(status);
+  if (!self->has_markers)
+    status = resource_->Fence(participant_, claimed->epoch);  // P7
+  self->has_fence = !absl::IsUnimplemented(status);
+  if (!self->has_fence) return absl::OkStatus();
   status = WithContext(
       absl::StrCat("fencing the resource of participant ", Quoted(participant_),
                    " at epoch ", claimed->epoch),
       status);
   if (status.ok() && has_identity)
     status = Record(claimed->epoch, log, claimed);
-  if (!status.ok()) return status;
-  return true;
+  return status;
 }
 
 absl::Status ResourceClaim::Identify() {
@@ -78,31 +129,19 @@ absl::Status ResourceClaim::Identify() {
 
 // P8
 absl::Status ResourceClaim::Compare(const LogOwner& owner) {
-  if (owner.resource.empty()) {
-    if (identity_.epoch == 0) return absl::OkStatus();
-    return Mismatch(
-        "the resource has been used with another log; check the log's "
-        "location, and that its disk is mounted");
+  if (owner.resource == identity_.id && identity_.epoch < owner.epoch_min) {
+    // Another process may have opened between Begin and the claim.
+    absl::Status again = Identify();
+    if (!again.ok() ||
+        (identity_.id == owner.resource && identity_.epoch >= owner.epoch_min))
+      return again;
   }
-  if (owner.resource != identity_.id) {
-    return Mismatch(
-        "the log belongs to another resource; check the location of both, and "
-        "that the resource's data was not lost");
-  }
-  if (identity_.epoch > owner.epoch_max) {
-    return Mismatch(absl::StrCat(
-        "the resource is at epoch ", identity_.epoch, " and the log at ",
-        owner.epoch_max, ", so the log is a backup; put the current log back"));
-  }
-  if (identity_.epoch >= owner.epoch_min) return absl::OkStatus();
-  // Another process may have opened between Begin and the claim.
-  absl::Status again = Identify();
-  if (!again.ok() ||
-      (identity_.id == owner.resource && identity_.epoch >= owner.epoch_min))
-    return again;
-  return Mismatch(absl::StrCat(
-      "the resource is at epoch ", identity_.epoch, " but was at ",
-      owner.epoch_min, ", so it is a backup or a clone; use the current data"));
+  const std::string mismatch = DescribeMismatch(owner, identity_);
+  if (mismatch.empty()) return absl::OkStatus();
+  return absl::DataLossError(
+      absl::StrCat("participant ", Quoted(participant_), ": ", mismatch,
+                   ". If it is lost for good, run `trivet txn accept` with the "
+                   "log and the database"));
 }
 
 absl::Status ResourceClaim::Record(Epoch epoch_min, LogStore* log,
@@ -115,11 +154,6 @@ absl::Status ResourceClaim::Record(Epoch epoch_min, LogStore* log,
   });
   if (index.ok()) claimed->records.push_back({*index, owner});
   return LogReplayError("participant " + Quoted(participant_), index.status());
-}
-
-absl::Status ResourceClaim::Mismatch(const std::string& what) const {
-  return absl::DataLossError(
-      absl::StrCat("participant ", Quoted(participant_), ": ", what));
 }
 
 }  // namespace internal

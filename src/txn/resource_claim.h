@@ -15,14 +15,21 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/txn/log_writer.h"
+#include "src/txn/peer_table.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
+#include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+// P8: says why the log of `owner` and the data of `data` do not belong
+// together. Empty if they do.
+TRIVET_EXPORT std::string DescribeMismatch(const LogOwner& owner,
+                                           const Resource::Identity& data);
 
 class ResourceClaim {
  public:
@@ -31,9 +38,10 @@ class ResourceClaim {
   static absl::StatusOr<ResourceClaim> Begin(Resource* resource,
                                              const std::string& participant);
 
-  // Returns whether the resource has a fence. Adds the records that it appends
-  // to `claimed`.
-  absl::StatusOr<bool> Finish(LogStore* log, ClaimedLog* claimed);
+  // Sets `has_fence` and `has_markers` of `self`. Adds the records that it
+  // appends to `claimed`, whose names are in `peers`.
+  absl::Status Finish(LogStore* log, const PeerTable& peers,
+                      ClaimedLog* claimed, RoleIdentity* self);
 
  private:
   ResourceClaim(Resource* resource, std::string participant)
@@ -43,7 +51,6 @@ class ResourceClaim {
   absl::Status Compare(const LogOwner& owner);
   absl::Status Record(Epoch epoch_min, LogStore* log,
                       ClaimedLog* claimed) const;
-  absl::Status Mismatch(const std::string& what) const;
 
   Resource* resource_;
   std::string participant_;

@@ -62,6 +62,8 @@ absl::Status Outcome::ToStatus() const {
     return absl::UnknownError(absl::StrCat("transaction ", id.ToString(),
                                            " may have committed: ", why));
   }
+  if (key_has_committed)
+    return absl::AlreadyExistsError("an earlier request has committed: " + why);
   if (is_refusal) return absl::FailedPreconditionError("refused: " + why);
   return absl::AbortedError("rolled back, and may be run again: " + why);
 }

@@ -31,6 +31,7 @@
 #include "src/txn/mailer.h"
 #include "src/txn/shared_peers.h"
 #include "src/txn/step_hook.h"
+#include "src/txn/symptoms.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
@@ -107,7 +108,7 @@ class TxnDriver : public Pump<Machine> {
     const std::vector<PendingBranch> pending = this->Inspect(
         [](const Machine& machine) { return machine.Unfinished(); });
     DescribePending(pending, this->executor()->Now(), peers_, *transport_,
-                    address_, &status);
+                    address_, symptoms_, &status);
     return status;
   }
 
@@ -124,6 +125,8 @@ class TxnDriver : public Pump<Machine> {
 
   const std::string& address() const { return address_; }
   const Transport& transport() const { return *transport_; }
+  Symptoms& symptoms() { return symptoms_; }
+  const Symptoms& symptoms() const { return symptoms_; }
   SharedPeers& peers() { return peers_; }
   const SharedPeers& peers() const { return peers_; }
 
@@ -179,6 +182,8 @@ class TxnDriver : public Pump<Machine> {
     if (decoded.dropped > refused) {
       Count(&TxnCounters::malformed);
     }
+    if (peer.has_value())
+      symptoms_.NoteMessage(envelope.from, last_name, this->executor()->Now());
     Count(&TxnCounters::messages_received, decoded.messages.size());
     this->EnqueueAll(std::move(decoded.messages), to_event);
   }
@@ -224,6 +229,7 @@ class TxnDriver : public Pump<Machine> {
   const Transport* const transport_;
   const std::string address_;
   SharedPeers peers_;
+  Symptoms symptoms_;
   LogWriter log_writer_;  // Used only by the pump's runner.
   Mailer mailer_;         // Used only by the pump's runner.
 

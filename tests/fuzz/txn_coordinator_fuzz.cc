@@ -150,6 +150,7 @@ class World {
     if (!log_.has_in_flight()) return;
     const TxnRecord record = log_.oldest_in_flight();
     Appended appended = log_.Complete(&input_);
+    if (HoldsCounts(record)) return Step(std::move(appended));
     const auto* decided = std::get_if<CommitDecided>(&record);
     if (decided != nullptr) {
       Txn& txn = txns_[decided->txn.number];
@@ -257,7 +258,15 @@ class World {
     }
   }
 
+  static bool HoldsCounts(const TxnRecord& record) {
+    const auto* const ended = std::get_if<Ended>(&record);
+    const auto* const decided = std::get_if<CommitDecided>(&record);
+    return (ended != nullptr && ended->txn.number == TxnNumber()) ||
+           (decided != nullptr && decided->txn.number == TxnNumber());
+  }
+
   void CheckWrite(const LogWrite& write) {
+    if (HoldsCounts(write.record)) return;
     if (const auto* ended = std::get_if<Ended>(&write.record)) {
       const Txn& txn = txns_.at(ended->txn.number);
       FUZZ_CHECK(txn.durable && CanBeForgotten(txn));

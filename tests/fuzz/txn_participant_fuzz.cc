@@ -40,6 +40,7 @@ struct Branch {
   bool asked = false;  // The host is to vote.
   std::set<Vote::Kind> votes;
   bool said_yes = false;
+  bool was_listed = false;
   bool prepared = false;   // Prepared stands in the log, or stood.
   bool resolved = false;   // Resolved does: nobody may prepare it again.
   bool committed = false;  // And says commit.
@@ -154,7 +155,9 @@ class World {
     for (size_t count = input_.Below(3); count > 0; --count) {
       const TxnKey key = AnyKey();
       // What was committed is nobody's orphan.
-      if (branches_[key].applied != Decision::kCommit) listed.push_back(key);
+      if (branches_[key].applied == Decision::kCommit) continue;
+      branches_[key].was_listed = true;
+      listed.push_back(key);
     }
     Step(Machine::Listed{listed});
   }
@@ -268,9 +271,7 @@ class World {
       FUZZ_CHECK(branch.prepared && apply.work == WorkOf(apply.txn));
     } else {
       FUZZ_CHECK(!branch.committed || branch.ruled);
-      // Else it is an orphan, or nobody counts, or waits, for what it says.
-      const bool is_passed = apply.txn.number < durable_[apply.txn.coordinator];
-      if (branch.said_yes && !is_passed) FUZZ_CHECK(was_heard || is_ordered);
+      FUZZ_CHECK(was_heard || is_ordered);
     }
     // Never undone, unless a coordinator says both, or an operator does not
     // know of a commit that was carried out just before the crash.
@@ -326,7 +327,8 @@ class World {
   }
   void CheckSent(PeerId to, const DecisionInquiry& inquiry) {
     FUZZ_CHECK(to == inquiry.txn.coordinator);
-    FUZZ_CHECK(branches_[inquiry.txn].prepared);
+    FUZZ_CHECK(branches_[inquiry.txn].prepared ||
+               branches_[inquiry.txn].was_listed);
   }
   void CheckSent(PeerId to, const HorizonRequest& request) {
     FUZZ_CHECK(to == request.coordinator);

@@ -38,7 +38,7 @@
 mtype = { NIL, YES, READONLY, UNKNOWN, COMMIT, ABORT };
 mtype = { SENT, DONE, FENCED, LOST };                  /* an append */
 mtype = { NONE, PREPARING, DECIDING, COMMITTING };     /* at a coordinator */
-mtype = { NOMEMORY, LOGGING, INDOUBT, APPLYING, RESOLVED, ABORTED };
+mtype = { NOMEMORY, LOGGING, INDOUBT, UNRECORDED, APPLYING, RESOLVED, ABORTED };
 mtype = { PREPARED_, RESOLVED_, UNDONE_ };             /* records */
 
 /* --- The network ---------------------------------------------------------- */
@@ -320,9 +320,9 @@ byte durable[PARTS] = 0;           /* The horizon, on disk. */
 #define LETS_GO(t, p) (durable[p] > t)
 #endif
 #ifdef BUG_let_go_before_applied
-#define IS_APPLIED(t, p) (1)
+#define APPLY(t, p) skip
 #else
-#define IS_APPLIED(t, p) (applied[IX(t, p)])
+#define APPLY(t, p) applied[IX(t, p)] = 1; held[IX(t, p)] = 0
 #endif
 #ifdef BUG_late_prepare_accepted
 #define MAY_PREPARE(t, p) (1)
@@ -351,7 +351,7 @@ inline Synced(t, p) {
 }
 
 #define GOES(t, p) (LETS_GO(t, p) && (branch[IX(t, p)] == ABORTED || \
-                    (branch[IX(t, p)] == RESOLVED && IS_APPLIED(t, p))))
+                    branch[IX(t, p)] == RESOLVED))
 
 /* PA-27. Only a replay sees what a trim has left: nothing; or all, if it was
  * ignored; or a copy of Prepared, alone, that stood behind Resolved because an
@@ -396,13 +396,15 @@ inline Replay(t, p) {
   :: d_step { prepare[t] && HAS_BRANCH(t, p) && branch[IX(t, p)] == NOMEMORY && durable[p] <= t && !held[IX(t, p)] && !no[IX(t, p)] && MAY_CHOOSE(t) -> \
        no[IX(t, p)] = 1 } \
   :: d_step { prepare[t] && HAS_BRANCH(t, p) && branch[IX(t, p)] == NOMEMORY && durable[p] > t && !no[IX(t, p)] -> BELOW(t, p) } \
-  /* PA-23: the resource holds what nobody knows. */ \
-  :: d_step { branch[IX(t, p)] == NOMEMORY && held[IX(t, p)] -> held[IX(t, p)] = 0; undone[IX(t, p)] = 1 } \
-  /* PA-9, PA-14 */ \
+  /* PA-23, PA-48: the resource holds what the log lacks. An inquiry must not count as a vote. */ \
+  :: d_step { branch[IX(t, p)] == NOMEMORY && held[IX(t, p)] -> branch[IX(t, p)] = UNRECORDED; no[IX(t, p)] = 1 } \
+  :: d_step { branch[IX(t, p)] == UNRECORDED && !yes[IX(t, p)] && \
+              state[CX(0, t)] != PREPARING && state[CX(NODES - 1, t)] != PREPARING -> yes[IX(t, p)] = 1 } \
+  :: d_step { branch[IX(t, p)] == UNRECORDED && abort_notice[IX(t, p)] -> \
+       held[IX(t, p)] = 0; undone[IX(t, p)] = 1; branch[IX(t, p)] = ABORTED } \
+  /* PA-9. Apply comes first; a loss of power takes only the record back. */ \
   :: d_step { branch[IX(t, p)] == INDOUBT && commit_notice[IX(t, p)] -> \
-       branch[IX(t, p)] = APPLYING; log[IX(t, p)] = RESOLVED_; ON_RESOLVED(t, p) } \
-  :: d_step { (branch[IX(t, p)] == APPLYING || branch[IX(t, p)] == RESOLVED) && !applied[IX(t, p)] -> \
-       applied[IX(t, p)] = 1; held[IX(t, p)] = 0 } \
+       APPLY(t, p); branch[IX(t, p)] = APPLYING; log[IX(t, p)] = RESOLVED_; ON_RESOLVED(t, p) } \
   /* PA-10 */ \
   :: d_step { branch[IX(t, p)] == INDOUBT && abort_notice[IX(t, p)] -> \
        held[IX(t, p)] = 0; undone[IX(t, p)] = 1; branch[IX(t, p)] = ABORTED; log[IX(t, p)] = UNDONE_ } \

@@ -28,6 +28,9 @@ History RunTornTxnHistory(const HistoryOptions& options);
 // With request keys, results and refusals.
 History RunKeyedTxnHistory(const HistoryOptions& options);
 
+// Participants with markers, under restores and branches finished by hand.
+History RunAuditHistory(const HistoryOptions& options);
+
 // With some of the logs on real files, on simulated disks.
 History RunTxnOnFilesHistory(const HistoryOptions& options);
 

@@ -28,6 +28,7 @@ std::vector<testing::Scenario> Scenarios() {
       {"torn_txn", RunTornTxnHistory},
       {"txn_on_files", RunTxnOnFilesHistory},
       {"keyed_txn", RunKeyedTxnHistory},
+      {"audited_txn", RunAuditHistory},
 #endif
 #ifdef TRIVET_SIM_LOCK
       {"lock", RunLockHistory},

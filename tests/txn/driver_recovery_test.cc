@@ -119,6 +119,10 @@ TEST(DriverRecoveryTest, WhatWasPreparedButNeverWrittenDownIsAborted) {
   world.CrashBank();
   world.OpenShard("a");
   world.executor.RunUntilIdle();
+  EXPECT_THAT(world.shards["a"].role->InDoubt(), SizeIs(1));
+  EXPECT_THAT(world.shards["a"].resource.aborted, IsEmpty());
+  world.OpenBank();
+  world.executor.AdvanceBy(ParticipantOptions().inquire_min);
   EXPECT_THAT(world.shards["a"].resource.prepared, IsEmpty());
   EXPECT_THAT(world.shards["a"].resource.aborted, SizeIs(1));
 }
@@ -133,6 +137,11 @@ TEST(DriverRecoveryTest, WhatIsListedUnderAnUnfitNameIsLeftAloneAndCounted) {
   world.OpenShard("a");
   world.executor.RunUntilIdle();
   EXPECT_EQ(world.shards["a"].role->Counters().bad_names, 2u);
+  Participant& role = *world.shards["a"].role;
+  EXPECT_TRUE(
+      absl::IsFailedPrecondition(role.Resolve(orphan, Decision::kCommit)));
+  EXPECT_EQ(role.Resolve(orphan, Decision::kAbort), absl::OkStatus());
+  world.executor.RunUntilIdle();
   EXPECT_THAT(resource.aborted, ElementsAre(orphan));
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A coordinator whose log is older than its participants' logs.
+// A coordinator whose log is has gone back in time logs.
 
 #include <fstream>
 #include <memory>
@@ -32,7 +32,7 @@ absl::StatusOr<std::unique_ptr<Coordinator>> OpenOn(DriverWorld* world,
 
 void ExpectOutdated(const absl::Status& status) {
   EXPECT_TRUE(absl::IsDataLoss(status)) << status;
-  EXPECT_THAT(status.ToString(), HasSubstr("older than its participants'"));
+  EXPECT_THAT(status.ToString(), HasSubstr("has gone back in time"));
 }
 
 TEST(RestoredLogTest, StopsItsCoordinatorAndStaysRefusedAfterRestarts) {

@@ -104,8 +104,8 @@ TEST_F(StandbyTest, P7_TheOldProcessDoesNotAbortItsSuccessorsBranchAsAnOrphan) {
   EXPECT_THAT(standby->Status().warnings, IsEmpty());
 }
 
-// The successor acknowledges before it applies, so the coordinator forgets the
-// commit and answers the old process with a presumed abort.
+// The coordinator keeps the commit until it is applied, and the fence stops
+// any abort that reaches the old process.
 TEST_F(StandbyTest, P7_TheOldProcessDoesNotApplyAPresumedAbort) {
   const auto old = TakeOver(&first);
   const Answer answer = BeginAndHold();
@@ -114,7 +114,7 @@ TEST_F(StandbyTest, P7_TheOldProcessDoesNotApplyAPresumedAbort) {
   west.Release();
   world.executor.RunUntilIdle();
   ASSERT_EQ(answer.decision(), Decision::kCommit);
-  ASSERT_THAT(world.bank->Status().unfinished, IsEmpty());
+  ASSERT_EQ(world.bank->Status().unfinished.size(), 1U);
 
   data.apply_status = absl::OkStatus();
   old->Receive(Abort(answer.id()));
@@ -123,14 +123,14 @@ TEST_F(StandbyTest, P7_TheOldProcessDoesNotApplyAPresumedAbort) {
   ExpectDeposed(*old);
 }
 
-TEST_F(StandbyTest, WithoutAFenceTheCommitIsLostAndTheStatusWarns) {
+TEST_F(StandbyTest, WithoutAFenceTheCommitSurvivesAScanAndTheStatusWarns) {
   const auto old = TakeOver(&data);
   const auto standby = TakeOver(&data);
   EXPECT_THAT(standby->Status().warnings,
               ElementsAre(HasSubstr("implement Resource::Fence")));
   EXPECT_THAT(world.shards["west"].role->Status().warnings, IsEmpty());
   CommitAcrossAScan();
-  EXPECT_THAT(data.committed, IsEmpty());
+  EXPECT_EQ(data.committed, west.committed);
 }
 
 TEST_F(StandbyTest, TheCommitOfASuccessorsBranchIsNoDataLoss) {

@@ -133,6 +133,7 @@ class Script {
     self.self = peers_.Intern(self.name);
     self.epoch = ToInt(role_.Field("epoch").value_or("1"));
     self.has_fence = role_.Field("fence") == "1";
+    self.has_markers = role_.Field("markers") == "1";
     const uint64_t seed = ToInt(role_.Field("seed").value_or("7"));
     internal::LogLag lag;
     if (const auto text = role_.Field("lag")) lag.min = ToInt(*text);
@@ -194,6 +195,7 @@ class Script {
       begun.call = ToInt(line.Word(1));
       begun.deadline = now_ + ToDuration(line.Field("timeout").value_or("5s"));
       begun.key = line.Field("key").value_or("");
+      begun.is_look_up = line.Has("look-up");
       for (const auto& [name, work] : line.fields) {
         if (name == "timeout" || name == "key") continue;
         begun.shares.push_back({peers_.Intern(name), work});
@@ -231,6 +233,8 @@ class Script {
                    : absl::OkStatus()};
     }
     if (verb == "listed") event = ParseListed(line);
+    if (verb == "audited")
+      event = Machine::Listed{std::vector<TxnKey>(), ParseAudited(line)};
     if (verb == "resolve") {
       event = Machine::ResolveRequested{txn, ParseDecision(line)};
     }
@@ -239,6 +243,17 @@ class Script {
     Machine::Effects effects;
     participant_->Step(now_, *std::move(event), &effects);
     out_ += internal::ScriptOf(effects, peers_);
+  }
+
+  ParticipantMachine::Audited ParseAudited(const ScriptLine& line) {
+    const PeerId coordinator = peers_.Intern(line.Word(1));
+    if (line.Has("failed")) {
+      return {coordinator, ParseFailure(line, absl::UnavailableError("busy"))};
+    }
+    return {coordinator,
+            AuditResult{!line.Has("stale"),
+                        ParseNumber(line.Field("seen").value_or("0.0")),
+                        line.Field("finding").value_or("")}};
   }
 
   ParticipantMachine::Listed ParseListed(const ScriptLine& line) {

@@ -51,6 +51,9 @@ struct TransportStatus {
 
   // When this process's certificate, or one that it depends on, expires.
   absl::Time certificate_expiry = absl::InfiniteFuture();
+  // Why a replacement of that certificate is not in use.
+  absl::Status certificate_error = {};
+  bool certificate_has_expired = false;
 };
 
 class TRIVET_EXPORT Transport {

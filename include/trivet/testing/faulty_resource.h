@@ -23,6 +23,7 @@
 #ifndef TRIVET_TESTING_FAULTY_RESOURCE_H_
 #define TRIVET_TESTING_FAULTY_RESOURCE_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,7 @@
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/sim_host.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
@@ -64,6 +66,17 @@ class TRIVET_EXPORT FaultyResource : public Resource {
   absl::Status JoinDatabases(const std::string& database) override {
     return resource_->JoinDatabases(database);
   }
+  absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
+                                const std::vector<TxnId>& waivers) override {
+    return resource_->FenceWithMarkers(participant, epoch, waivers);
+  }
+  void Audit(
+      const std::string& coordinator, AuditRequest request,
+      absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) override;
+  void FindKey(
+      std::string key,
+      absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>) &&>
+          done) override;
 
  private:
   template <typename T>

@@ -62,6 +62,13 @@ struct RunOptions {
   // implement Resource::PrepareOnce. Empty means no key.
   static constexpr size_t kKeyBytesMax = 256;
   std::string key = {};
+
+  // Runs no work, and only asks each participant's Resource::FindKey about
+  // `key`. A commit has the stored results. A refusal with the reason
+  // kKeyNotFound means that a participant lacks the key. A participant of
+  // release 0.7 or older does not answer.
+  bool is_look_up = false;
+  static constexpr char kKeyNotFound[] = "the key has not committed";
 };
 
 class TRIVET_EXPORT Coordinator {

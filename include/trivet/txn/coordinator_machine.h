@@ -97,7 +97,8 @@ class TRIVET_EXPORT CoordinatorMachine {
     uint64_t call = 0;  // Chosen by the caller; echoed in Finished or Refused.
     MonotonicTime deadline;
     std::vector<Share> shares;
-    std::string key = {};  // See RunOptions.
+    std::string key = {};  // This and the next: see RunOptions.
+    bool is_look_up = false;
   };
   // Ignored once all votes are in. Takes time linear in the number of
   // transactions.
@@ -121,6 +122,7 @@ class TRIVET_EXPORT CoordinatorMachine {
     std::vector<std::string> results = {};  // See Outcome.
     bool is_refusal = false;
     std::optional<PeerId> no_voter = std::nullopt;
+    bool key_has_committed = false;
   };
   struct Refused {
     uint64_t call = 0;

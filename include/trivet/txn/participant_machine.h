@@ -20,9 +20,9 @@
 // Invariants (P5 holds by construction; P1 to P4 and P6 are asserted):
 //   P1  VoteReply(kYes) is sent only after Prepared is durable.
 //   P2  In doubt, the machine never decides by itself, however long it takes.
-//   P3  DecisionAck is sent only after Resolved is durable. Otherwise a crash
-//       could make a committed branch ask a coordinator that has forgotten it,
-//       and presume abort.
+//   P3  DecisionAck is sent only after Apply has returned OK and Resolved is
+//       durable. Otherwise a committed branch could ask a coordinator that has
+//       forgotten it, and presume abort.
 //   P4  A PrepareRequest below the coordinator's horizon, or for an id already
 //       resolved, is never passed to the host.
 //   P5  A horizon is durable before any Resolved below it is trimmed.
@@ -52,6 +52,7 @@
 #include "absl/types/span.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
@@ -94,8 +95,14 @@ class TRIVET_EXPORT ParticipantMachine {
     TxnKey txn;
     absl::Status status;
   };
+  struct Audited {
+    PeerId coordinator{};
+    absl::StatusOr<AuditResult> result;
+  };
   struct Listed {  // The host answered list_prepared.
     absl::StatusOr<std::vector<TxnKey>> prepared;
+    // If set, the host answered an Audit instead.
+    std::optional<Audited> audited = std::nullopt;
   };
   struct ResolveRequested {  // An operator's heuristic decision.
     TxnKey txn;              // Ignored unless in doubt.
@@ -113,17 +120,23 @@ class TRIVET_EXPORT ParticipantMachine {
   struct Prepare {
     TxnKey txn;
     std::string work;
-    std::string key = {};  // If not empty, see Resource::PrepareOnce.
+    std::string key = {};     // If not empty, see Resource::PrepareOnce.
+    bool is_look_up = false;  // Run no work; see RunOptions.
   };
   struct Apply {
     TxnKey txn;
     Decision decision = Decision::kAbort;
     std::string work;  // As prepared; empty when aborting an unknown id.
   };
+  struct Audit {  // Only with RoleIdentity::has_markers.
+    PeerId coordinator{};
+    AuditRequest request;
+  };
   struct TRIVET_EXPORT Effects : TxnEffects {
-    std::vector<Prepare> prepares;  // See Resource::Prepare.
-    std::vector<Apply> applies;     // See Resource::Apply.
-    bool list_prepared = false;     // See Resource::ListPrepared.
+    std::vector<Prepare> prepares;   // See Resource::Prepare.
+    std::vector<Apply> applies;      // See Resource::Apply.
+    bool list_prepared = false;      // See Resource::ListPrepared.
+    std::vector<Audit> audits = {};  // See Resource::Audit.
 
     void Clear();  // Keeps the vectors' capacity.
   };
@@ -148,6 +161,8 @@ class TRIVET_EXPORT ParticipantMachine {
   struct Doubt {
     TxnKey txn;
     MonotonicTime since;  // The time of the vote, or of the first Step.
+    // False if the log lacks the work that Apply needs.
+    bool can_commit = true;
   };
   std::vector<Doubt> InDoubt() const;
   bool IsInDoubt(const TxnKey& txn) const;
@@ -165,6 +180,9 @@ class TRIVET_EXPORT ParticipantMachine {
   std::vector<PendingBranch> Unfinished() const;
   // Returns the error of the last Listed event, or OK.
   absl::Status scan_error() const;
+  // Returns the coordinators whose latest audit has failed, with the error.
+  // That is kDeadlineExceeded if the coordinator does not answer.
+  std::vector<Audited> FailedAudits() const;
   // Returns whether an Appended or Listed event is outstanding.
   bool awaits_host() const;
 

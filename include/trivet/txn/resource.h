@@ -14,6 +14,7 @@
 #ifndef TRIVET_TXN_RESOURCE_H_
 #define TRIVET_TXN_RESOURCE_H_
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,6 +24,7 @@
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -43,9 +45,10 @@ class TRIVET_EXPORT Resource {
   virtual ~Resource() = default;
 
   // Lists the transactions that are prepared for this participant. Called at
-  // Open and then every ParticipantOptions::orphan_scan. The participant aborts
-  // listed ids that it does not know, which a crash before it logged the vote
-  // leaves behind. An error is retried at the next scan.
+  // Open and then every ParticipantOptions::orphan_scan. The participant asks
+  // the coordinator about listed ids that it does not know, which a crash
+  // before it logged the vote leaves behind. An error is retried at the next
+  // scan.
   virtual void ListPrepared(
       absl::AnyInvocable<void(absl::StatusOr<std::vector<TxnId>>) &&> done) = 0;
 
@@ -66,7 +69,7 @@ class TRIVET_EXPORT Resource {
 
   // Shuts out the earlier processes of `participant`. Implement it if the
   // participant has standbys: without it, a deposed process that is still
-  // running rolls back the branches of its successor.
+  // running goes on preparing and applying beside its successor.
   //
   // Participant::Open calls it after claiming the log at `epoch`, and before
   // any method with a `done`. It may block. Store `epoch` durably, unless the
@@ -88,7 +91,7 @@ class TRIVET_EXPORT Resource {
   // Replaces Prepare for a transaction with a RunOptions::key. Store the key,
   // the work and the result atomically with the commit. Vote as follows:
   //   The key has committed with this work   kReadOnly, with the stored result
-  //   The key has committed with other work  kNo, as a refusal
+  //   The key has committed with other work  kNo, as a refusal, with kOtherWork
   //   Another id is prepared with the key    kNo, not as a refusal
   //   The key cannot be looked up            kNo, not as a refusal
   //   Otherwise                              as Prepare, but never kReadOnly
@@ -104,6 +107,8 @@ class TRIVET_EXPORT Resource {
   // NOLINTEND(performance-unnecessary-value-param)
   static constexpr char kNoPrepareOnce[] =
       "the resource does not implement PrepareOnce, which a request key needs";
+  // This Vote::reason sets Outcome::key_has_committed.
+  static constexpr char kOtherWork[] = "the key was used for other work";
 
   // Ties the resource to one log. Participant::Open stores the id in the log.
   // It fails with kDataLoss, and rolls nothing back, if the log or the data was
@@ -138,6 +143,43 @@ class TRIVET_EXPORT Resource {
   // Dangers that do not stop the resource, each with its remedy.
   // Participant::Status shows them. It must not block.
   virtual std::vector<std::string> SafetyWarnings() const { return {}; }
+
+  // Returns the result that was stored with `key`, or nullopt if the key has
+  // not committed. Fails with kUnavailable while a branch with the key is
+  // prepared. A wrapper must forward this method.
+  // NOLINTBEGIN(performance-unnecessary-value-param): overrides keep them.
+  virtual void FindKey(
+      std::string /*key*/,
+      absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>) &&>
+          done) {
+    std::move(done)(
+        absl::UnimplementedError("the resource does not implement FindKey"));
+  }
+
+  // The next two let a participant notice a lost commit. PostgresResource and
+  // SqliteResource implement them, by the rules under "Markers and audits" in
+  // src/txn/DESIGN.md. A wrapper must forward both.
+  //
+  // Like Fence, which Participant::Open calls if this one is kUnimplemented.
+  // Each branch of this epoch then commits a marker row with its id. Apply
+  // needs no `work`, and fails with kDataLoss for a commit that has neither a
+  // branch nor a marker. If the stored epoch had no markers, each coordinator's
+  // branches below its id in `waivers` are not audited.
+  virtual absl::Status FenceWithMarkers(const std::string& /*participant*/,
+                                        Epoch /*epoch*/,
+                                        const std::vector<TxnId>& /*waivers*/) {
+    return absl::UnimplementedError("the resource has no markers");
+  }
+
+  // Compares the markers with the coordinator's statement, and stores a
+  // finding. Calls for one coordinator never overlap. Fails like ListPrepared.
+  virtual void Audit(
+      const std::string& /*coordinator*/, AuditRequest /*request*/,
+      absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) {
+    std::move(done)(absl::UnimplementedError(
+        "a wrapper that forwards FenceWithMarkers must forward Audit too"));
+  }
+  // NOLINTEND(performance-unnecessary-value-param)
 };
 
 TRIVET_NAMESPACE_END

@@ -119,6 +119,7 @@ struct TRIVET_EXPORT Outcome {
   // OK only for a commit. Otherwise the message has the reason, and the code
   // says what to do:
   //   kFailedPrecondition  It was refused, and a retry would not help.
+  //   kAlreadyExists       Its request key has committed with other branches.
   //   kAborted             It was rolled back. Run it again from its start.
   //   kUnknown             It may have committed. Ask OutcomeOf(id), or repeat
   //                        it with the same request key.
@@ -141,6 +142,10 @@ struct TRIVET_EXPORT Outcome {
   bool is_refusal = false;
   // The participant whose no vote gave `reason`, if there is one.
   std::string no_voter = {};
+  // Whether an earlier transaction has committed the request key, so that this
+  // one changed nothing. After a commit, that one had the same branches. After
+  // a refusal, it had other work or other participants.
+  bool key_has_committed = false;
 };
 
 TRIVET_NAMESPACE_END

@@ -42,9 +42,10 @@ struct RoleIdentity {
   // address, '#', and the id in the log's LogIdentity (a new id if the log is
   // empty).
   std::string name;
-  PeerId self{};           // `name`, interned.
-  Epoch epoch = 0;         // The result of LogStore::Claim.
-  bool has_fence = false;  // For a participant: Resource::Fence returned OK.
+  PeerId self{};             // `name`, interned.
+  Epoch epoch = 0;           // The result of LogStore::Claim.
+  bool has_fence = false;    // For a participant: Resource::Fence returned OK.
+  bool has_markers = false;  // So did Resource::FenceWithMarkers.
 };
 
 // A record read back at recovery.

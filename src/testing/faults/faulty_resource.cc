@@ -2,6 +2,7 @@
 
 #include "trivet/testing/faulty_resource.h"
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "trivet/host/executor.h"
 #include "trivet/testing/fault_options.h"
 #include "trivet/testing/sim_host.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
@@ -72,6 +74,26 @@ void FaultyResource::ListPrepared(
     return;
   }
   resource_->ListPrepared(std::move(reply));
+}
+
+void FaultyResource::Audit(
+    const std::string& coordinator, AuditRequest request,
+    absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) {
+  if (!host_->PassCrashPoint()) return;
+  auto reply = Delayed(std::move(done));
+  if (host_->Strikes("resource audit error", error_, name_)) {
+    std::move(reply)(Failed());
+    return;
+  }
+  resource_->Audit(coordinator, std::move(request), std::move(reply));
+}
+
+void FaultyResource::FindKey(
+    std::string key,
+    absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>) &&>
+        done) {
+  if (!host_->PassCrashPoint()) return;
+  resource_->FindKey(std::move(key), Delayed(std::move(done)));
 }
 
 void FaultyResource::Prepare(const TxnId& id, std::string work,

@@ -20,6 +20,7 @@
 #include "src/txn/peer_table.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/transaction.h"
@@ -58,7 +59,7 @@ class CommandFormatter {
   std::string operator()(const CoordinatorMachine::Begun& e) const {
     std::string command = absl::StrCat(
         "begin ", e.call, " timeout=", absl::FormatDuration(e.deadline - now_),
-        Optional("key", e.key));
+        Optional("key", e.key), e.is_look_up ? " look-up" : "");
     for (const CoordinatorMachine::Share& share : e.shares) {
       absl::StrAppend(&command, " ", peers_.Name(share.participant), "=",
                       Literal(share.work));
@@ -81,6 +82,7 @@ class CommandFormatter {
                         e.status.ok() ? "" : Failure(e.status));
   }
   std::string operator()(const ParticipantMachine::Listed& e) const {
+    if (e.audited) return Audited(*e.audited);
     if (!e.prepared.ok()) {
       return absl::StrCat("listed ", Failure(e.prepared.status()));
     }
@@ -98,6 +100,15 @@ class CommandFormatter {
   }
 
  private:
+  std::string Audited(const ParticipantMachine::Audited& e) const {
+    const std::string command = "audited " + peers_.Name(e.coordinator) + " ";
+    if (!e.result.ok()) return command + Failure(e.result.status());
+    return absl::StrCat(command,
+                        e.result->is_conclusive ? "conclusive" : "stale",
+                        " seen=", Describe(e.result->seen),
+                        Optional("finding", e.result->finding));
+  }
+
   std::string Id(const TxnKey& txn) const { return Describe(txn, peers_); }
 
   const MonotonicTime now_;
@@ -139,6 +150,16 @@ std::string Details(const CoordinatorMachine::Finished& finished) {
   return finished.is_refusal ? " refusal" : "";
 }
 
+std::string Details(const AuditRequest& request) {
+  if (request.waive_below)
+    return " waive-below=" + Describe(*request.waive_below);
+  return absl::StrCat(
+      " horizon=", Describe(request.horizon),
+      request.statement ? Describe(*request.statement) : "",
+      request.lost.empty() ? "" : " lost=", Describe(request.lost),
+      " advance-to=", Describe(request.advance_to));
+}
+
 // Formats the current LogLag if it differs from the default.
 std::string ShortLag() {
   const LogLag lag = LogLag::Current();
@@ -178,7 +199,8 @@ std::string ScriptOf(const CoordinatorMachine::Effects& effects,
         &text, "finished ", finished.call, " ", Describe(finished.number), " ",
         finished.decision ? Describe(*finished.decision) : "unknown",
         finished.reason.empty() ? "" : " " + Literal(finished.reason),
-        Details(finished), "\n");
+        Details(finished),
+        finished.key_has_committed ? " key-has-committed" : "", "\n");
   }
   for (const CoordinatorMachine::Refused& refused : effects.refused) {
     absl::StrAppend(&text, "refused ", refused.call, " ",
@@ -193,12 +215,17 @@ std::string ScriptOf(const ParticipantMachine::Effects& effects,
   for (const ParticipantMachine::Prepare& prepare : effects.prepares) {
     absl::StrAppend(&text, "prepare id=", Describe(prepare.txn, peers),
                     " work=", Literal(prepare.work),
-                    Optional("key", prepare.key), "\n");
+                    Optional("key", prepare.key),
+                    prepare.is_look_up ? " look-up" : "", "\n");
   }
   for (const ParticipantMachine::Apply& apply : effects.applies) {
     absl::StrAppend(&text, "apply id=", Describe(apply.txn, peers), " ",
                     Describe(apply.decision), " work=", Literal(apply.work),
                     "\n");
+  }
+  for (const ParticipantMachine::Audit& audit : effects.audits) {
+    absl::StrAppend(&text, "audit ", peers.Name(audit.coordinator),
+                    Details(audit.request), "\n");
   }
   return text + FormatCommonEffects(effects, peers);
 }
@@ -232,8 +259,8 @@ std::unique_ptr<ScriptWriter> ScriptWriter::StartAs(
       new ScriptWriter(std::move(transcript), self.self));
   std::string text = absl::StrCat(
       role, " ", self.name, " epoch=", self.epoch, " seed=", jitter_seed,
-      self.has_fence ? " fence=1" : "", ShortLag(), ChangedOptions(options),
-      "\n", writer->NewNames(peers));
+      self.has_fence ? " fence=1" : "", self.has_markers ? " markers=1" : "",
+      ShortLag(), ChangedOptions(options), "\n", writer->NewNames(peers));
   for (const LoggedRecord& logged : recovered) {
     absl::StrAppend(&text, "record ", logged.index, " ",
                     Describe(logged.record, peers), "\n");

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/txn/symptoms.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/plain_mutex.h"
+#include "src/internal/quoted.h"
+#include "src/txn/peer_table.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+constexpr absl::Duration kLately = absl::Seconds(10);
+constexpr absl::Duration kWarningLifetime = absl::Minutes(2);
+constexpr uint64_t kFailuresForWarning = 10;
+constexpr uint64_t kSilencesForWarning = 2;
+
+constexpr char kOtherLogRemedy[] =
+    "; check the location of the coordinator's log, or, if the earlier one is "
+    "lost, finish its branches with `trivet txn resolve`";
+
+std::string Whole(std::string_view name) {
+  return Quoted(name, PeerTable::kNameBytesMax);
+}
+
+std::string Age(MonotonicTime since, MonotonicTime now) {
+  return absl::StrCat(absl::ToInt64Seconds(now - since), "s");
+}
+
+}  // namespace
+
+void Symptoms::Streak::Add(MonotonicTime now) {
+  if (count++ == 0) first = now;
+  last = now;
+}
+
+bool Symptoms::Streak::IsRecent(MonotonicTime now) const {
+  return count > 0 && now - last < kWarningLifetime;
+}
+
+void Symptoms::NoteMessage(std::string_view address, std::string_view name,
+                           MonotonicTime now) {
+  const PlainLock lock(&mu_);
+  auto found = heard_.find(address);
+  if (found == heard_.end()) found = heard_.emplace(address, Heard()).first;
+  found->second.name = name;
+  found->second.at = now;
+}
+
+bool Symptoms::WasHeardLately(const std::string& address,
+                              MonotonicTime now) const {
+  const PlainLock lock(&mu_);
+  const auto found = heard_.find(address);
+  return found != heard_.end() && now - found->second.at < kLately;
+}
+
+std::optional<std::string> Symptoms::DescribeReplacement(
+    const std::string& coordinator) const {
+  const PlainLock lock(&mu_);
+  const auto found = heard_.find(AddressOf(coordinator));
+  if (found == heard_.end() || found->second.name == coordinator)
+    return std::nullopt;
+  return absl::StrCat(
+      "only the log of ", Whole(coordinator),
+      " can decide, but that coordinator now runs on another log, as ",
+      Whole(found->second.name), kOtherLogRemedy);
+}
+
+void Symptoms::NoteOwnVote(const Vote& vote, MonotonicTime now) {
+  const PlainLock lock(&mu_);
+  if (vote.kind != Vote::kNo || vote.is_refusal) {
+    failures_ = {};
+    return;
+  }
+  failures_.Add(now);
+  last_failure_ = vote.reason;
+}
+
+void Symptoms::NoteSilence(const std::string& participant, MonotonicTime now) {
+  const PlainLock lock(&mu_);
+  silent_[participant].Add(now);
+}
+
+void Symptoms::NoteVoteOf(const std::string& participant) {
+  const PlainLock lock(&mu_);
+  silent_.erase(participant);
+}
+
+void Symptoms::NoteInquiryForOtherLog(const std::string& participant,
+                                      std::string_view other,
+                                      const std::string& self,
+                                      MonotonicTime now) {
+  const PlainLock lock(&mu_);
+  other_log_.Add(now);
+  other_log_text_ = absl::StrCat(
+      "participant ", Whole(participant), " awaits a decision from the log of ",
+      Whole(other), ", but this coordinator runs on another log, as ",
+      Whole(self), kOtherLogRemedy);
+}
+
+std::vector<std::string> Symptoms::Warnings(MonotonicTime now) const {
+  const PlainLock lock(&mu_);
+  std::vector<std::string> warnings;
+  if (failures_.count >= kFailuresForWarning && failures_.IsRecent(now)) {
+    warnings.push_back(
+        absl::StrCat("the resource has failed all ", failures_.count,
+                     " branches of the last ", Age(failures_.first, now),
+                     "; repair the cause, which is: ", last_failure_));
+  }
+  for (const auto& [participant, streak] : silent_) {
+    if (streak.count < kSilencesForWarning || !streak.IsRecent(now)) continue;
+    warnings.push_back(absl::StrCat(
+        "participant ", Whole(participant), " has sent no vote for ",
+        Age(streak.first, now), ", and ", streak.count,
+        " transactions have timed out; check that its leader runs, and is "
+        "reachable at one of its addresses"));
+  }
+  if (other_log_.IsRecent(now)) warnings.push_back(other_log_text_);
+  return warnings;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/txn/tally.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "src/internal/quoted.h"
+#include "src/txn/codec.h"
+#include "trivet/txn/audit.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+// How the data differs from a coordinator's account.
+struct Difference {
+  bool IsEmpty() const { return lost.empty() && missing == 0; }
+
+  std::vector<TxnNumber> lost;  // Committed, but neither prepared nor marked.
+  int64_t missing = 0;          // Negative if the data has more commits.
+};
+
+std::vector<TxnNumber> PendingIn(const CommitStatement& statement) {
+  std::vector<TxnNumber> pending = statement.undecided;
+  pending.insert(pending.end(), statement.unacknowledged.begin(),
+                 statement.unacknowledged.end());
+  return pending;
+}
+
+// The coordinator's count, less the markers that it includes.
+int64_t CountBelowHorizon(const Tally& tally, const CommitStatement& statement,
+                          MarkerTables* tables) {
+  return static_cast<int64_t>(
+      statement.acknowledged -
+      static_cast<uint64_t>(tables->CountMarkers(tally.horizon, statement.next,
+                                                 PendingIn(statement))));
+}
+
+// Branches are read before markers, so a commit in between shows in the latter.
+std::vector<TxnNumber> FindLost(const Tally& tally, const AuditRequest& request,
+                                MarkerTables* tables) {
+  std::set<TxnNumber> lost(request.lost.begin(), request.lost.end());
+  if (const std::optional<CommitStatement>& statement = request.statement) {
+    // The count covers the others.
+    lost.erase(lost.begin(), lost.lower_bound(request.horizon));
+    lost.insert(statement->unacknowledged.begin(),
+                statement->unacknowledged.end());
+  }
+  lost.erase(lost.begin(), lost.lower_bound(tally.horizon));
+  if (lost.empty()) return {};
+  for (const TxnNumber prepared : tables->ListBranches()) lost.erase(prepared);
+  std::vector<TxnNumber> unmarked;
+  for (const TxnNumber number : lost) {
+    if (!tables->HasMarker(number)) unmarked.push_back(number);
+  }
+  return unmarked;
+}
+
+Difference Compare(const Tally& tally, const AuditRequest& request,
+                   MarkerTables* tables) {
+  Difference difference = {FindLost(tally, request, tables)};
+  if (request.statement && tally.count && request.horizon >= tally.horizon) {
+    difference.missing =
+        CountBelowHorizon(tally, *request.statement, tables) - *tally.count;
+  }
+  return difference;
+}
+
+std::string Explain(const std::string& coordinator,
+                    const Difference& difference) {
+  constexpr size_t kShownMax = 20;
+  std::vector<std::string> facts;
+  if (const size_t count = difference.lost.size(); count > 0) {
+    std::string ids;
+    for (size_t i = 0; i < std::min(count, kShownMax); ++i)
+      absl::StrAppend(&ids, " ",
+                      TxnId{coordinator, difference.lost[i]}.ToString());
+    facts.push_back(
+        absl::StrCat("the data has lost the prepared branch of ", count,
+                     count == 1 ? " commit" : " commits",
+                     ", by a dump, a restore or a rollback by hand:", ids,
+                     count > kShownMax ? " ..." : ""));
+  }
+  const std::string name = Quoted(coordinator, coordinator.size());
+  if (difference.missing > 0) {
+    facts.push_back(
+        absl::StrCat("the data lacks ", difference.missing,
+                     " of the commits that it has confirmed to ", name,
+                     ", so it was restored, failed over or replaced"));
+  } else if (difference.missing < 0) {
+    facts.push_back(absl::StrCat(
+        "the log of ", name, " lacks ", -difference.missing,
+        " of the commits in the data, so that log has gone back in "
+        "time, or a branch was committed by hand"));
+  }
+  return absl::StrJoin(facts, "; ");
+}
+
+// A horizon that passed a prepared branch would hide its commit by hand.
+void Advance(TxnNumber limit, Tally* tally, MarkerTables* tables) {
+  if (limit <= tally->horizon) return;
+  for (const TxnNumber prepared : tables->ListBranches())
+    limit = std::min(limit, prepared);
+  if (limit <= tally->horizon) return;
+  if (tally->count)
+    *tally->count += tables->CountMarkers(tally->horizon, limit, {});
+  tally->horizon = limit;
+}
+
+bool IsSame(const Tally& a, const Tally& b) {
+  return a.horizon == b.horizon && a.count == b.count && a.origin == b.origin &&
+         a.finding == b.finding;
+}
+
+}  // namespace
+
+absl::StatusOr<AuditResult> RunAudit(const std::string& coordinator,
+                                     const AuditRequest& request,
+                                     MarkerTables* tables) {
+  AuditResult result;
+  if (request.waive_below) {
+    Waive(*request.waive_below, tables);
+    if (!tables->status().ok()) return tables->status();
+    return result;
+  }
+  const std::optional<Tally> stored = tables->ReadTally();
+  Tally tally = stored.value_or(Tally());  // New data counts from 0.
+  const std::optional<CommitStatement>& statement = request.statement;
+  const bool is_current = request.horizon >= tally.horizon;
+  if (statement && is_current) {
+    if (!tally.count || (stored && stored->origin != statement->origin))
+      tally.count = CountBelowHorizon(tally, *statement, tables);
+    tally.origin = statement->origin;
+  }
+  const Difference difference = Compare(tally, request, tables);
+  result.is_conclusive = is_current || !statement || !tally.count;
+  result.finding = Explain(coordinator, difference);
+  if (!difference.IsEmpty()) {
+    tally.finding = EncodeAudit(request);
+  } else if (is_current) {
+    tally.finding.clear();
+    Advance(std::min(request.horizon, request.advance_to), &tally, tables);
+  }
+  const std::optional<TxnNumber> last = tables->LastMarker();
+  result.seen = last ? std::max(tally.horizon, After(*last)) : tally.horizon;
+  if (!stored || !IsSame(*stored, tally)) tables->WriteTally(tally);
+  if (!tables->status().ok()) return tables->status();
+  return result;
+}
+
+void Waive(TxnNumber end, MarkerTables* tables) {
+  Tally tally = tables->ReadTally().value_or(Tally());
+  tally.horizon = std::max(tally.horizon, end);
+  tally.count.reset();
+  tables->WriteTally(tally);
+}
+
+// The marker is read first, because it is deleted only below the horizon.
+bool MayHaveCommitted(TxnNumber number, MarkerTables* tables) {
+  return tables->HasMarker(number) ||
+         number < tables->ReadTally().value_or(Tally()).horizon;
+}
+
+absl::Status CheckCommitted(TxnNumber number, MarkerTables* tables) {
+  if (MayHaveCommitted(number, tables) || !tables->status().ok())
+    return tables->status();
+  return absl::DataLossError("the branch is neither prepared nor committed");
+}
+
+absl::StatusOr<std::string> ReviewFinding(const std::string& coordinator,
+                                          const std::string& accepted,
+                                          MarkerTables* tables) {
+  Tally tally = tables->ReadTally().value_or(Tally());
+  if (!tables->status().ok()) return tables->status();
+  if (tally.finding.empty()) return "";
+  const std::optional<AuditRequest> request = DecodeAudit(tally.finding);
+  if (!request) {
+    return absl::UnimplementedError(
+        "trivet_tally has a finding that this trivet cannot read; use a newer "
+        "one");
+  }
+  const Difference difference = Compare(tally, *request, tables);
+  std::string text = Explain(coordinator, difference);
+  if (!text.empty() && text == accepted) {
+    for (const TxnNumber lost : difference.lost) tables->AddMarker(lost);
+    if (tally.count) *tally.count += difference.missing;
+    tally.finding.clear();
+    tables->WriteTally(tally);
+  }
+  if (!tables->status().ok()) return tables->status();
+  return text;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
