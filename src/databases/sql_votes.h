@@ -14,6 +14,7 @@
 #include "src/internal/argument_checks.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
+#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -52,14 +53,27 @@ inline Vote VoteNo(const absl::Status& why) {
   return vote;
 }
 
-inline Vote VoteInProgress() {
-  return {Vote::kNo, "another transaction with this key is in progress"};
+inline absl::Status KeyInProgress() {
+  return absl::UnavailableError(
+      "another transaction with this key is in progress");
+}
+
+// For a branch that has a marker, or is below the data's horizon.
+inline Vote VoteTooLate() {
+  return {Vote::kNo, "the data is already past this transaction"};
+}
+
+inline std::string SweepWarning(const absl::Status& why) {
+  if (why.ok() || absl::IsAborted(why)) return "";
+  return "expired request keys and markers pile up until deleting them "
+         "succeeds; it failed with " +
+         why.ToString();
 }
 
 // For a key that has committed.
 inline Vote VoteRepeated(bool is_same_work, std::string result) {
   if (is_same_work) return VoteWith(Vote::kReadOnly, std::move(result));
-  return VoteNo(absl::AlreadyExistsError("the key was used for other work"));
+  return VoteNo(absl::AlreadyExistsError(Resource::kOtherWork));
 }
 
 inline absl::Status Deposed() {
@@ -71,6 +85,10 @@ inline absl::Status NotFenced() {
   return absl::AbortedError(
       "the resource has no epoch; a wrapper around it must forward Fence and "
       "JoinDatabases");
+}
+
+inline absl::Status NotMarking() {
+  return absl::FailedPreconditionError("Audit needs FenceWithMarkers first");
 }
 
 // In a DatabaseTransaction, a resource stores this in place of a participant's

@@ -22,12 +22,13 @@ trivet_library(
               database/postgres_inventory.cc
               database/postgres_own_connection.cc
               database/postgres_receipt.cc
+              resource/postgres_markers.cc
               resource/postgres_resource.cc
               resource/postgres_session.cc
   PRIVATE_LIBRARIES io remote_log
   HEADERS adapters/postgres
   PUBLIC_DEPS trivet::lock
-  PRIVATE_DEPS absl::cord absl::strings PostgreSQL::PostgreSQL ${tls_deps})
+  PRIVATE_DEPS absl::cleanup absl::cord absl::strings PostgreSQL::PostgreSQL ${tls_deps})
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # clang 19 reports a deprecated call inside libstdc++ 12's std::stable_sort.
   set_source_files_properties(

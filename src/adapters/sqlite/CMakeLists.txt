@@ -17,7 +17,8 @@ trivet_library(
           wait_file.cc
           waiter_table.cc
           worker.cc
-  TXN_SOURCES sqlite_database.cc sqlite_resource.cc sqlite_session.cc
+  TXN_SOURCES sqlite_database.cc sqlite_markers.cc sqlite_resource.cc
+              sqlite_session.cc
   HEADERS adapters/sqlite
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::cleanup absl::cord absl::strings SQLite3::SQLite3)

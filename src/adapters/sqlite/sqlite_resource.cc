@@ -20,23 +20,30 @@
 #include <utility>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
+#include "src/adapters/sqlite/sqlite_markers.h"
 #include "src/adapters/sqlite/sqlite_session.h"
 #include "src/adapters/sqlite/tables.h"
 #include "src/adapters/sqlite/worker.h"
+#include "src/databases/expiry_clock.h"
+#include "src/databases/sql_markers.h"
 #include "src/databases/sql_votes.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/txn/tally.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/host/log_store.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
@@ -46,20 +53,31 @@ namespace internal {
 namespace {
 
 absl::Status MakeResourceTables(SqliteConnection* database) {
-  absl::Status status = MakeTable(
-      database, "trivet_participant",
-      "name BLOB PRIMARY KEY, id TEXT NOT NULL, epoch INTEGER NOT NULL", 1);
-  if (!status.ok()) return status;
-  status = MakeTable(database, "trivet_branch",
-                     "txn BLOB PRIMARY KEY, key BLOB UNIQUE, "
-                     "work BLOB NOT NULL, result BLOB NOT NULL",
-                     1);
-  if (!status.ok()) return status;
-  status = MakeTable(database, "trivet_request",
-                     "key BLOB PRIMARY KEY, work BLOB NOT NULL, "
-                     "result BLOB NOT NULL, committed INTEGER NOT NULL",
-                     1);
-  if (!status.ok()) return status;
+  for (const auto& [table, columns] :
+       {std::pair{
+            "trivet_participant",
+            "name BLOB PRIMARY KEY, id TEXT NOT NULL, epoch INTEGER NOT NULL"},
+        {"trivet_branch",
+         "txn BLOB PRIMARY KEY, key BLOB UNIQUE, work BLOB NOT NULL, result "
+         "BLOB NOT NULL"},
+        {"trivet_request",
+         "key BLOB PRIMARY KEY, work BLOB NOT NULL, result BLOB NOT NULL, "
+         "committed INTEGER NOT NULL"},
+        {"trivet_marker",
+         "participant TEXT, coordinator TEXT, epoch INTEGER, sequence INTEGER, "
+         "committed INTEGER NOT NULL, PRIMARY KEY (participant, coordinator, "
+         "epoch, sequence)"},
+        {"trivet_tally",
+         "participant TEXT, coordinator TEXT, horizon_epoch INTEGER NOT NULL, "
+         "horizon_sequence INTEGER NOT NULL, commits INTEGER, origin_epoch "
+         "INTEGER NOT NULL, origin_sequence INTEGER NOT NULL, finding BLOB NOT "
+         "NULL, PRIMARY KEY (participant, coordinator)"},
+        {"trivet_term",
+         "participant TEXT PRIMARY KEY, epoch INTEGER NOT NULL, clock "
+         "INTEGER"}}) {
+    absl::Status status = MakeTable(database, table, columns, 1);
+    if (!status.ok()) return status;
+  }
   return database->Execute(
       "CREATE INDEX IF NOT EXISTS trivet_request_by_age "
       "ON trivet_request (committed)");
@@ -102,7 +120,7 @@ bool HasDeferredViolation(SqliteConnection* database) {
 class SqliteResourceImpl final : public SqliteResource {
  public:
   explicit SqliteResourceImpl(SqliteResourceOptions options)
-      : options_(std::move(options)) {}
+      : options_(std::move(options)), expiry_(options_.key_retention) {}
   ~SqliteResourceImpl() override {
     if (worker_ != nullptr && !worker_->IsForked()) worker_->Stop();
   }
@@ -135,17 +153,12 @@ class SqliteResourceImpl final : public SqliteResource {
   }
 
   absl::Status Fence(const std::string& participant, Epoch epoch) override {
-    const auto fenced =
-        Await<bool>([&](SqlSession& sql) -> absl::StatusOr<bool> {
-          const absl::StatusOr<Identity> stored = IdentityIn(sql, participant);
-          if (!stored.ok()) return stored.status();
-          if (stored->epoch >= epoch) return Deposed();
-          sql.Run("UPDATE trivet_participant SET epoch = $1",
-                  {static_cast<int64_t>(epoch)});
-          return true;
-        });
-    if (fenced.ok()) epoch_ = epoch;
-    return fenced.status();
+    return BeginTerm(participant, epoch, nullptr);
+  }
+
+  absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
+                                const std::vector<TxnId>& waivers) override {
+    return BeginTerm(participant, epoch, &waivers);
   }
 
   absl::Status JoinDatabases(const std::string& database) override {
@@ -179,10 +192,10 @@ class SqliteResourceImpl final : public SqliteResource {
                    ResourceDone<Vote> done) override {
     Add<Vote>(
         epoch_,
-        [this, txn = SqlValue::Blob(id.ToString()),
+        [this, id,
          request = key.empty() ? SqlValue() : SqlValue::Blob(std::move(key)),
          bytes = SqlValue::Blob(std::move(work))](SqlSession& sql) {
-          return Reserve(sql, txn, request, bytes);
+          return Reserve(sql, id, request, bytes);
         },
         [reply = std::move(done)](absl::StatusOr<Vote> vote) mutable {
           std::move(reply)(vote.ok() ? *std::move(vote)
@@ -190,13 +203,45 @@ class SqliteResourceImpl final : public SqliteResource {
         });
   }
 
-  // The work comes from the file, because a participant has none for an orphan.
+  void FindKey(
+      std::string key,
+      ResourceDone<absl::StatusOr<std::optional<std::string>>> done) override {
+    Add<std::optional<std::string>>(
+        epoch_,
+        [request = SqlValue::Blob(std::move(key))](
+            SqlSession& sql) -> absl::StatusOr<std::optional<std::string>> {
+          if (!sql.Run("SELECT 1 FROM trivet_branch WHERE key = $1", {request})
+                   .empty())
+            return KeyInProgress();
+          const auto rows = sql.Run(
+              "SELECT result FROM trivet_request WHERE key = $1", {request});
+          if (rows.empty()) return std::nullopt;
+          return rows[0][0].text;
+        },
+        std::move(done));
+  }
+
+  void Audit(const std::string& coordinator, AuditRequest request,
+             ResourceDone<absl::StatusOr<AuditResult>> done) override {
+    Add<AuditResult>(
+        epoch_,
+        [this, coordinator, asked = std::move(request)](
+            SqlSession& sql) -> absl::StatusOr<AuditResult> {
+          std::optional<SqlMarkers> markers = MarkersIn(sql);
+          if (!markers.has_value()) return NotMarking();
+          return RunAudit(coordinator, asked, markers->Of(coordinator));
+        },
+        std::move(done));
+  }
+
+  // The work comes from the file, because the participant's log may lack it.
   void Apply(const TxnId& id, Decision decision, std::string /*work*/,
              ResourceDone<absl::Status> done) override {
     Add<bool>(
         epoch_,
-        [this, txn = SqlValue::Blob(id.ToString()), decision](SqlSession& sql) {
-          Finish(sql, txn, decision);
+        [this, id, decision](SqlSession& sql) -> absl::StatusOr<bool> {
+          if (absl::Status status = Finish(sql, id, decision); !status.ok())
+            return status;
           return true;
         },
         [reply = std::move(done)](const absl::StatusOr<bool>& applied) mutable {
@@ -206,10 +251,10 @@ class SqliteResourceImpl final : public SqliteResource {
 
   void ListPrepared(
       ResourceDone<absl::StatusOr<std::vector<TxnId>>> done) override {
+    Sweep(epoch_);
     Add<std::vector<TxnId>>(
         epoch_,
-        [this](SqlSession& sql) -> absl::StatusOr<std::vector<TxnId>> {
-          DeleteExpiredKeys(sql);
+        [](SqlSession& sql) -> absl::StatusOr<std::vector<TxnId>> {
           std::vector<TxnId> ids;
           for (const auto& row : sql.Run("SELECT txn FROM trivet_branch")) {
             absl::StatusOr<TxnId> id = TxnId::Parse(row[0].text);
@@ -222,14 +267,49 @@ class SqliteResourceImpl final : public SqliteResource {
   }
 
   std::vector<std::string> SafetyWarnings() const override {
-    if (!has_ignored_pragma_) return {};
-    return {absl::StrCat(
-        path_, ": PRAGMA foreign_keys has no effect, so foreign keys are ",
-        options_.foreign_keys ? "" : "not ",
-        "enforced; use SqliteResourceOptions.foreign_keys")};
+    std::vector<std::string> warnings;
+    if (has_ignored_pragma_) {
+      warnings.push_back(absl::StrCat(
+          path_, ": PRAGMA foreign_keys has no effect, so foreign keys are ",
+          options_.foreign_keys ? "" : "not ",
+          "enforced; use SqliteResourceOptions.foreign_keys"));
+    }
+    if (worker_->IsForked()) return warnings;
+    const PlainLock lock(&mu_);
+    if (!sweep_warning_.empty()) warnings.push_back(sweep_warning_);
+    return warnings;
   }
 
  private:
+  // Without markers, `waivers` is null.
+  absl::Status BeginTerm(const std::string& participant, Epoch epoch,
+                         const std::vector<TxnId>* waivers) {
+    const auto fenced =
+        Await<bool>([&](SqlSession& sql) -> absl::StatusOr<bool> {
+          const absl::StatusOr<Identity> stored = IdentityIn(sql, participant);
+          if (!stored.ok()) return stored.status();
+          if (stored->epoch >= epoch) return Deposed();
+          sql.Run("UPDATE trivet_participant SET epoch = $1",
+                  {static_cast<int64_t>(epoch)});
+          if (waivers != nullptr)
+            SqlMarkers(&sql, &SqliteDialect(), participant)
+                .BeginTerm(stored->epoch, epoch, *waivers);
+          return true;
+        });
+    if (!fenced.ok()) return fenced.status();
+    const PlainLock lock(&mu_);
+    marking_for_ = waivers == nullptr ? "" : participant;
+    epoch_ = epoch;
+    return absl::OkStatus();
+  }
+
+  // For a call whose epoch is the stored one.
+  std::optional<SqlMarkers> MarkersIn(SqlSession& sql) const {
+    const PlainLock lock(&mu_);
+    if (marking_for_.empty()) return std::nullopt;
+    return SqlMarkers(&sql, &SqliteDialect(), marking_for_);
+  }
+
   void NotePragma(bool is_on) {
     if (is_on != options_.foreign_keys) has_ignored_pragma_ = true;
   }
@@ -294,20 +374,24 @@ class SqliteResourceImpl final : public SqliteResource {
     return result;
   }
 
-  absl::StatusOr<Vote> Reserve(SqlSession& sql, const SqlValue& txn,
+  absl::StatusOr<Vote> Reserve(SqlSession& sql, const TxnId& id,
                                const SqlValue& key,
                                const SqlValue& work) const {
+    const SqlValue txn = SqlValue::Blob(id.ToString());
     auto rows = sql.Run(
         "SELECT txn, result FROM trivet_branch WHERE txn = $1 OR key = $2",
         {txn, key});
     if (!rows.empty()) {
       return rows[0][0].text == txn.text ? VoteWith(Vote::kYes, rows[0][1].text)
-                                         : VoteInProgress();
+                                         : VoteRetry(KeyInProgress());
     }
     rows = sql.Run("SELECT work, result FROM trivet_request WHERE key = $1",
                    {key});
     if (!rows.empty())
       return VoteRepeated(rows[0][0].text == work.text, rows[0][1].text);
+    std::optional<SqlMarkers> markers = MarkersIn(sql);
+    if (markers && MayHaveCommitted(id.number, markers->Of(id.coordinator)))
+      return VoteTooLate();
     if (!sql.status().ok()) return sql.status();
     absl::StatusOr<std::string> result = options_.reserve(sql, work.text);
     if (!result.ok()) return result.status();
@@ -316,42 +400,66 @@ class SqliteResourceImpl final : public SqliteResource {
     return VoteWith(Vote::kYes, *std::move(result));
   }
 
-  void Finish(SqlSession& sql, const SqlValue& txn, Decision decision) const {
+  absl::Status Finish(SqlSession& sql, const TxnId& id,
+                      Decision decision) const {
+    const SqlValue txn = SqlValue::Blob(id.ToString());
     const auto rows = sql.Run(
         "SELECT key, work, result FROM trivet_branch WHERE txn = $1", {txn});
-    if (rows.empty()) return;  // It was applied before, or never prepared.
+    std::optional<SqlMarkers> markers = MarkersIn(sql);
+    if (rows.empty()) {
+      if (decision == Decision::kAbort || !markers) return absl::OkStatus();
+      return CheckCommitted(id.number, markers->Of(id.coordinator));
+    }
     sql.Run("DELETE FROM trivet_branch WHERE txn = $1", {txn});
     const SqlSession::Row& branch = rows[0];
-    if (decision == Decision::kAbort)
-      return options_.cancel(sql, branch[1].text);
+    if (decision == Decision::kAbort) {
+      options_.cancel(sql, branch[1].text);
+      return absl::OkStatus();
+    }
     options_.confirm(sql, branch[1].text);
-    if (branch[0].is_null()) return;
+    if (markers) markers->Of(id.coordinator)->AddMarker(id.number);
+    if (branch[0].is_null()) return absl::OkStatus();
     sql.Run(
         "INSERT INTO trivet_request VALUES ($1, $2, $3, strftime('%s', 'now'))",
         branch);
+    return absl::OkStatus();
   }
 
-  void DeleteExpiredKeys(SqlSession& sql) {
-    sql.Run(
-        "DELETE FROM trivet_request WHERE key IN (SELECT key FROM "
-        "trivet_request "
-        "WHERE committed < strftime('%s', 'now') - $1 LIMIT $2)",
-        {absl::ToInt64Seconds(
-             absl::Ceil(options_.key_retention, absl::Seconds(1))),
-         kKeysPerSweep});
-    const auto deleted = sql.Run("SELECT changes()");
-    if (deleted.empty() || deleted[0][0].number < kKeysPerSweep) return;
-    // If the rest fails, the next scan fails too and reports it.
+  // Deletes one batch of expired rows, and queues the next.
+  void Sweep(Epoch epoch) {
+    if (worker_->IsForked()) return;
     Add<bool>(
-        std::nullopt,
-        [this](SqlSession& next) {
-          DeleteExpiredKeys(next);
+        epoch,
+        [this, epoch](SqlSession& sql) {
+          std::optional<SqlMarkers> markers = MarkersIn(sql);
+          const auto now =
+              sql.Run("SELECT CAST(strftime('%s', 'now') AS INTEGER)");
+          if (now.empty()) return false;
+          const absl::Time cutoff = expiry_.Cutoff(
+              absl::FromUnixSeconds(now[0][0].number),
+              ExpiryClock::Steady::now(), markers ? &*markers : nullptr);
+          sql.Run(
+              "DELETE FROM trivet_request WHERE key IN (SELECT key FROM "
+              "trivet_request WHERE committed < $1 LIMIT $2)",
+              {absl::ToUnixSeconds(cutoff), kKeysPerSweep});
+          const auto deleted = sql.Run("SELECT changes()");
+          const bool has_keys =
+              !deleted.empty() && deleted[0][0].number == kKeysPerSweep;
+          const bool has_markers = markers && markers->DeleteExpired(cutoff);
+          if (sql.status().ok() && (has_keys || has_markers)) Sweep(epoch);
           return true;
         },
-        [](const absl::StatusOr<bool>&) {});
+        [this](const absl::StatusOr<bool>& swept) {
+          const PlainLock lock(&mu_);
+          sweep_warning_ = SweepWarning(swept.status());
+        });
   }
 
   const SqliteResourceOptions options_;
+  ExpiryClock expiry_;
+  mutable PlainMutex mu_;
+  std::string marking_for_ ABSL_GUARDED_BY(mu_);  // Empty without markers.
+  std::string sweep_warning_ ABSL_GUARDED_BY(mu_);
   std::string path_;  // Absolute, and without symbolic links.
   std::atomic<Epoch> epoch_{0};
   std::atomic<bool> has_ignored_pragma_{false};

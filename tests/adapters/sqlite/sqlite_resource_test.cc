@@ -282,8 +282,12 @@ TEST_F(SqliteResourceTest, OpensTheGoldenTables) {
   const std::string golden = folder.Sub("golden");
   ASSERT_EQ(SqliteFile(golden).Run(GoldenSql("sqlite_resource_v1.sql")), "");
   constexpr char kTables[] =
-      "SELECT group_concat(sql) FROM sqlite_master WHERE name LIKE 'trivet%'";
-  EXPECT_EQ(SqliteFile(golden).Run(kTables), Query(kTables));
+      "SELECT group_concat(sql) FROM (SELECT sql FROM sqlite_master WHERE name "
+      "LIKE 'trivet%' ORDER BY name)";
+  EXPECT_EQ(SqliteFile(folder.Sub("marked"))
+                .Run(GoldenSql("sqlite_resource_v1.sql") +
+                     GoldenSql("sqlite_markers_v1.sql") + kTables),
+            Query(kTables));
   const auto resource = SqliteResource::Open(golden, Options()).value();
   const auto identity = resource->Identify("east").value();
   EXPECT_EQ(identity.id, "00112233445566778899aabbccddeeff");

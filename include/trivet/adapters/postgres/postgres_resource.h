@@ -3,8 +3,8 @@
 // PostgresResource: a Resource made of one function that runs ordinary SQL.
 //
 // Each branch is a prepared transaction at READ COMMITTED, which keeps its row
-// locks until the decision. The resource has a fence, an identity and request
-// keys. See src/txn/README.md.
+// locks until the decision. The resource has a fence, an identity, markers and
+// request keys. See src/txn/README.md.
 //
 // The server needs max_prepared_transactions > 0. The connection must be
 // direct, not through a pooler, because the fence belongs to a session. All
@@ -45,7 +45,9 @@ struct PostgresResourceOptions {
   absl::Duration statement_timeout = absl::Seconds(5);
 
   // A request key is remembered for at least this long after its branch ran, by
-  // the server's clock. Orphan scans delete older ones. 1 s to infinite.
+  // the server's clock. A step of that clock shortens it by a tenth, and by
+  // another tenth at each restart. Scans delete older keys and markers. 1 s to
+  // infinite.
   absl::Duration key_retention = absl::Hours(24);
 };
 

@@ -5,7 +5,7 @@
 // SQLite cannot keep a transaction prepared, so a branch commits a reservation
 // before it votes. Each `reserve` that succeeds is followed by exactly one
 // `confirm` or `cancel` that succeeds, also after a crash. The resource has a
-// fence, an identity and request keys. See src/txn/README.md.
+// fence, an identity, markers and request keys. See src/txn/README.md.
 //
 // The functions and all callbacks run on one thread of the resource. Up to 256
 // waiting calls share a transaction and its sync. A file serves one
@@ -34,8 +34,7 @@ TRIVET_NAMESPACE_BEGIN
 struct SqliteResourceOptions {
   using Finish = std::function<void(SqlSession& sql, const std::string& work)>;
 
-  // Creates a missing file. Set it only to set up a new service: otherwise a
-  // disk that is not mounted looks like a new one.
+  // Creates a missing file. A participant notices if that replaces its data.
   bool create = false;
 
   // Statements that run at every Open, such as CREATE TABLE IF NOT EXISTS.
@@ -50,7 +49,8 @@ struct SqliteResourceOptions {
   Finish cancel;
 
   // A request key is remembered for at least this long, by this machine's wall
-  // clock. Orphan scans delete older ones. 1 s to infinite.
+  // clock. A step of that clock shortens it by a tenth, and by another tenth at
+  // each restart. Scans delete older keys and markers. 1 s to infinite.
   absl::Duration key_retention = absl::Hours(24);
 
   SqliteOptions file = {};

@@ -22,7 +22,7 @@ namespace {
 
 constexpr char kNeighbors[] = R"sql(
 SELECT DISTINCT database FROM pg_prepared_xacts
-WHERE gid LIKE 'trivet:%' AND database <> current_database())sql";
+WHERE gid ~ '^trivet[:/]' AND database <> current_database())sql";
 
 absl::Status AddLogs(PostgresOwnConnection* own, Inventory* inventory) {
   const auto schemas = own->SchemasWith("trivet_log");

@@ -7,7 +7,9 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
@@ -15,14 +17,19 @@
 #include "absl/strings/str_join.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_waits.h"
+#include "src/adapters/postgres/resource/postgres_markers.h"
+#include "src/adapters/postgres/resource/postgres_session.h"
+#include "src/databases/sql_markers.h"
 #include "src/databases/sql_votes.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/io/poll_loop.h"
+#include "trivet/adapters/databases/sql_session.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -49,6 +56,32 @@ CREATE TABLE IF NOT EXISTS $0.trivet_request (
 CREATE INDEX IF NOT EXISTS trivet_request_by_age
   ON $0.trivet_request (participant, committed))sql";
 
+// Null if a table is missing.
+constexpr char kMayUseMarkerTables[] = R"sql(
+SELECT CASE WHEN count(oid) = count(*) THEN bool_and(has_table_privilege(oid, action)) END
+FROM (VALUES ('marker', 'DELETE'), ('tally', 'UPDATE'), ('term', 'UPDATE')) AS needed (name, own),
+  to_regclass('$0.trivet_' || name) AS oid,
+  unnest(ARRAY['SELECT', 'INSERT', own]) AS action)sql";
+
+constexpr char kCreateMarkerTables[] = R"sql(
+SELECT pg_advisory_xact_lock(hashtext('trivet_request'));
+CREATE TABLE IF NOT EXISTS $0.trivet_marker (
+  participant text, coordinator text, epoch bigint, sequence bigint,
+  committed timestamptz NOT NULL DEFAULT now(),
+  PRIMARY KEY (participant, coordinator, epoch, sequence));
+CREATE TABLE IF NOT EXISTS $0.trivet_tally (
+  participant text, coordinator text,
+  horizon_epoch bigint NOT NULL, horizon_sequence bigint NOT NULL, commits bigint,
+  origin_epoch bigint NOT NULL, origin_sequence bigint NOT NULL,
+  finding bytea NOT NULL, PRIMARY KEY (participant, coordinator));
+CREATE TABLE IF NOT EXISTS $0.trivet_term (
+  participant text PRIMARY KEY, epoch integer NOT NULL, clock bigint))sql";
+
+constexpr char kInsufficientPrivilege[] = "42501";
+
+constexpr char kLockEpoch[] =
+    "SELECT epoch FROM $0.trivet_participant WHERE name = $1 FOR UPDATE";
+
 constexpr char kReadIdentity[] =
     "SELECT id, epoch, $2 FROM $0.trivet_participant WHERE name = $1";
 
@@ -65,8 +98,9 @@ RETURNING id)sql";
 constexpr char kTakeEpochLock[] =
     "SELECT pg_advisory_lock_shared(hashtext('$0' || $1) & 2147483647, $2); ";
 
-constexpr char kEndSessions[] = R"sql(
-SELECT pg_terminate_backend(pid), pg_sleep(0.005) FROM pg_locks
+// The last part of a query for the participant's sessions.
+constexpr char kOfSessions[] = R"sql(
+FROM pg_locks
 WHERE locktype = 'advisory' AND objsubid = 2 AND pid <> pg_backend_pid()
   AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
   AND classid = (hashtext('$0' || $1) & 2147483647)::oid AND $2)sql";
@@ -100,21 +134,64 @@ absl::StatusOr<Resource::Identity> PostgresFencedConnection::Identify(
   return absl::UnavailableError(reply.status.message());
 }
 
+absl::Status PostgresFencedConnection::CreateMarkerTables() {
+  QueryReply reply = Continue(Sql(kMayUseMarkerTables, ""));
+  if (reply.status.ok() && reply.Value(0).empty()) {
+    reply = Continue(Sql(kCreateMarkerTables, "") + ";" +
+                     Sql(kMayUseMarkerTables, ""));
+  }
+  if (!reply.status.ok() && reply.sqlstate != kInsufficientPrivilege)
+    return absl::UnavailableError(reply.status.message());
+  const bool may_use = reply.status.ok() && reply.Value(0) == "t";
+  const std::string warning =
+      may_use ? ""
+              : server_->target.name +
+                    ": lost commits go unnoticed, because this role may not "
+                    "create or use trivet_marker, trivet_tally and "
+                    "trivet_term; run the statements under \"Data layout\" in "
+                    "the PostgreSQL guide, and restart the participant";
+  server_->Warn(PostgresServerState::kNoMarkers, warning);
+  return may_use ? absl::OkStatus() : absl::UnimplementedError(warning);
+}
+
+absl::Status PostgresFencedConnection::RaiseEpoch(
+    const std::string& participant, Epoch epoch,
+    const std::vector<TxnId>* waivers) {
+  const QueryReply stored =
+      Continue("BEGIN; " + LimitLockWaitsSql(server_->target.answer_timeout) +
+               Sql(kLockEpoch, participant));
+  absl::Status status = stored.status;
+  Epoch previous = 0;
+  if (status.ok() &&
+      (!absl::SimpleAtoi(stored.Value(0), &previous) || previous >= epoch))
+    return Deposed();
+  if (status.ok() && waivers != nullptr) {
+    status = ContinueWith([&](SqlSession& sql) {
+      const SqlDialect dialect =
+          PostgresDialect(server_->target.schema, participant);
+      SqlMarkers(&sql, &dialect, participant)
+          .BeginTerm(previous, epoch, *waivers);
+      return absl::OkStatus();
+    });
+  }
+  if (status.ok())
+    status = Continue(Sql(kRaiseEpoch, participant, epoch) + "; COMMIT").status;
+  if (status.ok())
+    status = EndSessions(participant, absl::StrCat("objid < ", epoch));
+  return status.ok() ? status : absl::UnavailableError(status.message());
+}
+
 absl::StatusOr<PostgresTerm> PostgresFencedConnection::Fence(
-    const std::string& participant, Epoch epoch) {
+    const std::string& participant, Epoch epoch,
+    const std::vector<TxnId>* waivers) {
   absl::StatusOr<Resource::Identity> identity = Identify(participant);
-  if (!identity.ok()) return identity.status();
-  const QueryReply raised =
-      Continue(LimitLockWaitsSql(server_->target.answer_timeout) +
-               Sql(kRaiseEpoch, participant, epoch));
-  if (raised.status.ok() && raised.rows.empty()) return Deposed();
-  const absl::Status status =
-      raised.status.ok()
-          ? EndSessions(participant, absl::StrCat("objid < ", epoch))
-          : raised.status;
-  if (!status.ok()) return absl::UnavailableError(status.message());
+  absl::Status status = identity.status();
+  if (status.ok() && waivers != nullptr) status = CreateMarkerTables();
+  if (status.ok()) status = RaiseEpoch(participant, epoch, waivers);
+  if (!status.ok()) return status;
   identity->epoch = epoch;
-  return PostgresTerm{participant, *std::move(identity)};
+  return PostgresTerm{participant, *std::move(identity), /*is_database=*/false,
+                      /*has_markers=*/waivers != nullptr};
 }
 
 absl::StatusOr<PostgresTerm> PostgresFencedConnection::JoinDatabases(
@@ -162,6 +239,24 @@ QueryReply PostgresFencedConnection::Continue(const std::string& sql) {
   if (reply.sqlstate == "25006") reply.lost = true;
   if (reply.lost) Abandon();
   return reply;
+}
+
+absl::Status PostgresFencedConnection::ContinueWith(
+    absl::FunctionRef<absl::Status(SqlSession&)> use) {
+  PostgresSession sql(handle(), server_->target.answer_timeout);
+  absl::Status status = use(sql);
+  if (sql.status().ok()) return status;
+  if (PQstatus(handle()) != CONNECTION_OK) Abandon();
+  return WithContext(server_->target.name,
+                     absl::UnavailableError(sql.status().message()));
+}
+
+absl::StatusOr<bool> PostgresFencedConnection::HasSession(
+    const std::string& participant) {
+  const QueryReply reply =
+      Continue("SELECT pid" + Sql(kOfSessions, participant, "true"));
+  if (!reply.status.ok()) return reply.status;
+  return !reply.rows.empty();
 }
 
 void PostgresFencedConnection::End() {
@@ -241,7 +336,9 @@ absl::Status PostgresFencedConnection::EndSessions(
     const std::string& participant, const std::string& which) {
   const MonotonicTime end = PollLoop::Now() + server_->target.answer_timeout;
   do {
-    const QueryReply reply = Continue(Sql(kEndSessions, participant, which));
+    const QueryReply reply =
+        Continue("SELECT pg_terminate_backend(pid), pg_sleep(0.005)" +
+                 Sql(kOfSessions, participant, which));
     if (!reply.status.ok() || reply.rows.empty())
       return WithContext("ending an earlier session", reply.status);
   } while (PollLoop::Now() < end);

@@ -21,11 +21,14 @@
 
 #include <libpq-fe.h>
 
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/substitute.h"
@@ -33,9 +36,11 @@
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/plain_mutex.h"
+#include "trivet/adapters/databases/sql_session.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -46,6 +51,7 @@ struct PostgresTerm {
   std::string participant;
   Resource::Identity identity;
   bool is_database = false;  // It comes from JoinDatabases.
+  bool has_markers = false;
 };
 
 // What the connections of one resource share.
@@ -59,6 +65,14 @@ struct PostgresServerState {
   // begins before they have ended.
   PlainMutex mu;
   std::set<int> abandoned ABSL_GUARDED_BY(mu);
+
+  enum Concern { kNoMarkers, kSweep, kForsaken };
+  // An empty text ends the warning.
+  void Warn(Concern concern, std::string text) {
+    const PlainLock lock(&mu);
+    warnings[concern] = std::move(text);
+  }
+  std::map<Concern, std::string> warnings ABSL_GUARDED_BY(mu);
 };
 
 class PostgresFencedConnection {
@@ -70,11 +84,13 @@ class PostgresFencedConnection {
   PostgresFencedConnection(const PostgresFencedConnection&) = delete;
   PostgresFencedConnection& operator=(const PostgresFencedConnection&) = delete;
 
-  // Each of these four needs an object of its own.
+  // Each of these four needs an object of its own. Without markers, `waivers`
+  // is null.
   absl::Status CreateTables();
   absl::StatusOr<Resource::Identity> Identify(const std::string& participant);
   absl::StatusOr<PostgresTerm> Fence(const std::string& participant,
-                                     Epoch epoch);
+                                     Epoch epoch,
+                                     const std::vector<TxnId>* waivers);
   absl::StatusOr<PostgresTerm> JoinDatabases(const std::string& database);
 
   // Runs the first statements of a call, which must be idempotent: they run
@@ -84,6 +100,12 @@ class PostgresFencedConnection {
 
   // REQUIRES: Begin has succeeded, and no reply since then was lost.
   QueryReply Continue(const std::string& sql);
+
+  // The same for statements with parameters. Returns the first error.
+  absl::Status ContinueWith(absl::FunctionRef<absl::Status(SqlSession&)> use);
+
+  // Whether any process of `participant` is connected, at any epoch.
+  absl::StatusOr<bool> HasSession(const std::string& participant);
 
   // Ends the call, and rolls back its transaction if that is still open.
   void End();
@@ -103,6 +125,9 @@ class PostgresFencedConnection {
   std::string IdentitySql(const std::string& participant) const;
   absl::StatusOr<PostgresTarget::Connection> Connect();
   void Abandon();
+  absl::Status CreateMarkerTables();
+  absl::Status RaiseEpoch(const std::string& participant, Epoch epoch,
+                          const std::vector<TxnId>* waivers);
   absl::Status Join(const PostgresTerm& term);
   absl::Status EndAbandoned();
   absl::Status EndSessions(const std::string& participant,

@@ -21,6 +21,7 @@
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_resource_statements.h"
+#include "src/databases/expiry_clock.h"
 #include "src/databases/sql_votes.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
@@ -31,6 +32,7 @@
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/log_store.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -48,7 +50,10 @@ class BranchThreads {
 
   BranchThreads(PostgresTarget target, SqlWork work,
                 PostgresResourceOptions options)
-      : server_(std::move(target)), work_(std::move(work)), options_(options) {}
+      : server_(std::move(target)),
+        work_(std::move(work)),
+        options_(options),
+        expiry_(options.key_retention) {}
 
   ~BranchThreads() {
     {
@@ -91,6 +96,7 @@ class BranchThreads {
   }
 
   PostgresServerState* server() { return &server_; }
+  ExpiryClock* expiry() { return &expiry_; }
   const PostgresResourceOptions& options() const { return options_; }
 
  private:
@@ -116,6 +122,7 @@ class BranchThreads {
   PostgresServerState server_;
   const SqlWork work_;
   const PostgresResourceOptions options_;
+  ExpiryClock expiry_;
 
   PlainMutex mu_;
   PostgresTerm term_ ABSL_GUARDED_BY(mu_);
@@ -136,8 +143,15 @@ class PostgresResourceImpl final : public PostgresResource, ForkGuard {
 
   absl::Status Fence(const std::string& participant, Epoch epoch) override {
     if (IsForked()) return CheckNotForked();
-    return threads_->SetTerm(
-        PostgresFencedConnection(threads_->server()).Fence(participant, epoch));
+    return threads_->SetTerm(PostgresFencedConnection(threads_->server())
+                                 .Fence(participant, epoch, nullptr));
+  }
+
+  absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
+                                const std::vector<TxnId>& waivers) override {
+    if (IsForked()) return CheckNotForked();
+    return threads_->SetTerm(PostgresFencedConnection(threads_->server())
+                                 .Fence(participant, epoch, &waivers));
   }
 
   absl::Status JoinDatabases(const std::string& database) override {
@@ -190,27 +204,61 @@ class PostgresResourceImpl final : public PostgresResource, ForkGuard {
                    [threads = threads_, reply = std::move(done)](
                        PostgresResourceStatements& branches,
                        const PostgresTerm& term) mutable {
-                     const absl::Status swept = Sweep(threads, branches, term);
-                     if (!swept.ok()) return std::move(reply)(swept);
+                     Sweep(threads, branches, term);
                      std::move(reply)(branches.List(term));
                    });
   }
 
- private:
-  // Deletes some expired keys now, and the rest between other calls.
-  static absl::Status Sweep(BranchThreads* threads,
-                            PostgresResourceStatements& branches,
-                            const PostgresTerm& term) {
-    const absl::StatusOr<bool> has_more = branches.DeleteExpiredKeys(term);
-    if (has_more.value_or(false)) {
-      threads->Post(BranchThreads::kFinishing,
-                    [threads](PostgresResourceStatements& next,
-                              const PostgresTerm& then) {
-                      // If this fails, the next scan fails too and reports it.
-                      Sweep(threads, next, then).IgnoreError();
-                    });
+  void FindKey(
+      std::string key,
+      ResourceDone<absl::StatusOr<std::optional<std::string>>> done) override {
+    if (IsForked()) return std::move(done)(CheckNotForked());
+    threads_->Post(BranchThreads::kFinishing,
+                   [request = std::move(key), reply = std::move(done)](
+                       PostgresResourceStatements& branches,
+                       const PostgresTerm& term) mutable {
+                     std::move(reply)(branches.FindKey(term, request));
+                   });
+  }
+
+  void Audit(const std::string& coordinator, AuditRequest request,
+             ResourceDone<absl::StatusOr<AuditResult>> done) override {
+    if (IsForked()) return std::move(done)(CheckNotForked());
+    threads_->Post(
+        BranchThreads::kFinishing,
+        [coordinator, asked = std::move(request), reply = std::move(done)](
+            PostgresResourceStatements& branches,
+            const PostgresTerm& term) mutable {
+          std::move(reply)(branches.Audit(term, coordinator, asked));
+        });
+  }
+
+  std::vector<std::string> SafetyWarnings() const override {
+    std::vector<std::string> warnings;
+    if (IsForked()) return warnings;
+    PostgresServerState* const server = threads_->server();
+    const PlainLock lock(&server->mu);
+    for (const auto& [concern, text] : server->warnings) {
+      if (!text.empty()) warnings.push_back(text);
     }
-    return has_more.status();
+    return warnings;
+  }
+
+ private:
+  // Deletes some expired rows now, and the rest between other calls.
+  static void Sweep(BranchThreads* threads,
+                    PostgresResourceStatements& branches,
+                    const PostgresTerm& term) {
+    const absl::StatusOr<bool> has_more =
+        branches.DeleteExpired(term, threads->expiry());
+    threads->server()->Warn(PostgresServerState::kSweep,
+                            SweepWarning(has_more.status()));
+    if (!has_more.value_or(false)) return;
+    threads->Post(
+        BranchThreads::kFinishing,
+        [threads](PostgresResourceStatements& next, const PostgresTerm& then) {
+          Sweep(threads, next, then);
+        });
   }
 
   // A callback may call this object while `owned_` is being destroyed.

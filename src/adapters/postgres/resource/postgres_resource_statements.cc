@@ -2,24 +2,36 @@
 
 #include "src/adapters/postgres/resource/postgres_resource_statements.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
+#include "src/adapters/postgres/resource/postgres_markers.h"
 #include "src/adapters/postgres/resource/postgres_session.h"
+#include "src/databases/expiry_clock.h"
+#include "src/databases/sql_markers.h"
 #include "src/databases/sql_votes.h"
+#include "src/internal/quoted.h"
 #include "src/internal/random.h"
+#include "src/txn/tally.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -31,22 +43,41 @@ constexpr size_t kGidSizeMax = 199;
 constexpr char kNoSuchBranch[] = "42704";
 
 // A prepared transaction keeps its advisory locks, also over a restart. So
-// these tell whether a branch with the same id or key is prepared. The key's
-// row is read by a later statement, which sees a commit that has just freed the
-// lock.
+// these tell whether a branch with the same id or key is prepared. Rows are
+// read by a later statement, which sees a commit that has just freed a lock.
 constexpr char kLockId[] =
-    "SELECT pg_try_advisory_xact_lock(hashtextextended($2, 0)), true";
-constexpr char kLockIdAndKey[] = R"sql(
-SELECT set_config('trivet.has_key', pg_try_advisory_xact_lock(
-  hashtextextended('$0' || $1 || encode($3, 'hex'), 1))::text, true);
-SELECT pg_try_advisory_xact_lock(hashtextextended($2, 0)),
-  current_setting('trivet.has_key')::boolean, key IS NOT NULL,
+    "set_config('trivet.has_id', "
+    "pg_try_advisory_xact_lock(hashtextextended($2, 0))::text, true)";
+constexpr char kLockKey[] = R"sql(
+set_config('trivet.has_key', pg_try_advisory_xact_lock(
+  hashtextextended('$0' || $1 || encode($2, 'hex'), 1))::text, true))sql";
+
+// The columns that BeginBranch returns. The last four need a key.
+enum BranchColumn : size_t {
+  kHasId,
+  kIsPast,
+  kHasKey,
+  kKeyIsKnown,
+  kKeyWork,
+  kKeyResult
+};
+
+constexpr char kReadIsPast[] = R"sql(
+EXISTS (SELECT FROM $0.trivet_marker WHERE participant = $1 AND coordinator = $2
+        AND epoch = $3 AND sequence = $4) OR
+EXISTS (SELECT FROM $0.trivet_tally WHERE participant = $1 AND coordinator = $2
+        AND (horizon_epoch, horizon_sequence) > ($3, $4)))sql";
+
+constexpr char kReadKey[] = R"sql(
+, current_setting('trivet.has_key')::boolean, key IS NOT NULL,
   encode(work, 'base64'), encode(result, 'base64')
 FROM (SELECT) AS one
-LEFT JOIN $0.trivet_request ON participant = $1 AND key = $3)sql";
+LEFT JOIN $0.trivet_request ON participant = $1 AND key = $2)sql";
 
 constexpr char kAddKey[] =
     "INSERT INTO $0.trivet_request VALUES ($1, $2, $3, $4); ";
+constexpr char kAddMarker[] =
+    "INSERT INTO $0.trivet_marker VALUES ($1, $2, $3, $4); ";
 
 constexpr char kListBranches[] = R"sql(
 SELECT gid FROM pg_prepared_xacts
@@ -56,16 +87,32 @@ constexpr char kDeleteExpiredKeys[] = R"sql(
 WITH deleted AS (
   DELETE FROM $0.trivet_request WHERE participant = $1 AND key IN (
     SELECT key FROM $0.trivet_request
-    WHERE participant = $1 AND committed < now() - interval '$2 ms' LIMIT $3)
+    WHERE participant = $1 AND committed < to_timestamp($2 / 1000.0) LIMIT $3)
   RETURNING true
-) SELECT count(*) = $3 FROM deleted)sql";
+) SELECT count(*) = $3 FROM deleted; COMMIT)sql";
+
+absl::StatusOr<std::string> BytesIn(const QueryReply& reply,
+                                    BranchColumn column) {
+  std::string bytes;
+  if (absl::Base64Unescape(reply.Value(column), &bytes)) return bytes;
+  return absl::InternalError("the key's row is not in base64");
+}
 
 }  // namespace
 
-// The length keeps "a" from listing the branches of "a/b".
 std::string PostgresResourceStatements::Prefix(const PostgresTerm& term) const {
-  return absl::StrCat("trivet/", target_.schema, "/", term.participant.size(),
-                      ":", term.participant, "/");
+  return BranchName::Prefix(target_.schema, term.participant);
+}
+
+absl::Status PostgresResourceStatements::WithMarkers(
+    const PostgresTerm& term,
+    absl::FunctionRef<absl::Status(SqlMarkers&)> use) {
+  return connection_.ContinueWith([&](SqlSession& sql) {
+    const SqlDialect dialect =
+        PostgresDialect(target_.schema, term.participant);
+    SqlMarkers markers(&sql, &dialect, term.participant);
+    return use(markers);
+  });
 }
 
 Vote PostgresResourceStatements::Prepare(const PostgresTerm& term,
@@ -77,11 +124,10 @@ Vote PostgresResourceStatements::Prepare(const PostgresTerm& term,
   return vote;
 }
 
-// Returns whether the id and the key are free, whether the key has committed,
-// and then its work and result.
 QueryReply PostgresResourceStatements::BeginBranch(const PostgresTerm& term,
-                                                   const std::string& gid,
+                                                   const TxnId& id,
                                                    const std::string& key) {
+  const std::string& name = term.participant;
   // With jitter, one side of a deadlock gives up first and the other succeeds.
   const auto half = static_cast<uint64_t>(
       absl::ToInt64Milliseconds(options_.lock_timeout) / 2);
@@ -91,8 +137,16 @@ QueryReply PostgresResourceStatements::BeginBranch(const PostgresTerm& term,
           "BEGIN; SET LOCAL lock_timeout = ", half + RandomSeed() % (half + 1),
           "; SET LOCAL statement_timeout = ",
           absl::ToInt64Milliseconds(options_.statement_timeout), "; ",
-          connection_.Sql(key.empty() ? kLockId : kLockIdAndKey,
-                          term.participant, SqlLiteral(gid), Bytea(key))));
+          "SELECT ",
+          connection_.Sql(kLockId, name,
+                          SqlLiteral(Prefix(term) + id.ToString())),
+          key.empty() ? "" : "," + connection_.Sql(kLockKey, name, Bytea(key)),
+          "; SELECT current_setting('trivet.has_id')::boolean, ",
+          term.has_markers
+              ? connection_.Sql(kReadIsPast, name, SqlLiteral(id.coordinator),
+                                id.number.epoch, id.number.sequence)
+              : "false",
+          key.empty() ? "" : connection_.Sql(kReadKey, name, Bytea(key))));
 }
 
 Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
@@ -107,23 +161,23 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
                      "; shorten the names of the coordinator, the participant "
                      "or the schema")));
   }
-  QueryReply reply = BeginBranch(term, gid, key);
-  if (reply.status.ok() && reply.Value(0) == "f") {
+  QueryReply reply = BeginBranch(term, id, key);
+  if (reply.status.ok() && reply.Value(kHasId) == "f") {
     // Its vote was lost in a crash, and its result with it.
     connection_.End();
     reply.status = Finish(term, id, Decision::kAbort);
-    if (reply.status.ok()) reply = BeginBranch(term, gid, key);
+    if (reply.status.ok()) reply = BeginBranch(term, id, key);
   }
   if (!reply.status.ok()) return VoteRetry(reply.status);
-  if (reply.Value(2) == "t") {
-    std::string done;
-    std::string result;
-    if (!absl::Base64Unescape(reply.Value(3), &done) ||
-        !absl::Base64Unescape(reply.Value(4), &result))
-      return VoteRetry(absl::InternalError("the key's row is not in base64"));
-    return VoteRepeated(done == work, std::move(result));
+  if (reply.Value(kKeyIsKnown) == "t") {
+    const absl::StatusOr<std::string> done = BytesIn(reply, kKeyWork);
+    absl::StatusOr<std::string> result =
+        done.ok() ? BytesIn(reply, kKeyResult) : done;
+    if (!result.ok()) return VoteRetry(result.status());
+    return VoteRepeated(*done == work, *std::move(result));
   }
-  if (reply.Value(1) != "t") return VoteInProgress();
+  if (reply.Value(kIsPast) == "t") return VoteTooLate();
+  if (reply.Value(kHasKey) == "f") return VoteRetry(KeyInProgress());
 
   PostgresSession sql(connection_.handle(),
                       options_.statement_timeout + target_.answer_timeout);
@@ -138,9 +192,13 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
       key.empty() ? ""
                   : connection_.Sql(kAddKey, term.participant, Bytea(key),
                                     Bytea(work), Bytea(*result)),
+      term.has_markers ? connection_.Sql(kAddMarker, term.participant,
+                                         SqlLiteral(id.coordinator),
+                                         id.number.epoch, id.number.sequence)
+                       : "",
       "PREPARE TRANSACTION ", SqlLiteral(gid)));
   if (reply.status.ok()) return VoteWith(Vote::kYes, *std::move(result));
-  // It may be prepared. If this fails too, the orphan scan aborts it.
+  // It may be prepared. If this fails too, the next scan finds it.
   if (reply.lost || reply.unreplicated)
     Finish(term, id, Decision::kAbort).IgnoreError();
   return VoteNo(SessionErrorOf(reply));  // A deferred constraint is a refusal.
@@ -154,39 +212,118 @@ absl::Status PostgresResourceStatements::Finish(const PostgresTerm& term,
       absl::StrCat(decision == Decision::kCommit ? "COMMIT" : "ROLLBACK",
                    " PREPARED ", SqlLiteral(Prefix(term) + id.ToString())));
   if (reply.sqlstate != kNoSuchBranch) return reply.status;
-  // An earlier try has finished it, perhaps without waiting for the standbys.
-  return connection_.Begin(term, kAwaitStandbys).status;
+  // An earlier try may have finished it without waiting for the standbys.
+  absl::Status status = connection_.Begin(term, kAwaitStandbys).status;
+  if (!status.ok() || decision == Decision::kAbort || !term.has_markers)
+    return status;
+  return WithMarkers(term, [&](SqlMarkers& markers) {
+    return CheckCommitted(id.number, markers.Of(id.coordinator));
+  });
 }
 
 absl::StatusOr<std::vector<TxnId>> PostgresResourceStatements::List(
     const PostgresTerm& term) {
-  const std::string prefix = Prefix(term);
   const QueryReply reply = connection_.Begin(
-      term,
-      connection_.Sql(kListBranches, term.participant, SqlLiteral(prefix)));
+      term, connection_.Sql(kListBranches, term.participant,
+                            SqlLiteral("trivet/" + target_.schema + "/")));
   if (!reply.status.ok()) return reply.status;
   std::vector<TxnId> ids;
+  std::map<std::string, int> others;
   for (const std::string& gid : reply.Column()) {
-    // Anything else was not prepared by trivet.
-    absl::StatusOr<TxnId> id =
-        TxnId::Parse(gid.substr(std::min(prefix.size(), gid.size())));
-    if (id.ok()) ids.push_back(*std::move(id));
+    std::optional<BranchName> name = BranchName::Parse(gid);
+    if (!name.has_value()) continue;
+    if (name->participant == term.participant) {
+      ids.push_back(std::move(name->id));
+    } else if (!absl::StartsWith(name->participant, ParticipantOf(""))) {
+      ++others[name->participant];
+    }
   }
+  if (absl::Status status = WarnOfForsaken(others); !status.ok()) return status;
   return ids;
 }
 
-absl::StatusOr<bool> PostgresResourceStatements::DeleteExpiredKeys(
-    const PostgresTerm& term) {
-  // Longer times would overflow PostgreSQL's timestamps.
-  const absl::Duration retention =
-      std::min(options_.key_retention, absl::Hours(24 * 365 * 1000));
+// `branches` counts those of the other participants.
+absl::Status PostgresResourceStatements::WarnOfForsaken(
+    const std::map<std::string, int>& branches) {
+  std::string text;
+  for (const auto& [participant, count] : branches) {
+    const absl::StatusOr<bool> is_connected =
+        connection_.HasSession(participant);
+    if (!is_connected.ok()) return is_connected.status();
+    if (*is_connected) continue;
+    absl::StrAppend(&text, "participant ", Quoted(participant, kGidSizeMax),
+                    " is not running, and keeps ", count,
+                    count == 1 ? " branch" : " branches", " prepared in ",
+                    target_.name, "; ");
+  }
+  if (!text.empty())
+    text +=
+        "start it, or use `trivet txn resolve` and then `trivet txn retire`";
+  server_.Warn(PostgresServerState::kForsaken, std::move(text));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::optional<std::string>> PostgresResourceStatements::FindKey(
+    const PostgresTerm& term, const std::string& key) {
   const QueryReply reply = connection_.Begin(
       term,
-      LimitLockWaitsSql(target_.answer_timeout) +
-          connection_.Sql(kDeleteExpiredKeys, term.participant,
-                          absl::ToInt64Milliseconds(retention), kKeysPerSweep));
+      absl::StrCat(LimitLockWaitsSql(target_.answer_timeout), "SELECT ",
+                   connection_.Sql(kLockKey, term.participant, Bytea(key)),
+                   "; SELECT true, false",
+                   connection_.Sql(kReadKey, term.participant, Bytea(key))));
+  if (!reply.status.ok()) return absl::UnavailableError(reply.status.message());
+  if (reply.Value(kKeyIsKnown) == "t") return BytesIn(reply, kKeyResult);
+  if (reply.Value(kHasKey) == "f") return KeyInProgress();
+  return std::nullopt;
+}
+
+absl::StatusOr<AuditResult> PostgresResourceStatements::Audit(
+    const PostgresTerm& term, const std::string& coordinator,
+    const AuditRequest& request) {
+  const absl::Cleanup end = [this] { connection_.End(); };
+  absl::Status status =
+      connection_
+          .Begin(term, "BEGIN; " + LimitLockWaitsSql(target_.answer_timeout) +
+                           "SELECT")
+          .status;
+  if (status.ok() && !term.has_markers) status = NotMarking();
+  absl::StatusOr<AuditResult> result;
+  if (status.ok()) {
+    status = WithMarkers(term, [&](SqlMarkers& markers) {
+      result = RunAudit(coordinator, request, markers.Of(coordinator));
+      return result.status();
+    });
+  }
+  if (status.ok()) status = connection_.Continue("COMMIT").status;
+  if (!status.ok()) return status;
+  return result;
+}
+
+absl::StatusOr<bool> PostgresResourceStatements::DeleteExpired(
+    const PostgresTerm& term, ExpiryClock* clock) {
+  const absl::Cleanup end = [this] { connection_.End(); };
+  QueryReply reply = connection_.Begin(
+      term, "BEGIN; " + LimitLockWaitsSql(target_.answer_timeout) +
+                "SELECT floor(extract(epoch FROM now()) * 1000)::bigint");
   if (!reply.status.ok()) return reply.status;
-  return reply.Value(0) == "t";
+  int64_t millis = 0;
+  if (!absl::SimpleAtoi(reply.Value(0), &millis))
+    return absl::InternalError("the server's time is not a number");
+  absl::Time cutoff;
+  bool has_markers = false;
+  absl::Status status = WithMarkers(term, [&](SqlMarkers& markers) {
+    cutoff =
+        clock->Cutoff(absl::FromUnixMillis(millis), ExpiryClock::Steady::now(),
+                      term.has_markers ? &markers : nullptr);
+    has_markers = term.has_markers && markers.DeleteExpired(cutoff);
+    return absl::OkStatus();
+  });
+  if (!status.ok()) return status;
+  reply = connection_.Continue(
+      connection_.Sql(kDeleteExpiredKeys, term.participant,
+                      absl::ToUnixMillis(cutoff), kKeysPerSweep));
+  if (!reply.status.ok()) return reply.status;
+  return has_markers || reply.Value(0) == "t";
 }
 
 }  // namespace internal

@@ -9,17 +9,23 @@
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_RESOURCE_STATEMENTS_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_RESOURCE_STATEMENTS_H_
 
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
+#include "src/databases/expiry_clock.h"
+#include "src/databases/sql_markers.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_resource.h"
 #include "trivet/config.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -31,7 +37,8 @@ class PostgresResourceStatements {
   // Does not own its arguments.
   PostgresResourceStatements(PostgresServerState* server, const SqlWork* work,
                              const PostgresResourceOptions* options)
-      : target_(server->target),
+      : server_(*server),
+        target_(server->target),
         work_(*work),
         options_(*options),
         connection_(server) {}
@@ -42,16 +49,29 @@ class PostgresResourceStatements {
                       Decision decision);
   absl::StatusOr<std::vector<TxnId>> List(const PostgresTerm& term);
 
-  // Deletes one batch of expired keys. Returns whether more may remain.
-  absl::StatusOr<bool> DeleteExpiredKeys(const PostgresTerm& term);
+  absl::StatusOr<std::optional<std::string>> FindKey(const PostgresTerm& term,
+                                                     const std::string& key);
+  absl::StatusOr<AuditResult> Audit(const PostgresTerm& term,
+                                    const std::string& coordinator,
+                                    const AuditRequest& request);
+
+  // Deletes one batch of expired keys and markers. Returns whether more may
+  // remain.
+  absl::StatusOr<bool> DeleteExpired(const PostgresTerm& term,
+                                     ExpiryClock* clock);
 
  private:
   std::string Prefix(const PostgresTerm& term) const;
-  QueryReply BeginBranch(const PostgresTerm& term, const std::string& gid,
+  // REQUIRES: the call has begun.
+  absl::Status WithMarkers(const PostgresTerm& term,
+                           absl::FunctionRef<absl::Status(SqlMarkers&)> use);
+  absl::Status WarnOfForsaken(const std::map<std::string, int>& branches);
+  QueryReply BeginBranch(const PostgresTerm& term, const TxnId& id,
                          const std::string& key);
   Vote RunBranch(const PostgresTerm& term, const TxnId& id,
                  const std::string& key, const std::string& work);
 
+  PostgresServerState& server_;
   const PostgresTarget& target_;
   const SqlWork& work_;
   const PostgresResourceOptions& options_;

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The names of a PostgresResource's branches, and its marker tables. The
+// resource and `trivet txn` share them.
+
+#ifndef TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_MARKERS_H_
+#define TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_MARKERS_H_
+
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "src/databases/resource_data.h"
+#include "src/databases/sql_markers.h"
+#include "trivet/adapters/postgres/postgres_options.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// The name of a prepared branch: trivet/SCHEMA/LENGTH:PARTICIPANT/ID. The
+// length keeps "a" from listing the branches of "a/b".
+struct BranchName {
+  static std::string Prefix(const std::string& schema,
+                            const std::string& participant);
+  // Returns nullopt for a name that is not trivet's.
+  static std::optional<BranchName> Parse(const std::string& gid);
+
+  std::string schema;
+  std::string participant;
+  TxnId id;
+};
+
+SqlDialect PostgresDialect(const std::string& schema,
+                           const std::string& participant);
+
+// Every participant that has a row or a branch in the database, in any schema.
+TRIVET_EXPORT absl::StatusOr<ResourceDataList> OpenPostgresResourceData(
+    const PostgresOptions& options);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_MARKERS_H_

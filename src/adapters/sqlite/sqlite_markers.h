@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The marker tables of a SqliteResource, for the resource and for `trivet txn`.
+
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_MARKERS_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_MARKERS_H_
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "src/databases/resource_data.h"
+#include "src/databases/sql_markers.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+const SqlDialect& SqliteDialect();
+
+// Empty unless the file is that of a SqliteResource. Creates and changes
+// nothing.
+TRIVET_EXPORT absl::StatusOr<ResourceDataList> OpenSqliteResourceData(
+    const std::string& path);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_MARKERS_H_

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ExpiryClock: the time by which request keys and markers expire. It follows
+// the database's clock, but gains at most a tenth on real time, and a tenth of
+// the retention at each start. A step of the database's clock would otherwise
+// expire every key at once.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_DATABASES_EXPIRY_CLOCK_H_
+#define TRIVET_SRC_DATABASES_EXPIRY_CLOCK_H_
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/time/time.h"
+#include "src/databases/sql_markers.h"
+#include "src/internal/plain_mutex.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class ExpiryClock {
+ public:
+  using Steady = std::chrono::steady_clock;
+
+  // Longer times would overflow PostgreSQL's timestamps.
+  explicit ExpiryClock(absl::Duration retention)
+      : retention_(std::min(retention, absl::Hours(24 * 365 * 1000))) {}
+
+  // Returns the time before which rows have expired. Keeps this clock in
+  // `tables`, unless that is null.
+  absl::Time Cutoff(absl::Time in_database, Steady::time_point now,
+                    SqlMarkers* tables) {
+    const std::optional<absl::Time> stored =
+        tables == nullptr ? std::nullopt : tables->ReadClock();
+    const absl::Time time = Advance(in_database, now, stored);
+    if (tables != nullptr &&
+        (!stored || absl::AbsDuration(time - *stored) > kPrecision))
+      tables->WriteClock(time);
+    return time - retention_;
+  }
+
+ private:
+  static constexpr double kGain = 0.1;
+  static constexpr absl::Duration kPrecision =
+      absl::Minutes(1);  // Of the stored time.
+
+  absl::Time Advance(absl::Time in_database, Steady::time_point now,
+                     std::optional<absl::Time> stored) {
+    const PlainLock lock(&mu_);
+    absl::Time limit = absl::InfiniteFuture();
+    if (time_.has_value()) {
+      limit = *time_ + absl::FromChrono(now - read_at_) * (1 + kGain);
+    } else if (stored.has_value()) {
+      limit = *stored + kPrecision + retention_ * kGain;
+    }
+    read_at_ = now;
+    return time_.emplace(std::min(in_database, limit));
+  }
+
+  const absl::Duration retention_;
+  PlainMutex mu_;
+  std::optional<absl::Time> time_ ABSL_GUARDED_BY(mu_);
+  Steady::time_point read_at_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_DATABASES_EXPIRY_CLOCK_H_

@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/databases/sql_markers.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/time/time.h"
+#include "src/databases/sql_votes.h"
+#include "src/txn/tally.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+TxnNumber NumberOf(const SqlValue& epoch, const SqlValue& sequence) {
+  return {static_cast<uint64_t>(epoch.number),
+          static_cast<uint64_t>(sequence.number)};
+}
+
+std::string RowsOf(const std::vector<TxnNumber>& numbers) {
+  return "(VALUES " +
+         absl::StrJoin(numbers, ", ",
+                       [](std::string* text, TxnNumber number) {
+                         absl::StrAppend(text, "(", number.epoch, ", ",
+                                         number.sequence, ")");
+                       }) +
+         ")";
+}
+
+}  // namespace
+
+std::vector<SqlSession::Row> SqlMarkers::Run(const std::string& text,
+                                             const SqlSession::Row& values) {
+  const std::string coordinator = dialect_.literal(coordinator_);
+  return sql_.Run(
+      absl::StrReplaceAll(
+          text, {{"{schema}", dialect_.prefix},
+                 {"{participant}", participant_},
+                 {"{coordinator}", coordinator},
+                 {"{own}", absl::StrCat("participant = ", participant_,
+                                        " AND coordinator = ", coordinator)}}),
+      values);
+}
+
+void SqlMarkers::BeginTerm(Epoch previous, Epoch epoch,
+                           const std::vector<TxnId>& waivers) {
+  const auto marked =
+      Run("SELECT epoch FROM {schema}trivet_term WHERE participant = "
+          "{participant}");
+  const bool had_markers =
+      !marked.empty() && static_cast<Epoch>(marked[0][0].number) == previous;
+  if (previous != 0 && !had_markers) {
+    Run("UPDATE {schema}trivet_tally SET commits = NULL WHERE participant = "
+        "{participant}");
+    for (const TxnId& end : waivers) Waive(end.number, Of(end.coordinator));
+  }
+  Run("INSERT INTO {schema}trivet_term VALUES ({participant}, $1, NULL) "
+      "ON CONFLICT (participant) DO UPDATE SET epoch = excluded.epoch",
+      {epoch});
+}
+
+std::optional<absl::Time> SqlMarkers::ReadClock() {
+  const auto rows =
+      Run("SELECT clock FROM {schema}trivet_term WHERE participant = "
+          "{participant}");
+  if (rows.empty() || rows[0][0].is_null()) return std::nullopt;
+  return absl::FromUnixSeconds(rows[0][0].number);
+}
+
+void SqlMarkers::WriteClock(absl::Time time) {
+  Run("UPDATE {schema}trivet_term SET clock = $1 WHERE participant = "
+      "{participant}",
+      {absl::ToUnixSeconds(time)});
+}
+
+// Numbers rise with time, so the oldest markers need no index of their own.
+bool SqlMarkers::DeleteExpired(absl::Time cutoff) {
+  bool has_more = false;
+  for (const std::string& coordinator : Coordinators()) {
+    const TxnNumber horizon =
+        Of(coordinator)->ReadTally().value_or(Tally()).horizon;
+    const auto oldest = Run(
+        absl::StrCat(
+            "SELECT epoch, sequence FROM (SELECT * FROM {schema}trivet_marker "
+            "WHERE {own} AND (epoch, sequence) < ($1, $2) ORDER BY epoch, "
+            "sequence LIMIT ",
+            kKeysPerSweep, ") AS oldest WHERE committed < ", dialect_.from_unix,
+            "($3) ORDER BY epoch, sequence"),
+        {horizon.epoch, horizon.sequence, absl::ToUnixSeconds(cutoff)});
+    if (oldest.empty()) continue;
+    Run("DELETE FROM {schema}trivet_marker WHERE {own} AND (epoch, sequence) "
+        "<= ($1, $2)",
+        oldest.back());
+    has_more = has_more || oldest.size() == kKeysPerSweep;
+  }
+  return has_more;
+}
+
+std::vector<std::string> SqlMarkers::Coordinators() {
+  std::vector<std::string> names;
+  for (const SqlSession::Row& row :
+       Run("SELECT coordinator FROM {schema}trivet_tally WHERE participant = "
+           "{participant} ORDER BY coordinator"))
+    names.push_back(row[0].text);
+  return names;
+}
+
+std::optional<Tally> SqlMarkers::ReadTally() {
+  const auto rows =
+      Run("SELECT horizon_epoch, horizon_sequence, commits, origin_epoch, "
+          "origin_sequence, finding "
+          "FROM {schema}trivet_tally WHERE {own}");
+  if (rows.empty()) return std::nullopt;
+  const SqlSession::Row& row = rows[0];
+  return Tally{NumberOf(row[0], row[1]),
+               row[2].is_null() ? std::nullopt : std::optional(row[2].number),
+               NumberOf(row[3], row[4]), row[5].text};
+}
+
+void SqlMarkers::WriteTally(const Tally& tally) {
+  Run("INSERT INTO {schema}trivet_tally VALUES ({participant}, {coordinator}, "
+      "$1, $2, $3, $4, $5, $6) "
+      "ON CONFLICT (participant, coordinator) DO UPDATE SET horizon_epoch = "
+      "$1, horizon_sequence = $2, "
+      "commits = $3, origin_epoch = $4, origin_sequence = $5, finding = $6",
+      {tally.horizon.epoch, tally.horizon.sequence, tally.count,
+       tally.origin.epoch, tally.origin.sequence,
+       SqlValue::Blob(tally.finding)});
+}
+
+std::vector<TxnNumber> SqlMarkers::ListBranches() {
+  std::vector<TxnNumber> numbers;
+  for (const TxnId& id : dialect_.list_branches(sql_)) {
+    if (id.coordinator == coordinator_) numbers.push_back(id.number);
+  }
+  return numbers;
+}
+
+int64_t SqlMarkers::CountMarkers(TxnNumber first, TxnNumber end,
+                                 const std::vector<TxnNumber>& except) {
+  const auto rows = Run(
+      "SELECT count(*) FROM {schema}trivet_marker WHERE {own} "
+      "AND (epoch, sequence) >= ($1, $2) AND (epoch, sequence) < ($3, $4)" +
+          (except.empty() ? ""
+                          : " AND (epoch, sequence) NOT IN " + RowsOf(except)),
+      {first.epoch, first.sequence, end.epoch, end.sequence});
+  return rows.empty() ? 0 : rows[0][0].number;
+}
+
+bool SqlMarkers::HasMarker(TxnNumber number) {
+  return !Run("SELECT 1 FROM {schema}trivet_marker WHERE {own} AND epoch = $1 "
+              "AND sequence = $2",
+              {number.epoch, number.sequence})
+              .empty();
+}
+
+std::optional<TxnNumber> SqlMarkers::LastMarker() {
+  const auto rows =
+      Run("SELECT epoch, sequence FROM {schema}trivet_marker WHERE {own} "
+          "ORDER BY epoch DESC, sequence DESC LIMIT 1");
+  if (rows.empty()) return std::nullopt;
+  return NumberOf(rows[0][0], rows[0][1]);
+}
+
+void SqlMarkers::AddMarker(TxnNumber number) {
+  Run(absl::StrCat("INSERT INTO {schema}trivet_marker VALUES ({participant}, "
+                   "{coordinator}, $1, $2, ",
+                   dialect_.now, ") ON CONFLICT DO NOTHING"),
+      {number.epoch, number.sequence});
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// SqlMarkers: one participant's rows in trivet_marker, trivet_tally and
+// trivet_term, in PostgreSQL or SQLite. Each adapter's README has the columns.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_DATABASES_SQL_MARKERS_H_
+#define TRIVET_SRC_DATABASES_SQL_MARKERS_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/txn/tally.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+struct SqlDialect {
+  std::string prefix;  // Of a table's name.
+  std::string (*literal)(std::string_view text);
+  const char* now;        // The value of trivet_marker.committed.
+  const char* from_unix;  // A function that makes such a value from seconds.
+  // Returns the participant's prepared branches.
+  std::function<std::vector<TxnId>(SqlSession&)> list_branches;
+};
+
+class TRIVET_EXPORT SqlMarkers final : public MarkerTables {
+ public:
+  // Does not own `sql` and `dialect`. The session keeps any error.
+  SqlMarkers(SqlSession* sql, const SqlDialect* dialect,
+             const std::string& participant)
+      : sql_(*sql),
+        dialect_(*dialect),
+        participant_(dialect->literal(participant)) {}
+
+  // Records that the term `epoch`, which follows `previous`, has markers. See
+  // Resource::FenceWithMarkers.
+  void BeginTerm(Epoch previous, Epoch epoch,
+                 const std::vector<TxnId>& waivers);
+
+  // See ExpiryClock.
+  std::optional<absl::Time> ReadClock();
+  void WriteClock(absl::Time time);
+
+  // Deletes one batch of the markers below the horizons that are older than
+  // `cutoff`. Returns whether more may remain.
+  bool DeleteExpired(absl::Time cutoff);
+
+  std::vector<std::string> Coordinators();
+
+  // Chooses the coordinator for the methods of MarkerTables.
+  MarkerTables* Of(const std::string& coordinator) {
+    coordinator_ = coordinator;
+    return this;
+  }
+
+ private:
+  absl::Status status() const override { return sql_.status(); }
+  std::optional<Tally> ReadTally() override;
+  void WriteTally(const Tally& tally) override;
+  std::vector<TxnNumber> ListBranches() override;
+  int64_t CountMarkers(TxnNumber first, TxnNumber end,
+                       const std::vector<TxnNumber>& except) override;
+  bool HasMarker(TxnNumber number) override;
+  std::optional<TxnNumber> LastMarker() override;
+  void AddMarker(TxnNumber number) override;
+
+  // In `text`, {schema} is the prefix, {participant} and {coordinator} are
+  // literals, and {own} selects their rows.
+  std::vector<SqlSession::Row> Run(const std::string& text,
+                                   const SqlSession::Row& values = {});
+
+  SqlSession& sql_;
+  const SqlDialect& dialect_;
+  const std::string participant_;  // As a literal.
+  std::string coordinator_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_DATABASES_SQL_MARKERS_H_
