@@ -196,6 +196,16 @@ absl::Status GrpcSettings::CheckSender(const OwnCertificate& own,
       "; issue one with ", Quoted(name, 255), " for the role ", Quoted(role)));
 }
 
+bool GrpcSettings::HasNewFiles() const {
+  if (!options_.tls.has_value()) return false;
+  const absl::StatusOr<PemFiles> now =
+      PemFiles{options_.tls->ca, options_.tls->certificate, options_.tls->key}
+          .Read();
+  const Certificate used = certificate();
+  return now.ok() && (now->ca != used->pem.ca || now->cert != used->pem.cert ||
+                      now->key != used->pem.key);
+}
+
 absl::Status GrpcSettings::CheckStillValid() const {
   if (!options_.tls.has_value()) return absl::OkStatus();
   const absl::Status status =

@@ -58,6 +58,8 @@ class GrpcSettings {
   // serves `roles`. Without TLS the certificate is empty.
   absl::StatusOr<Certificate> ReadCertificate(
       bool has_peers, const std::set<std::string>& roles) const;
+  // Whether the files can be read, and differ from those in use.
+  bool HasNewFiles() const;
   Certificate UseCertificate(Certificate next);  // Returns the previous one.
   Certificate certificate() const;
 

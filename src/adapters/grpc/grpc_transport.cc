@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -26,6 +25,7 @@
 #include "src/adapters/grpc/grpc_service.h"
 #include "src/adapters/grpc/grpc_settings.h"
 #include "src/adapters/grpc/listen_check.h"
+#include "src/adapters/grpc/pem_watcher.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
@@ -71,6 +71,17 @@ class GrpcTransport::Impl : public internal::ForkGuard {
       status.Update(RestartServer());
     }
     return status;
+  }
+
+  // Unfit files are tried again, because a renewal replaces them one by one.
+  absl::Status WatchCertificate() {
+    if (!settings_->options().tls.has_value()) return absl::OkStatus();
+    return watcher_.Start([this] {
+      absl::Status status =
+          settings_->HasNewFiles() ? LoadAndListen() : absl::OkStatus();
+      const MutexLock lock(&mu_);
+      reload_error_ = std::move(status);
+    });
   }
 
   void AddTo(grpc::ServerBuilder* builder) {
@@ -160,6 +171,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
   }
 
   void Stop() {
+    watcher_.Stop();
     const MutexLock control(&control_mu_);
     stopped_ = true;
     for (const auto& peer : AllPeers()) peer->Stop();
@@ -185,11 +197,10 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     TransportStatus status;
     for (const auto& peer : AllPeers()) status.links.push_back(peer->Link());
     // A peer rejects an expired certificate with a bare "Socket closed".
-    std::optional<absl::Status> own;
+    const absl::Status own = settings_->CheckStillValid();
+    status.certificate_has_expired = !own.ok();
     for (TransportStatus::Link& link : status.links) {
-      if (link.error.ok()) continue;
-      if (!own.has_value()) own = settings_->CheckStillValid();
-      if (!own->ok()) link.error = *own;
+      if (!link.error.ok() && !own.ok()) link.error = own;
     }
     const GrpcTransportCounters counters = Counters();
     status.received = counters.received;
@@ -199,6 +210,8 @@ class GrpcTransport::Impl : public internal::ForkGuard {
                       {"forged", counters.forged},
                       {"malformed", counters.malformed}};
     status.certificate_expiry = settings_->certificate()->expiry;
+    const MutexLock lock(&mu_);
+    status.certificate_error = reload_error_;
     return status;
   }
 
@@ -282,6 +295,9 @@ class GrpcTransport::Impl : public internal::ForkGuard {
   std::set<std::string> own_roles_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, PeerList> peers_ ABSL_GUARDED_BY(mu_);
 
+  absl::Status reload_error_ ABSL_GUARDED_BY(mu_);
+  internal::PemWatcher watcher_;
+
   // Last, because its destructor waits for receivers, which may call Send.
   InProcessTransport local_;
 };
@@ -296,6 +312,7 @@ absl::StatusOr<std::unique_ptr<GrpcTransport>> GrpcTransport::Create(
   std::unique_ptr<GrpcTransport> transport(
       new GrpcTransport(internal::MakeForkSafe<Impl>(executor, settings)));
   status = transport->impl_->LoadAndListen();
+  if (status.ok()) status = transport->impl_->WatchCertificate();
   if (!status.ok()) return status;
   for (const auto& [role, address] : settings->options().peers)
     transport->SetPeer(role, address);

@@ -13,6 +13,7 @@
 #include "gtest/gtest.h"
 #include "tests/adapters/grpc/grpc_side.h"
 #include "tests/support/certificates.h"
+#include "tests/support/real_time.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 
 namespace trivet {
@@ -88,8 +89,27 @@ TEST_F(OwnCertificateTest, ReportsItsExpiry) {
       a.net->Diagnose().certificate_expiry - absl::Now();
   EXPECT_GT(left, absl::Hours(47));
   EXPECT_LE(left, absl::Hours(48));
+  EXPECT_FALSE(a.net->Diagnose().certificate_has_expired);
   EXPECT_EQ(GrpcSide("c").net->Diagnose().certificate_expiry,
             absl::InfiniteFuture());
+}
+
+TEST_F(OwnCertificateTest, ChangedFilesAreUsedOrReportedWithoutACall) {
+  const TlsFiles own = OnLoopback(&files, "a").tls.value_or(TlsFiles());
+  const TlsFiles other = OnLoopback(&files, "b").tls.value_or(TlsFiles());
+  const auto replace = [](const std::string& from, const std::string& to) {
+    std::filesystem::copy_file(
+        from, to, std::filesystem::copy_options::overwrite_existing);
+  };
+  a.net->Unregister("a");
+  replace(other.key, own.key);
+  Eventually([&] { return !a.net->Diagnose().certificate_error.ok(); });
+  EXPECT_EQ(a.net->CheckCertificate("a"), absl::OkStatus());
+  replace(other.certificate, own.certificate);
+  Eventually([&] {
+    return a.net->CheckCertificate("b").ok() &&
+           a.net->Diagnose().certificate_error.ok();
+  });
 }
 
 }  // namespace

@@ -159,6 +159,7 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
   void AddTo(grpc::ServerBuilder* builder);
 
   // Reads the PEM files again for new connections, and restarts its own server.
+  // The transport does this by itself within 2 s after the files have changed.
   // After an error the previous ones stay in use. kInvalidArgument means that a
   // file is damaged, the key does not match, or the certificate is not valid
   // now or lacks serverAuth or clientAuth; or that, unlike the previous one, it
