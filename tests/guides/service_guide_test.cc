@@ -25,10 +25,9 @@ namespace {
 // [sqlite]
 // The work is a number of cents to add, such as "-40". A debit is held from the
 // vote until the decision.
-std::unique_ptr<SqliteResource> OpenAccount(const std::string& path,
-                                            bool create) {
+std::unique_ptr<SqliteResource> OpenAccount(const std::string& path) {
   SqliteResourceOptions options;
-  options.create = create;
+  options.create = true;
   options.schema =
       "CREATE TABLE IF NOT EXISTS account AS SELECT 100 AS cents, 0 AS held";
   options.reserve = [](SqlSession& sql,
@@ -62,6 +61,7 @@ std::string Pay(ElectedCoordinator& bank, const std::string& request_id,
       request_id, {{"east", "-" + cents}, {"west", cents}}, absl::Seconds(30));
   if (results.ok()) return "paid; east has " + results->front();
   const std::string why(results.status().message());
+  if (absl::IsAlreadyExists(results.status())) return why;   // Paid before.
   return absl::IsFailedPrecondition(results.status()) ? why  // A refusal.
                                                       : "send it again: " + why;
 }
@@ -70,15 +70,15 @@ std::string Pay(ElectedCoordinator& bank, const std::string& request_id,
 TEST(ServiceGuideTest, PaysOnceOverRestarts) {
   const TempDir folder(WhereSyncsAreCheap());
   const std::string& dir = folder.path();
-  for (const bool create : {true, false}) {
+  for (int start = 0; start < 2; ++start) {
     // [start]
     const auto threads = ThreadExecutor::Create().value();
     InProcessTransport transport(threads.get());
     const RoleNetwork net(threads.get(), &transport);
-    const ElectedOptions where = {"file://" + dir + "/logs", create};
+    const ElectedOptions where = {"file://" + dir + "/logs", /*create=*/true};
 
-    const auto east_data = OpenAccount(dir + "/east.db", create);
-    const auto west_data = OpenAccount(dir + "/west.db", create);
+    const auto east_data = OpenAccount(dir + "/east.db");
+    const auto west_data = OpenAccount(dir + "/west.db");
     const auto east =
         ElectedParticipant::Start(net, "east", east_data.get(), where).value();
     const auto west =
@@ -88,6 +88,8 @@ TEST(ServiceGuideTest, PaysOnceOverRestarts) {
     EXPECT_EQ(Pay(*bank, "request-1", "60"), "paid; east has 40");
     EXPECT_EQ(Pay(*bank, "request-2", "60"),
               "refused: participant \"east\": no funds");
+    EXPECT_THAT(Pay(*bank, "request-1", "70"),
+                ::testing::StartsWith("an earlier request has committed"));
     EXPECT_THAT(Pay(*bank, "request-3", "x"),
                 ::testing::MatchesRegex("refused: .*: not an amount.*"));
   }

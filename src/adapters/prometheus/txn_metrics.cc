@@ -31,13 +31,16 @@ class TxnScrape : public internal::Scrape {
   TxnScrape() : Scrape("trivet_txn_") {}
 
   void Add(const std::string& name, const Coordinator& coordinator) {
-    const RoleStatus status = coordinator.Status();
-    BeginRole("coordinator", name, status);
-    AddBranches("unacknowledged", "Committed branches without an ack.", status,
-                UnfinishedBranch::kUnacknowledged);
-    const TxnCounters counters = coordinator.Counters();
-    AddOutcomes(counters);
-    AddTraffic(counters);
+    AddCoordinator(name, coordinator.Status(), coordinator.Counters());
+  }
+
+  void Add(const std::string& name, const ElectedMetricSource& role) {
+    if (role.is_coordinator) {
+      AddCoordinator(name, role.status(), role.counters());
+    } else {
+      AddParticipant(name, role.status(), role.counters());
+    }
+    Sample("standby", "1 if IsStandby().", role.is_standby());
   }
 
   void Add(const std::string& name, const Transport& transport) {
@@ -61,10 +64,7 @@ class TxnScrape : public internal::Scrape {
   }
 
   void Add(const std::string& name, const Participant& participant) {
-    const RoleStatus status = participant.Status();
-    BeginRole("participant", name, status);
-    AddTraffic(participant.Counters());
-    AddUnfinished(status);
+    AddParticipant(name, participant.Status(), participant.Counters());
   }
 
   void Add(const std::string& name, const Databases& databases) {
@@ -82,6 +82,22 @@ class TxnScrape : public internal::Scrape {
   }
 
  private:
+  void AddCoordinator(const std::string& name, const RoleStatus& status,
+                      const TxnCounters& counters) {
+    BeginRole("coordinator", name, status);
+    AddBranches("unacknowledged", "Committed branches without an ack.", status,
+                UnfinishedBranch::kUnacknowledged);
+    AddOutcomes(counters);
+    AddTraffic(counters);
+  }
+
+  void AddParticipant(const std::string& name, const RoleStatus& status,
+                      const TxnCounters& counters) {
+    BeginRole("participant", name, status);
+    AddTraffic(counters);
+    AddUnfinished(status);
+  }
+
   void Begin(const char* role, const std::string& name,
              const absl::Status& health) {
     SetLabels({{"name", name}, {"role", role}});
@@ -170,6 +186,7 @@ class TxnMetrics final : public prometheus::Collectable {
       scrape.Add(name, *role);
     for (const auto& [name, all] : sources_.databases) scrape.Add(name, *all);
     for (const auto& [name, net] : sources_.transports) scrape.Add(name, *net);
+    for (const auto& [name, role] : sources_.elected) scrape.Add(name, role);
     return scrape.Families();
   }
 

@@ -41,6 +41,7 @@
 #include "trivet/txn/resource.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_counters.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -100,7 +101,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
     return Named(election_.Start(
         [this](const internal::OpenedLog& log, const HeldLock* lease) {
           return terms_->Run(log, lease);
-        }));
+        },
+        [this] { return terms_->Check(); }));
   }
 
   // REQUIRES: Start had this Role.
@@ -112,6 +114,10 @@ class ElectedRole::Impl : public internal::ForkGuard {
 
   RoleStatus Status() const {
     return IsForked() ? RoleStatus() : terms_->Status();
+  }
+
+  TxnCounters Counters() const {
+    return IsForked() ? TxnCounters() : terms_->Counters();
   }
 
   // Runs a call for whose end the destructor waits.
@@ -127,7 +133,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
     return Guarded([&] { return Named(election_.AwaitServing(timeout)); });
   }
 
-  absl::StatusOr<Outcome> RunOnce(const std::string& key,
+  // Leaves options.prepare_timeout to each try.
+  absl::StatusOr<Outcome> Request(const RunOptions& options,
                                   const std::vector<Branch>& branches,
                                   absl::Duration timeout);
 
@@ -145,6 +152,10 @@ class ElectedRole::Impl : public internal::ForkGuard {
   absl::Duration prepare_timeout;  // A coordinator's. Set before Start.
 
  private:
+  absl::StatusOr<Outcome> Repeat(RunOptions options,
+                                 const std::vector<Branch>& branches,
+                                 absl::Duration timeout);
+  absl::Status RefuseAsStandby(MonotonicTime end) const;
   MonotonicTime Now() const { return network_.executor->Now(); }
   absl::Status Named(const absl::Status& status) const {
     return status.ok()
@@ -160,8 +171,43 @@ class ElectedRole::Impl : public internal::ForkGuard {
   internal::Election election_;
 };
 
-absl::StatusOr<Outcome> ElectedRole::Impl::RunOnce(
-    const std::string& key, const std::vector<Branch>& branches,
+absl::StatusOr<Outcome> ElectedRole::Impl::Request(
+    const RunOptions& options, const std::vector<Branch>& branches,
+    absl::Duration timeout) {
+  absl::Status valid =
+      internal::CheckSize("key", options.key, 1, RunOptions::kKeyBytesMax);
+  if (!valid.ok()) return valid;
+  for (const Branch& branch : branches) {
+    if (branch.participant != name_) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("a branch is for ", internal::Quoted(name_),
+                     ", which is the coordinator; name a participant"));
+  }
+  return Guarded([&] {
+    TRIVET_INVARIANT(network_.executor->MayBlock(),
+                     "RunOnce on a thread that must not block");
+    return Repeat(options, branches, timeout);
+  });
+}
+
+// Returns OK once this candidate serves, or has stopped, or at `end`.
+absl::Status ElectedRole::Impl::RefuseAsStandby(MonotonicTime end) const {
+  constexpr absl::Duration kInspectTimeout = absl::Seconds(1);
+  const ElectedOptions& options = election_.options();
+  while (options.standby_refuses && Now() < end) {
+    if (const auto leader =
+            election_.OtherLeader(std::min(kInspectTimeout, end - Now())))
+      return absl::UnavailableError("it stands by; send the request to " +
+                                    *leader);
+    if (election_.AwaitServing(std::min(options.pause, end - Now())).ok() ||
+        !election_.Sleep(absl::ZeroDuration()))
+      break;
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Outcome> ElectedRole::Impl::Repeat(
+    RunOptions options, const std::vector<Branch>& branches,
     absl::Duration timeout) {
   // Lets the coordinator's own time-out arrive, which names the missing voters.
   constexpr absl::Duration kGrace = absl::Milliseconds(100);
@@ -170,6 +216,8 @@ absl::StatusOr<Outcome> ElectedRole::Impl::RunOnce(
   // Later tries may only meet the branches that such a try has left running.
   std::string timed_out;
   for (uint32_t attempt = 0; Now() < end; ++attempt) {
+    if (const absl::Status refusal = RefuseAsStandby(end); !refusal.ok())
+      return Named(refusal);
     const absl::Status health = election_.AwaitServing(end - Now());
     if (!election_.Sleep(absl::ZeroDuration()))
       return Named(election_.Health());
@@ -177,7 +225,7 @@ absl::StatusOr<Outcome> ElectedRole::Impl::RunOnce(
     if (!health.ok()) cause = std::string(health.message());
     if (!health.ok() || left <= absl::ZeroDuration()) break;
     // A try that outlived this call could commit after the next call's refusal.
-    const RunOptions options = {std::min(prepare_timeout, left), key};
+    options.prepare_timeout = std::min(prepare_timeout, left);
     const MonotonicTime begin = Now();
     const internal::PendingResult<absl::StatusOr<Outcome>> pending;
     if (!With<Coordinator>([&](Coordinator& role) {
@@ -203,7 +251,7 @@ absl::StatusOr<Outcome> ElectedRole::Impl::RunOnce(
   if (!cause.empty() && !timed_out.empty()) cause += "; before that: ";
   cause += timed_out;
   return Named(absl::DeadlineExceededError(absl::StrCat(
-      "request ", internal::Quoted(key), " has no outcome after ",
+      "request ", internal::Quoted(options.key), " has no outcome after ",
       absl::FormatDuration(timeout), "; repeat it with the same key",
       cause.empty() ? "" : "; last cause: ", cause)));
 }
@@ -225,6 +273,8 @@ absl::Status ElectedRole::AwaitServing(absl::Duration timeout) const {
 bool ElectedRole::IsStandby() const {
   return !impl_->IsForked() && impl_->election().IsStandby();
 }
+
+TxnCounters ElectedRole::Counters() const { return impl_->Counters(); }
 
 RoleStatus ElectedRole::Status() const {
   RoleStatus status = impl_->Status();
@@ -269,21 +319,18 @@ absl::StatusOr<std::unique_ptr<ElectedCoordinator>> ElectedCoordinator::Start(
 absl::StatusOr<Outcome> ElectedCoordinator::RunOnce(
     const std::string& key, const std::vector<Branch>& branches,
     absl::Duration timeout) {
-  absl::Status valid =
-      internal::CheckSize("key", key, 1, RunOptions::kKeyBytesMax);
-  if (!valid.ok()) return valid;
-  Impl* const impl = impl_.get();
-  for (const Branch& branch : branches) {
-    if (branch.participant != impl->name()) continue;
-    return absl::InvalidArgumentError(
-        absl::StrCat("a branch is for ", internal::Quoted(impl->name()),
-                     ", which is the coordinator; name a participant"));
-  }
-  return impl->Guarded([&] {
-    TRIVET_INVARIANT(impl->network().executor->MayBlock(),
-                     "RunOnce on a thread that must not block");
-    return impl->RunOnce(key, branches, timeout);
-  });
+  return impl_->Request({std::nullopt, key}, branches, timeout);
+}
+
+absl::StatusOr<std::optional<std::string>> ElectedCoordinator::LookUp(
+    const std::string& key, const std::string& participant,
+    absl::Duration timeout) {
+  absl::StatusOr<Outcome> outcome = impl_->Request(
+      {std::nullopt, key, /*is_look_up=*/true}, {{participant, ""}}, timeout);
+  if (!outcome.ok()) return outcome.status();
+  if (!outcome->is_refusal) return std::move(outcome->results.front());
+  if (outcome->reason == RunOptions::kKeyNotFound) return std::nullopt;
+  return absl::UnimplementedError(CauseOf(outcome));
 }
 
 absl::StatusOr<std::vector<std::string>> ElectedCoordinator::RunOnceOrError(

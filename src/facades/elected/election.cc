@@ -5,20 +5,28 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/facades/locks/stop_listener.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/quoted.h"
 #include "src/internal/status.h"
+#include "src/internal/wait.h"
 #include "trivet/adapters/backends/locks.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lock_backend.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
+
+constexpr int kChecksPerLease = 3;
 
 absl::Status Stopped() { return absl::CancelledError("it was stopped"); }
 absl::Status Opening() {
@@ -27,16 +35,18 @@ absl::Status Opening() {
 
 }  // namespace
 
-absl::Status Election::Start(Term term) {
+absl::Status Election::Start(Term term, Check check) {
   // Only here, so that a log that is lost later is not replaced.
   absl::Status found = log_.SetUp(options_.create);
   const bool may_pass =
       !options_.create && absl::IsUnavailable(found) && !IsPermanent(found);
   if (!found.ok() && !may_pass) return found;
   term_ = std::move(term);
+  check_ = std::move(check);
   Locks* locks = options_.locks;
   if (locks == nullptr && log_.has_leases()) {
     LocksOptions timing;
+    timing.owner = options_.candidate;
     timing.client.lease.ttl = options_.lease_ttl;
     const absl::Status valid = timing.client.lease.Validate();
     if (!valid.ok()) return WithContext("ElectedOptions.lease_ttl", valid);
@@ -45,6 +55,7 @@ absl::Status Election::Start(Term term) {
     own_locks_ = *std::move(opened);
     locks = own_locks_.get();
   }
+  locks_ = locks;
   {
     const MutexLock lock(&mu_);
     last_error_ = found.ok() ? Opening() : found;
@@ -54,8 +65,13 @@ absl::Status Election::Start(Term term) {
     if (locks != nullptr) listener.emplace(locks, [this] { End(Stopped()); });
     if (!AwaitStore(found)) return;
     if (locks != nullptr) return CompeteForLease(locks);
+    absl::Duration unchecked = absl::InfiniteDuration();
     do {
       Attempt(nullptr).IgnoreError();  // Health has it.
+      unchecked += options_.pause;
+      if (unchecked < options_.lease_ttl / kChecksPerLease) continue;
+      RunCheck();
+      unchecked = absl::ZeroDuration();
     } while (Sleep(options_.pause));
   });
 }
@@ -73,16 +89,50 @@ bool Election::AwaitStore(absl::Status status) {
 
 void Election::CompeteForLease(Locks* locks) {
   const LockedWorker worker(
-      locks, "trivet-role-" + name_,
+      locks, LockName(),
       [this](const HeldLock& lease) { return Attempt(&lease); },
       options_.pause);
   {
     const MutexLock lock(&mu_);
     worker_ = &worker;
   }
-  Sleep(absl::InfiniteDuration());
+  while (true) {
+    RunCheck();
+    const MutexLock lock(&mu_);
+    mu_.AwaitWithTimeout(absl::Condition(this, &Election::IsCheckDue),
+                         options_.lease_ttl / kChecksPerLease);
+    has_served_ = false;
+    if (IsOver()) break;
+  }
   const MutexLock lock(&mu_);
   worker_ = nullptr;
+}
+
+void Election::RunCheck() {
+  if (!Sleep(absl::ZeroDuration())) return;
+  const std::unique_lock between_attempts(attempt_mu_, std::try_to_lock);
+  if (!between_attempts.owns_lock()) return;
+  absl::Status status = check_();
+  if (absl::IsDataLoss(status)) End(status);
+  const MutexLock lock(&mu_);
+  unfit_ = std::move(status);
+}
+
+std::optional<std::string> Election::OtherLeader(absl::Duration timeout) const {
+  if (!IsStandby()) return std::nullopt;
+  if (locks_ == nullptr) return "another process on this machine";
+  LeaseKey key;
+  key.lock = LockName();
+  const auto holder =
+      Block<absl::StatusOr<std::optional<LeaseHolder>>>([&](auto done) {
+        locks_->backend()->Inspect(key, locks_->executor()->Now() + timeout,
+                                   std::move(done));
+      });
+  if (!IsStandby()) return std::nullopt;  // The holder may be this one.
+  if (!holder.ok()) return "another candidate";
+  const std::optional<LeaseHolder>& leader = *holder;
+  if (!leader.has_value()) return std::nullopt;
+  return Quoted(leader->owner, leader->owner.size());
 }
 
 absl::Status Election::Attempt(const HeldLock* lease) {
@@ -91,12 +141,15 @@ absl::Status Election::Attempt(const HeldLock* lease) {
     if (IsOver()) return end_;
     is_elected_ = lease != nullptr;
   }
+  std::unique_lock no_check(attempt_mu_);
   const auto log = log_.Open();
   absl::Status status = log.ok() ? term_(*log, lease) : log.status();
+  no_check.unlock();
   // Trying again could only disturb the candidates that have the right data.
   if (absl::IsDataLoss(status)) End(status);
   const MutexLock lock(&mu_);
   is_elected_ = false;
+  has_served_ = log.ok();
   const bool lost_election = lease == nullptr && log_.IsInUse(log.status());
   last_error_ = lost_election ? absl::OkStatus() : status;
   return status;
@@ -118,7 +171,7 @@ void Election::Stop() {
 void Election::SetServing(bool is_serving) {
   const MutexLock lock(&mu_);
   is_serving_ = is_serving;
-  trouble_ = absl::OkStatus();
+  trouble_ = unfit_ = absl::OkStatus();
   last_error_ = absl::UnavailableError("its term is ending");
 }
 
@@ -137,8 +190,10 @@ bool Election::Sleep(absl::Duration duration) const {
 // afterwards.
 absl::Status Election::Obstacle() const {
   if (is_serving_) return trouble_;
-  if (worker_ != nullptr && !is_elected_) return worker_->status();
-  return last_error_;
+  absl::Status obstacle =
+      worker_ != nullptr && !is_elected_ ? worker_->status() : last_error_;
+  obstacle.Update(unfit_);
+  return obstacle;
 }
 
 absl::Status Election::Health() const {

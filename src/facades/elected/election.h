@@ -11,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -36,13 +37,17 @@ class Election {
   using Term =
       std::function<absl::Status(const OpenedLog& log, const HeldLock* lease)>;
 
+  // Runs between this candidate's terms: after each, and every third of
+  // lease_ttl. Returns its health as a standby. kDataLoss is final.
+  using Check = std::function<absl::Status()>;
+
   Election(std::string name, ElectedOptions options, RoleLog log)
       : name_(std::move(name)),
         options_(std::move(options)),
         log_(std::move(log)) {}
 
   // Sets the log up, and fails unless waiting may cure the error.
-  absl::Status Start(Term term);
+  absl::Status Start(Term term, Check check);
 
   // Returns when the last term has ended and the lease is released.
   void Stop();
@@ -59,6 +64,9 @@ class Election {
   bool IsStandby() const;
   absl::Status AwaitServing(absl::Duration timeout) const;
 
+  // Names the leader if that is another candidate. Blocks on the store.
+  std::optional<std::string> OtherLeader(absl::Duration timeout) const;
+
   // Rings when the election is over. Callbacks may keep it for longer.
   const std::shared_ptr<Alarm>& alarm() const { return alarm_; }
 
@@ -69,11 +77,16 @@ class Election {
   bool AwaitStore(absl::Status status);
   void CompeteForLease(Locks* locks);
   absl::Status Attempt(const HeldLock* lease);
+  void RunCheck();
+  std::string LockName() const { return "trivet-role-" + name_; }
   void End(const absl::Status& why);
 
   // OK for a standby.
   absl::Status Obstacle() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsOver() const ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !end_.ok(); }
+  bool IsCheckDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return has_served_ || IsOver();
+  }
   bool IsSettled() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
     return (is_serving_ && trouble_.ok()) || IsOver();
   }
@@ -83,7 +96,11 @@ class Election {
   const RoleLog log_;
   const std::shared_ptr<Alarm> alarm_ = std::make_shared<Alarm>();
   Term term_;
+  Check check_;
   std::unique_ptr<Locks> own_locks_;
+  Locks* locks_ = nullptr;  // Null if the log's file lock elects.
+
+  std::mutex attempt_mu_;  // Keeps a check and an attempt apart.
 
   mutable absl::Mutex mu_;
   absl::Status end_ ABSL_GUARDED_BY(mu_);  // Why the election is over.
@@ -91,6 +108,8 @@ class Election {
   absl::Status trouble_ ABSL_GUARDED_BY(mu_);
   bool is_elected_ ABSL_GUARDED_BY(mu_) = false;  // By a lease.
   absl::Status last_error_ ABSL_GUARDED_BY(mu_);  // Of the latest attempt.
+  bool has_served_ ABSL_GUARDED_BY(mu_) = false;  // Since the last check.
+  absl::Status unfit_ ABSL_GUARDED_BY(mu_);       // Of the last check.
   const LockedWorker* worker_ ABSL_GUARDED_BY(mu_) = nullptr;
 
   std::once_flag joined_;

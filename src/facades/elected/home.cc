@@ -20,6 +20,7 @@
 #include "src/internal/bytes.h"
 #include "src/internal/wait.h"
 #include "trivet/host/log_store.h"
+#include "trivet/txn/resource.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -93,6 +94,24 @@ absl::StatusOr<HomeLog> HomeLog::Check(
   checked.epoch_ = *epoch;
   if (EncodeHome(here) != last) checked.unwritten_ = EncodeHome(here);
   return checked;
+}
+
+absl::Status HomeLog::CheckData(const RoleLog& role,
+                                const Resource::Identity& data,
+                                const std::vector<std::string>& moved_to) {
+  std::string last = EncodeHome({});
+  const absl::Status read =
+      role.ReadHomeLog([&last](LogIndex, std::string_view record) {
+        last = record;
+        return absl::OkStatus();
+      });
+  const absl::StatusOr<Home> home = read.ok() ? DecodeHome(last) : read;
+  if (!home.ok() || home->data_id.empty()) return absl::OkStatus();
+  if (home->data_id == data.id)
+    return CheckPlace("data", home->data, data.place, moved_to);
+  return absl::DataLossError(absl::StrCat(
+      "its data in '", data.place, "' is not that of its log, which is in '",
+      home->data, "'; check the location of both"));
 }
 
 absl::Status HomeLog::Settle() {

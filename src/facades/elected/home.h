@@ -25,6 +25,7 @@
 #include "src/facades/elected/role_log.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
+#include "trivet/txn/resource.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -43,6 +44,12 @@ class HomeLog {
   static absl::StatusOr<HomeLog> Check(
       const RoleLog& role, const Home& here,
       const std::vector<std::string>& moved_to);
+
+  // For a standby: returns the error that Check or Participant::Open would give
+  // for `data`. OK if the home cannot be read.
+  static absl::Status CheckData(const RoleLog& role,
+                                const Resource::Identity& data,
+                                const std::vector<std::string>& moved_to);
 
   // Makes `here` the home, and closes the log. Call it once, when the role has
   // accepted its log and data.

@@ -14,6 +14,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/adapters/file/file_ops.h"
+#include "src/adapters/file/log_files.h"
 #include "src/facades/log_folder.h"
 #include "src/facades/urls/backend_url.h"
 #include "src/facades/urls/stores.h"
@@ -86,6 +88,16 @@ absl::StatusOr<std::unique_ptr<LogStore>> RoleLog::OpenHomeLog() const {
   if (absl::IsNotFound(log.status())) log = Open(name_ + kHomeSuffix, true);
   if (!log.ok()) return log.status();
   return std::move(log->store);
+}
+
+absl::Status RoleLog::ReadHomeLog(LogStore::Visitor visit) const {
+  return Read(name_ + kHomeSuffix, visit);
+}
+
+absl::Status RoleLog::Read(const std::string& name,
+                           LogStore::Visitor visit) const {
+  if (is_shared()) return row_->read_log(url_, name, visit);
+  return LogFiles::Read(FileOps::Posix(), folder_ + "/" + name, visit);
 }
 
 absl::Status RoleLog::CheckFilesRemain() const {

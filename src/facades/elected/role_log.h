@@ -39,6 +39,12 @@ class RoleLog {
 
   absl::StatusOr<OpenedLog> Open() const { return Open(name_, false); }
 
+  // These do not disturb the log's writer.
+  absl::Status Read(LogStore::Visitor visit) const {
+    return Read(name_, visit);
+  }
+  absl::Status ReadHomeLog(LogStore::Visitor visit) const;
+
   // Creates it if it is missing. See home.h.
   absl::StatusOr<std::unique_ptr<LogStore>> OpenHomeLog() const;
 
@@ -61,6 +67,7 @@ class RoleLog {
         name_(std::move(name)) {}
 
   absl::StatusOr<OpenedLog> Open(const std::string& name, bool create) const;
+  absl::Status Read(const std::string& name, LogStore::Visitor visit) const;
 
   const Store* row_;
   StoreUrl url_;

@@ -3,16 +3,18 @@
 // Terms: opens a Coordinator or Participant whenever its candidate is elected,
 // and serves until something ends the term.
 //
-// Thread safety: Run belongs to the election's thread; the rest is thread-safe.
+// Thread safety: Run and Check must not overlap; the rest is thread-safe.
 
 #ifndef TRIVET_SRC_FACADES_ELECTED_TERMS_H_
 #define TRIVET_SRC_FACADES_ELECTED_TERMS_H_
 
 #include <algorithm>
 #include <atomic>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
@@ -25,11 +27,13 @@
 #include "src/facades/elected/alarm.h"
 #include "src/facades/elected/election.h"
 #include "src/facades/elected/home.h"
+#include "src/facades/elected/log_memory.h"
 #include "src/facades/elected/resource_probe.h"
 #include "src/facades/elected/role_log.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/txn/describe_pending.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/elected/elected.h"
 #include "trivet/config.h"
@@ -38,6 +42,7 @@
 #include "trivet/host/transport.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/role_status.h"
+#include "trivet/txn/txn_counters.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -51,10 +56,16 @@ class Terms {
   // One term; see Election::Term.
   virtual absl::Status Run(const OpenedLog& log, const HeldLock* lease) = 0;
 
+  // See Election::Check.
+  virtual absl::Status Check() = 0;
+
+  // The sums over all terms.
+  virtual TxnCounters Counters() const = 0;
+
   // Empty between terms.
   virtual RoleStatus Status() const = 0;
 
-  // Whether the last term ended with no work left.
+  // False if the final term ended with work left.
   virtual bool is_drained() const = 0;
 };
 
@@ -73,12 +84,17 @@ class TermsOf final : public Terms {
         open_(std::move(open)) {}
 
   absl::Status Run(const OpenedLog& log, const HeldLock* lease) override {
+    if (absl::Status cut_off = CheckNetwork(); !cut_off.ok()) return cut_off;
     const absl::StatusOr<Home> here = Locate(log);
     if (!here.ok()) return here.status();
     auto home =
         HomeLog::Check(election_.log(), *here, election_.options().moved_to);
     if (!home.ok()) return home.status();
-    const auto role = open_(log.store.get());
+    const std::unique_ptr<LogStore> watched =
+        resource_ == nullptr ? memory_.Watch(log.store.get()) : nullptr;
+    is_log_verified_ = watched == nullptr || !watched->IsShared();
+    const auto role =
+        open_(watched == nullptr ? log.store.get() : watched.get());
     if (absl::IsDataLoss(role.status())) {
       return absl::DataLossError(absl::StrCat(
           role.status().message(), " (the log is in '", here->log,
@@ -88,9 +104,22 @@ class TermsOf final : public Terms {
     return status.ok() ? Serve(role->get(), lease) : status;
   }
 
+  absl::Status Check() override {
+    absl::Status status = resource_ == nullptr ? CheckLog() : CheckData();
+    status.Update(CheckNotExpired(network_.transport->Diagnose()));
+    return status;
+  }
+
+  TxnCounters Counters() const override {
+    const ReaderMutexLock lock(&role_mu_);
+    return role_ == nullptr ? earlier_ : Sum(earlier_, role_->Counters());
+  }
+
   RoleStatus Status() const override {
     RoleStatus status;
-    With([&](Role& role) { status = role.Status(); });
+    if (!With([&](Role& role) { status = role.Status(); }))
+      status.certificate_expiry =
+          network_.transport->Diagnose().certificate_expiry;
     return status;
   }
 
@@ -107,6 +136,60 @@ class TermsOf final : public Terms {
   static constexpr absl::Duration kFileCheckInterval = absl::Seconds(1);
   // For short waits that end with the lease.
   static constexpr absl::Duration kShortPause = absl::Milliseconds(50);
+
+  static TxnCounters Sum(TxnCounters sum, const TxnCounters& more) {
+    using C = TxnCounters;
+    for (uint64_t C::*const counter :
+         {&C::envelopes_sent, &C::messages_sent, &C::envelopes_received,
+          &C::messages_received, &C::appends, &C::records_forced,
+          &C::records_lazy, &C::misaddressed, &C::malformed, &C::bad_names,
+          &C::commits, &C::aborts, &C::unknown_outcomes})
+      sum.*counter += more.*counter;
+    return sum;
+  }
+
+  // A successor knows nothing of a lost end, so its predecessor looks for it.
+  absl::Status CheckLog() {
+    if (is_log_verified_) return absl::OkStatus();
+    const RoleLog& role_log = election_.log();
+    absl::Status status = memory_.Verify(
+        [&](LogStore::Visitor visit) { return role_log.Read(visit); });
+    if (absl::IsDataLoss(status)) {
+      const absl::StatusOr<OpenedLog> log = role_log.Open();
+      if (!log.ok()) return log.status();
+      const auto skip = [](LogIndex, std::string_view) {
+        return absl::OkStatus();
+      };
+      status = memory_.Watch(log->store.get())->Claim(0, skip).status();
+    }
+    is_log_verified_ = status.ok();
+    return status;
+  }
+
+  // Not final, because the leader may be about to settle in a new home.
+  absl::Status CheckData() const {
+    const absl::StatusOr<Resource::Identity> data = resource_->Identify(name_);
+    if (absl::IsUnimplemented(data.status())) return absl::OkStatus();
+    const absl::Status status =
+        data.ok() ? HomeLog::CheckData(election_.log(), *data,
+                                       election_.options().moved_to)
+                  : WithContext("its resource", data.status());
+    return absl::IsDataLoss(status)
+               ? absl::FailedPreconditionError(status.message())
+               : status;
+  }
+
+  // Open connections outlive a certificate, so it matters once a peer is cut
+  // off.
+  absl::Status CheckNetwork() const {
+    const TransportStatus network = network_.transport->Diagnose();
+    for (const TransportStatus::Link& link : network.links) {
+      if (link.role != name_ && !link.error.ok() &&
+          !IsConnected(network, link.role))
+        return CheckNotExpired(network);
+    }
+    return absl::OkStatus();
+  }
 
   absl::StatusOr<Home> Locate(const OpenedLog& log) const {
     const absl::StatusOr<std::string> place = log.place();
@@ -132,7 +215,10 @@ class TermsOf final : public Terms {
     election_.SetServing(true);
     const absl::Status fault = Watch(role, lease, std::move(route));
     election_.SetServing(false);
-    is_drained_ = Drain(role, lease);
+    const bool is_drained = Drain(role, lease);
+    const bool is_final = !election_.Sleep(absl::ZeroDuration()) ||
+                          absl::IsDataLoss(role->Health());
+    is_drained_ = is_drained || !is_final;
     network_.route(name_, nullptr);
     Publish(nullptr);
     absl::Status end = role->Health();
@@ -141,8 +227,8 @@ class TermsOf final : public Terms {
     return end;
   }
 
-  // Returns when the term must end: with an error if the resource or the log's
-  // files are the cause.
+  // Returns when the term must end: with an error if the resource, the log's
+  // files or the certificate are the cause.
   absl::Status Watch(Role* role, const HeldLock* lease,
                      std::weak_ptr<const void> route) {
     const auto ring = [alarm = election_.alarm()] { alarm->Ring(); };
@@ -158,6 +244,7 @@ class TermsOf final : public Terms {
       absl::Status fault = probe.HasGivenUp(Now())
                                ? trouble
                                : election_.log().CheckFilesRemain();
+      fault.Update(CheckNetwork());
       if (!fault.ok()) return fault;
       // Another candidate on the same transport has taken or removed the route.
       // One of the two is deposed, and the pause lets it notice.
@@ -165,10 +252,10 @@ class TermsOf final : public Terms {
         if (!goes_on_after(kShortPause)) break;
         route = Route(role);
       }
-      election_.alarm()->Wait(
-          std::min(probe.NextPoll() - Now(), election_.log().is_shared()
-                                                 ? absl::InfiniteDuration()
-                                                 : kFileCheckInterval));
+      election_.alarm()->Wait(std::min(probe.NextPoll() - Now(),
+                                       election_.log().is_shared()
+                                           ? election_.options().lease_ttl / 3
+                                           : kFileCheckInterval));
     }
     return absl::OkStatus();
   }
@@ -197,6 +284,7 @@ class TermsOf final : public Terms {
 
   void Publish(Role* role) {
     const MutexLock lock(&role_mu_);
+    if (role_ != nullptr) earlier_ = Sum(earlier_, role_->Counters());
     role_ = role;
   }
 
@@ -208,9 +296,12 @@ class TermsOf final : public Terms {
   Resource* const resource_;
   const Open open_;
   std::atomic<bool> is_drained_{true};
+  LogMemory memory_;             // A coordinator's.
+  bool is_log_verified_ = true;  // Since the last term.
 
   mutable absl::Mutex role_mu_;
   Role* role_ ABSL_GUARDED_BY(role_mu_) = nullptr;
+  TxnCounters earlier_ ABSL_GUARDED_BY(role_mu_);  // Of the ended terms.
 };
 
 }  // namespace internal

@@ -6,6 +6,7 @@
 
 #include <sys/resource.h>
 
+#include <atomic>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -177,6 +178,37 @@ TEST_F(ElectedTest, ALeaderThatLosesItsLeaseCompetesAgain) {
     EXPECT_FALSE(bank->Health().ok());
   }
   EXPECT_GT(Pay(*bank, "b").value().id.number.epoch, first.number.epoch);
+}
+
+TEST_F(ElectedTest, ALeaderWithAnExpiredCertificateGivesWayOnceItIsCutOff) {
+  struct Expiring : InProcessTransport {
+    using InProcessTransport::InProcessTransport;
+    TransportStatus Diagnose() const override {
+      TransportStatus status;
+      status.certificate_has_expired = has_expired;
+      TransportStatus::Link& link = status.links.emplace_back();
+      link.role = "east";
+      link.connected = !is_cut_off;
+      if (!link.connected) link.error = absl::UnavailableError("closed");
+      return status;
+    }
+    std::atomic<bool> has_expired{false};
+    std::atomic<bool> is_cut_off{false};
+  } expiring(threads.get());
+  const auto old =
+      ElectedCoordinator::Start({threads.get(), &expiring}, "bank", options)
+          .value();
+  ASSERT_EQ(old->AwaitServing(kPatience), absl::OkStatus());
+  const auto standby = StartBank();
+  expiring.has_expired = true;
+  EXPECT_THAT(old->Status().warnings,
+              ElementsAre(HasSubstr("certificate expired")));
+  EXPECT_EQ(old->Health(), absl::OkStatus());
+  expiring.is_cut_off = true;
+  EXPECT_EQ(standby->AwaitServing(kPatience), absl::OkStatus());
+  Eventually([&] {
+    return absl::StrContains(old->Health().message(), "certificate expired");
+  });
 }
 
 TEST_F(ElectedTest, ALeaderRestoresARouteThatAnotherCandidateRemoved) {

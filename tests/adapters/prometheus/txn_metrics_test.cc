@@ -26,7 +26,9 @@
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_counters.h"
 
 namespace trivet {
 namespace txn_metrics_test {
@@ -106,11 +108,33 @@ TEST(TxnMetricsTest, ExportsStuckBranchesAndTheTransport) {
         R"(_mixed{name="a",role="participant"} 1)",
         R"(_failing{name="a",role="participant"} 1)",
         R"(_warnings{name="a",role="participant"} 0)",
-        R"(_unacknowledged{name="bank",role="coordinator"} 1)",
+        R"(_unacknowledged{name="bank",role="coordinator"} 2)",
         R"(_received_total{name="net",role="transport"} 4)",
         R"(_dropped_total{name="net",role="transport",cause="forged"} 5)",
         R"(_expiry_timestamp_seconds{name="net",role="transport"} 6)",
         R"(role="transport",peer="bank",address="unix:b"} 3)"}) {
+    EXPECT_THAT(text, ::testing::HasSubstr(line));
+  }
+}
+
+struct StandbyRole final {
+  static bool IsStandby() { return true; }
+  static RoleStatus Status() {
+    return {absl::UnavailableError("it stands by"), {}, {}};
+  }
+  static TxnCounters Counters() { return {/*envelopes_sent=*/7}; }
+};
+
+TEST(TxnMetricsTest, AnElectedRoleHasMetricsAsAStandby) {
+  const StandbyRole role;
+  TxnMetricSources sources;
+  sources.elected["east"] = &role;
+  const std::string text =
+      prometheus::TextSerializer().Serialize(NewTxnMetrics(sources)->Collect());
+  for (const char* const line :
+       {R"(_standby{name="east",role="participant"} 1)",
+        R"(_healthy{name="east",role="participant"} 0)",
+        R"(_envelopes_sent_total{name="east",role="participant"} 7)"}) {
     EXPECT_THAT(text, ::testing::HasSubstr(line));
   }
 }

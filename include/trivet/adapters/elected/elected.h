@@ -9,15 +9,16 @@
 // rests on the log's epochs and the resource's fence, never on the lease. See
 // src/txn/README.md.
 //
-// Thread safety: thread-safe. Start, Stop, AwaitServing, RunOnce and the
-// destructor block, so do not call them on the network's executor. In a forked
-// child, every call fails or does nothing.
+// Thread safety: thread-safe. Start, Stop, AwaitServing, RunOnce, LookUp and
+// the destructor block, so do not call them on the network's executor. In a
+// forked child, every call fails or does nothing.
 
 #ifndef TRIVET_ADAPTERS_ELECTED_ELECTED_H_
 #define TRIVET_ADAPTERS_ELECTED_ELECTED_H_
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,6 +39,7 @@
 #include "trivet/txn/resource.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_counters.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -84,8 +86,8 @@ struct ElectedOptions {
   // a paused one. open_lock_backend.h has the syntax.
   std::string store;
 
-  // Lets Start create a missing log, and FOLDER but not its parents. Set it
-  // only to set up a new service: otherwise a wrong URL looks like a new one.
+  // Lets Start create a missing log, and FOLDER but not its parents. It may
+  // stay on; src/txn/README.md says what happens with a wrong URL.
   bool create = false;
 
   // Elects in place of `store`, for example with Redis. Any backend is safe. It
@@ -108,6 +110,14 @@ struct ElectedOptions {
   // copy's place. List that place here if the copy has replaced the original,
   // as after pg_dump or pg_upgrade. It is safe to leave the entry.
   std::vector<std::string> moved_to = {};
+
+  // Makes a standby answer a request at once, with kUnavailable and the
+  // leader's `candidate`. Otherwise the request waits for an election.
+  bool standby_refuses = false;
+
+  // What other candidates call this one, such as the address for your clients.
+  // Empty: "HOST:PID". With `locks`, it is their LocksOptions::owner.
+  std::string candidate = {};
 };
 
 class TRIVET_EXPORT ElectedRole {
@@ -125,7 +135,8 @@ class TRIVET_EXPORT ElectedRole {
   //   Any error that ended its latest try. It tries again.
   absl::Status Health() const;
 
-  // Whether it waits for another candidate, and knows of nothing wrong. A
+  // Whether it waits for another candidate, and its data and certificate passed
+  // their last check. A
   // process is healthy if this holds or Health() is OK.
   bool IsStandby() const;
 
@@ -135,8 +146,11 @@ class TRIVET_EXPORT ElectedRole {
   // The serving role's unfinished work and warnings, with Health().
   RoleStatus Status() const;
 
+  // The sums over all of this candidate's terms.
+  TxnCounters Counters() const;
+
   // Drains the role, closes it for good, and releases the lease, so that a
-  // standby takes over at once. Returns false if a term ended with work left.
+  // standby takes over at once. Returns false if that left work unfinished.
   // Stop coordinators before their participants. Idempotent.
   bool Stop();
 
@@ -167,6 +181,8 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   //   kDeadlineExceeded, kCancelled, kDataLoss
   //       The request may have committed. Repeat it, on any candidate. The
   //       message has the last cause.
+  //   kUnavailable
+  //       The same, from a standby with ElectedOptions::standby_refuses.
   //   kInvalidArgument, kNotFound
   //       As from Coordinator::RunAsync, or `key` is empty.
   absl::StatusOr<Outcome> RunOnce(const std::string& key,
@@ -174,9 +190,18 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
                                   absl::Duration timeout);
 
   // Like RunOnce, but OK only for a commit, whose results it returns in the
-  // order of the branches. A refusal is kFailedPrecondition.
+  // order of the branches. A refusal is kFailedPrecondition, or
+  // kAlreadyExists if the key has committed with other branches.
   absl::StatusOr<std::vector<std::string>> RunOnceOrError(
       const std::string& key, const std::vector<Branch>& branches,
+      absl::Duration timeout);
+
+  // Asks `participant` whether `key` has committed, and runs no work. Returns
+  // its stored result, or nullopt. It waits while a try with the key is
+  // prepared, but does not cancel one that is on its way. Fails like RunOnce,
+  // or with kUnimplemented if the resource lacks FindKey.
+  absl::StatusOr<std::optional<std::string>> LookUp(
+      const std::string& key, const std::string& participant,
       absl::Duration timeout);
 
   // Calls `use` if the role is open here, and returns whether it did. The term

@@ -13,15 +13,19 @@
 #ifndef TRIVET_ADAPTERS_PROMETHEUS_TXN_METRICS_H_
 #define TRIVET_ADAPTERS_PROMETHEUS_TXN_METRICS_H_
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
+#include <type_traits>
 
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/config.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/role_status.h"
+#include "trivet/txn/txn_counters.h"
 
 namespace prometheus {
 class Collectable;
@@ -30,12 +34,35 @@ class Collectable;
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+class ElectedCoordinator;
+
+// Converts from a pointer to an ElectedCoordinator or ElectedParticipant, so
+// that this component need not link theirs.
+struct ElectedMetricSource {
+  ElectedMetricSource() = default;
+  template <typename Role>
+  ElectedMetricSource(const Role* role)
+      : is_coordinator(std::is_same_v<Role, ElectedCoordinator>),
+        is_standby([role] { return role->IsStandby(); }),
+        status([role] { return role->Status(); }),
+        counters([role] { return role->Counters(); }) {
+    static_assert(std::is_final_v<Role>,
+                  "pass the role's own type, not ElectedRole");
+  }
+
+  bool is_coordinator = false;
+  std::function<bool()> is_standby;
+  std::function<RoleStatus()> status;
+  std::function<TxnCounters()> counters;
+};
+
 // The keys become the values of the label "name".
 struct TxnMetricSources {
   std::map<std::string, const Coordinator*> coordinators;
   std::map<std::string, const Participant*> participants;
   std::map<std::string, const Databases*> databases;
   std::map<std::string, const Transport*> transports = {};
+  std::map<std::string, ElectedMetricSource> elected = {};
 };
 
 // Returns a thread-safe collectable that reads the sources at each scrape.

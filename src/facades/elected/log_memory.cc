@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/facades/elected/log_memory.h"
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/wait.h"
+#include "src/txn/below_horizon.h"
+#include "src/txn/codec.h"
+#include "src/txn/peer_table.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_record.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// Looks for one record while a log is read.
+class LogMemory::Search {
+ public:
+  explicit Search(Record wanted) : wanted_(std::move(wanted)) {}
+
+  void Visit(LogIndex index, std::string_view bytes) {
+    differs_ = differs_ || (index == wanted_.index && bytes != wanted_.bytes);
+    last_.index = index;
+    last_.bytes = bytes;
+  }
+
+  // A record that was trimmed counts as found.
+  bool HasFailed() const { return differs_ || last_.index < wanted_.index; }
+
+  // Above every number that the remembered term has issued.
+  TxnNumber bound() const { return {wanted_.epoch + 1, 1}; }
+  const Record& last() const { return last_; }
+
+ private:
+  const Record wanted_;
+  Record last_;
+  bool differs_ = false;
+};
+
+class LogMemory::WatchedLog final : public LogStore {
+ public:
+  WatchedLog(LogMemory* memory, LogStore* log) : memory_(memory), log_(log) {}
+
+  absl::StatusOr<Epoch> Claim(Epoch wanted, Visitor visit) override {
+    Search search(memory_->last());
+    absl::StatusOr<Epoch> epoch =
+        log_->Claim(wanted, [&](LogIndex index, std::string_view bytes) {
+          search.Visit(index, bytes);
+          return visit(index, bytes);
+        });
+    if (!epoch.ok()) return epoch;
+    if (!search.HasFailed()) {
+      memory_->Remember({*epoch, search.last().index, search.last().bytes});
+      return epoch;
+    }
+    // An empty log gets a new id, so it cannot contradict the lost one.
+    if (search.last().index != 0) {
+      absl::Status marked = MarkOutdated(*epoch, search.bound());
+      if (!marked.ok()) return marked;
+    }
+    return OutdatedLogError(search.bound());
+  }
+
+  void Append(Epoch epoch, std::vector<std::string> records,
+              Durability durability, AppendDone done) override {
+    if (durability == Durability::kForced && !records.empty()) {
+      done = [memory = memory_, epoch, bytes = records.back(),
+              reply = std::move(done)](absl::StatusOr<LogIndex> index) mutable {
+        if (index.ok()) memory->Remember({epoch, *index, std::move(bytes)});
+        std::move(reply)(std::move(index));
+      };
+    }
+    log_->Append(epoch, std::move(records), durability, std::move(done));
+  }
+
+  void Trim(Epoch epoch, LogIndex first_needed) override {
+    log_->Trim(epoch, first_needed);
+  }
+  size_t RecordSizeMax() const override { return log_->RecordSizeMax(); }
+  bool IsShared() const override { return log_->IsShared(); }
+
+ private:
+  // Other candidates, and this one after a restart, remember nothing.
+  absl::Status MarkOutdated(Epoch epoch, TxnNumber bound) {
+    PeerTable peers;
+    const HorizonPassed mark = {peers.Intern("outdated"), bound};
+    return Block<absl::StatusOr<LogIndex>>([&](auto done) {
+             log_->Append(epoch, {EncodeRecord(mark, peers)},
+                          Durability::kForced, std::move(done));
+           })
+        .status();
+  }
+
+  LogMemory* const memory_;
+  LogStore* const log_;
+};
+
+std::unique_ptr<LogStore> LogMemory::Watch(LogStore* log) {
+  return std::make_unique<WatchedLog>(this, log);
+}
+
+absl::Status LogMemory::Verify(
+    const std::function<absl::Status(LogStore::Visitor)>& read) const {
+  Search search(last());
+  const absl::Status status = read([&](LogIndex index, std::string_view bytes) {
+    search.Visit(index, bytes);
+    return absl::OkStatus();
+  });
+  if (!status.ok()) return absl::UnavailableError(status.message());
+  return search.HasFailed() ? OutdatedLogError(search.bound())
+                            : absl::OkStatus();
+}
+
+LogMemory::Record LogMemory::last() const {
+  const MutexLock lock(&mu_);
+  return last_;
+}
+
+void LogMemory::Remember(Record record) {
+  const MutexLock lock(&mu_);
+  if (record.index >= last_.index) last_ = std::move(record);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

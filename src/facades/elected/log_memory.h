@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// LogMemory: the last durable record of a coordinator's log, as this process
+// knows it. A log that lacks that record has gone back in time.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_FACADES_ELECTED_LOG_MEMORY_H_
+#define TRIVET_SRC_FACADES_ELECTED_LOG_MEMORY_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class LogMemory {
+ public:
+  // Returns a log that keeps this memory up to date. If the record is missing,
+  // its Claim marks the log as outdated (CO-28) and fails with kDataLoss. This
+  // object and `log` must outlive it, and this object also its callbacks.
+  std::unique_ptr<LogStore> Watch(LogStore* log);
+
+  // Reads the log without claiming it. kDataLoss: the record is missing.
+  absl::Status Verify(
+      const std::function<absl::Status(LogStore::Visitor)>& read) const;
+
+ private:
+  class Search;
+  class WatchedLog;
+
+  struct Record {
+    Epoch epoch = 0;
+    LogIndex index = 0;  // 0: there is none.
+    std::string bytes;
+  };
+
+  Record last() const;
+  void Remember(Record record);
+
+  mutable absl::Mutex mu_;
+  Record last_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_FACADES_ELECTED_LOG_MEMORY_H_
