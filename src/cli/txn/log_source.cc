@@ -2,14 +2,12 @@
 //
 // The log of a coordinator or participant as a TxnSource.
 
-#include <sys/stat.h>
-#include <unistd.h>
-
+#include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -18,16 +16,12 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "src/adapters/file/file_ops.h"
-#include "src/adapters/file/log_files.h"
 #include "src/cli/text.h"
+#include "src/cli/txn/stored_log.h"
 #include "src/cli/txn/txn_source.h"
-#include "src/internal/wait.h"
-#include "src/txn/codec.h"
+#include "src/txn/commit_counts.h"
 #include "src/txn/logged_branches.h"
 #include "src/txn/peer_table.h"
-#include "trivet/adapters/file/file_log_store.h"
-#include "trivet/host/log_store.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
@@ -43,6 +37,8 @@ void AddBranch(const std::string& name, const internal::LoggedBranch& logged,
   const std::optional<Decision> answer = logged.answer();
   const std::optional<Decision> verdict = logged.verdict();
   BranchReport& branch = report->branches[name];
+  if (branch.is_in_reach && logged.IsApplied())
+    return;  // The data knows better.
   if (logged.prepared.record != nullptr)
     branch.work = logged.prepared.record->work;
   branch.decision = verdict.has_value() ? verdict : answer;
@@ -63,14 +59,12 @@ void AddBranch(const std::string& name, const internal::LoggedBranch& logged,
 
 class LogSource : public TxnSource {
  public:
-  LogSource(LogReader reader, std::string found_as, int tries)
-      : reader_(std::move(reader)),
-        found_as_(std::move(found_as)),
-        tries_(tries) {}
+  LogSource(StoredLog log, std::string found_as)
+      : log_(std::move(log)), found_as_(std::move(found_as)) {}
 
   absl::Status Read(TxnReports* reports) override {
-    absl::Status status = ReadOnce(reports);
-    for (int i = 1; i < tries_ && !status.ok(); ++i) status = ReadOnce(reports);
+    absl::Status status = log_.Read();
+    if (status.ok()) AddTo(reports);
     if (status.ok() || found_as_.empty() || absl::IsUnavailable(status))
       return status;
     unread_ = absl::StrCat(found_as_, "; ", status.message());
@@ -79,22 +73,18 @@ class LogSource : public TxnSource {
 
   std::string unread() const override { return unread_; }
 
-  absl::Status ReadOnce(TxnReports* reports) {
-    internal::PeerTable peers;
-    std::vector<LoggedRecord> records;
-    absl::Status read = reader_([&](LogIndex index, std::string_view bytes) {
-      auto record = internal::DecodeRecord(bytes, &peers);
-      if (!record.ok()) return record.status();
-      records.push_back({index, *std::move(record)});
-      return absl::OkStatus();
-    });
-    if (!read.ok()) return read;
+  StoredLog* log() override { return &log_; }
+
+  void AddTo(TxnReports* reports) {
+    const internal::PeerTable& peers = log_.peers();
+    const std::vector<LoggedRecord>& records = log_.records();
     const auto report_of = [&](const TxnKey& key) -> TxnReport& {
       return (*reports)[{peers.Name(key.coordinator), key.number}];
     };
 
     // A coordinator's records. Compaction may have repeated or trimmed some.
     std::set<TxnKey> ended;
+    std::map<TxnKey, const CommitDecided*> commits;  // The last copy of each.
     for (const LoggedRecord& logged : records) {
       if (const auto* r = std::get_if<LogIdentity>(&logged.record))
         log_id_ = r->id;
@@ -103,10 +93,14 @@ class LogSource : public TxnSource {
     }
     for (const LoggedRecord& logged : records) {
       const auto* const commit = std::get_if<CommitDecided>(&logged.record);
-      if (commit == nullptr) continue;
-      TxnReport& report = report_of(commit->txn);
-      report.decision = Decision::kCommit;
-      report.is_unfinished |= ended.count(commit->txn) == 0;
+      if (commit == nullptr || internal::HoldsCounts(commit->txn)) continue;
+      report_of(commit->txn).decision = Decision::kCommit;
+      commits[commit->txn] = commit;
+    }
+    for (const auto& [txn, commit] : commits) {
+      TxnReport& report = report_of(txn);
+      report.is_resent = ended.count(txn) == 0 && !commit->yes_voters.empty();
+      report.is_unfinished |= report.is_resent;
       for (const PeerId voter : commit->yes_voters)
         report.branches.try_emplace(peers.Name(voter));
     }
@@ -116,7 +110,6 @@ class LogSource : public TxnSource {
       participant_ = log.owner.record->participant;
     for (const auto& [key, branch] : log.branches)
       AddBranch(participant_, branch, &report_of(key));
-    return absl::OkStatus();
   }
 
   std::string name() const override { return participant_; }
@@ -132,76 +125,67 @@ class LogSource : public TxnSource {
   }
 
   absl::Status LockCoordinator(const TxnReport& report) override {
-    if (report.decision.has_value()) return absl::OkStatus();
+    // Its participant may be gone for good, so Settle shuts the coordinator
+    // out.
+    must_depose_ = !report.decision.has_value() &&
+                   std::any_of(report.branches.begin(), report.branches.end(),
+                               [](const auto& branch) {
+                                 return branch.second.is_in_reach;
+                               });
+    if (report.decision.has_value() || must_depose_) return absl::OkStatus();
     return absl::FailedPreconditionError(
         "the coordinator has a shared log, so it may be running and may still "
         "commit; start it if it is down, and it will finish the transaction");
   }
 
+  absl::Status Settle(const TxnId& id, Decision /*decision*/) override {
+    if (!must_depose_) return absl::OkStatus();
+    return log_.Amend(0, [&]() -> absl::StatusOr<std::vector<TxnRecord>> {
+      TxnReports now;
+      AddTo(&now);
+      if (now[id].decision != Decision::kCommit)
+        return std::vector<TxnRecord>();
+      return absl::FailedPreconditionError(
+          "the transaction has just committed");
+    });
+  }
+
   absl::Status Resolve(const TxnId&, Decision) override { return Lock(); }
 
  private:
-  const LogReader reader_;
+  StoredLog log_;
   const std::string found_as_;
-  const int tries_;
   std::string unread_;
   std::string log_id_;  // Only a coordinator's log has one.
   std::string participant_;
+  bool must_depose_ = false;
 };
 
 class FileLogSource final : public LogSource {
  public:
-  // A concurrent trim can look like damage, but not every time.
   FileLogSource(const std::string& directory, std::string found_as)
-      : LogSource(
-            [directory](LogStore::Visitor visit) {
-              return internal::LogFiles::Read(internal::FileOps::Posix(),
-                                              directory, visit);
-            },
-            std::move(found_as), /*tries=*/11),
-        directory_(directory) {}
+      : LogSource(StoredLog::InFolder(directory), std::move(found_as)) {}
 
-  absl::Status Lock() override { return Open("stop its participant first"); }
+  absl::Status Lock() override {
+    return log()->Lock("stop its participant first");
+  }
 
-  absl::Status LockCoordinator(const TxnReport&) override {
-    return Open("its coordinator is running, and will finish the transaction");
+  absl::Status LockCoordinator(const TxnReport& report) override {
+    const bool is_within_reach = std::all_of(
+        report.branches.begin(), report.branches.end(), [](const auto& branch) {
+          return branch.second.is_in_reach || !branch.second.is_prepared;
+        });
+    if (is_within_reach && report.decision.has_value()) return absl::OkStatus();
+    return log()->Lock(
+        "its coordinator is running, and will finish the transaction");
   }
 
   absl::Status Resolve(const TxnId& id, Decision decision) override {
-    const auto epoch = log_->Claim(
-        0, [](LogIndex, std::string_view) { return absl::OkStatus(); });
-    if (!epoch.ok()) return epoch.status();
-    internal::PeerTable peers;
-    const Heuristic record = {{peers.Intern(id.coordinator), id.number},
-                              decision};
-    return internal::Block<absl::StatusOr<LogIndex>>([&](auto done) {
-             log_->Append(*epoch, {internal::EncodeRecord(record, peers)},
-                          Durability::kForced, std::move(done));
-           })
-        .status();
+    return log()->Amend(0, [&] {
+      return std::vector<TxnRecord>{Heuristic{
+          {log()->peers().Intern(id.coordinator), id.number}, decision}};
+    });
   }
-
- private:
-  absl::Status Open(const char* if_in_use) {
-    struct stat info {};
-    if (stat((directory_ + "/lock").c_str(), &info) == 0 &&
-        info.st_uid != geteuid()) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          Shown(directory_), " belongs to user ", info.st_uid,
-          ", who could not read the new files; run this command as that user"));
-    }
-    auto log = FileLogStore::Open(directory_);
-    if (absl::IsFailedPrecondition(log.status())) {
-      return absl::FailedPreconditionError(Shown(directory_) + " is in use; " +
-                                           if_in_use);
-    }
-    if (!log.ok()) return log.status();
-    log_ = *std::move(log);
-    return absl::OkStatus();
-  }
-
-  const std::string directory_;
-  std::unique_ptr<FileLogStore> log_;
 };
 
 }  // namespace
@@ -211,10 +195,8 @@ std::unique_ptr<TxnSource> NewFileLogSource(const std::string& directory,
   return std::make_unique<FileLogSource>(directory, std::move(found_as));
 }
 
-std::unique_ptr<TxnSource> NewLogSource(LogReader reader,
-                                        std::string found_as) {
-  return std::make_unique<LogSource>(std::move(reader), std::move(found_as),
-                                     /*tries=*/1);
+std::unique_ptr<TxnSource> NewLogSource(StoredLog log, std::string found_as) {
+  return std::make_unique<LogSource>(std::move(log), std::move(found_as));
 }
 
 }  // namespace cli

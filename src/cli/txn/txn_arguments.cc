@@ -39,6 +39,17 @@ void AddTxn(CLI::App* app, std::vector<Subcommand>* commands) {
   CLI::App* const resolve = txn->add_subcommand(
       "resolve",
       "Commit or abort prepared branches by hand; can break atomicity");
+  CLI::App* const accept = txn->add_subcommand(
+      "accept", "Accept the loss that has stopped a role; repairs no data");
+  accept->callback([command] { command->accepts = true; });
+  CLI::App* const retire = txn->add_subcommand(
+      "retire", "Stop waiting for a participant that will not return");
+  retire
+      ->add_option_function<std::string>(
+          "NAME",
+          [command](const std::string& name) { command->retired = name; },
+          "The participant")
+      ->required();
   for (CLI::App* const parser : {show, resolve}) {
     parser
         ->add_option_function<std::string>(
@@ -55,14 +66,16 @@ void AddTxn(CLI::App* app, std::vector<Subcommand>* commands) {
           })
       ->required()
       ->check(CLI::IsMember({"commit", "abort"}));
-  resolve->add_flag("--yes", command->yes, "Do not ask for confirmation");
-  for (CLI::App* const parser : {list, show, resolve}) {
+  for (CLI::App* const parser : {list, show, resolve, accept, retire}) {
     AddRepeatable(parser, "SOURCE", command->sources, "Logs and databases")
         ->expected(1, -1)
         ->allow_extra_args()
         ->required();
-    if (parser != resolve)
+    if (parser == list || parser == show) {
       parser->add_flag("--json", command->json, "Print JSON");
+    } else {
+      parser->add_flag("--yes", command->yes, "Do not ask for confirmation");
+    }
   }
   commands->push_back({txn, [] { return ""; },
                        [command](std::ostream& out) {

@@ -2,6 +2,7 @@
 
 #include "src/cli/txn/txn_command.h"
 
+#include <algorithm>
 #include <istream>
 #include <ostream>
 #include <string>
@@ -14,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/cli/text.h"
 #include "src/cli/txn/txn_output.h"
+#include "src/cli/txn/txn_repair.h"
 #include "src/cli/txn/txn_source.h"
 #include "trivet/txn/transaction.h"
 
@@ -61,6 +63,19 @@ bool IsPreparedIn(const TxnSource& source, const TxnReport& report) {
   return branch != report.branches.end() && branch->second.is_prepared;
 }
 
+// A participant's branch shows in its log and in its data. The data comes first
+// if it can finish the branch, because that needs no running participant.
+bool FinishesBranch(TxnSource& source, const TxnSources& sources,
+                    const TxnReport& report) {
+  if (!IsPreparedIn(source, report)) return false;
+  const bool is_in_reach = report.branches.at(source.name()).is_in_reach;
+  if (source.log() != nullptr) return !is_in_reach;
+  return source.data() == nullptr || is_in_reach ||
+         std::none_of(sources.begin(), sources.end(), [&](const auto& other) {
+           return other->log() != nullptr && other->name() == source.name();
+         });
+}
+
 absl::Status CheckAgrees(const TxnSources& sources, const TxnId& id,
                          const TxnReport& report, Decision decision) {
   const auto refuse = [&](const std::string& why) {
@@ -96,11 +111,80 @@ constexpr char kGiveUpWarning[] =
 using Confirmation =
     absl::FunctionRef<absl::Status(const TxnReport&, const char* warning)>;
 
-bool Confirm(const TxnCommand& command, std::istream& in, std::ostream& err) {
-  if (command.yes) return true;
-  err << "Type " << NameOf(command.decision) << " to go on: " << std::flush;
+constexpr char kAcceptWarning[] =
+    "Danger: this cannot be undone, and repairs no data. The transactions "
+    "stay\n"
+    "half committed. If the current data or log still exists, put it back "
+    "instead.\n";
+
+constexpr char kRetireWarning[] =
+    "Danger: this cannot be undone. A commit that the participant has not "
+    "applied\n"
+    "stays half committed. A running coordinator loses its log and must reopen "
+    "it,\n"
+    "as an elected one does by itself.\n";
+
+absl::Status Confirm(const TxnCommand& command, const char* word,
+                     std::istream& in, std::ostream& err) {
+  if (command.yes) return absl::OkStatus();
+  err << "Type " << word << " to go on: " << std::flush;
   std::string answer;
-  return in >> answer && answer == NameOf(command.decision);
+  if (in >> answer && answer == word) return absl::OkStatus();
+  return absl::CancelledError(
+      "not confirmed, so nothing was changed; scripts can pass --yes");
+}
+
+// The coordinator would presume abort for such a branch.
+absl::Status CheckNothingToSave(const TxnReports& reports) {
+  for (const auto& [id, report] : reports) {
+    for (const auto& [name, branch] : report.branches) {
+      if (!branch.is_prepared || report.decision != Decision::kCommit ||
+          report.is_resent)
+        continue;
+      return absl::FailedPreconditionError(
+          absl::StrCat(Shown(id.ToString()),
+                       " has committed, and is still prepared at ", Brief(name),
+                       "; commit it first with `trivet txn resolve`, or it "
+                       "will be rolled back"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status AcceptOrRetire(const TxnCommand& command,
+                            const TxnSources& sources, std::istream& in,
+                            std::ostream& out, std::ostream& err) {
+  const auto reports = Collect(sources, nullptr);
+  if (!reports.ok()) return reports.status();
+  const auto repairs = command.retired
+                           ? PlanRetirement(sources, *command.retired)
+                           : FindLosses(sources);
+  if (!repairs.ok()) return repairs.status();
+  if (repairs->empty()) {
+    return absl::NotFoundError(
+        command.retired
+            ? "nothing in these sources awaits " + Brief(*command.retired) +
+                  "; name its coordinators' logs"
+            : "these sources show no loss; name the role's log and one "
+              "database for each participant. If a log is "
+              "missing, first start its role with `create`");
+  }
+  absl::Status status =
+      command.retired ? absl::OkStatus() : CheckNothingToSave(*reports);
+  if (!status.ok()) return status;
+  for (const Repair& repair : *repairs) err << repair.text << "\n";
+  err << (command.retired ? kRetireWarning : kAcceptWarning);
+  status = Confirm(command, command.retired ? "retire" : "accept", in, err);
+  for (const Repair& repair : *repairs) {
+    if (status.ok()) status = repair.perform();
+    if (status.ok())
+      out << (command.retired ? "ended: " : "accepted: ") << repair.text
+          << "\n";
+  }
+  if (status.ok() && !command.retired)
+    out << "Restart all candidates of the stopped roles. If an audit then "
+           "finds that commits differ, accept that too.\n";
+  return status;
 }
 
 absl::Status GiveUp(const TxnSources& sources, const TxnId& id,
@@ -125,7 +209,8 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
       status = source->LockCoordinator(reports->at(id));
   }
   for (const auto& source : sources) {
-    if (!status.ok() || !IsPreparedIn(*source, reports->at(id))) continue;
+    if (!status.ok() || !FinishesBranch(*source, sources, reports->at(id)))
+      continue;
     status = source->Lock();
     locked.push_back(source.get());
   }
@@ -155,6 +240,8 @@ absl::Status List(const TxnInputs& inputs, bool json, std::ostream& out,
                   std::ostream& err) {
   const auto reports = Collect(inputs.sources, nullptr);
   if (!reports.ok()) return reports.status();
+  const auto losses = FindLosses(inputs.sources);
+  if (!losses.ok()) return losses.status();
   std::vector<std::string> unread = inputs.unread;
   for (const auto& source : inputs.sources) {
     if (!source->unread().empty()) unread.push_back(source->unread());
@@ -167,12 +254,17 @@ absl::Status List(const TxnInputs& inputs, bool json, std::ostream& out,
   }
   for (const std::string& text : unread)
     (json ? err : out) << "not read: " << text << "\n";
+  for (const Repair& loss : *losses)
+    (json ? err : out) << "loss: " << loss.text << "\n";
   if (json) return absl::OkStatus();
   if (reports->empty() && !unread.empty()) {
-    out << "none unfinished in what was read\n";
+    out << "none unfinished in what was read";
   } else {
-    out << reports->size() << " unfinished\n";
+    out << reports->size() << " unfinished";
   }
+  if (!losses->empty())
+    out << "; " << losses->size() << " for `trivet txn accept`";
+  out << "\n";
   return absl::OkStatus();
 }
 
@@ -183,6 +275,8 @@ absl::Status RunTxn(const TxnCommand& command, std::istream& in,
   const absl::StatusOr<TxnInputs> inputs = OpenTxnSources(command.sources);
   if (!inputs.ok()) return inputs.status();
   const TxnSources& sources = inputs->sources;
+  if (command.accepts || command.retired)
+    return AcceptOrRetire(command, sources, in, out, err);
   if (!command.id.has_value()) return List(*inputs, command.json, out, err);
   const absl::StatusOr<TxnId> id = TxnId::Parse(*command.id);
   if (!id.ok()) return id.status();
@@ -191,11 +285,7 @@ absl::Status RunTxn(const TxnCommand& command, std::istream& in,
         Resolve(sources, *id, *command.decision,
                 [&](const TxnReport& report, const char* warning) {
                   err << TxnText(*id, report, /*with_work=*/true) << warning;
-                  return Confirm(command, in, err)
-                             ? absl::OkStatus()
-                             : absl::CancelledError(
-                                   "not confirmed, so nothing was changed; "
-                                   "scripts can pass --yes");
+                  return Confirm(command, NameOf(command.decision), in, err);
                 });
     if (status.ok()) out << "resolved: " << NameOf(command.decision) << "\n";
     return status;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `trivet txn list`, `show` and `resolve`.
+// `trivet txn list`, `show`, `resolve`, `accept` and `retire`.
 
 #ifndef TRIVET_SRC_CLI_TXN_TXN_COMMAND_H_
 #define TRIVET_SRC_CLI_TXN_TXN_COMMAND_H_
@@ -24,9 +24,12 @@ struct TxnCommand {
   std::optional<Decision> decision = {};  // For resolve.
   bool json = false;
   bool yes = false;
+  bool accepts = false;
+  std::optional<std::string> retired = {};  // For retire.
 };
 
-// `resolve` writes its question to `err` and reads the answer from `in`.
+// A command that changes something writes its question to `err`, and reads the
+// answer from `in`.
 absl::Status RunTxn(const TxnCommand& command, std::istream& in,
                     std::ostream& out, std::ostream& err);
 

@@ -16,6 +16,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/cli/text.h"
+#include "src/cli/txn/stored_log.h"
 #include "src/databases/inventory.h"
 #include "src/facades/log_folder.h"
 #include "src/facades/urls/backend_url.h"
@@ -134,9 +135,14 @@ class SourceOpener {
                      SchemaOf(url), log)];
     if (source != nullptr && !is_named) return;
     source = NewLogSource(
-        [read = store.read_log, url, log](LogStore::Visitor visit) {
-          return read(url, log, visit);
-        },
+        {log,
+         [read = store.read_log, url, log](LogStore::Visitor visit) {
+           return read(url, log, visit);
+         },
+         [open = store.open_log, url,
+          log]() -> absl::StatusOr<std::unique_ptr<LogStore>> {
+           return open(url, log, /*create=*/false);
+         }},
         found_as);
   }
 
@@ -159,15 +165,29 @@ class SourceOpener {
     for (const std::string& log : logs)
       AddLog(store, url, log, /*is_named=*/false);
     if (store.open_databases) {
-      // A SQLite file that only elects has no tables of DatabaseTransaction.
       const absl::Status added = AddDatabases(store, url);
-      return absl::IsNotFound(added) && !logs.empty() ? absl::OkStatus()
-                                                      : added;
+      if (!added.ok() && !absl::IsNotFound(added)) return added;
+      const absl::StatusOr<bool> has_resources = AddResources(store, url);
+      if (!has_resources.ok()) return has_resources.status();
+      // A SQLite file of a service has no tables of DatabaseTransaction.
+      return *has_resources || !logs.empty() ? absl::OkStatus() : added;
     }
     if (!logs.empty()) return absl::OkStatus();
     return absl::NotFoundError(
         "this " + url.scheme +
         " URL has no logs; use the one in ElectedOptions.store");
+  }
+
+  absl::StatusOr<bool> AddResources(const internal::Store& store,
+                                    const StoreUrl& url) {
+    if (!store.open_resources) return false;
+    auto found = store.open_resources(url);
+    if (!found.ok()) return found.status();
+    for (auto& data : *found) {
+      if (resources_.insert(data->place() + " " + data->participant()).second)
+        inputs_.sources.push_back(NewResourceSource(std::move(data)));
+    }
+    return !found->empty();
   }
 
   absl::Status AddDatabases(const internal::Store& store, const StoreUrl& url) {
@@ -206,6 +226,7 @@ class SourceOpener {
   TxnInputs inputs_;
   // Logs and databases, by their place in a URL.
   std::set<std::string> named_;
+  std::set<std::string> resources_;
   std::map<std::string, std::unique_ptr<TxnSource>> logs_;
   std::map<std::string, std::string> nearby_;
 };

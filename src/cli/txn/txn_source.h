@@ -5,7 +5,6 @@
 #ifndef TRIVET_SRC_CLI_TXN_TXN_SOURCE_H_
 #define TRIVET_SRC_CLI_TXN_TXN_SOURCE_H_
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -15,9 +14,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/cli/txn/stored_log.h"
+#include "src/databases/resource_data.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
-#include "trivet/host/log_store.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -31,12 +31,16 @@ struct BranchReport {
   std::optional<absl::Duration> age;
   std::optional<std::string> work;
   std::string display_name = {};  // Of a database that was read.
+  // The participant's database has it, and can finish it without the
+  // participant.
+  bool is_in_reach = false;
 };
 
 // What the sources together record about one transaction.
 struct TxnReport {
   std::optional<Decision> decision;  // The coordinator's or the commit point's.
   bool is_unfinished = false;
+  bool is_resent = false;    // Its coordinator's log has the unfinished commit.
   std::string commit_point;  // Its display name, if it was read.
   std::map<std::string, BranchReport> branches;  // By participant or database.
 };
@@ -63,6 +67,10 @@ class TxnSource {
   // Its key in TxnReport::branches.
   virtual std::string name() const = 0;
   virtual std::string display_name() const { return ""; }  // If it differs.
+
+  // Null unless the source is of that kind.
+  virtual StoredLog* log() { return nullptr; }
+  virtual internal::ResourceData* data() { return nullptr; }
 
   // Whether a commit of `id` would be recorded here.
   virtual bool Decides(const TxnId& id) const = 0;
@@ -92,7 +100,6 @@ class TxnSource {
 };
 
 using TxnSources = std::vector<std::unique_ptr<TxnSource>>;
-using LogReader = std::function<absl::Status(LogStore::Visitor)>;
 
 struct TxnInputs {
   TxnSources sources;
@@ -107,7 +114,10 @@ absl::StatusOr<TxnInputs> OpenTxnSources(const std::vector<std::string>& texts);
 // empty. If such a log is unreadable, it is only reported as unread.
 std::unique_ptr<TxnSource> NewFileLogSource(const std::string& directory,
                                             std::string found_as);
-std::unique_ptr<TxnSource> NewLogSource(LogReader reader, std::string found_as);
+std::unique_ptr<TxnSource> NewLogSource(StoredLog log, std::string found_as);
+
+std::unique_ptr<TxnSource> NewResourceSource(
+    std::unique_ptr<internal::ResourceData> data);
 
 // Unless it `is_named` by the user, missing rights only leave its table unread.
 std::unique_ptr<TxnSource> NewDatabaseSource(std::unique_ptr<Database> database,

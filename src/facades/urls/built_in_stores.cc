@@ -14,6 +14,8 @@
 #include "src/adapters/postgres/database/postgres_inventory.h"
 #include "src/adapters/postgres/postgres_keywords.h"
 #include "src/adapters/postgres/postgres_placed_log.h"
+#include "src/adapters/postgres/resource/postgres_markers.h"
+#include "src/adapters/sqlite/sqlite_markers.h"
 #include "src/databases/inventory.h"
 #include "src/facades/urls/stores.h"
 #include "src/facades/urls/url_options.h"
@@ -64,6 +66,7 @@ Store SqliteRow() {
     inventory.databases.push_back(*std::move(database));
     return inventory;
   };
+  row.open_resources = [](Url url) { return OpenSqliteResourceData(url.path); };
 #endif
 #endif
   row.txn_syntax = "sqlite:///FILE[?log=NAME]";
@@ -158,6 +161,9 @@ Store PostgresRow() {
 #ifdef TRIVET_HAS_TXN
   row.open_databases = [](Url url) {
     return TakePostgresInventory(*kOptionsOf(url));
+  };
+  row.open_resources = [](Url url) {
+    return OpenPostgresResourceData(*kOptionsOf(url));
   };
 #endif
 #endif

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/databases/inventory.h"
+#include "src/databases/resource_data.h"
 #include "src/store/remote_log.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/config.h"
@@ -60,6 +61,10 @@ struct Store {
   // For `trivet txn`, if open_databases does not list the logs.
   std::function<absl::StatusOr<std::vector<std::string>>(const StoreUrl&)>
       list_logs = {};
+
+  // For `trivet txn`: the participants whose data is here.
+  std::function<absl::StatusOr<ResourceDataList>(const StoreUrl&)>
+      open_resources = {};
 
   bool path_is_file = false;  // Opening creates the file if it is missing.
 

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The data of a PostgresResource or SqliteResource as a TxnSource.
+
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "src/cli/txn/txn_source.h"
+#include "src/databases/resource_data.h"
+#include "src/databases/sql_markers.h"
+#include "src/txn/tally.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace cli {
+
+namespace {
+
+class ResourceSource final : public TxnSource {
+ public:
+  explicit ResourceSource(std::unique_ptr<internal::ResourceData> data)
+      : data_(std::move(data)) {}
+
+  absl::Status Read(TxnReports* reports) override {
+    const auto prepared = data_->ListPrepared();
+    if (!prepared.ok()) return prepared.status();
+    prepared_.clear();
+    for (const auto& [id, age, work] : *prepared) {
+      prepared_.insert(id);
+      (*reports)[id].is_unfinished = true;
+      BranchReport& branch = (*reports)[id].branches[name()];
+      branch.state = "prepared";
+      branch.is_prepared = true;
+      branch.is_in_reach = data_->can_finish();
+      branch.age = age;
+      if (work.has_value()) branch.work = work;
+    }
+    return absl::OkStatus();
+  }
+
+  // A marker proves the commit, whatever a log says.
+  absl::Status ReadDecision(const TxnId& id, TxnReport* report) override {
+    if (prepared_.count(id) > 0) {
+      report->branches[name()].is_prepared |= data_->can_finish();
+      return absl::OkStatus();
+    }
+    return data_->WithMarkers(
+        /*may_write=*/false, [&](internal::SqlMarkers& markers) {
+          if (!markers.Of(id.coordinator)->HasMarker(id.number))
+            return absl::OkStatus();
+          BranchReport& branch = report->branches[name()];
+          branch.state = "committed";
+          branch.is_prepared = false;
+          branch.decision = report->decision = Decision::kCommit;
+          return absl::OkStatus();
+        });
+  }
+
+  std::string name() const override { return data_->participant(); }
+  internal::ResourceData* data() override { return data_.get(); }
+  bool Decides(const TxnId& /*id*/) const override { return false; }
+
+  absl::Status Lock() override {
+    return data_->can_finish() ? absl::OkStatus()
+                               : data_->Finish({}, Decision::kAbort);
+  }
+
+  absl::Status Resolve(const TxnId& id, Decision decision) override {
+    return prepared_.count(id) > 0 ? data_->Finish(id, decision)
+                                   : absl::OkStatus();
+  }
+
+ private:
+  const std::unique_ptr<internal::ResourceData> data_;
+  std::set<TxnId> prepared_;
+};
+
+}  // namespace
+
+std::unique_ptr<TxnSource> NewResourceSource(
+    std::unique_ptr<internal::ResourceData> data) {
+  return std::make_unique<ResourceSource>(std::move(data));
+}
+
+}  // namespace cli
+TRIVET_NAMESPACE_END
+}  // namespace trivet

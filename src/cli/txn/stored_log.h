@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// StoredLog: the log of a coordinator or participant, as `trivet txn` reads and
+// amends it.
+
+#ifndef TRIVET_SRC_CLI_TXN_STORED_LOG_H_
+#define TRIVET_SRC_CLI_TXN_STORED_LOG_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/txn/peer_table.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_record.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace cli {
+
+class StoredLog {
+ public:
+  using Reader = std::function<absl::Status(LogStore::Visitor)>;
+  using Opener = std::function<absl::StatusOr<std::unique_ptr<LogStore>>()>;
+
+  StoredLog(std::string name, Reader read, Opener open)
+      : name_(std::move(name)),
+        read_(std::move(read)),
+        open_(std::move(open)) {}
+
+  static StoredLog InFolder(const std::string& directory);
+
+  const std::string& name() const { return name_; }  // An elected role's too.
+  bool is_read() const { return is_read_; }
+  const std::vector<LoggedRecord>& records() const { return records_; }
+  internal::PeerTable& peers() { return peers_; }
+
+  // Does not disturb the log's role.
+  absl::Status Read();
+
+  // Keeps the role of a file log from starting. If that is running, fails with
+  // `if_in_use` in the message.
+  absl::Status Lock(const char* if_in_use);
+
+  // Claims the log at `epoch_min` or above, which deposes its role, and reads
+  // it again. Then forces the records that `amendment` returns.
+  absl::Status Amend(
+      Epoch epoch_min,
+      absl::FunctionRef<absl::StatusOr<std::vector<TxnRecord>>()> amendment);
+
+ private:
+  absl::Status Load(const Reader& read);
+
+  std::string name_;
+  std::string directory_;  // Of a file log.
+  Reader read_;
+  Opener open_;
+  std::unique_ptr<LogStore> store_;
+  bool is_read_ = false;
+  internal::PeerTable peers_;
+  std::vector<LoggedRecord> records_;
+};
+
+}  // namespace cli
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLI_TXN_STORED_LOG_H_

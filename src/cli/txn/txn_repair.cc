@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/cli/txn/txn_repair.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/cli/text.h"
+#include "src/cli/txn/stored_log.h"
+#include "src/cli/txn/txn_source.h"
+#include "src/databases/resource_data.h"
+#include "src/databases/sql_markers.h"
+#include "src/txn/below_horizon.h"
+#include "src/txn/logged_branches.h"
+#include "src/txn/resource_claim.h"
+#include "src/txn/tally.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_message.h"
+#include "trivet/txn/txn_record.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace cli {
+
+namespace {
+
+using ::trivet::internal::ResourceData;
+using ::trivet::internal::SqlMarkers;
+using Records = std::vector<TxnRecord>;
+
+absl::Status Changed() {
+  return absl::AbortedError(
+      "the finding has changed meanwhile; repeat the command");
+}
+
+std::string Where(const ResourceData& data) {
+  return absl::StrCat("participant ", Brief(data.participant()), " in ",
+                      data.place());
+}
+
+bool IsCoordinators(const StoredLog& log) {
+  return std::any_of(
+      log.records().begin(), log.records().end(),
+      [](const LoggedRecord& logged) {
+        return std::holds_alternative<LogIdentity>(logged.record);
+      });
+}
+
+// An empty log belongs to the participant after which it is named.
+LogOwner OwnerOf(const StoredLog& log) {
+  const LogOwner* const owner =
+      internal::LoggedBranches(log.records()).owner.record;
+  if (owner != nullptr) return *owner;
+  return {log.is_read() && log.records().empty() ? log.name() : ""};
+}
+
+// --- Audits ------------------------------------------------------------------
+
+absl::Status AcceptFinding(ResourceData* data, const std::string& coordinator,
+                           const std::string& text) {
+  return data->WithMarkers(/*may_write=*/true, [&](SqlMarkers& markers) {
+    const auto now = ReviewFinding(coordinator, text, markers.Of(coordinator));
+    return !now.ok() || *now == text ? now.status() : Changed();
+  });
+}
+
+absl::Status AddFindings(ResourceData* data, std::vector<Repair>* repairs) {
+  return data->WithMarkers(/*may_write=*/false, [&](SqlMarkers& markers) {
+    for (const std::string& coordinator : markers.Coordinators()) {
+      const auto text = ReviewFinding(coordinator, "", markers.Of(coordinator));
+      if (!text.ok()) return text.status();
+      if (text->empty()) continue;
+      repairs->push_back(
+          {Where(*data) + ": " + *text, [data, coordinator, seen = *text] {
+             return AcceptFinding(data, coordinator, seen);
+           }});
+    }
+    return absl::OkStatus();
+  });
+}
+
+// --- A coordinator's log -----------------------------------------------------
+
+// The next term's ids must be above those of the lost past.
+void AddOutdated(StoredLog* log, std::vector<Repair>* repairs) {
+  const std::optional<TxnNumber> missing =
+      IsCoordinators(*log) ? internal::OutdatedAt(log->records())
+                           : std::nullopt;
+  if (!missing.has_value()) return;
+  repairs->push_back(
+      {absl::StrCat("the coordinator's log ", Shown(log->name()),
+                    " has gone back in time; the commits that it has lost "
+                    "count as aborted"),
+       [log, epoch = missing->epoch] {
+         return log->Amend(epoch, [log] {
+           return Records{HorizonPassed{log->peers().Intern("accepted"), {}}};
+         });
+       }});
+}
+
+// --- A participant's log -----------------------------------------------------
+
+absl::StatusOr<std::string> MismatchOf(const StoredLog& log,
+                                       ResourceData* data) {
+  const absl::StatusOr<Resource::Identity> identity = data->Identify();
+  if (!identity.ok()) return identity.status();
+  return identity->id.empty()
+             ? ""
+             : internal::DescribeMismatch(OwnerOf(log), *identity);
+}
+
+absl::Status Bind(StoredLog* log, ResourceData* data,
+                  const std::string& mismatch) {
+  const absl::StatusOr<Resource::Identity> identity = data->Identify();
+  if (!identity.ok()) return identity.status();
+  return log->Amend(identity->epoch, [&]() -> absl::StatusOr<Records> {
+    if (internal::DescribeMismatch(OwnerOf(*log), *identity) != mismatch)
+      return Changed();
+    return Records{LogOwner{data->participant(), identity->id, identity->epoch,
+                            identity->epoch}};
+  });
+}
+
+struct Named {
+  std::vector<StoredLog*> logs;
+  std::vector<ResourceData*> data;
+};
+
+// With several logs or databases of one name, the tool cannot tell the pairs.
+absl::Status AddMismatch(const Named& participant,
+                         std::vector<Repair>* repairs) {
+  if (participant.logs.size() != 1 || participant.data.size() != 1)
+    return absl::OkStatus();
+  StoredLog* const log = participant.logs.front();
+  ResourceData* const data = participant.data.front();
+  absl::StatusOr<std::string> mismatch = MismatchOf(*log, data);
+  // A term may have begun since the log was read.
+  if (mismatch.ok() && !mismatch->empty() && log->Read().ok())
+    mismatch = MismatchOf(*log, data);
+  if (!mismatch.ok() || mismatch->empty()) return mismatch.status();
+  repairs->push_back(
+      {absl::StrCat(Where(*data), " does not fit the log ", Shown(log->name()),
+                    ": ", *mismatch),
+       [log, data, seen = *mismatch] { return Bind(log, data, seen); }});
+  return absl::OkStatus();
+}
+
+// --- Retirement --------------------------------------------------------------
+
+// Returns the unfinished commits that name `participant`, without that name. At
+// replay, the last copy of a commit counts.
+Records CommitsWithout(StoredLog* log, const std::string& participant) {
+  std::map<TxnKey, CommitDecided> commits;
+  for (const LoggedRecord& logged : log->records()) {
+    if (const auto* commit = std::get_if<CommitDecided>(&logged.record))
+      commits[commit->txn] = *commit;
+  }
+  for (const LoggedRecord& logged : log->records()) {
+    if (const auto* ended = std::get_if<Ended>(&logged.record))
+      commits.erase(ended->txn);
+  }
+  Records records;
+  const PeerId retired = log->peers().Intern(participant);
+  for (auto& [txn, commit] : commits) {
+    const auto found =
+        std::find(commit.yes_voters.begin(), commit.yes_voters.end(), retired);
+    if (found == commit.yes_voters.end()) continue;
+    commit.yes_voters.erase(found);
+    records.emplace_back(std::move(commit));
+  }
+  return records;
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<Repair>> FindLosses(const TxnSources& sources) {
+  std::vector<Repair> repairs;
+  std::map<std::string, Named> participants;
+  absl::Status status;
+  for (const auto& source : sources) {
+    if (StoredLog* const log = source->log()) {
+      AddOutdated(log, &repairs);
+      participants[OwnerOf(*log).participant].logs.push_back(log);
+    } else if (ResourceData* const data = source->data()) {
+      status.Update(AddFindings(data, &repairs));
+      participants[data->participant()].data.push_back(data);
+    }
+  }
+  for (const auto& [name, participant] : participants)
+    status.Update(AddMismatch(participant, &repairs));
+  if (!status.ok()) return status;
+  return repairs;
+}
+
+absl::StatusOr<std::vector<Repair>> PlanRetirement(
+    const TxnSources& sources, const std::string& participant) {
+  std::vector<Repair> repairs;
+  for (const auto& source : sources) {
+    StoredLog* const log = source->log();
+    if (const size_t count =
+            log == nullptr ? 0 : CommitsWithout(log, participant).size();
+        count > 0) {
+      repairs.push_back(
+          {absl::StrCat("the coordinator's log ", Shown(log->name()),
+                        " awaits ", Brief(participant), " for ", count,
+                        count == 1 ? " commit" : " commits"),
+           [log, participant] {
+             return log->Amend(
+                 0, [&] { return CommitsWithout(log, participant); });
+           }});
+    }
+    ResourceData* const data = source->data();
+    if (data == nullptr || data->participant() != participant) continue;
+    const auto prepared = data->ListPrepared();
+    if (!prepared.ok()) return prepared.status();
+    if (!prepared->empty()) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          Where(*data), " has ", prepared->size(), " prepared, such as ",
+          Shown(prepared->front().id.ToString()),
+          "; start it until it has drained, or use `trivet txn resolve`"));
+    }
+    if (data->is_exclusive())
+      repairs.push_back(
+          {Where(*data) + " keeps any other participant out of that file",
+           [data] { return data->Release(); }});
+  }
+  return repairs;
+}
+
+}  // namespace cli
+TRIVET_NAMESPACE_END
+}  // namespace trivet
