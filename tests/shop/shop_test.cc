@@ -87,6 +87,15 @@ TEST_F(ShopTest, ReadsFilesAsPeopleSaveThem) {
         plain.substr(0, plain.size() - 1),
         absl::StrReplaceAll(plain, {{"\n", "\r\n"}}),
         absl::StrReplaceAll(plain, {{"\n", "\r"}}),
+        absl::StrReplaceAll(
+            plain, {{"3,ann", "3,\u00A0ann\u3000"}, {"Bob ", "Bob\u00A0"}}),
+        absl::StrReplaceAll(plain, {{"3,ann", "3,ann\xA0"}}),
+        absl::StrReplaceAll(
+            plain, {{"300001", "\"300,001\""}, {"2001", "2\u202F001"}}),
+        std::string("Unit Price (cents);Qty;Note;SKU;Customer;Order "
+                    "ID\n150;2;;tea;ann;1\n"
+                    "150;1;gift;tea;\"Bob \"\"B\"\", "
+                    "Jr.\";2\n300'001;1;;gold;ann;3\n0;2001;;salt;cy;4\n"),
         absl::StrReplaceAll(plain, {{"order_id", "\"Order_ID\""},
                                     {"ann", "\"ann\""},
                                     {"\n", ",\n"}})}) {
@@ -101,10 +110,15 @@ TEST_F(ShopTest, NamesBadLines) {
                      "1,dan,tea,1,1\n5,dan,tea,two,1\n6,dan,\"tea,1,1\n7,dan\n",
                      "8,dan,tea,4611686018427387904,4\n9,,tea,1,1\n10,dan,tea,"
                      "1,1.50\n11,d\"an,tea,1,1\n"));
+  EXPECT_THAT(Run(2), HasSubstr("less than half of"));
+  EXPECT_FALSE(std::filesystem::exists(data));
+  std::ofstream(orders, std::ios::app)
+      << "12,cy,salt,2001,0\n13,cy,salt,2001,0\n14,cy,salt,2001,0\n15,cy,salt,"
+         "2001,0\n";
   EXPECT_THAT(
       Run(0),
       AllOf(
-          HasSubstr("4 orders, 8 lines skipped\n"
+          HasSubstr("8 orders, 8 lines skipped\n"
                     "  line 6: order_id 1 was used on line 2\n"
                     "  line 7: quantity \"two\" is not a whole number from 1\n"
                     "  line 8: a quote is not closed on this line\n"
@@ -115,7 +129,7 @@ TEST_F(ShopTest, NamesBadLines) {
                     "  line 12: unit_price_cents \"1.50\" is not a whole "
                     "number from 0\n"
                     "  line 13: a quote inside a field that is not quoted\n"),
-          EndsWith(kTally)));
+          EndsWith("out of stock: 5, sold: 2\naudit: passed\n")));
 }
 
 TEST_F(ShopTest, RefusesWrongInputBeforeItWrites) {
@@ -129,8 +143,14 @@ TEST_F(ShopTest, RefusesWrongInputBeforeItWrites) {
   EXPECT_THAT(Run(2, {"--orders", folder.path()}), HasSubstr("Is a directory"));
   Write(std::string("\xFF\xFEo\0r\0", 6));
   EXPECT_THAT(Run(2), HasSubstr("UTF-16"));
-  Write("order_id,customer,sku,unit_price_cents,quantity\n1,ann,tea,150,2\n");
+  Write("Order ID,Customer,SKU,Price (cents),Quantity\n1,ann,tea,150,2\n");
+  EXPECT_THAT(
+      Run(2),
+      HasSubstr("line 1: the header has 0 columns for unit_price_cents"));
+  Write("Nr;Kunde;Artikel;Preis;Menge\n1;ann;tea;150;2\n");
   EXPECT_THAT(Run(2), HasSubstr("the columns must be"));
+  Write("1;ann;tea;2;1.500\n");
+  EXPECT_THAT(Run(2), HasSubstr("\"1.500\" may be 1500 or a decimal number"));
   Write("hello\n");
   EXPECT_THAT(Run(2), HasSubstr("no line of"));
   EXPECT_FALSE(std::filesystem::exists(data));
