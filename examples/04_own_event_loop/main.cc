@@ -12,10 +12,10 @@
 //   bob's log is forced
 //   bank's log is forced: the commit point
 //   outcome: commit
-//   alice's log is forced
 //   alice has 60
-//   bob's log is forced
 //   bob has 50
+//   alice's log is forced
+//   bob's log is forced
 //   -- transfer 70 from alice to bob
 //   alice would have -10, and votes no
 //   bob would have 120, and votes yes

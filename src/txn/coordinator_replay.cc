@@ -16,6 +16,7 @@
 #include "absl/strings/match.h"
 #include "absl/types/span.h"
 #include "src/internal/invariant.h"
+#include "src/txn/commit_counts.h"
 #include "src/txn/coordinator_state.h"
 #include "src/txn/live_records.h"
 #include "trivet/host/log_store.h"
@@ -78,8 +79,9 @@ void CoordinatorState::Replay(absl::Span<const LoggedRecord> recovered) {
     }
   }
   for (const auto& [number, fact] : facts) {
-    const bool finished =
-        fact.ended || fact.record == nullptr || fact.record->yes_voters.empty();
+    const bool finished = fact.ended || HoldsCounts(Key(number)) ||
+                          fact.record == nullptr ||
+                          fact.record->yes_voters.empty();
     if (finished) continue;
     CoordinatorTxn* const txn = table_.Recover(number);
     Restore(*fact.record, txn);

@@ -148,7 +148,8 @@ constexpr Line kBugs[] = {
 bool IsThere(std::string_view scenario) {
 #ifdef TRIVET_SIM_TXN
   if (scenario == "txn" || scenario == "long_txn" || scenario == "torn_txn" ||
-      scenario == "txn_on_files" || scenario == "keyed_txn") {
+      scenario == "txn_on_files" || scenario == "keyed_txn" ||
+      scenario == "audited_txn") {
     return true;
   }
 #endif

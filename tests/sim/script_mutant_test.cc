@@ -98,9 +98,7 @@ TEST(SimScripts, AVoteBeforeTheForceShows) {
 // A commit is acknowledged before it is durable here.
 TEST(SimScripts, AnAckBeforeTheForceShows) {
   const Difference difference = DifferenceMadeBy("ack_before_durable");
-  EXPECT_THAT(difference.command,
-              AllOf(StartsWith("receive "), HasSubstr("DecisionNotice"),
-                    HasSubstr(" commit")));
+  EXPECT_THAT(difference.command, StartsWith("returned "));
   EXPECT_THAT(difference.was,
               AllOf(StartsWith("send "), HasSubstr(" DecisionAck ")));
 }

@@ -24,6 +24,7 @@
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/txn/codec.h"
+#include "src/txn/commit_counts.h"
 #include "src/txn/describe.h"
 #include "src/txn/peer_table.h"
 #include "tests/sim/history.h"
@@ -300,6 +301,9 @@ TxnWorld::Held TxnWorld::HeldBy(const std::string& log) {
     if (!record.ok()) {
       held.open.push_back({record.status().ToString()});
     } else if (const auto* decided = std::get_if<CommitDecided>(&*record)) {
+      // Counts follow an Ended too, so a torn compaction leaves them closed.
+      if (internal::HoldsCounts(decided->txn) && open.count(decided->txn) > 0)
+        continue;
       open[decided->txn] = std::any_of(decided->yes_voters.begin(),
                                        decided->yes_voters.end(), gone);
     } else if (const auto* ended = std::get_if<Ended>(&*record)) {
