@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -42,6 +43,7 @@ constexpr uint8_t kKeyedPrepareFrame = 9;
 constexpr uint8_t kSeenFrame = 10;
 constexpr uint8_t kStatementFrame = 11;
 constexpr uint8_t kLookUpFrame = 12;
+constexpr uint8_t kAfterFrame = 13;
 constexpr uint8_t kPreparedWithResult = 11;
 constexpr uint8_t kOwnerWithResource = 12;
 constexpr uint8_t kRecordTypeMax = kOwnerWithResource;
@@ -77,11 +79,20 @@ auto FieldsOf(T& s) {
   }
 }
 
+// The byte that says what kind of no a vote is.
+template <typename V>
+struct KindOfNo {
+  V* vote;
+};
+
 // The same for the types with optional fields.
 template <typename T>
 auto AllFieldsOf(T& s) {
-  if constexpr (kIs<T, VoteReply>)
-    return std::tie(s.txn, s.vote.is_refusal, s.vote.result);
+  if constexpr (kIs<T, VoteReply>) {
+    using V = std::remove_reference_t<decltype((s.vote))>;
+    return std::make_tuple(std::ref(s.txn), KindOfNo<V>{&s.vote},
+                           std::ref(s.vote.result));
+  }
   if constexpr (kIs<T, PrepareRequest>)
     return std::tie(s.txn, s.horizon, s.work, s.key);
   if constexpr (kIs<T, HorizonRequest>) return std::tie(s.coordinator, s.seen);
@@ -99,7 +110,8 @@ auto LookUpFieldsOf(Request& s) {
 
 // Whether a value needs such a type. Each value has exactly one encoding.
 bool NeedsAllFields(const VoteReply& m) {
-  return m.vote.is_refusal || !m.vote.result.empty();
+  return m.vote.is_refusal || m.vote.obstacle != Vote::kNoObstacle ||
+         !m.vote.result.empty();
 }
 bool NeedsAllFields(const PrepareRequest& m) { return !m.key.empty(); }
 bool NeedsAllFields(const HorizonRequest& m) { return m.seen.has_value(); }
@@ -145,6 +157,11 @@ class FieldWriter {
     bytes_.U8(vote.kind == Vote::kYes ? 1 : vote.kind == Vote::kNo ? 2 : 3);
     bytes_.Bytes(
         std::string_view(vote.reason).substr(0, Vote::kReasonBytesMax));
+  }
+  void Write(KindOfNo<const Vote> no) {
+    if (no.vote->is_refusal || no.vote->obstacle == Vote::kNoObstacle)
+      return Write(no.vote->is_refusal);
+    bytes_.U8(no.vote->obstacle == Vote::kOverload ? 2 : 3);
   }
   void Write(const CommitStatement& statement) {
     WriteAll(FieldsOf(statement));
@@ -218,6 +235,13 @@ class FieldReader {
                  : byte == 2 ? Vote::kNo
                              : Vote::kReadOnly;
     vote->reason = bytes_.Bytes(Vote::kReasonBytesMax);
+  }
+  void Read(const KindOfNo<Vote>* no) {
+    const uint8_t byte = bytes_.U8();
+    if (byte > 3) return bytes_.Fail();
+    no->vote->is_refusal = byte == 1;
+    if (byte > 1)
+      no->vote->obstacle = byte == 2 ? Vote::kOverload : Vote::kHeldRow;
   }
   void Read(CommitStatement* statement) { ReadSome(FieldsOf(*statement)); }
   template <typename T>
@@ -296,13 +320,18 @@ bool ReadMessage(uint8_t type, FieldReader* reader, TxnMessage* message) {
     request.is_look_up = true;
     return reader->ReadAll(LookUpFieldsOf(request));
   }
+  if (type == kAfterFrame) {
+    auto& request = message->emplace<PrepareRequest>();
+    return reader->ReadAll(std::tie(request.txn, request.after)) &&
+           !request.after.empty();
+  }
   return type == kKeyedPrepareFrame &&
          ReadAllFields<PrepareRequest>(reader, message);
 }
 
 bool IsDetail(uint8_t type) {
   return type == kVoteDetailFrame || type == kSeenFrame ||
-         type == kStatementFrame;
+         type == kStatementFrame || type == kAfterFrame;
 }
 
 // Adds the fields of the previous frame to `message`. Returns false if they
@@ -313,7 +342,12 @@ bool AddDetail(TxnMessage* detail, TxnMessage* message) {
     auto& from = std::get<VoteReply>(*detail);
     if (reply->txn != from.txn) return false;
     reply->vote.is_refusal = from.vote.is_refusal;
+    reply->vote.obstacle = from.vote.obstacle;
     reply->vote.result = std::move(from.vote.result);
+  } else if (auto* const prepare = std::get_if<PrepareRequest>(message)) {
+    auto& from = std::get<PrepareRequest>(*detail);
+    if (prepare->txn != from.txn) return false;
+    prepare->after = std::move(from.after);
   } else if (auto* const request = std::get_if<HorizonRequest>(message)) {
     const auto& from = std::get<HorizonRequest>(*detail);
     if (request->coordinator != from.coordinator) return false;
@@ -351,9 +385,13 @@ bool ReadRecord(uint8_t type, FieldReader* reader, TxnRecord* record) {
 
 void AppendFrame(const TxnMessage& message, const PeerTable& peers,
                  std::string* payload) {
-  if (const auto* request = std::get_if<PrepareRequest>(&message);
-      request != nullptr && request->is_look_up)
-    return WriteFrame(kLookUpFrame, LookUpFieldsOf(*request), peers, payload);
+  if (const auto* request = std::get_if<PrepareRequest>(&message)) {
+    if (!request->after.empty())
+      WriteFrame(kAfterFrame, std::tie(request->txn, request->after), peers,
+                 payload);
+    if (request->is_look_up)
+      return WriteFrame(kLookUpFrame, LookUpFieldsOf(*request), peers, payload);
+  }
   if (const auto* request = WithAllFields<PrepareRequest>(message))
     return WriteFrame(kKeyedPrepareFrame, AllFieldsOf(*request), peers,
                       payload);

@@ -13,17 +13,20 @@
 // TxnRecord. The types after them carry optional fields, and are written only
 // if those are set:
 //
-//   frame 8    txn, u8 flags (1: refusal), result   just before its VoteReply
-//   frame 9    txn, horizon, work, key              replaces a PrepareRequest
-//   frame 10   coordinator, seen                    just before its
-//   HorizonRequest frame 11   coordinator, statement               just before
-//   its HorizonNotice frame 12   txn, horizon, key                    replaces
-//   a look-up's request record 11  txn, work, result replaces a Prepared record
-//   12  participant, resource, two epochs    replaces a LogOwner
+//   frame 8    txn, u8 kind of no, result     before its VoteReply
+//   frame 9    txn, horizon, work, key        replaces a PrepareRequest
+//   frame 10   coordinator, seen              before its HorizonRequest
+//   frame 11   coordinator, statement         before its HorizonNotice
+//   frame 12   txn, horizon, key              replaces a look-up's request
+//   frame 13   txn, after                     before its PrepareRequest
+//   record 11  txn, work, result              replaces a Prepared
+//   record 12  participant, resource, epochs  replaces a LogOwner
 //
-// A statement is origin, next, two lists of numbers, each after its size, and
-// the count. A release that lacks these types reads the frames after 8, 10 and
-// 11, never runs 9 or 12, and refuses a log with an unknown record.
+// The kind of no is 1 for a refusal, 2 for overload, 3 for a held row, or 0. A
+// list of numbers follows its size. A statement is origin, next, two lists and
+// the count. A release that lacks these types or kinds reads the frames after
+// 8, 10, 11 and 13, never runs 9 or 12, and refuses a log with an unknown
+// record.
 //
 // A body must have no trailing bytes. Lengths are
 // checked against the remaining input before any allocation.

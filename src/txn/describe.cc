@@ -28,7 +28,8 @@ class Describer {
   std::string operator()(const PrepareRequest& m) const {
     return absl::StrCat("PrepareRequest", Id(m.txn), Horizon(m.horizon),
                         " work=", Literal(m.work), Optional("key", m.key),
-                        m.is_look_up ? " look-up" : "");
+                        m.is_look_up ? " look-up" : "",
+                        m.after.empty() ? "" : " after=" + Describe(m.after));
   }
   std::string operator()(const VoteReply& m) const {
     return absl::StrCat("VoteReply", Id(m.txn), " ", Describe(m.vote));
@@ -147,8 +148,11 @@ std::string Describe(const Vote& vote) {
     return (vote.kind == Vote::kYes ? "yes" : "read-only") +
            Optional("result", vote.result);
   }
-  return (vote.is_refusal ? "no refusal" : "no") +
-         Optional("reason", vote.reason);
+  const char* const no = vote.is_refusal                    ? "no refusal"
+                         : vote.obstacle == Vote::kOverload ? "no overload"
+                         : vote.obstacle == Vote::kHeldRow  ? "no held-row"
+                                                            : "no";
+  return no + Optional("reason", vote.reason);
 }
 
 std::string Describe(const TxnKey& txn, const PeerTable& peers) {

@@ -89,9 +89,12 @@ TEST_F(CodecTest, MessagesAreTheGoldenBytes) {
   const auto keyed = Golden("txn_message_keys_v1.txt");
   ASSERT_EQ(keyed.size(), 4u);
   golden.insert(golden.end(), keyed.begin(), keyed.end());
-  const auto audits = Golden("txn_message_audit_v1.txt");
-  ASSERT_EQ(audits.size(), 3u);
-  golden.insert(golden.end(), audits.begin(), audits.end());
+  for (const char* const file :
+       {"txn_message_audit_v1.txt", "txn_message_pace_v1.txt"}) {
+    const auto more = Golden(file);
+    ASSERT_EQ(more.size(), 3u);
+    golden.insert(golden.end(), more.begin(), more.end());
+  }
   for (const auto& [text, bytes] : golden) {
     const std::optional<TxnMessage> message = Message(text);
     ASSERT_TRUE(message) << text;

@@ -121,6 +121,8 @@ Vote ParseVote(const ScriptLine& line) {
   if (line.Has("read-only")) vote = Vote::kReadOnly;
   vote.result = line.Field("result").value_or("");
   vote.is_refusal = line.Has("refusal");
+  if (line.Has("overload")) vote.obstacle = Vote::kOverload;
+  if (line.Has("held-row")) vote.obstacle = Vote::kHeldRow;
   return vote;
 }
 
@@ -133,8 +135,11 @@ std::optional<TxnMessage> ParseMessage(const ScriptLine& line, size_t at,
   const std::string name = line.Word(at);
   const std::string work = line.Field("work").value_or("");
   if (name == "PrepareRequest") {
-    return PrepareRequest{Id(line, peers), Horizon(line), work,
-                          line.Field("key").value_or(""), line.Has("look-up")};
+    PrepareRequest request{Id(line, peers), Horizon(line), work,
+                           line.Field("key").value_or(""), line.Has("look-up")};
+    for (const std::string& number : Items(line, "after"))
+      request.after.push_back(ParseNumber(number));
+    return request;
   }
   if (name == "VoteReply") return VoteReply{Id(line, peers), ParseVote(line)};
   if (name == "DecisionNotice") {

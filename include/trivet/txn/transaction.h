@@ -98,6 +98,14 @@ struct Vote {
   // With kNo: the work itself was rejected, so a retry would not help.
   bool is_refusal = false;
 
+  // With any other kNo: tells RunOnce when to try again.
+  enum Obstacle {
+    kNoObstacle,
+    kOverload,  // Too many branches wait. Send fewer at a time.
+    kHeldRow,   // Something outside of the service holds a lock. Pause.
+  };
+  Obstacle obstacle = kNoObstacle;
+
   Vote() = default;
   Vote(Kind k, std::string why = {}) : kind(k), reason(std::move(why)) {}
 };
@@ -146,6 +154,7 @@ struct TRIVET_EXPORT Outcome {
   // one changed nothing. After a commit, that one had the same branches. After
   // a refusal, it had other work or other participants.
   bool key_has_committed = false;
+  Vote::Obstacle obstacle = Vote::kNoObstacle;  // Of that no vote.
 };
 
 TRIVET_NAMESPACE_END

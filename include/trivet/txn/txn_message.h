@@ -28,6 +28,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "trivet/config.h"
 #include "trivet/txn/audit.h"
@@ -71,6 +72,9 @@ struct PrepareRequest {
   std::string work;
   std::string key = {};  // This and the next: see RunOptions.
   bool is_look_up = false;
+  // With a key: the commits that this participant has not acknowledged, oldest
+  // first. It applies them before it runs `work`.
+  std::vector<TxnNumber> after = {};
 };
 
 // Answers a PrepareRequest. Only a participant's first vote counts.
