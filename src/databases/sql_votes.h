@@ -53,6 +53,21 @@ inline Vote VoteNo(const absl::Status& why) {
   return vote;
 }
 
+inline Vote VoteAgainst(Vote::Obstacle obstacle, std::string reason) {
+  Vote vote(Vote::kNo, std::move(reason));
+  vote.obstacle = obstacle;
+  return vote;
+}
+
+// For a branch that has queued for `patience`. Its transaction would probably
+// time out, and hold rows until then.
+inline Vote VoteOverloaded(absl::Duration patience) {
+  return VoteAgainst(
+      Vote::kOverload,
+      "the database is overloaded: the branch had not begun after " +
+          absl::FormatDuration(patience));
+}
+
 inline absl::Status KeyInProgress() {
   return absl::UnavailableError(
       "another transaction with this key is in progress");

@@ -17,6 +17,7 @@ trivet_library(
           participant_audit.cc
           participant_horizon.cc
           participant_machine.cc
+          participant_order.cc
           participant_replay.cc
           resource_claim.cc
           step_hook.cc

@@ -387,6 +387,7 @@ void Coordinator::Impl::Report(Effects& effects) {
                        std::move(finished.reason),    RetryCause::kNone,
                        std::move(finished.results),   finished.is_refusal};
     outcome.key_has_committed = finished.key_has_committed;
+    outcome.obstacle = finished.obstacle;
     if (const std::optional<PeerId> voter = finished.no_voter) {
       outcome.no_voter = peers().Read(
           [&voter](const PeerTable& table) { return table.Name(*voter); });

@@ -119,8 +119,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
             {CoordinatorWriteTag::kLogIdentity, {}}, &identity_ticket_);
     }
     table_.ForEach([this](TxnNumber number, CoordinatorTxn& txn) {  // CO-19
-      txn.committing_since = now_;
-      ResendCommit(number, &txn);
+      BeginCommitting(number, &txn);
     });
   }
 
@@ -195,9 +194,12 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     if (identity_durable_) {
       for (const Member& member : txn->members) {
         if (member.vote) continue;
-        Send(member.participant,
-             PrepareRequest{Key(number), Horizon(member.participant),
-                            member.bytes, txn->key, txn->is_look_up});  // CO-29
+        PrepareRequest request{Key(number), Horizon(member.participant),
+                               member.bytes, txn->key,
+                               txn->is_look_up};  // CO-29
+        if (!txn->key.empty() && !txn->is_look_up)
+          request.after = UnackedAt(member.participant);  // CO-36
+        Send(member.participant, std::move(request));
       }
       resend_at = NextResend(txn);
     }
@@ -257,6 +259,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
           no.reason.empty() ? "a participant voted no" : no.reason);
     out_->finished.back().is_refusal = no.is_refusal;  // CO-32
     out_->finished.back().no_voter = voter;
+    out_->finished.back().obstacle = no.obstacle;
     out_->finished.back().key_has_committed = key_has_committed;
   }
 
@@ -379,12 +382,11 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   void OnDecisionDurable(TxnNumber number, CoordinatorTxn* txn) {
     txn->state = State::kCommitting;
     txn->decided_durable = true;
-    txn->committing_since = now_;
     ReportOutcome(number, txn, Decision::kCommit, "");
     for (const Member& member : txn->members) {
       if (member.vote == Vote::kReadOnly) Unpin(member.participant, number);
     }
-    ResendCommit(number, txn);
+    BeginCommitting(number, txn);
   }
 
   // `txn` is the transaction waiting for this append, or null.
@@ -420,6 +422,15 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
 
   // --- Committing ----------------------------------------------------------
 
+  void BeginCommitting(TxnNumber number, CoordinatorTxn* txn) {
+    txn->committing_since = now_;
+    for (const Member& member : txn->members) {
+      if (member.vote == Vote::kYes)
+        unacked_[member.participant].insert(number);
+    }
+    ResendCommit(number, txn);
+  }
+
   // Notifies the yes-voters that have not acknowledged, and arms the timer.
   void ResendCommit(TxnNumber number, CoordinatorTxn* txn) {
     for (const Member& member : txn->members) {
@@ -441,6 +452,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     }
     member->acked = true;  // CO-14
     Unpin(from, number);
+    unacked_[from].erase(number);
     if (--txn->unacked == 0) {
       --in_flight_;
       Disarm(txn);

@@ -4,6 +4,7 @@
 //
 //   table_   number -> transaction: state, members, their votes and acks
 //   pins_    participant -> the numbers that hold its horizon back
+//   unacked_ participant -> those of them that are reported commits
 //   timers_  resend times and vote deadlines
 //   counts_  participant -> the number of its commits
 //   log_     which records are live
@@ -13,11 +14,13 @@
 #ifndef TRIVET_SRC_TXN_COORDINATOR_STATE_H_
 #define TRIVET_SRC_TXN_COORDINATOR_STATE_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
@@ -112,6 +115,15 @@ class CoordinatorState {
     pins_[participant].erase(number);
   }
 
+  // The limit keeps a deep pipeline of requests linear in time and size.
+  std::vector<TxnNumber> UnackedAt(PeerId participant) {
+    constexpr size_t kNamedMax = 1024;
+    const absl::btree_set<TxnNumber>& all = unacked_[participant];
+    std::vector<TxnNumber> oldest(std::min(all.size(), kNamedMax));
+    std::copy_n(all.begin(), oldest.size(), oldest.begin());
+    return oldest;
+  }
+
   // REQUIRES: counts_.origin() is set.
   CommitStatement StatementFor(PeerId participant);
 
@@ -128,6 +140,7 @@ class CoordinatorState {
   const RoleIdentity self_;
   TxnTable<CoordinatorTxn> table_;
   absl::flat_hash_map<PeerId, absl::btree_set<TxnNumber>> pins_;
+  absl::flat_hash_map<PeerId, absl::btree_set<TxnNumber>> unacked_;
   TimerQueue<TxnNumber> timers_;
   CommitCounts counts_;  // Includes the commits whose record is in flight.
   LiveRecords<CoordinatorWriteTag> log_;

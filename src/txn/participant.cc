@@ -312,6 +312,10 @@ void Participant::Impl::Perform(Effects& effects) {
   const bool draining = draining_;
   WriteAndSend(effects);
   if (effects.list_prepared && IsOpen()) ListPrepared();
+  // Decisions go first, because a branch of this batch may need to see one.
+  for (Machine::Apply& apply : effects.applies) {
+    if (IsOpen()) Apply(std::move(apply));
+  }
   for (Machine::Prepare& prepare : effects.prepares) {
     if (draining) {
       Enqueue(Machine::Voted{prepare.txn,
@@ -319,9 +323,6 @@ void Participant::Impl::Perform(Effects& effects) {
     } else if (IsOpen()) {
       Prepare(std::move(prepare));
     }
-  }
-  for (Machine::Apply& apply : effects.applies) {
-    if (IsOpen()) Apply(std::move(apply));
   }
   for (Machine::Audit& audit : effects.audits) {
     if (IsOpen()) Audit(std::move(audit));

@@ -42,6 +42,7 @@ LocalBranch* ParticipantState::Add(const TxnKey& txn) {
   std::unique_ptr<LocalBranch>& added = branches_[txn];
   added = recycler_.New();
   ++in_flight_;
+  NoteEpochOf(txn);
   return added.get();
 }
 

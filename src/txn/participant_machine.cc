@@ -58,6 +58,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         },
         std::move(event));
     if (stopped_ || !data_loss_.ok()) return;
+    RunQueue(&out_->prepares);
     RunDueAudits(&out_->audits);
     EndStep();
   }
@@ -66,7 +67,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (!started_) return MonotonicTime::InfinitePast();
     if (stopped_ || !data_loss_.ok()) return MonotonicTime::InfiniteFuture();
     return std::min({timers_.Earliest(IsCurrent()), NextHorizonWakeup(),
-                     scan_at_, audit_at_});
+                     scan_at_, audit_at_, queue_at_});
   }
 
   std::vector<Doubt> InDoubt() const {
@@ -184,8 +185,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       return ArmHorizonWrite(*peer);
     }
     if (in_flight_ >= options_.max_in_flight) {  // PA-2
-      return SendVote(txn, {Vote::kNo, absl::StrCat("max_in_flight is ",
-                                                    options_.max_in_flight)});
+      Vote no(Vote::kNo,
+              absl::StrCat("max_in_flight is ", options_.max_in_flight));
+      no.obstacle = Vote::kOverload;
+      return SendVote(txn, std::move(no));
     }
     if (request.work.size() > options_.max_work_bytes) {
       return SendVote(txn,
@@ -199,9 +202,18 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     LocalBranch* const branch = Add(txn);  // PA-1
     branch->work = request.work;
     branch->since = now_;
-    out_->prepares.push_back({txn, std::move(request.work),
-                              std::move(request.key),
-                              request.is_look_up});  // PA-37
+    if (request.key.empty() || request.is_look_up) {
+      out_->prepares.push_back({txn, std::move(request.work),
+                                std::move(request.key), request.is_look_up});
+      return;
+    }
+    for (const TxnNumber number : request.after) {  // PA-49
+      const LocalBranch* const earlier = Find({from, number});
+      if (earlier != nullptr && earlier->answer != Decision::kCommit &&
+          data_loss_.ok())
+        OnMessage(from, DecisionNotice{{from, number}, Decision::kCommit});
+    }
+    Queue(std::move(request));  // PA-37
   }
 
   void OnDuplicatePrepare(const PrepareRequest& request,
@@ -223,7 +235,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   void On(Voted voted) {
     const TxnKey& txn = voted.txn;
     LocalBranch* const branch = Find(txn);
-    if (branch == nullptr || branch->state != State::kVoting) return;
+    if (branch == nullptr || branch->state != State::kVoting ||
+        branch->is_queued)
+      return;
+    DoubtRefusal(*branch, &voted.vote);
     const size_t size = branch->work.size() + voted.vote.result.size();
     if (size > options_.max_work_bytes && !branch->answer)
       RejectResult(txn, branch, voted.vote.kind, size);

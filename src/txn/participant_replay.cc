@@ -81,6 +81,7 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
     keep(fact.resolved, &branch->resolved_ticket);
     keep(fact.forgotten, &branch->forgotten_ticket);
     branches_.emplace(key, std::move(branch));
+    NoteEpochOf(key);
   }
   log_.Adopt(std::move(live), recovered.empty() ? 0 : recovered.back().index);
 }

@@ -14,6 +14,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -61,8 +62,10 @@ struct LocalBranch {
   State state = State::kVoting;
   bool is_recorded = true;    // False if the log has no Prepared for it.
   bool may_vote_yes = false;  // For kInDoubt.
-  std::string work;           // Until kDone.
-  std::string result;         // Until kDone.
+  bool is_queued = false;     // For kVoting: the host has not been asked yet.
+  bool may_miss_commit = false;  // It ran before an earlier commit was applied.
+  std::string work;              // Until kDone.
+  std::string result;            // Until kDone.
 
   std::optional<Decision> answer;   // The coordinator's decision.
   bool answer_durable = false;      // Set only for a commit.
@@ -125,6 +128,8 @@ struct Peer {
   MonotonicTime request_at = MonotonicTime::InfiniteFuture();
   uint32_t requests = 0;
   bool received_since_armed = false;
+
+  Epoch last_epoch = 0;  // Of the branches that this term has known.
 
   Auditor auditor;  // Only with markers.
 
@@ -203,6 +208,13 @@ class ParticipantState {
   void OnStatement(HorizonNotice notice, Audits* audits);
   void EndAudit(PeerId coordinator, const absl::StatusOr<AuditResult>& result);
 
+  // --- Order ----------------------------------------------------------------
+  // Queues a request with a key behind the commits that it must see.
+  void Queue(PrepareRequest request);
+  void RunQueue(std::vector<ParticipantMachine::Prepare>* prepares);
+  // Makes a refusal a retry if a commit that it has not seen may be its cause.
+  static void DoubtRefusal(const LocalBranch& branch, Vote* vote);
+
   // --- Effects -------------------------------------------------------------
   template <typename Message>
   void Send(PeerId to, Message&& message) {
@@ -237,10 +249,15 @@ class ParticipantState {
   // No auditor is due before this time.
   MonotonicTime audit_at_ = MonotonicTime::InfiniteFuture();
 
+  std::deque<PrepareRequest> queue_;
+  // When its first request stops waiting.
+  MonotonicTime queue_at_ = MonotonicTime::InfiniteFuture();
+
   MonotonicTime now_;  // Valid during a step.
 
  private:
   void Replay(absl::Span<const LoggedRecord> recovered);
+  void NoteEpochOf(const TxnKey& txn);
   void WriteHorizons();
   void DropBelowHorizon(PeerId coordinator, Peer* peer);
   void Compact();

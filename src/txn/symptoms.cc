@@ -84,6 +84,13 @@ void Symptoms::NoteOwnVote(const Vote& vote, MonotonicTime now) {
     failures_ = {};
     return;
   }
+  if (vote.obstacle == Vote::kHeldRow) return;  // The resource names the row.
+  if (vote.obstacle == Vote::kOverload) {
+    if (!overloads_.IsRecent(now)) overloads_ = {};
+    overloads_.Add(now);
+    last_overload_ = vote.reason;
+    return;
+  }
   failures_.Add(now);
   last_failure_ = vote.reason;
 }
@@ -118,6 +125,12 @@ std::vector<std::string> Symptoms::Warnings(MonotonicTime now) const {
         absl::StrCat("the resource has failed all ", failures_.count,
                      " branches of the last ", Age(failures_.first, now),
                      "; repair the cause, which is: ", last_failure_));
+  }
+  if (overloads_.count >= kFailuresForWarning && overloads_.IsRecent(now)) {
+    warnings.push_back(
+        absl::StrCat("the resource has turned ", overloads_.count,
+                     " branches away in the last ", Age(overloads_.first, now),
+                     ": ", last_overload_));
   }
   for (const auto& [participant, streak] : silent_) {
     if (streak.count < kSilencesForWarning || !streak.IsRecent(now)) continue;

@@ -68,6 +68,8 @@ class Symptoms {
   std::map<std::string, Streak> silent_ ABSL_GUARDED_BY(mu_);
   Streak failures_ ABSL_GUARDED_BY(mu_);
   std::string last_failure_ ABSL_GUARDED_BY(mu_);
+  Streak overloads_ ABSL_GUARDED_BY(mu_);  // Successes do not end it.
+  std::string last_overload_ ABSL_GUARDED_BY(mu_);
   Streak other_log_ ABSL_GUARDED_BY(mu_);
   std::string other_log_text_ ABSL_GUARDED_BY(mu_);
 };

@@ -123,6 +123,7 @@ class TRIVET_EXPORT CoordinatorMachine {
     bool is_refusal = false;
     std::optional<PeerId> no_voter = std::nullopt;
     bool key_has_committed = false;
+    Vote::Obstacle obstacle = Vote::kNoObstacle;
   };
   struct Refused {
     uint64_t call = 0;

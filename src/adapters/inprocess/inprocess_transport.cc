@@ -2,6 +2,8 @@
 
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 
+#include <cstddef>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -33,7 +35,13 @@ class InProcessTransport::Impl {
   }
 
   void UnregisterAll();
-  void Deliver(Envelope envelope);
+
+  // One task per envelope calls DeliverNext with the result of Push. An
+  // executor with several threads would otherwise reorder the envelopes of a
+  // pair.
+  using Pair = std::pair<std::string, std::string>;
+  Pair Push(Envelope envelope);
+  void DeliverNext(const Pair& pair);
 
   Executor* executor() const { return executor_; }
 
@@ -44,6 +52,13 @@ class InProcessTransport::Impl {
     internal::CallGate gate;
   };
 
+  struct Line {
+    std::deque<Envelope> envelopes;
+    size_t due = 0;  // The tasks that have run, less the finished deliveries.
+  };
+
+  void Deliver(Envelope envelope);
+
   // Closes the old port of `role` without the lock, which a running delivery
   // may need.
   void Replace(std::string role, std::shared_ptr<Port> port);
@@ -52,6 +67,7 @@ class InProcessTransport::Impl {
   internal::PlainMutex mu_;
   std::map<std::string, std::shared_ptr<Port>, std::less<>> ports_
       ABSL_GUARDED_BY(mu_);
+  std::map<Pair, Line> lines_ ABSL_GUARDED_BY(mu_);
 };
 
 void InProcessTransport::Impl::Replace(std::string role,
@@ -73,6 +89,33 @@ void InProcessTransport::Impl::UnregisterAll() {
     ports.swap(ports_);
   }
   for (const auto& [role, port] : ports) port->gate.Close();
+}
+
+InProcessTransport::Impl::Pair InProcessTransport::Impl::Push(
+    Envelope envelope) {
+  Pair pair(envelope.from, envelope.to);
+  const internal::PlainLock lock(&mu_);
+  lines_[pair].envelopes.push_back(std::move(envelope));
+  return pair;
+}
+
+void InProcessTransport::Impl::DeliverNext(const Pair& pair) {
+  for (bool is_first = true;; is_first = false) {
+    Envelope next;
+    {
+      const internal::PlainLock lock(&mu_);
+      Line& line = lines_[pair];
+      // The thread that is delivering takes this envelope too.
+      if (is_first && ++line.due > 1) return;
+      if (!is_first && --line.due == 0) {
+        if (line.envelopes.empty()) lines_.erase(pair);
+        return;
+      }
+      next = std::move(line.envelopes.front());
+      line.envelopes.pop_front();
+    }
+    Deliver(std::move(next));
+  }
 }
 
 void InProcessTransport::Impl::Deliver(Envelope envelope) {
@@ -102,9 +145,9 @@ void InProcessTransport::Unregister(std::string_view role) {
 
 void InProcessTransport::Send(Envelope envelope) {
   impl_->executor()->Post([net = std::weak_ptr<Impl>(impl_),
-                           envelope = std::move(envelope)]() mutable {
+                           pair = impl_->Push(std::move(envelope))] {
     const std::shared_ptr<Impl> alive = net.lock();
-    if (alive != nullptr) alive->Deliver(std::move(envelope));
+    if (alive != nullptr) alive->DeliverNext(pair);
   });
 }
 

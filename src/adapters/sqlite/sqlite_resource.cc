@@ -40,6 +40,7 @@
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/io/poll_loop.h"
 #include "src/txn/tally.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/host/log_store.h"
@@ -51,6 +52,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
+
+// Half of the default CoordinatorOptions::prepare_timeout.
+constexpr absl::Duration kPatience = absl::Milliseconds(2500);
 
 absl::Status MakeResourceTables(SqliteConnection* database) {
   for (const auto& [table, columns] :
@@ -192,10 +196,10 @@ class SqliteResourceImpl final : public SqliteResource {
                    ResourceDone<Vote> done) override {
     Add<Vote>(
         epoch_,
-        [this, id,
+        [this, id, since = PollLoop::Now(),
          request = key.empty() ? SqlValue() : SqlValue::Blob(std::move(key)),
          bytes = SqlValue::Blob(std::move(work))](SqlSession& sql) {
-          return Reserve(sql, id, request, bytes);
+          return Reserve(sql, id, request, bytes, PollLoop::Now() - since);
         },
         [reply = std::move(done)](absl::StatusOr<Vote> vote) mutable {
           std::move(reply)(vote.ok() ? *std::move(vote)
@@ -375,8 +379,8 @@ class SqliteResourceImpl final : public SqliteResource {
   }
 
   absl::StatusOr<Vote> Reserve(SqlSession& sql, const TxnId& id,
-                               const SqlValue& key,
-                               const SqlValue& work) const {
+                               const SqlValue& key, const SqlValue& work,
+                               absl::Duration queued) const {
     const SqlValue txn = SqlValue::Blob(id.ToString());
     auto rows = sql.Run(
         "SELECT txn, result FROM trivet_branch WHERE txn = $1 OR key = $2",
@@ -393,6 +397,7 @@ class SqliteResourceImpl final : public SqliteResource {
     if (markers && MayHaveCommitted(id.number, markers->Of(id.coordinator)))
       return VoteTooLate();
     if (!sql.status().ok()) return sql.status();
+    if (!key.is_null() && queued > kPatience) return VoteOverloaded(kPatience);
     absl::StatusOr<std::string> result = options_.reserve(sql, work.text);
     if (!result.ok()) return result.status();
     sql.Run("INSERT INTO trivet_branch VALUES ($1, $2, $3, $4)",

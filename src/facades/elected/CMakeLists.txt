@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME elected
-  SOURCES elected.cc election.cc home.cc log_memory.cc role_log.cc
+  SOURCES admission.cc elected.cc election.cc home.cc log_memory.cc role_log.cc
   HEADERS adapters/elected
   PUBLIC_DEPS trivet::txn trivet::backends trivet::file
   PRIVATE_DEPS absl::cleanup absl::cord)

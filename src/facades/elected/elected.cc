@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/facades/elected/admission.h"
 #include "src/facades/elected/election.h"
 #include "src/facades/elected/role_log.h"
 #include "src/facades/elected/terms.h"
@@ -60,6 +61,25 @@ std::string CauseOf(const absl::StatusOr<Outcome>& outcome) {
   if (outcome->no_voter.empty()) return outcome->reason;
   return absl::StrCat("participant ", internal::Quoted(outcome->no_voter), ": ",
                       outcome->reason);
+}
+
+internal::Admission::Ending EndingOf(const absl::StatusOr<Outcome>& outcome,
+                                     bool is_late) {
+  using internal::Admission;
+  if (outcome.ok() ? outcome->obstacle == Vote::kOverload
+                   : absl::IsResourceExhausted(outcome.status()))
+    return Admission::kTurnedAway;
+  if (outcome.ok() && IsFinal(outcome)) return Admission::kAnswered;
+  return is_late ? Admission::kTimedOut : Admission::kFailed;
+}
+
+// A row that another program holds will not be free soon.
+absl::Duration PauseAfter(const absl::StatusOr<Outcome>& outcome,
+                          uint32_t attempt) {
+  const bool is_held = outcome.ok() && outcome->obstacle == Vote::kHeldRow;
+  return internal::BackoffDelay(absl::Milliseconds(is_held ? 100 : 2),
+                                absl::Milliseconds(is_held ? 2000 : 250),
+                                attempt, internal::RandomSeed());
 }
 
 }  // namespace
@@ -155,6 +175,9 @@ class ElectedRole::Impl : public internal::ForkGuard {
   absl::StatusOr<Outcome> Repeat(RunOptions options,
                                  const std::vector<Branch>& branches,
                                  absl::Duration timeout);
+  std::optional<absl::StatusOr<Outcome>> Try(
+      const RunOptions& options, const std::vector<Branch>& branches,
+      absl::Duration left) const;
   absl::Status RefuseAsStandby(MonotonicTime end) const;
   MonotonicTime Now() const { return network_.executor->Now(); }
   absl::Status Named(const absl::Status& status) const {
@@ -167,6 +190,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
   const RoleNetwork network_;
   const std::string name_;
   internal::CallGate calls_;
+  internal::Admission admission_;
   std::unique_ptr<internal::Terms> terms_;
   internal::Election election_;
 };
@@ -206,12 +230,26 @@ absl::Status ElectedRole::Impl::RefuseAsStandby(MonotonicTime end) const {
   return absl::OkStatus();
 }
 
+// Returns nullopt if the term has ended, or if no outcome came in time.
+std::optional<absl::StatusOr<Outcome>> ElectedRole::Impl::Try(
+    const RunOptions& options, const std::vector<Branch>& branches,
+    absl::Duration left) const {
+  // Lets the coordinator's own time-out arrive, which names the missing voters.
+  constexpr absl::Duration kGrace = absl::Milliseconds(100);
+  const internal::PendingResult<absl::StatusOr<Outcome>> pending;
+  if (left <= absl::ZeroDuration() ||
+      !With<Coordinator>([&](Coordinator& role) {
+        role.RunAsync(branches, options, pending.Callback());
+      }))
+    return std::nullopt;
+  return pending.Wait(left + kGrace);
+}
+
 absl::StatusOr<Outcome> ElectedRole::Impl::Repeat(
     RunOptions options, const std::vector<Branch>& branches,
     absl::Duration timeout) {
-  // Lets the coordinator's own time-out arrive, which names the missing voters.
-  constexpr absl::Duration kGrace = absl::Milliseconds(100);
   const MonotonicTime end = Now() + timeout;
+  internal::Admission::Caller caller(&admission_, branches);
   std::string cause;
   // Later tries may only meet the branches that such a try has left running.
   std::string timed_out;
@@ -221,20 +259,27 @@ absl::StatusOr<Outcome> ElectedRole::Impl::Repeat(
     const absl::Status health = election_.AwaitServing(end - Now());
     if (!election_.Sleep(absl::ZeroDuration()))
       return Named(election_.Health());
-    const absl::Duration left = end - Now();
-    if (!health.ok()) cause = std::string(health.message());
-    if (!health.ok() || left <= absl::ZeroDuration()) break;
-    // A try that outlived this call could commit after the next call's refusal.
-    options.prepare_timeout = std::min(prepare_timeout, left);
+    const absl::Status turn = health.ok() ? caller.Enter(end - Now()) : health;
+    if (health.ok() && absl::IsResourceExhausted(turn)) {
+      return Named(absl::ResourceExhaustedError(
+          absl::StrCat("request ", internal::Quoted(options.key),
+                       " was turned away; repeat it later with the same key; ",
+                       turn.message())));
+    }
+    if (!turn.ok()) {
+      cause = std::string(turn.message());
+      break;
+    }
     const MonotonicTime begin = Now();
-    const internal::PendingResult<absl::StatusOr<Outcome>> pending;
-    if (!With<Coordinator>([&](Coordinator& role) {
-          role.RunAsync(branches, options, pending.Callback());
-        }))
-      continue;
+    // A try that outlived this call could commit after the next call's refusal.
+    const absl::Duration allowed = std::min(prepare_timeout, end - begin);
+    options.prepare_timeout = allowed;
     std::optional<absl::StatusOr<Outcome>> outcome =
-        pending.Wait(left + kGrace);
-    if (!outcome.has_value()) break;
+        Try(options, branches, end - begin);
+    caller.Leave(outcome ? EndingOf(*outcome, Now() - begin >= allowed)
+                         : internal::Admission::kFailed,
+                 begin, Now(), allowed, outcome ? CauseOf(*outcome) : "");
+    if (!outcome.has_value()) continue;
     if (IsFinal(*outcome)) return *std::move(outcome);
     if (Now() - begin >= prepare_timeout) {
       timed_out = absl::StrCat(CauseOf(*outcome), " (prepare_timeout is ",
@@ -243,10 +288,7 @@ absl::StatusOr<Outcome> ElectedRole::Impl::Repeat(
     } else if (Now() < end || (cause.empty() && timed_out.empty())) {
       cause = CauseOf(*outcome);  // A try that was cut short says less.
     }
-    election_.Sleep(std::min(
-        end - Now(),
-        internal::BackoffDelay(absl::Milliseconds(2), absl::Milliseconds(250),
-                               attempt, internal::RandomSeed())));
+    election_.Sleep(std::min(end - Now(), PauseAfter(*outcome, attempt)));
   }
   if (!cause.empty() && !timed_out.empty()) cause += "; before that: ";
   cause += timed_out;

@@ -183,6 +183,9 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   //       message has the last cause.
   //   kUnavailable
   //       The same, from a standby with ElectedOptions::standby_refuses.
+  //   kResourceExhausted
+  //       The same, but pause first. The service is overloaded, and the call
+  //       has waited for its turn for half of its time.
   //   kInvalidArgument, kNotFound
   //       As from Coordinator::RunAsync, or `key` is empty.
   absl::StatusOr<Outcome> RunOnce(const std::string& key,

@@ -8,8 +8,9 @@
 //   net.Send({"bank", "shard-a", "..."});
 //   net.Unregister("shard-a");  // From here on shard_a may be destroyed.
 //
-// Each envelope is delivered by a separate task on the executor, never inside
-// Send. It is dropped if its destination is not registered when that task runs.
+// Envelopes are delivered on the executor, never inside Send. Those from one
+// role to another arrive one at a time and in order. An envelope is dropped if
+// its destination is not registered when its turn comes.
 //
 // Thread safety: thread-safe.
 

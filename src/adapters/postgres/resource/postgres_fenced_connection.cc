@@ -78,6 +78,7 @@ CREATE TABLE IF NOT EXISTS $0.trivet_term (
   participant text PRIMARY KEY, epoch integer NOT NULL, clock bigint))sql";
 
 constexpr char kInsufficientPrivilege[] = "42501";
+constexpr char kNoSuchPlan[] = "26000";
 
 constexpr char kLockEpoch[] =
     "SELECT epoch FROM $0.trivet_participant WHERE name = $1 FOR UPDATE";
@@ -207,8 +208,9 @@ absl::StatusOr<PostgresTerm> PostgresFencedConnection::JoinDatabases(
   return PostgresTerm{participant, *std::move(identity), /*is_database=*/true};
 }
 
-QueryReply PostgresFencedConnection::Begin(const PostgresTerm& term,
-                                           const std::string& sql) {
+QueryReply PostgresFencedConnection::Begin(
+    const PostgresTerm& term, const std::string& sql,
+    const std::vector<const PostgresPlan*>& plans) {
   QueryReply reply;
   if (term.identity.epoch == 0) {
     reply.status = NotFenced();
@@ -223,11 +225,35 @@ QueryReply PostgresFencedConnection::Begin(const PostgresTerm& term,
     QueryReply failed;
     if (term_.identity.epoch == 0) failed.status = Join(term);
     if (failed.status.ok()) failed.status = EndAbandoned();
+    if (failed.status.ok()) failed = Plan(plans);
     return failed.status.ok() ? Continue(sql) : failed;
   });
   // With its own code, an error of connecting could read as a final one.
   if (handle() == nullptr && !absl::IsAborted(reply.status))
     reply.status = absl::UnavailableError(reply.status.message());
+  return reply;
+}
+
+QueryReply PostgresFencedConnection::Plan(
+    const std::vector<const PostgresPlan*>& plans) {
+  // A plan for a small table would otherwise stay until the next ANALYZE.
+  constexpr int kCallsPerPlanning = 500;
+  if (plans.empty() || !server_->keeps_plans) return {};
+  std::string sql;
+  for (const PostgresPlan* const plan : plans) {
+    if (!plans_.insert(plan).second) continue;
+    absl::StrAppend(&sql, "PREPARE ", plan->name, "(", plan->types, ") AS ",
+                    Sql(plan->text, term_.participant, "$1", "$2", "$3", "$4"),
+                    ";");
+  }
+  if (++calls_with_plans_ == kCallsPerPlanning) {
+    calls_with_plans_ = 0;
+    sql += "DISCARD PLANS";
+  }
+  if (sql.empty()) return {};
+  QueryReply reply =
+      Continue(LimitLockWaitsSql(server_->target.answer_timeout) + sql);
+  if (!reply.status.ok()) Abandon();  // Some of them may exist.
   return reply;
 }
 
@@ -237,6 +263,7 @@ QueryReply PostgresFencedConnection::Continue(const std::string& sql) {
   reply.status = WithContext(server_->target.name, reply.status);
   // The server has become a standby.
   if (reply.sqlstate == "25006") reply.lost = true;
+  if (reply.sqlstate == kNoSuchPlan) server_->keeps_plans = false;
   if (reply.lost) Abandon();
   return reply;
 }
@@ -313,6 +340,7 @@ absl::Status PostgresFencedConnection::Join(const PostgresTerm& term) {
     return Deposed();
   }
   term_ = term;
+  plans_.clear();
   return absl::OkStatus();
 }
 

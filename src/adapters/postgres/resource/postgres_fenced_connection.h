@@ -21,6 +21,7 @@
 
 #include <libpq-fe.h>
 
+#include <atomic>
 #include <map>
 #include <set>
 #include <string>
@@ -31,6 +32,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/substitute.h"
 #include "src/adapters/postgres/postgres_blocking_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
@@ -54,6 +57,14 @@ struct PostgresTerm {
   bool has_markers = false;
 };
 
+// A statement that each session plans only once. In `text`, $0 is the schema,
+// $1 the participant, and $2 and later are parameters of the `types`.
+struct PostgresPlan {
+  const char* name;
+  const char* types;
+  const char* text;
+};
+
 // What the connections of one resource share.
 struct PostgresServerState {
   explicit PostgresServerState(PostgresTarget to) : target(std::move(to)) {}
@@ -65,6 +76,9 @@ struct PostgresServerState {
   // begins before they have ended.
   PlainMutex mu;
   std::set<int> abandoned ABSL_GUARDED_BY(mu);
+
+  // Cleared once the user's function has run DEALLOCATE ALL.
+  std::atomic<bool> keeps_plans{true};
 
   enum Concern { kNoMarkers, kSweep, kForsaken };
   // An empty text ends the warning.
@@ -95,8 +109,9 @@ class PostgresFencedConnection {
 
   // Runs the first statements of a call, which must be idempotent: they run
   // again if an old connection turns out to be dead. The status is kAborted
-  // only if `term` is not the stored one.
-  QueryReply Begin(const PostgresTerm& term, const std::string& sql);
+  // only if `term` is not the stored one. `plans` are all that the call uses.
+  QueryReply Begin(const PostgresTerm& term, const std::string& sql,
+                   const std::vector<const PostgresPlan*>& plans = {});
 
   // REQUIRES: Begin has succeeded, and no reply since then was lost.
   QueryReply Continue(const std::string& sql);
@@ -121,7 +136,17 @@ class PostgresFencedConnection {
                             SqlLiteral(participant), values...);
   }
 
+  // Formats SQL that runs `plan`. The values are SQL expressions.
+  template <typename... Values>
+  std::string Call(const PostgresPlan& plan, const std::string& participant,
+                   const Values&... values) const {
+    if (!server_->keeps_plans) return Sql(plan.text, participant, values...);
+    return absl::StrCat("EXECUTE ", plan.name, "(",
+                        absl::StrJoin({absl::StrCat(values)...}, ", "), ")");
+  }
+
  private:
+  QueryReply Plan(const std::vector<const PostgresPlan*>& plans);
   std::string IdentitySql(const std::string& participant) const;
   absl::StatusOr<PostgresTarget::Connection> Connect();
   void Abandon();
@@ -137,6 +162,8 @@ class PostgresFencedConnection {
   PostgresBlockingConnection connection_;
   int pid_ = 0;
   PostgresTerm term_;  // Its epoch is 0 unless the session holds its lock.
+  std::set<const PostgresPlan*> plans_;  // That session's.
+  int calls_with_plans_ = 0;
 };
 
 }  // namespace internal

@@ -2,6 +2,8 @@
 
 #include "src/adapters/postgres/resource/postgres_resource_statements.h"
 
+#include <libpq-fe.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -23,6 +25,7 @@
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_markers.h"
+#include "src/adapters/postgres/resource/postgres_row_watch.h"
 #include "src/adapters/postgres/resource/postgres_session.h"
 #include "src/databases/expiry_clock.h"
 #include "src/databases/sql_markers.h"
@@ -41,6 +44,8 @@ namespace {
 
 constexpr size_t kGidSizeMax = 199;
 constexpr char kNoSuchBranch[] = "42704";
+constexpr char kOutOfSharedMemory[] =
+    "53200";  // Also for max_prepared_transactions.
 
 // A prepared transaction keeps its advisory locks, also over a restart. So
 // these tell whether a branch with the same id or key is prepared. Rows are
@@ -62,22 +67,32 @@ enum BranchColumn : size_t {
   kKeyResult
 };
 
-constexpr char kReadIsPast[] = R"sql(
-EXISTS (SELECT FROM $0.trivet_marker WHERE participant = $1 AND coordinator = $2
-        AND epoch = $3 AND sequence = $4) OR
-EXISTS (SELECT FROM $0.trivet_tally WHERE participant = $1 AND coordinator = $2
-        AND (horizon_epoch, horizon_sequence) > ($3, $4)))sql";
+constexpr PostgresPlan kReadIsPast = {"trivet_is_past", "text, bigint, bigint",
+                                      R"sql(
+SELECT set_config('trivet.is_past', (
+  EXISTS (SELECT FROM $0.trivet_marker WHERE participant = $1 AND coordinator = $2
+          AND epoch = $3 AND sequence = $4) OR
+  EXISTS (SELECT FROM $0.trivet_tally WHERE participant = $1 AND coordinator = $2
+          AND (horizon_epoch, horizon_sequence) > ($3, $4)))::text, true))sql"};
 
-constexpr char kReadKey[] = R"sql(
-, current_setting('trivet.has_key')::boolean, key IS NOT NULL,
+constexpr char kReadWithoutKey[] = R"sql(
+SELECT current_setting('trivet.has_id') = 'true',
+  current_setting('trivet.is_past', true) = 'true')sql";
+
+constexpr PostgresPlan kReadKey = {"trivet_read_key", "bytea", R"sql(
+SELECT current_setting('trivet.has_id', true) = 'true',
+  current_setting('trivet.is_past', true) = 'true',
+  current_setting('trivet.has_key') = 'true', key IS NOT NULL,
   encode(work, 'base64'), encode(result, 'base64')
 FROM (SELECT) AS one
-LEFT JOIN $0.trivet_request ON participant = $1 AND key = $2)sql";
+LEFT JOIN $0.trivet_request ON participant = $1 AND key = $2)sql"};
 
-constexpr char kAddKey[] =
-    "INSERT INTO $0.trivet_request VALUES ($1, $2, $3, $4); ";
-constexpr char kAddMarker[] =
-    "INSERT INTO $0.trivet_marker VALUES ($1, $2, $3, $4); ";
+constexpr PostgresPlan kAddKey = {
+    "trivet_add_key", "bytea, bytea, bytea",
+    "INSERT INTO $0.trivet_request VALUES ($1, $2, $3, $4)"};
+constexpr PostgresPlan kAddMarker = {
+    "trivet_add_marker", "text, bigint, bigint",
+    "INSERT INTO $0.trivet_marker VALUES ($1, $2, $3, $4)"};
 
 constexpr char kListBranches[] = R"sql(
 SELECT gid FROM pg_prepared_xacts
@@ -131,22 +146,26 @@ QueryReply PostgresResourceStatements::BeginBranch(const PostgresTerm& term,
   // With jitter, one side of a deadlock gives up first and the other succeeds.
   const auto half = static_cast<uint64_t>(
       absl::ToInt64Milliseconds(options_.lock_timeout) / 2);
+  std::string sql = absl::StrCat(
+      "BEGIN; SET LOCAL lock_timeout = ", half + RandomSeed() % (half + 1),
+      "; SET LOCAL statement_timeout = ",
+      absl::ToInt64Milliseconds(options_.statement_timeout), "; SELECT ",
+      connection_.Sql(kLockId, name, SqlLiteral(Prefix(term) + id.ToString())),
+      key.empty() ? "" : "," + connection_.Sql(kLockKey, name, Bytea(key)),
+      "; ");
+  std::vector<const PostgresPlan*> plans;
+  if (term.has_markers) {
+    plans = {&kReadIsPast, &kAddMarker};
+    absl::StrAppend(
+        &sql,
+        connection_.Call(kReadIsPast, name, SqlLiteral(id.coordinator),
+                         id.number.epoch, id.number.sequence),
+        "; ");
+  }
+  if (key.empty()) return connection_.Begin(term, sql + kReadWithoutKey, plans);
+  plans.insert(plans.end(), {&kReadKey, &kAddKey});
   return connection_.Begin(
-      term,
-      absl::StrCat(
-          "BEGIN; SET LOCAL lock_timeout = ", half + RandomSeed() % (half + 1),
-          "; SET LOCAL statement_timeout = ",
-          absl::ToInt64Milliseconds(options_.statement_timeout), "; ",
-          "SELECT ",
-          connection_.Sql(kLockId, name,
-                          SqlLiteral(Prefix(term) + id.ToString())),
-          key.empty() ? "" : "," + connection_.Sql(kLockKey, name, Bytea(key)),
-          "; SELECT current_setting('trivet.has_id')::boolean, ",
-          term.has_markers
-              ? connection_.Sql(kReadIsPast, name, SqlLiteral(id.coordinator),
-                                id.number.epoch, id.number.sequence)
-              : "false",
-          key.empty() ? "" : connection_.Sql(kReadKey, name, Bytea(key))));
+      term, sql + connection_.Call(kReadKey, name, Bytea(key)), plans);
 }
 
 Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
@@ -181,7 +200,14 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
 
   PostgresSession sql(connection_.handle(),
                       options_.statement_timeout + target_.answer_timeout);
+  // A caller without a key may not retry, so its branch waits for lock_timeout.
+  const int pid = PQbackendPID(connection_.handle());
+  if (!key.empty()) watch_.Begin(pid, term, id, key);
   absl::StatusOr<std::string> result = work_(sql, work);
+  if (!key.empty()) {
+    std::optional<Vote> gave_way = watch_.End(pid, sql.has_timed_out_on_lock());
+    if (gave_way.has_value()) return *std::move(gave_way);
+  }
   if (!sql.status().ok()) return VoteNo(sql.status());
   if (!result.ok()) return VoteNo(result.status());
 
@@ -190,17 +216,21 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
       "RESET ROLE; SET LOCAL client_min_messages = warning; SELECT ",
       MakeDurableSql(), "; ",
       key.empty() ? ""
-                  : connection_.Sql(kAddKey, term.participant, Bytea(key),
-                                    Bytea(work), Bytea(*result)),
-      term.has_markers ? connection_.Sql(kAddMarker, term.participant,
-                                         SqlLiteral(id.coordinator),
-                                         id.number.epoch, id.number.sequence)
+                  : connection_.Call(kAddKey, term.participant, Bytea(key),
+                                     Bytea(work), Bytea(*result)) +
+                        "; ",
+      term.has_markers ? connection_.Call(kAddMarker, term.participant,
+                                          SqlLiteral(id.coordinator),
+                                          id.number.epoch, id.number.sequence) +
+                             "; "
                        : "",
       "PREPARE TRANSACTION ", SqlLiteral(gid)));
   if (reply.status.ok()) return VoteWith(Vote::kYes, *std::move(result));
   // It may be prepared. If this fails too, the next scan finds it.
   if (reply.lost || reply.unreplicated)
     Finish(term, id, Decision::kAbort).IgnoreError();
+  if (reply.sqlstate == kOutOfSharedMemory)
+    return VoteAgainst(Vote::kOverload, std::string(reply.status.message()));
   return VoteNo(SessionErrorOf(reply));  // A deferred constraint is a refusal.
 }
 
@@ -266,11 +296,10 @@ absl::Status PostgresResourceStatements::WarnOfForsaken(
 absl::StatusOr<std::optional<std::string>> PostgresResourceStatements::FindKey(
     const PostgresTerm& term, const std::string& key) {
   const QueryReply reply = connection_.Begin(
-      term,
-      absl::StrCat(LimitLockWaitsSql(target_.answer_timeout), "SELECT ",
-                   connection_.Sql(kLockKey, term.participant, Bytea(key)),
-                   "; SELECT true, false",
-                   connection_.Sql(kReadKey, term.participant, Bytea(key))));
+      term, absl::StrCat(
+                LimitLockWaitsSql(target_.answer_timeout), "SELECT ",
+                connection_.Sql(kLockKey, term.participant, Bytea(key)), "; ",
+                connection_.Sql(kReadKey.text, term.participant, Bytea(key))));
   if (!reply.status.ok()) return absl::UnavailableError(reply.status.message());
   if (reply.Value(kKeyIsKnown) == "t") return BytesIn(reply, kKeyResult);
   if (reply.Value(kHasKey) == "f") return KeyInProgress();

@@ -20,6 +20,7 @@
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
+#include "src/adapters/postgres/resource/postgres_row_watch.h"
 #include "src/databases/expiry_clock.h"
 #include "src/databases/sql_markers.h"
 #include "trivet/adapters/databases/sql_session.h"
@@ -36,11 +37,13 @@ class PostgresResourceStatements {
  public:
   // Does not own its arguments.
   PostgresResourceStatements(PostgresServerState* server, const SqlWork* work,
-                             const PostgresResourceOptions* options)
+                             const PostgresResourceOptions* options,
+                             PostgresRowWatch* watch)
       : server_(*server),
         target_(server->target),
         work_(*work),
         options_(*options),
+        watch_(*watch),
         connection_(server) {}
 
   Vote Prepare(const PostgresTerm& term, const TxnId& id,
@@ -75,6 +78,7 @@ class PostgresResourceStatements {
   const PostgresTarget& target_;
   const SqlWork& work_;
   const PostgresResourceOptions& options_;
+  PostgresRowWatch& watch_;
   PostgresFencedConnection connection_;
 };
 

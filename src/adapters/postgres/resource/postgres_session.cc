@@ -155,6 +155,7 @@ absl::StatusOr<std::vector<SqlSession::Row>> PostgresSession::Execute(
             row.push_back(CellOf(table, i, j));
         }
       });
+  sqlstate_ = reply.sqlstate;
   if (!reply.status.ok()) return SessionErrorOf(reply);
   return rows;
 }

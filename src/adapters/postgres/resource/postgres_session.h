@@ -33,11 +33,14 @@ class PostgresSession final : public SqlSession {
   PostgresSession(PGconn* connection, absl::Duration timeout)
       : query_(connection, timeout) {}
 
+  bool has_timed_out_on_lock() const { return sqlstate_ == "55P03"; }
+
  private:
   absl::StatusOr<std::vector<Row>> Execute(const std::string& sql,
                                            const Row& parameters) override;
 
   PostgresQuery query_;
+  std::string sqlstate_;  // Of the last statement.
 };
 
 }  // namespace internal

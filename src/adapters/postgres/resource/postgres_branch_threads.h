@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// PostgresBranchThreads: the threads of a PostgresResource, with a connection
+// each. Finishing has threads of its own, because a branch that waits for a row
+// needs another branch to be finished.
+//
+// Branches begin in the order of their arrival, and after the commits that
+// arrived before them. Each deadlock halves the number that run at once. With
+// one, all participants lock rows in the same order.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_BRANCH_THREADS_H_
+#define TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_BRANCH_THREADS_H_
+
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <set>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/adapters/postgres/postgres_target.h"
+#include "src/adapters/postgres/resource/postgres_fenced_connection.h"
+#include "src/adapters/postgres/resource/postgres_resource_statements.h"
+#include "src/adapters/postgres/resource/postgres_row_watch.h"
+#include "src/databases/expiry_clock.h"
+#include "src/internal/plain_mutex.h"
+#include "src/io/background_thread.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/adapters/postgres/postgres_resource.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class PostgresBranchThreads {
+ public:
+  using Call = absl::AnyInvocable<void(PostgresResourceStatements&,
+                                       const PostgresTerm&)>;
+  enum Kind { kBranch, kCommit, kOther };
+
+  PostgresBranchThreads(PostgresTarget target, SqlWork work,
+                        PostgresResourceOptions options);
+  ~PostgresBranchThreads();
+
+  absl::Status Start();
+
+  // The call belongs to the term that is current now, not when it runs.
+  void Post(Kind kind, Call call);
+
+  // Calls do not say whose they are, so an object serves one kind of host.
+  absl::Status SetTerm(absl::StatusOr<PostgresTerm> term);
+
+  PostgresServerState* server() { return &server_; }
+  ExpiryClock* expiry() { return &expiry_; }
+  const PostgresRowWatch& watch() const { return watch_; }
+  const PostgresResourceOptions& options() const { return options_; }
+
+ private:
+  struct Job {
+    Kind kind;
+    uint64_t arrival;
+    Call call;
+    PostgresTerm term;
+  };
+  struct Queue {
+    std::deque<Job> jobs;  // Guarded by mu_.
+    std::condition_variable wake;
+  };
+
+  void Serve(Queue* queue);
+  std::optional<Job> Take(Queue* queue);
+  void Finish(const Job& job);
+  bool MayBeginBranch() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool HasQueue();
+  void Narrow();
+
+  PostgresServerState server_;
+  const SqlWork work_;
+  const PostgresResourceOptions options_;
+  ExpiryClock expiry_;
+
+  PlainMutex mu_;
+  PostgresTerm term_ ABSL_GUARDED_BY(mu_);
+  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  uint64_t arrivals_ ABSL_GUARDED_BY(mu_) = 0;
+  std::set<uint64_t> commits_ ABSL_GUARDED_BY(mu_);  // The unfinished ones.
+  int running_ ABSL_GUARDED_BY(mu_) = 0;             // Branches.
+  int width_ ABSL_GUARDED_BY(mu_);                   // The limit of that.
+  int since_deadlock_ ABSL_GUARDED_BY(mu_) = 0;
+  Queue preparing_;
+  Queue finishing_;
+  PostgresRowWatch watch_;
+  std::deque<BackgroundThread> threads_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_BRANCH_THREADS_H_

@@ -1,0 +1,325 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/postgres/resource/postgres_row_watch.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <map>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/resource/postgres_fenced_connection.h"
+#include "src/adapters/postgres/resource/postgres_markers.h"
+#include "src/databases/sql_votes.h"
+#include "src/internal/plain_mutex.h"
+#include "src/internal/quoted.h"
+#include "src/io/poll_loop.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+// A holder counts once two looks in a row have found it. So a deadlock lasts
+// for at most two intervals.
+constexpr absl::Duration kFirstLook = absl::Milliseconds(15);
+constexpr absl::Duration kLookInterval = absl::Milliseconds(25);
+// For a request whose last try has met an outsider.
+constexpr absl::Duration kFirstLookOfRepeat = absl::Milliseconds(1);
+constexpr absl::Duration kLookIntervalOfRepeat = absl::Milliseconds(2);
+constexpr absl::Duration kPauseAfterError = absl::Seconds(1);
+
+// Longer than RunOnce pauses.
+constexpr absl::Duration kWaiterLifetime = absl::Seconds(5);
+constexpr absl::Duration kWaitForWarning = absl::Seconds(1);
+
+// For each process in $2, the holders at the end of its chain of waits. A
+// prepared transaction has no pid, which pg_blocking_pids reports as 0. The
+// participant's own sessions hold the advisory lock of its fence.
+constexpr PostgresPlan kFindHolders = {"trivet_holders", "int[], interval",
+                                       R"sql(
+WITH RECURSIVE chain (origin, pid) AS (
+  SELECT pid, pid FROM unnest($2::int[]) AS pid
+  UNION SELECT origin, unnest(pg_blocking_pids(pid)) FROM chain WHERE pid <> 0
+), locks AS (
+  SELECT *, ROW(locktype, database, relation, page, tuple, transactionid,
+                classid, objid, objsubid)::text AS object FROM pg_locks
+), held AS (
+  SELECT origin, awaited.pid AS waiter, h.pid, h.virtualtransaction
+  FROM chain JOIN locks awaited USING (pid) JOIN locks h USING (object)
+  WHERE NOT awaited.granted AND h.granted
+    AND (origin, coalesce(h.pid, 0)) IN (TABLE chain)
+    AND NOT EXISTS (SELECT FROM locks o WHERE o.pid = h.pid AND (NOT o.granted OR
+      o.objsubid = 2 AND o.classid = (hashtext('$0' || $1) & 2147483647)::oid))
+)
+SELECT origin, virtualtransaction, pid, gid, prepared < now() - $3::interval,
+  (SELECT application_name FROM pg_stat_get_activity(coalesce(held.pid, 0))),
+  (SELECT relation::regclass FROM locks w WHERE w.pid = waiter
+     AND (locktype = 'tuple' OR NOT granted) AND relation IS NOT NULL LIMIT 1)
+FROM held LEFT JOIN (SELECT virtualtransaction, gid, prepared FROM locks
+  JOIN pg_prepared_xacts ON transaction = transactionid) AS x USING (virtualtransaction)
+WHERE (SELECT bool_or(pid <> origin) FROM chain))sql"};
+
+enum HolderColumn : size_t {
+  kOrigin,
+  kTransaction,
+  kPid,
+  kGid,
+  kIsOld,
+  kProgram,
+  kTable,
+  kHolderColumns
+};
+
+constexpr size_t kNameSizeMax = 100;
+
+}  // namespace
+
+PostgresRowWatch::~PostgresRowWatch() {
+  {
+    const PlainLock lock(&mu_);
+    stopping_ = true;
+  }
+  wake_.notify_one();
+  thread_.Join();
+}
+
+absl::Status PostgresRowWatch::Start() {
+  return thread_.Start([this] { Run(); });
+}
+
+void PostgresRowWatch::Begin(int pid, const PostgresTerm& term, const TxnId& id,
+                             const std::string& key) {
+  const MonotonicTime now = PollLoop::Now();
+  const PlainLock lock(&mu_);
+  if (term.identity.epoch > term_.identity.epoch) term_ = term;
+  const MonotonicTime look_at =
+      now + (waiters_.count(key) > 0 ? kFirstLookOfRepeat : kFirstLook);
+  running_.insert_or_assign(pid, Running{id, key, now, look_at});
+  WakeAt(look_at);
+}
+
+std::optional<Vote> PostgresRowWatch::End(int pid, bool has_timed_out) {
+  const PlainLock lock(&mu_);
+  const auto found = running_.find(pid);
+  if (found == running_.end()) return std::nullopt;
+  while (found->second.is_cancelling) lock.Wait(&cancelled_);
+  Running branch = std::move(found->second);
+  running_.erase(found);
+  if (has_timed_out && !branch.vote && branch.holder.kind == Holder::kOutsider)
+    branch.vote = VoteAgainst(Vote::kHeldRow, branch.holder.text);
+  if (!branch.vote) waiters_.erase(branch.key);
+  return std::move(branch.vote);
+}
+
+void PostgresRowWatch::NoteQueue() {
+  const PlainLock lock(&mu_);
+  for (auto& [pid, branch] : running_) {
+    if (branch.holder.kind != Holder::kOutsider) continue;
+    branch.look_at = MonotonicTime::InfinitePast();
+    WakeAt(branch.look_at);
+  }
+}
+
+void PostgresRowWatch::WakeAt(MonotonicTime when) {
+  if (when < wakes_at_) wake_.notify_one();
+}
+
+void PostgresRowWatch::Run() {
+  PostgresFencedConnection connection(server_);
+  Branches due;
+  PostgresTerm term;
+  while (AwaitDue(&due, &term)) {
+    std::map<int, Holder> holders = Look(&connection, term, due);
+    const bool has_queue = lane_.has_queue();
+    std::vector<int> cancelled;
+    for (const auto& [pid, id] : due) {
+      const Holder& holder = holders[pid];
+      if (!Judge(pid, id, holder, has_queue)) continue;
+      cancelled.push_back(pid);
+      if (holder.kind == Holder::kYounger) lane_.on_yield();
+    }
+    if (cancelled.empty()) continue;
+    // If this fails, the next look tries again.
+    connection.Begin(term,
+                     absl::StrCat("SELECT pg_cancel_backend(unnest(ARRAY[",
+                                  absl::StrJoin(cancelled, ","), "]))"));
+    const PlainLock lock(&mu_);
+    for (const int pid : cancelled) running_.at(pid).is_cancelling = false;
+    cancelled_.notify_all();
+  }
+}
+
+// Returns false when the watch stops.
+bool PostgresRowWatch::AwaitDue(Branches* due, PostgresTerm* term) {
+  due->clear();
+  const PlainLock lock(&mu_);
+  while (!stopping_) {
+    const MonotonicTime now = PollLoop::Now();
+    wakes_at_ = MonotonicTime::InfiniteFuture();
+    for (const auto& [pid, branch] : running_) {
+      const MonotonicTime at = std::max(branch.look_at, failed_until_);
+      if (at <= now) due->emplace(pid, branch.id);
+      wakes_at_ = std::min(wakes_at_, at);
+    }
+    if (!due->empty()) break;
+    if (running_.empty()) {
+      lock.Wait(&wake_);
+    } else {
+      lock.Wait(&wake_, absl::ToChronoNanoseconds(wakes_at_ - now));
+    }
+  }
+  *term = term_;
+  return !stopping_;
+}
+
+std::map<int, PostgresRowWatch::Holder> PostgresRowWatch::Look(
+    PostgresFencedConnection* connection, const PostgresTerm& term,
+    const Branches& due) {
+  const std::string pids =
+      absl::StrJoin(due, ",", [](std::string* out, const auto& branch) {
+        absl::StrAppend(out, branch.first);
+      });
+  const QueryReply reply = connection->Begin(
+      term,
+      connection->Call(
+          kFindHolders, term.participant, "'{" + pids + "}'",
+          absl::StrCat("'", absl::ToInt64Milliseconds(lock_timeout_), " ms'")),
+      {&kFindHolders});
+  if (!reply.status.ok()) {
+    const PlainLock lock(&mu_);
+    failed_until_ = PollLoop::Now() + kPauseAfterError;
+  }
+  std::map<int, Holder> holders;
+  for (const std::vector<std::string>& row : reply.rows) {
+    int pid = 0;
+    if (row.size() != kHolderColumns || !absl::SimpleAtoi(row[kOrigin], &pid) ||
+        due.count(pid) == 0)
+      continue;
+    Holder holder = HolderIn(row, due.at(pid));
+    // Of several holders, every look must choose the same.
+    Holder& chosen = holders[pid];
+    if (std::tie(holder.kind, holder.transaction) >
+        std::tie(chosen.kind, chosen.transaction))
+      chosen = std::move(holder);
+  }
+  return holders;
+}
+
+PostgresRowWatch::Holder PostgresRowWatch::HolderIn(
+    const std::vector<std::string>& row, const TxnId& waiter) const {
+  const std::string what =
+      row[kTable].empty() ? "a lock" : "a row of " + row[kTable];
+  Holder holder = {Holder::kOutsider, row[kPid] + "/" + row[kTransaction], ""};
+  if (!row[kPid].empty()) {
+    holder.text =
+        absl::StrCat("another program holds ", what, ": process ", row[kPid],
+                     ", ", Quoted(row[kProgram], kNameSizeMax));
+    return holder;
+  }
+  if (row[kGid].empty()) return {};  // It is being finished.
+  const std::optional<BranchName> name = BranchName::Parse(row[kGid]);
+  if (!name.has_value()) {
+    holder.text = absl::StrCat("another program holds ", what,
+                               ": the prepared transaction ",
+                               Quoted(row[kGid], kNameSizeMax));
+  } else if (row[kIsOld] == "t") {
+    holder.text = absl::StrCat("the unfinished transaction ",
+                               name->id.ToString(), " holds ", what);
+  } else if (waiter < name->id) {
+    holder.kind = Holder::kYounger;
+    holder.text = absl::StrCat(
+        "it gave way to avoid a deadlock, because the later transaction ",
+        name->id.ToString(), " holds ", what);
+  } else {
+    return {};
+  }
+  return holder;
+}
+
+// Returns whether the branch must be cancelled.
+bool PostgresRowWatch::Judge(int pid, const TxnId& id, Holder holder,
+                             bool has_queue) {
+  const MonotonicTime now = PollLoop::Now();
+  const PlainLock lock(&mu_);
+  const auto found = running_.find(pid);
+  if (found == running_.end() || found->second.id != id) return false;
+  Running& branch = found->second;
+  const auto waiter = waiters_.find(branch.key);
+  const bool is_repeat = waiter != waiters_.end();
+  const bool has_stayed =
+      holder.transaction == branch.holder.transaction ||
+      (is_repeat && holder.transaction == waiter->second.holder.transaction);
+  branch.holder = std::move(holder);
+  const Holder::Kind kind = branch.holder.kind;
+  branch.look_at = now + (is_repeat && kind == Holder::kNone &&
+                                  now - branch.since < kFirstLook
+                              ? kLookIntervalOfRepeat
+                              : kLookInterval);
+  if (kind == Holder::kNone || !has_stayed) return false;
+  if (kind == Holder::kOutsider) {
+    Remember(branch, now);
+    if (!has_queue) return false;
+  }
+  branch.vote = VoteAgainst(
+      kind == Holder::kOutsider ? Vote::kHeldRow : Vote::kNoObstacle,
+      branch.holder.text);
+  branch.is_cancelling = true;
+  return true;
+}
+
+void PostgresRowWatch::Remember(const Running& branch, MonotonicTime now) {
+  Waiter& waiter =
+      waiters_.try_emplace(branch.key, Waiter{{}, branch.since, now})
+          .first->second;
+  waiter.holder = branch.holder;
+  waiter.seen_at = now;
+  if (now < prune_at_) return;
+  prune_at_ = now + kWaiterLifetime;
+  for (auto at = waiters_.begin(); at != waiters_.end();)
+    at = now - at->second.seen_at > kWaiterLifetime ? waiters_.erase(at)
+                                                    : std::next(at);
+}
+
+std::vector<std::string> PostgresRowWatch::Warnings() const {
+  struct Waits {
+    int count = 0;
+    absl::Duration longest;
+  };
+  std::map<std::string, Waits> by_holder;
+  const MonotonicTime now = PollLoop::Now();
+  const PlainLock lock(&mu_);
+  for (const auto& [key, waiter] : waiters_) {
+    if (now - waiter.seen_at > kWaiterLifetime) continue;
+    Waits& waits = by_holder[waiter.holder.text];
+    ++waits.count;
+    waits.longest = std::max(waits.longest, waiter.seen_at - waiter.since);
+  }
+  std::vector<std::string> warnings;
+  for (const auto& [text, waits] : by_holder) {
+    if (waits.longest < kWaitForWarning) continue;
+    warnings.push_back(absl::StrCat(
+        server_->target.name, ": ", text, "; ", waits.count,
+        waits.count == 1 ? " request has waited for "
+                         : " requests have waited for up to ",
+        absl::ToInt64Seconds(waits.longest), "s, until that transaction ends"));
+  }
+  return warnings;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// PostgresRowWatch: finds out what the running branches of requests wait for,
+// and cancels two kinds of wait.
+//
+//   the lock belongs to             the branch
+//   an older branch                 waits
+//   a younger, prepared branch      yields, since that one may wait for this
+//                                   transaction at another participant
+//   another program, or a branch    gives its connection up once others need it
+//     that has long been prepared
+//
+// It has a thread, and connects when a branch first takes longer than 15 ms. If
+// its queries fail, branches wait for lock_timeout.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_ROW_WATCH_H_
+#define TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_ROW_WATCH_H_
+
+#include <condition_variable>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/adapters/postgres/resource/postgres_fenced_connection.h"
+#include "src/internal/plain_mutex.h"
+#include "src/io/background_thread.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class PostgresRowWatch {
+ public:
+  // Called on the watch's thread.
+  struct Lane {
+    std::function<bool()> has_queue;  // Whether a branch awaits a connection.
+    std::function<void()> on_yield;
+  };
+
+  PostgresRowWatch(PostgresServerState* server, absl::Duration lock_timeout,
+                   Lane lane)
+      : server_(server), lock_timeout_(lock_timeout), lane_(std::move(lane)) {}
+  ~PostgresRowWatch();
+
+  absl::Status Start();
+
+  // These enclose the user's function, which runs in the server's process
+  // `pid`. If End returns a vote, the branch must roll back. No statement is
+  // cancelled after End. `has_timed_out`: a wait has reached lock_timeout.
+  void Begin(int pid, const PostgresTerm& term, const TxnId& id,
+             const std::string& key);
+  std::optional<Vote> End(int pid, bool has_timed_out);
+
+  // A branch has begun to await a connection.
+  void NoteQueue();
+
+  // One for each lock that requests have been waiting for.
+  std::vector<std::string> Warnings() const;
+
+ private:
+  struct Holder {
+    enum Kind { kNone, kYounger, kOutsider };
+    Kind kind = kNone;
+    std::string transaction;  // The server's name for it.
+    std::string text;         // What it holds, and who it is.
+  };
+  struct Running {
+    TxnId id;
+    std::string key;
+    MonotonicTime since;
+    MonotonicTime look_at;
+    Holder holder = {};  // At the last look.
+    std::optional<Vote> vote = std::nullopt;
+    bool is_cancelling = false;
+  };
+  struct Waiter {
+    Holder holder;
+    MonotonicTime since;
+    MonotonicTime seen_at;
+  };
+  using Branches = std::map<int, TxnId>;  // By pid.
+
+  void Run();
+  bool AwaitDue(Branches* due, PostgresTerm* term);
+  std::map<int, Holder> Look(PostgresFencedConnection* connection,
+                             const PostgresTerm& term, const Branches& due);
+  Holder HolderIn(const std::vector<std::string>& row,
+                  const TxnId& waiter) const;
+  bool Judge(int pid, const TxnId& id, Holder holder, bool has_queue);
+  void Remember(const Running& branch, MonotonicTime now)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void WakeAt(MonotonicTime when) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  PostgresServerState* const server_;
+  const absl::Duration lock_timeout_;
+  const Lane lane_;
+
+  mutable PlainMutex mu_;
+  std::condition_variable wake_;
+  std::condition_variable cancelled_;
+  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  MonotonicTime wakes_at_ ABSL_GUARDED_BY(mu_);
+  MonotonicTime failed_until_ ABSL_GUARDED_BY(mu_) =
+      MonotonicTime::InfinitePast();
+  PostgresTerm term_ ABSL_GUARDED_BY(mu_);
+  std::map<int, Running> running_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, Waiter> waiters_ ABSL_GUARDED_BY(mu_);  // By key.
+  MonotonicTime prune_at_ ABSL_GUARDED_BY(mu_) = MonotonicTime::InfinitePast();
+  BackgroundThread thread_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_ROW_WATCH_H_
