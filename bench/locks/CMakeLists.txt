@@ -44,3 +44,10 @@ if(TARGET trivet_databases AND TARGET trivet_postgres)
   target_link_libraries(database_cost PRIVATE trivet::postgres trivet_test_servers
                                               PostgreSQL::PostgreSQL)
 endif()
+if(TARGET trivet_elected AND TARGET trivet_postgres)
+  add_executable(service_cost service_cost.cc contest.cc)
+  trivet_compile_options(service_cost)
+  target_include_directories(service_cost PRIVATE ${PROJECT_SOURCE_DIR})
+  target_link_libraries(service_cost PRIVATE trivet::elected trivet::inprocess trivet::postgres
+                                             trivet::thread trivet_test_servers PostgreSQL::PostgreSQL)
+endif()

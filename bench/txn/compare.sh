@@ -33,7 +33,7 @@ run() {
     awk -F- '{ for (i = $1; i <= $NF; i++) print i }' | head -n "$1" | paste -sd,)
   case $2 in
     round-trips) set -- grpc_round_trip "$4" ;;
-    libpq | plain | keyed) set -- postgres_branches "$2" "$3" "$4" "$url" ;;
+    libpq* | plain | keyed) set -- postgres_branches "$2" "$3" "$4" "$url" ;;
     *) set -- txn_throughput "$2" "$3" "$4" "$to/data" ;;
   esac
   PATH=$to:$PATH taskset -c "$allowed" "$@"
@@ -80,7 +80,8 @@ if [ -n "$url" ]; then
   for clients in 1 8; do
     row "\`PostgresResource\`, $clients at a time" "2 plain $clients 800" \
       'bare libpq' "2 libpq $clients 800"
-    row 'the same with keys' "2 keyed $clients 800" 'bare libpq' "2 libpq $clients 800"
+    row 'the same with keys' "2 keyed $clients 800" \
+      'libpq with the same writes' "2 libpq-keyed $clients 800"
   done
 else
   echo 'PostgreSQL is not installed, so its rows are left out; or set PG_BIN' >&2

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-//   postgres_branches libpq|plain|keyed CLIENTS BRANCHES URL
+//   postgres_branches libpq|libpq-keyed|plain|keyed CLIENTS BRANCHES URL
 //
 // Prints branches a second. Each updates its client's own row, is prepared, and
 // is then committed: through bare libpq, or through a PostgresResource without
-// or with a request key.
+// or with a request key. A keyed branch also commits a marker, and libpq-keyed
+// makes the same writes.
 
 #include <libpq-fe.h>
 
@@ -20,6 +21,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
@@ -57,10 +59,18 @@ class Libpq {
             PQerrorMessage(connection_.get()));
   }
 
-  void RunBranch(const TxnId& id, const std::string& row) const {
-    Run("BEGIN");
+  void RunBranch(const TxnId& id, const std::string& row, bool is_keyed) const {
+    const std::string key = "'" + id.ToString() + "'";
+    Run(is_keyed ? "BEGIN; SELECT * FROM trivet_request WHERE participant = "
+                   "'bench' AND key = " +
+                       key
+                 : "BEGIN");
     Run(kUpdate, row.c_str());
-    Run("PREPARE TRANSACTION '" + id.ToString() + "'");
+    const std::string writes = absl::StrCat(
+        "INSERT INTO trivet_request VALUES ('bench', ", key,
+        ", '1', '1'); INSERT INTO trivet_marker VALUES ('bench', 'bench#1', ",
+        id.number.epoch, ", ", id.number.sequence, "); ");
+    Run((is_keyed ? writes : "") + "PREPARE TRANSACTION " + key);
     Run("COMMIT PREPARED '" + id.ToString() + "'");
   }
 
@@ -91,7 +101,8 @@ void Measure(const std::string& mode, size_t clients, uint64_t branches,
              const std::string& url) {
   Libpq(url).Run(
       absl::StrCat("SET client_min_messages = warning; DROP TABLE IF EXISTS "
-                   "bench, trivet_participant, trivet_request;"
+                   "bench, trivet_participant, trivet_request, trivet_marker, "
+                   "trivet_tally, trivet_term;"
                    "CREATE TABLE bench (id int PRIMARY KEY, n int);"
                    "INSERT INTO bench SELECT generate_series(0, ",
                    clients, "), 0"));
@@ -102,10 +113,14 @@ void Measure(const std::string& mode, size_t clients, uint64_t branches,
   const auto resource =
       PostgresResource::Open({url}, update, {static_cast<int>(clients)})
           .value();
-  Require(resource->Fence("bench", 1).ok(), "cannot fence");
+  const bool is_keyed = absl::EndsWith(mode, "keyed");
+  const bool is_bare = absl::StartsWith(mode, "libpq");
+  Require((is_keyed ? resource->FenceWithMarkers("bench", 1, {})
+                    : resource->Fence("bench", 1))
+              .ok(),
+          "cannot fence");
   std::vector<Libpq> connections;
-  while (mode == "libpq" && connections.size() < clients)
-    connections.emplace_back(url);
+  while (is_bare && connections.size() < clients) connections.emplace_back(url);
 
   const auto run = [&](uint64_t from, uint64_t to) {
     std::vector<std::thread> threads;
@@ -115,11 +130,10 @@ void Measure(const std::string& mode, size_t clients, uint64_t branches,
         for (uint64_t i = from; i < to; ++i) {
           const TxnId id = {"bench#1", {client, i}};
           const std::string row = std::to_string(client);
-          if (mode == "libpq") {
-            connections[client].RunBranch(id, row);
+          if (is_bare) {
+            connections[client].RunBranch(id, row, is_keyed);
           } else {
-            RunBranch(resource.get(), id, mode == "keyed" ? id.ToString() : "",
-                      row);
+            RunBranch(resource.get(), id, is_keyed ? id.ToString() : "", row);
           }
         }
       });
@@ -143,9 +157,10 @@ void Measure(const std::string& mode, size_t clients, uint64_t branches,
 int main(int argc, char** argv) {
   size_t clients = 0;
   uint64_t branches = 0;
-  trivet::Require(argc == 5 && absl::SimpleAtoi(argv[2], &clients) &&
-                      clients > 0 && absl::SimpleAtoi(argv[3], &branches),
-                  "expected: libpq|plain|keyed CLIENTS BRANCHES URL");
+  trivet::Require(
+      argc == 5 && absl::SimpleAtoi(argv[2], &clients) && clients > 0 &&
+          absl::SimpleAtoi(argv[3], &branches),
+      "expected: libpq|libpq-keyed|plain|keyed CLIENTS BRANCHES URL");
   trivet::Measure(argv[1], clients, branches, argv[4]);
   return 0;
 }

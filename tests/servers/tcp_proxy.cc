@@ -17,10 +17,13 @@
 #include <cerrno>
 #include <chrono>
 #include <cstddef>
+#include <ctime>
 #include <list>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "gtest/gtest.h"
 
 namespace trivet {
@@ -53,12 +56,19 @@ struct Stream {
   bool forgotten = false;
   std::chrono::steady_clock::time_point used_at =
       std::chrono::steady_clock::now();
+  // What is not yet in `held`, with the time when it will be.
+  std::list<std::pair<std::chrono::steady_clock::time_point, std::string>>
+      delayed = {};
 };
 
 class Forwarder {
  public:
-  Forwarder(int listener, int commands, int server_port)
-      : listener_(listener), commands_(commands), server_port_(server_port) {}
+  Forwarder(int listener, int commands, int server_port,
+            std::chrono::microseconds delay)
+      : listener_(listener),
+        commands_(commands),
+        server_port_(server_port),
+        delay_(delay) {}
 
   // Until nobody gives commands any more.
   void Run() {
@@ -81,13 +91,27 @@ class Forwarder {
     return wait;
   }
 
+  timespec UntilDelayEnds() const {
+    const auto now = std::chrono::steady_clock::now();
+    auto first = now + std::chrono::hours(1);
+    for (const Pair& pair : pairs_) {
+      for (const Stream* const stream : {&pair.up, &pair.down}) {
+        if (!stream->delayed.empty())
+          first = std::min(first, stream->delayed.front().first);
+      }
+    }
+    return absl::ToTimespec(absl::FromChrono(std::max(first, now) - now));
+  }
+
   bool Step() {
     std::vector<pollfd> fds = {{commands_, POLLIN, 0}, {listener_, POLLIN, 0}};
     for (const Pair& pair : pairs_) {
       fds.push_back(Wait(pair.up, pair.down));
       fds.push_back(Wait(pair.down, pair.up));
     }
-    if (poll(fds.data(), fds.size(), -1) < 0) return errno == EINTR;
+    const timespec timeout = UntilDelayEnds();
+    if (ppoll(fds.data(), fds.size(), &timeout, nullptr) < 0)
+      return errno == EINTR;
     size_t i = 2;
     for (auto pair = pairs_.begin(); pair != pairs_.end(); i += 2) {
       const bool broken =
@@ -119,9 +143,15 @@ class Forwarder {
       const ssize_t got = recv(stream->from, buffer, sizeof buffer, 0);
       if (got < 0) return errno == EAGAIN || errno == EINTR;
       if (got == 0) stream->ended = true;
-      stream->held.append(buffer, static_cast<size_t>(got));
       stream->used_at = std::chrono::steady_clock::now();
+      stream->delayed.emplace_back(
+          stream->used_at + delay_,
+          std::string(buffer, static_cast<size_t>(got)));
     }
+    for (; !stream->delayed.empty() &&
+           stream->delayed.front().first <= std::chrono::steady_clock::now();
+         stream->delayed.pop_front())
+      stream->held += stream->delayed.front().second;
     if (stream->forgotten) {
       stream->held.clear();
       return !stream->ended || stream->bit == kToClient;
@@ -133,7 +163,7 @@ class Forwarder {
       if (sent < 0) return errno == EAGAIN || errno == EINTR;
       stream->held.erase(0, static_cast<size_t>(sent));
     }
-    return !stream->ended;
+    return !stream->ended || !stream->delayed.empty();
   }
 
   void Accept() {
@@ -192,6 +222,7 @@ class Forwarder {
   const int listener_;
   const int commands_;
   const int server_port_;
+  const std::chrono::microseconds delay_;
   int held_ = 0;
   bool awaited_ = false;
   std::list<Pair> pairs_;
@@ -199,7 +230,7 @@ class Forwarder {
 
 }  // namespace
 
-TcpProxy::TcpProxy(int server_port) {
+TcpProxy::TcpProxy(int server_port, std::chrono::microseconds delay) {
   const int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in address = Loopback(0);
   socklen_t size = sizeof address;
@@ -214,7 +245,7 @@ TcpProxy::TcpProxy(int server_port) {
   if (pid_ == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     close(ends[0]);
-    Forwarder(listener, ends[1], server_port).Run();
+    Forwarder(listener, ends[1], server_port, delay).Run();
     _exit(0);
   }
   EXPECT_GT(pid_, 0);

@@ -16,11 +16,14 @@
 
 #include <sys/types.h>
 
+#include <chrono>
+
 namespace trivet {
 
 class TcpProxy {
  public:
-  explicit TcpProxy(int server_port);
+  // `delay` is added in each direction.
+  explicit TcpProxy(int server_port, std::chrono::microseconds delay = {});
   ~TcpProxy();
   TcpProxy(const TcpProxy&) = delete;
   TcpProxy& operator=(const TcpProxy&) = delete;

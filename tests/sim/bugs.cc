@@ -86,6 +86,11 @@ constexpr Line kBugs[] = {
     {"accept_waives", "audited_txn", 5000},
     {"copied_commit_counts_twice", "audited_txn", 5000},
     {"prepare_ignores_marker", "audited_txn", 5000},
+    {"commits_not_named", "ordered_txn", 5000},
+    {"recovered_commit_not_named", "ordered_txn", 5000},
+    {"named_commit_not_awaited", "ordered_txn", 5000},
+    {"early_refusal_is_final", "ordered_txn", 5000},
+    {"deposed_refusal_is_final", "ordered_txn", 5000},
     {"file_log_acknowledges_early", "txn_on_files", 5000},
     {"file_log_no_sync_of_new_segment", "txn_on_files", 5000},
     {"file_log_no_directory_sync", "txn_on_files", 5000},
@@ -149,7 +154,7 @@ bool IsThere(std::string_view scenario) {
 #ifdef TRIVET_SIM_TXN
   if (scenario == "txn" || scenario == "long_txn" || scenario == "torn_txn" ||
       scenario == "txn_on_files" || scenario == "keyed_txn" ||
-      scenario == "audited_txn") {
+      scenario == "audited_txn" || scenario == "ordered_txn") {
     return true;
   }
 #endif

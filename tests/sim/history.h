@@ -31,6 +31,9 @@ History RunKeyedTxnHistory(const HistoryOptions& options);
 // Participants with markers, under restores and branches finished by hand.
 History RunAuditHistory(const HistoryOptions& options);
 
+// Requests that must see earlier commits, across fail-overs.
+History RunOrderHistory(const HistoryOptions& options);
+
 // With some of the logs on real files, on simulated disks.
 History RunTxnOnFilesHistory(const HistoryOptions& options);
 

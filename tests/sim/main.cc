@@ -29,6 +29,7 @@ std::vector<testing::Scenario> Scenarios() {
       {"txn_on_files", RunTxnOnFilesHistory},
       {"keyed_txn", RunKeyedTxnHistory},
       {"audited_txn", RunAuditHistory},
+      {"ordered_txn", RunOrderHistory},
 #endif
 #ifdef TRIVET_SIM_LOCK
       {"lock", RunLockHistory},

@@ -226,7 +226,7 @@ TEST_F(CodecTest, ATypeWithOptionalFieldsMustUseThem) {
   const std::string txn("\3b#1\1\7", 6);
   const std::string vote = Frame(*Message("VoteReply id=b#1/1.7 no"), peers_);
   EXPECT_EQ(Decode(FrameOf(1, 8, txn + '\0' + '\0') + vote).dropped, 1u);
-  EXPECT_EQ(Decode(FrameOf(1, 8, txn + "\2\1r") + vote).dropped, 1u);
+  EXPECT_EQ(Decode(FrameOf(1, 8, txn + "\4\1r") + vote).dropped, 1u);
   EXPECT_EQ(Decode(FrameOf(1, 9, txn + "\1\1\1w" + '\0')).dropped, 1u);
   EXPECT_TRUE(absl::IsDataLoss(
       DecodeRecord("\1\13" + txn + "\1w" + '\0', &peers_).status()));

@@ -9,6 +9,7 @@
 #include <sqlite3.h>
 
 #include <atomic>
+#include <chrono>
 #include <climits>
 #include <cstdint>
 #include <filesystem>
@@ -40,7 +41,6 @@
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
-#include "src/io/poll_loop.h"
 #include "src/txn/tally.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/host/log_store.h"
@@ -196,10 +196,12 @@ class SqliteResourceImpl final : public SqliteResource {
                    ResourceDone<Vote> done) override {
     Add<Vote>(
         epoch_,
-        [this, id, since = PollLoop::Now(),
+        [this, id, since = std::chrono::steady_clock::now(),
          request = key.empty() ? SqlValue() : SqlValue::Blob(std::move(key)),
          bytes = SqlValue::Blob(std::move(work))](SqlSession& sql) {
-          return Reserve(sql, id, request, bytes, PollLoop::Now() - since);
+          return Reserve(
+              sql, id, request, bytes,
+              absl::FromChrono(std::chrono::steady_clock::now() - since));
         },
         [reply = std::move(done)](absl::StatusOr<Vote> vote) mutable {
           std::move(reply)(vote.ok() ? *std::move(vote)

@@ -178,5 +178,19 @@ TEST(InProcessTransportThreads, ARoleMayBeDestroyedOnceUnregistered) {
   sender.join();
 }
 
+TEST(InProcessTransportThreads, EnvelopesOfOnePairKeepTheirOrder) {
+  constexpr int kEnvelopes = 5000;
+  const auto executor = ThreadExecutor::Create({4}).value();
+  int next = 0;
+  Event all;
+  InProcessTransport net(executor.get());
+  net.Register("b", [&](const Envelope& envelope) {
+    EXPECT_EQ(envelope.payload, std::to_string(next));
+    if (++next == kEnvelopes) all.Notify();
+  });
+  for (int i = 0; i < kEnvelopes; ++i) net.Send({"a", "b", std::to_string(i)});
+  all.Wait();
+}
+
 }  // namespace
 }  // namespace trivet

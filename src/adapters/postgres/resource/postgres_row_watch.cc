@@ -195,9 +195,12 @@ std::map<int, PostgresRowWatch::Holder> PostgresRowWatch::Look(
       });
   const QueryReply reply = connection->Begin(
       term,
-      connection->Call(
-          kFindHolders, term.participant, "'{" + pids + "}'",
-          absl::StrCat("'", absl::ToInt64Milliseconds(lock_timeout_), " ms'")),
+      // The planner overestimates pg_locks, and would compile for a second.
+      "SET jit = off; " +
+          connection->Call(
+              kFindHolders, term.participant, "'{" + pids + "}'",
+              absl::StrCat("'", absl::ToInt64Milliseconds(lock_timeout_),
+                           " ms'")),
       {&kFindHolders});
   if (!reply.status.ok()) {
     const PlainLock lock(&mu_);

@@ -1,0 +1,304 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A service under load. Time-outs that could end a wait are an hour long, so
+// each test ends only if the rule that it names holds.
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <future>
+#include <map>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/postgres/servers/postgres_test_support.h"
+#include "tests/servers/postgres_server.h"
+#include "tests/support/real_time.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/adapters/elected/elected.h"
+#include "trivet/adapters/inprocess/inprocess_transport.h"
+#include "trivet/adapters/postgres/postgres_resource.h"
+#include "trivet/adapters/sqlite/sqlite_resource.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/transport.h"
+#include "trivet/txn/coordinator_machine.h"
+#include "trivet/txn/participant_machine.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace pace_test {
+namespace {
+
+using ::testing::ContainsRegex;
+using ::testing::HasSubstr;
+
+constexpr absl::Duration kNever = absl::Hours(1);
+constexpr char kSchema[] =
+    "CREATE TABLE account (id int PRIMARY KEY, cents int);"
+    "INSERT INTO account VALUES (1, 0), (2, 0), (3, 0)";
+
+// The work is "ACCOUNT CENTS".
+absl::StatusOr<std::string> Change(SqlSession& sql, const std::string& work,
+                                   const std::string& new_cents) {
+  const std::pair<std::string, std::string> words = absl::StrSplit(work, ' ');
+  const auto rows = sql.Run(
+      "UPDATE account SET cents = " + new_cents +
+          " WHERE id = $1 AND cents + $2 >= 0 RETURNING cents",
+      {SqlValue::Numeric(words.first), SqlValue::Numeric(words.second)});
+  if (rows.empty()) return absl::FailedPreconditionError("no funds");
+  return rows[0][0].text;
+}
+
+struct Network : InProcessTransport {
+  using InProcessTransport::InProcessTransport;
+  void Send(Envelope envelope) override {
+    constexpr char kDecisionFrame = 3;
+    if (!loses_decisions || envelope.payload[1] != kDecisionFrame)
+      InProcessTransport::Send(std::move(envelope));
+  }
+  std::atomic<bool> loses_decisions{false};
+};
+
+struct Pace : ::testing::Test {
+  explicit Pace(bool sqlite = false) : is_sqlite(sqlite) {
+    for (const char* const database : {"east", "west"}) {
+      EXPECT_EQ(
+          Session(postgres).Run(absl::StrCat("CREATE DATABASE ", database)),
+          "");
+      EXPECT_EQ(Session(Url(database)).Run(kSchema), "");
+    }
+    tuning.lock_timeout = tuning.statement_timeout = timing.prepare_timeout =
+        kNever;
+    where.drain_timeout = absl::ZeroDuration();
+  }
+
+  std::string Url(const std::string& database) const {
+    return absl::StrCat("postgres://postgres@127.0.0.1:", postgres.port(), "/",
+                        database);
+  }
+
+  Resource& Open(const std::string& name) {
+    const auto run = [this, name](SqlSession& sql, const std::string& work) {
+      if (name == "east") in_east(sql);
+      return Change(sql, work, is_sqlite ? "cents" : "cents + $2");
+    };
+    if (is_sqlite) {
+      const auto confirm = [](SqlSession& sql, const std::string& work) {
+        Change(sql, work, "cents + $2").IgnoreError();
+      };
+      data[name] =
+          SqliteResource::Open(folder.Sub(name),
+                               {/*create=*/true, kSchema, run, confirm,
+                                [](SqlSession&, const std::string&) {}})
+              .value();
+    } else {
+      data[name] = PostgresResource::Open({Url(name)}, run, tuning).value();
+    }
+    return *data[name];
+  }
+  void StartAll() {
+    ParticipantOptions options;
+    options.inquire_min = options.inquire_max = kPatience;
+    bank = ElectedCoordinator::Start(net, "bank", where, timing).value();
+    for (const char* const name : {"east", "west"})
+      roles[name] =
+          ElectedParticipant::Start(net, name, &Open(name), where, options)
+              .value();
+    ASSERT_EQ(Pay("1 0"), absl::OkStatus());
+  }
+
+  absl::Status Pay(const std::string& work) {
+    return bank
+        ->RunOnceOrError(absl::StrCat("key-", ++keys),
+                         {{"east", work}, {"west", work}}, kPatience)
+        .status();
+  }
+  void PayAtOnce(int clients, int each, const std::string& work) {
+    std::vector<std::thread> all(static_cast<size_t>(clients));
+    for (std::thread& client : all) {
+      client = std::thread([&] {
+        for (int i = 0; i < each; ++i) EXPECT_EQ(Pay(work), absl::OkStatus());
+      });
+    }
+    for (std::thread& client : all) client.join();
+  }
+
+  // These call east's resource directly.
+  void FenceEast() {
+    ASSERT_EQ(Open("east").FenceWithMarkers("east", 1, {}), absl::OkStatus());
+  }
+  std::future<Vote> Prepare(uint64_t sequence, const std::string& work,
+                            bool has_key = true) {
+    std::promise<Vote> vote;
+    std::future<Vote> result = vote.get_future();
+    data["east"]->PrepareOnce({"bank#1", {1, sequence}},
+                              has_key ? absl::StrCat(sequence) : "", work,
+                              [to = std::move(vote)](Vote given) mutable {
+                                to.set_value(std::move(given));
+                              });
+    return result;
+  }
+  void Commit(uint64_t sequence) {
+    data["east"]->Apply({"bank#1", {1, sequence}}, Decision::kCommit, "",
+                        [](const absl::Status& status) {
+                          EXPECT_EQ(status, absl::OkStatus());
+                        });
+  }
+
+  const bool is_sqlite;
+  const TempDir folder{WhereSyncsAreCheap()};
+  PostgresServer postgres{
+      {"max_prepared_transactions=64", "max_connections=60"}};
+  const std::unique_ptr<ThreadExecutor> threads =
+      ThreadExecutor::Create().value();
+  Network transport{threads.get()};
+  const RoleNetwork net{threads.get(), &transport};
+  ElectedOptions where = {"file://" + folder.Sub("logs"), /*create=*/true};
+  PostgresResourceOptions tuning;
+  CoordinatorOptions timing;
+  std::function<void(SqlSession&)> in_east = [](SqlSession&) {};
+  std::atomic<int> keys{0};
+  std::atomic<int> runs{0};
+  std::map<std::string, std::unique_ptr<Resource>> data;
+  std::map<std::string, std::unique_ptr<ElectedParticipant>> roles;
+  std::unique_ptr<ElectedCoordinator> bank;
+};
+
+struct PaceTest : Pace, ::testing::WithParamInterface<bool> {
+  PaceTest() : Pace(GetParam()) {}
+};
+INSTANTIATE_TEST_SUITE_P(IsSqlite, PaceTest, ::testing::Bool());
+
+TEST_P(PaceTest, ADepositCanBeSpentAtOnceEvenIfItsCommitIsLost) {
+  timing.resend_max = timing.resend_min = absl::Milliseconds(20);
+  StartAll();
+  for (int i = 0; i < 40; ++i) {
+    transport.loses_decisions = i % 2 == 0;
+    ASSERT_EQ(Pay("1 100"), absl::OkStatus());
+    ASSERT_EQ(Pay("1 -100"), absl::OkStatus());
+  }
+  EXPECT_TRUE(absl::IsFailedPrecondition(Pay("1 -1")));
+}
+
+TEST_P(PaceTest, ABranchWithoutAKeyBeginsAfterAnEarlierCommit) {
+  FenceEast();
+  for (uint64_t i = 1; i <= 40; ++i) {
+    const Vote vote =
+        Prepare(i, i % 2 == 1 ? "1 100" : "1 -100", /*has_key=*/false).get();
+    ASSERT_EQ(vote.kind, Vote::kYes) << vote.reason;
+    if (i < 40) Commit(i);
+  }
+}
+
+// The queue of all clients is five times as long as the time-out.
+TEST_P(PaceTest, OverloadWastesLittleWork) {
+  constexpr int kClients = 100;
+  constexpr int kEach = 2;
+  timing.prepare_timeout = tuning.statement_timeout = absl::Milliseconds(400);
+  in_east = [this](SqlSession&) {
+    ++runs;
+    LetTimePass(absl::Milliseconds(20));  // The slow work.
+  };
+  StartAll();
+  PayAtOnce(kClients, kEach, "1 1");
+  EXPECT_LE(runs, kClients * (kEach + 3));
+}
+
+TEST_P(PaceTest, ABranchThatHasQueuedForTooLongDoesNotRun) {
+  tuning.statement_timeout = absl::Seconds(5);
+  std::promise<void> queued;
+  in_east = [this, &queued](SqlSession&) {
+    if (++runs > 1) return;
+    queued.get_future().wait();
+    LetTimePass(absl::Milliseconds(2600));  // The slow work.
+  };
+  FenceEast();
+  std::future<Vote> slow = Prepare(1, "1 1", /*has_key=*/false);
+  std::future<Vote> late = Prepare(2, "2 1");
+  queued.set_value();
+  EXPECT_EQ(slow.get().kind, Vote::kYes);
+  EXPECT_EQ(late.get().obstacle, Vote::kOverload);
+  EXPECT_EQ(runs, 1);
+}
+
+TEST_F(Pace, ALockedRowDelaysOnlyThoseWhoNeedIt) {
+  StartAll();
+  Session office(Url("east") + "?application_name=office");
+  ASSERT_EQ(office.Run("BEGIN; SELECT id FROM account WHERE id = 1 FOR UPDATE"),
+            "1");
+  std::thread blocked([this] { PayAtOnce(10, 1, "1 1"); });
+  Eventually([&] {
+    EXPECT_EQ(Pay("2 1"), absl::OkStatus());
+    return ::testing::Value(
+        absl::StrJoin(roles["east"]->Status().warnings, "\n"),
+        ContainsRegex("another program holds a row of account: process [0-9]+, "
+                      "\"office\"; 10 requests have waited"));
+  });
+  PayAtOnce(4, 10, "3 1");
+  EXPECT_EQ(office.Run("COMMIT"), "");
+  blocked.join();
+  EXPECT_THAT(roles["east"]->Status().warnings, ::testing::IsEmpty());
+}
+
+TEST_F(Pace, ABranchWaitsForAnotherProgramUntilItsConnectionIsNeeded) {
+  FenceEast();
+  Session office(Url("east"));
+  ASSERT_EQ(office.Run("BEGIN; UPDATE account SET cents = 5 WHERE id = 1; "
+                       "PREPARE TRANSACTION 'audit'"),
+            "");
+  std::future<Vote> blocked = Prepare(1, "1 1");
+  Eventually([&] { return !data["east"]->SafetyWarnings().empty(); });
+  EXPECT_EQ(Prepare(2, "2 1").get().kind, Vote::kYes);
+  const Vote vote = blocked.get();
+  EXPECT_EQ(vote.obstacle, Vote::kHeldRow);
+  EXPECT_THAT(vote.reason, HasSubstr("the prepared transaction \"audit\""));
+}
+
+TEST_F(Pace, AnOlderBranchGivesWayAndAYoungerOneWaits) {
+  tuning.connections = 2;
+  FenceEast();
+  ASSERT_EQ(Prepare(2, "1 1").get().kind, Vote::kYes);
+  std::future<Vote> younger = Prepare(3, "1 1");
+  EXPECT_THAT(Prepare(1, "1 1").get().reason,
+              HasSubstr("deadlock, because the later transaction bank#1/1.2"));
+  Commit(2);
+  EXPECT_EQ(younger.get().result, "2");
+}
+
+TEST_F(Pace, AHotRowRunsEachBranchOnce) {
+  in_east = [this](SqlSession&) { ++runs; };
+  StartAll();
+  PayAtOnce(16, 10, "1 1");
+  EXPECT_EQ(runs, 1 + 16 * 10);
+}
+
+TEST_F(Pace, SeveralConnectionsDoNotDeadlockOnAHotRow) {
+  tuning.connections = 8;
+  StartAll();
+  PayAtOnce(16, 10, "1 1");
+  EXPECT_EQ(Pay("1 -160"), absl::OkStatus());
+}
+
+TEST_F(Pace, AFunctionMayDeallocateAllStatements) {
+  in_east = [](SqlSession& sql) { sql.Run("DEALLOCATE ALL"); };
+  StartAll();
+  EXPECT_EQ(Pay("1 1"), absl::OkStatus());
+}
+
+}  // namespace
+}  // namespace pace_test
+}  // namespace trivet
