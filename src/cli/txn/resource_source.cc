@@ -50,8 +50,12 @@ class ResourceSource final : public TxnSource {
     }
     return data_->WithMarkers(
         /*may_write=*/false, [&](internal::SqlMarkers& markers) {
-          if (!markers.Of(id.coordinator)->HasMarker(id.number))
+          if (!markers.Of(id.coordinator)->HasMarker(id.number)) {
+            const auto logged = report->branches.find(name());
+            if (logged != report->branches.end() && logged->second.is_prepared)
+              logged->second.state = BranchReport::kGone;
             return absl::OkStatus();
+          }
           BranchReport& branch = report->branches[name()];
           branch.state = "committed";
           branch.is_prepared = false;

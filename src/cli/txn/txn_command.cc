@@ -151,6 +151,14 @@ absl::Status CheckNothingToSave(const TxnReports& reports) {
   return absl::OkStatus();
 }
 
+bool LacksCommit(const TxnReport& report) {
+  return report.decision == Decision::kCommit &&
+         std::any_of(report.branches.begin(), report.branches.end(),
+                     [](const auto& branch) {
+                       return branch.second.state == BranchReport::kGone;
+                     });
+}
+
 absl::Status AcceptOrRetire(const TxnCommand& command,
                             const TxnSources& sources, std::istream& in,
                             std::ostream& out, std::ostream& err) {
@@ -181,9 +189,14 @@ absl::Status AcceptOrRetire(const TxnCommand& command,
       out << (command.retired ? "ended: " : "accepted: ") << repair.text
           << "\n";
   }
-  if (status.ok() && !command.retired)
-    out << "Restart all candidates of the stopped roles. If an audit then "
-           "finds that commits differ, accept that too.\n";
+  if (!status.ok() || command.retired) return status;
+  // From now on these count as applied, and the logs forget their work.
+  for (const auto& [id, report] : *reports) {
+    if (LacksCommit(report))
+      out << "repair by hand: " << TxnText(id, report, /*with_work=*/true);
+  }
+  out << "Restart all candidates of the stopped roles. If an audit then "
+         "finds that commits differ, accept that too.\n";
   return status;
 }
 

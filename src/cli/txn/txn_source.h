@@ -25,6 +25,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 struct BranchReport {
+  // The log has it as prepared, but the database has neither it nor its marker.
+  static constexpr char kGone[] = "gone from its database";
+
   std::string state = "not read";
   bool is_prepared = false;  // It awaits the decision.
   std::optional<Decision> decision;

@@ -225,8 +225,10 @@ TEST_P(ServiceLossTest, ABranchThatIsGoneStopsItsParticipantUntilAccepted) {
   EXPECT_THAT(LossOf(Start("east")), HasSubstr(id));
   EXPECT_THAT(TxnTool({Sources()}),
               AllOf(ContainsRegex("loss: .*east.*prepared branch of 1 commit"),
+                    ContainsRegex("east +gone from its database"),
                     HasSubstr("1 for `trivet txn accept`")));
-  EXPECT_THAT(Accept(), HasSubstr("accepted: "));
+  EXPECT_THAT(Accept(),
+              ContainsRegex("accepted: .*repair by hand: .*split -1"));
   EXPECT_THAT(Accept(), HasSubstr("show no loss"));
   Start("east");
   EXPECT_EQ(Pay("next"), absl::OkStatus());
