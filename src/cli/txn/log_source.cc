@@ -152,6 +152,18 @@ class LogSource : public TxnSource {
 
   absl::Status Resolve(const TxnId&, Decision) override { return Lock(); }
 
+  absl::Status LockToSave() override {
+    return log_.Lock("stop its participant first");
+  }
+
+  // It is no verdict, because the coordinator has made this decision.
+  absl::Status Save(const TxnId& id) override {
+    return log_.Amend(0, [&] {
+      return std::vector<TxnRecord>{Resolved{
+          {log_.peers().Intern(id.coordinator), id.number}, Decision::kCommit}};
+    });
+  }
+
  private:
   StoredLog log_;
   const std::string found_as_;

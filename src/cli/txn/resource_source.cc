@@ -57,6 +57,7 @@ class ResourceSource final : public TxnSource {
             return absl::OkStatus();
           }
           BranchReport& branch = report->branches[name()];
+          report->has_marker = true;
           branch.state = "committed";
           branch.is_prepared = false;
           branch.decision = report->decision = Decision::kCommit;

@@ -139,7 +139,7 @@ absl::Status CheckNothingToSave(const TxnReports& reports) {
   for (const auto& [id, report] : reports) {
     for (const auto& [name, branch] : report.branches) {
       if (!branch.is_prepared || report.decision != Decision::kCommit ||
-          report.is_resent)
+          report.is_resent || branch.decision == Decision::kCommit)
         continue;
       return absl::FailedPreconditionError(
           absl::StrCat(Shown(id.ToString()),
@@ -200,6 +200,15 @@ absl::Status AcceptOrRetire(const TxnCommand& command,
   return status;
 }
 
+// A marker proves the commit, and its coordinator's log does not have it.
+bool IsLostCommit(const TxnSources& sources, const TxnId& id,
+                  const TxnReport& report) {
+  return report.has_marker && !report.is_resent &&
+         std::any_of(sources.begin(), sources.end(), [&](const auto& source) {
+           return source->log() != nullptr && source->Decides(id);
+         });
+}
+
 absl::Status GiveUp(const TxnSources& sources, const TxnId& id,
                     const TxnReport& report, Confirmation confirm) {
   for (const auto& source : sources) {
@@ -216,15 +225,16 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
   auto reports = Collect(sources, &id);
   if (!reports.ok()) return reports.status();
   absl::Status status = CheckAgrees(sources, id, reports->at(id), decision);
+  const bool is_lost = IsLostCommit(sources, id, reports->at(id));
   std::vector<TxnSource*> locked;
   for (const auto& source : sources) {
-    if (status.ok() && source->Decides(id))
+    if (status.ok() && !is_lost && source->Decides(id))
       status = source->LockCoordinator(reports->at(id));
   }
   for (const auto& source : sources) {
     if (!status.ok() || !FinishesBranch(*source, sources, reports->at(id)))
       continue;
-    status = source->Lock();
+    status = is_lost ? source->LockToSave() : source->Lock();
     locked.push_back(source.get());
   }
   if (!status.ok()) return status;
@@ -242,7 +252,7 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
   if (!status.ok()) return status;
   for (TxnSource* const source : locked) {
     if (IsPreparedIn(*source, reports->at(id)))
-      status.Update(source->Resolve(id, decision));
+      status.Update(is_lost ? source->Save(id) : source->Resolve(id, decision));
   }
   return {status.code(),
           absl::StrCat(status.message(),

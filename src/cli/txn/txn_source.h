@@ -44,6 +44,7 @@ struct TxnReport {
   std::optional<Decision> decision;  // The coordinator's or the commit point's.
   bool is_unfinished = false;
   bool is_resent = false;    // Its coordinator's log has the unfinished commit.
+  bool has_marker = false;   // In a participant's database.
   std::string commit_point;  // Its display name, if it was read.
   std::map<std::string, BranchReport> branches;  // By participant or database.
 };
@@ -95,6 +96,13 @@ class TxnSource {
 
   // Ends the prepared branch. REQUIRES: Lock succeeded.
   virtual absl::Status Resolve(const TxnId& id, Decision decision) = 0;
+
+  // These replace Lock and Resolve for a commit that its coordinator's log has
+  // lost. Nobody else will finish it, so they may depose a participant.
+  virtual absl::Status LockToSave() { return Lock(); }
+  virtual absl::Status Save(const TxnId& id) {
+    return Resolve(id, Decision::kCommit);
+  }
 
   // Whether it has an unfinished commit of `id`, and how to stop waiting for
   // the remaining branches of that.

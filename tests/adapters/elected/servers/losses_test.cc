@@ -401,7 +401,7 @@ TEST_P(ServiceLossTest, AParticipantIsRenamed) {
       is_sqlite ? absl::StatusCode::kOk : absl::StatusCode::kAlreadyExists);
 }
 
-TEST_F(Service, ACoordinatorsLogThatGoesBackStopsItAndSavesTheBranch) {
+TEST_P(ServiceLossTest, ACoordinatorsLogThatGoesBackStopsItAndSavesTheBranch) {
   StartAll();
   ASSERT_EQ(InLogs(Save(log_tables, "name = 'bank'")), "");
   const std::string id = CommitWithoutEast();
