@@ -32,16 +32,17 @@ TRIVET_NAMESPACE_BEGIN
 struct PostgresResourceOptions {
   // How many branches run your function at once, 1 to 256. With 1, all
   // participants lock rows in the coordinator's order, which avoids deadlocks
-  // between them. Raise it if branches rarely share rows. As many connections,
-  // and one more, finish branches and never wait for a row.
+  // between them. Raise it for a distant server or slow SQL. As many
+  // connections, and two more, finish branches and watch their waits.
   int connections = 1;
 
   // A wait for a row fails after half to all of this time. That ends a deadlock
-  // between two servers, which neither of them can detect. 2 ms to 1 h.
+  // between two servers, which neither of them can detect. A branch with a
+  // request key gives way sooner; see "Under load" in the guide. 2 ms to 1 h.
   absl::Duration lock_timeout = absl::Seconds(1);
 
   // Limits each of your statements, and a branch's wait for a free connection.
-  // 1 ms to 1 h.
+  // With a request key, that wait has half of it. 1 ms to 1 h.
   absl::Duration statement_timeout = absl::Seconds(5);
 
   // A request key is remembered for at least this long after its branch ran, by
