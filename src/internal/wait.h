@@ -24,7 +24,7 @@ namespace internal {
 template <typename T>
 class PendingResult {
  public:
-  // Call it at most once. It may outlive this object.
+  // A later call replaces the result. It may outlive this object.
   auto Callback() const {
     return [state = state_](T result) {
       const MutexLock lock(&state->mu);

@@ -3,6 +3,7 @@
 #include "src/store/remote_log.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <deque>
 #include <memory>
@@ -187,7 +188,7 @@ class RemoteLog final : public PlacedLog, ForkGuard {
     }
     absl::Status status = log.ok() ? log->Visit(visit) : log.status();
     if (!status.ok()) return status;
-    return log->head.epoch;
+    return epoch_ = log->head.epoch;
   }
 
   // Every append costs a durable write, so a lazy one waits for company too.
@@ -212,6 +213,10 @@ class RemoteLog final : public PlacedLog, ForkGuard {
   absl::StatusOr<std::string> Place() override {
     const MutexLock lock(&state_->writer_mu);
     return Unmarked(state_->writer->table()->Place());
+  }
+
+  void Probe(AppendDone done) override {
+    Push({epoch_, {}, std::move(done)}, Haste::kPatient);
   }
 
  private:
@@ -248,6 +253,7 @@ class RemoteLog final : public PlacedLog, ForkGuard {
   };
 
   const std::shared_ptr<State> state_ = MakeForkSafe<State>();
+  std::atomic<Epoch> epoch_{0};  // The last one claimed.
 };
 
 }  // namespace

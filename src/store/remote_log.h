@@ -26,6 +26,10 @@ namespace internal {
 class PlacedLog : public LogStore {
  public:
   virtual absl::StatusOr<std::string> Place() = 0;  // See LogTable.
+
+  // Appends no record, which fails if another writer has claimed the log.
+  // REQUIRES: Claim has succeeded.
+  virtual void Probe(AppendDone done) = 0;
 };
 
 // Each function passes on the error of opening the table.

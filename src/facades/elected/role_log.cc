@@ -111,7 +111,10 @@ absl::StatusOr<OpenedLog> RoleLog::Open(const std::string& name,
     auto log = row_->open_log(url_, name, create);
     if (!log.ok()) return log.status();
     PlacedLog* const placed = log->get();
-    return OpenedLog{*std::move(log), [placed] { return placed->Place(); }};
+    return OpenedLog{*std::move(log), [placed] { return placed->Place(); },
+                     [placed](LogStore::AppendDone done) {
+                       placed->Probe(std::move(done));
+                     }};
   }
   auto log =
       OpenLogInFolder(folder_, name, create, "ElectedOptions.create", {});

@@ -27,6 +27,8 @@ struct OpenedLog {
   std::unique_ptr<LogStore> store;
   // Where it is. A copy has another place.
   std::function<absl::StatusOr<std::string>()> place;
+  // PlacedLog::Probe. Null for files, which no other process can claim.
+  std::function<void(LogStore::AppendDone)> probe = nullptr;
 };
 
 class RoleLog {

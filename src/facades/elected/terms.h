@@ -101,7 +101,7 @@ class TermsOf final : public Terms {
           here->data.empty() ? "" : "', the data in '", here->data, "')"));
     }
     const absl::Status status = role.ok() ? home->Settle() : role.status();
-    return status.ok() ? Serve(role->get(), lease) : status;
+    return status.ok() ? Serve(role->get(), log, lease) : status;
   }
 
   absl::Status Check() override {
@@ -191,6 +191,14 @@ class TermsOf final : public Terms {
     return absl::OkStatus();
   }
 
+  bool HasWaitedLong(const Role& role) const {
+    const RoleStatus status = role.Status();
+    return std::any_of(status.unfinished.begin(), status.unfinished.end(),
+                       [this](const UnfinishedBranch& branch) {
+                         return branch.age >= election_.options().lease_ttl / 3;
+                       });
+  }
+
   absl::StatusOr<Home> Locate(const OpenedLog& log) const {
     const absl::StatusOr<std::string> place = log.place();
     if (!place.ok()) return place.status();
@@ -205,7 +213,7 @@ class TermsOf final : public Terms {
     return lease == nullptr || !lease->StopRequested();
   }
 
-  absl::Status Serve(Role* role, const HeldLock* lease) {
+  absl::Status Serve(Role* role, const OpenedLog& log, const HeldLock* lease) {
     absl::Status deposed =
         absl::UnavailableError("it could not renew its lease");
     // Checked after the claim, so that the next holder's claim is a later one.
@@ -213,7 +221,7 @@ class TermsOf final : public Terms {
     Publish(role);
     std::weak_ptr<const void> route = Route(role);
     election_.SetServing(true);
-    const absl::Status fault = Watch(role, lease, std::move(route));
+    const absl::Status fault = Watch(role, log, lease, std::move(route));
     election_.SetServing(false);
     const bool is_drained = Drain(role, lease);
     const bool is_final = !election_.Sleep(absl::ZeroDuration()) ||
@@ -227,14 +235,15 @@ class TermsOf final : public Terms {
     return end;
   }
 
-  // Returns when the term must end: with an error if the resource, the log's
-  // files or the certificate are the cause.
-  absl::Status Watch(Role* role, const HeldLock* lease,
+  // Returns when the term must end: with an error if the resource, the log
+  // or the certificate are the cause.
+  absl::Status Watch(Role* role, const OpenedLog& log, const HeldLock* lease,
                      std::weak_ptr<const void> route) {
     const auto ring = [alarm = election_.alarm()] { alarm->Ring(); };
     role->OnStop(ring);
     if (lease != nullptr) lease->OnStop(ring);
     ResourceProbe probe(resource_, election_.options().lease_ttl, Now(), ring);
+    const PendingResult<absl::Status> claim_error;
     const auto goes_on_after = [&](absl::Duration pause) {
       return election_.Sleep(pause) && IsElected(lease) && role->Health().ok();
     };
@@ -245,7 +254,19 @@ class TermsOf final : public Terms {
                                ? trouble
                                : election_.log().CheckFilesRemain();
       fault.Update(CheckNetwork());
+      fault.Update(
+          claim_error.Wait(absl::ZeroDuration()).value_or(absl::OkStatus()));
       if (!fault.ok()) return fault;
+      // A role that only waits writes nothing, so it would not notice that
+      // `trivet txn` has claimed its log to end that wait.
+      if (log.probe != nullptr && HasWaitedLong(*role)) {
+        log.probe([ring, fail = claim_error.Callback()](
+                      const absl::StatusOr<LogIndex>& index) {
+          if (index.ok()) return;
+          fail(index.status());
+          ring();
+        });
+      }
       // Another candidate on the same transport has taken or removed the route.
       // One of the two is deposed, and the pause lets it notice.
       if (route.expired()) {

@@ -392,6 +392,7 @@ TEST_P(ServiceLossTest, AParticipantIsRenamed) {
     EXPECT_THAT(Resolve(id, Decision::kCommit), HasSubstr("resolved: commit"));
   }
   EXPECT_THAT(Retire("east"), HasSubstr("ended: "));
+  AwaitQuiet();  // No request makes the coordinator write.
   Start("east2");
   EXPECT_EQ(Pay("next", "east2"), absl::OkStatus());
   AwaitQuiet();
