@@ -57,7 +57,8 @@ class SqliteResourceData final : public ResourceData {
  public:
   explicit SqliteResourceData(std::string path) : path_(std::move(path)) {}
 
-  // Leaves participant() empty if the file has none.
+  // Leaves participant() empty if it was retired. kNotFound: there never was
+  // one.
   absl::Status Open() {
     sqlite3* handle = nullptr;
     const int code =
@@ -66,7 +67,8 @@ class SqliteResourceData final : public ResourceData {
     if (code != SQLITE_OK) return Failure();
     sqlite3_busy_timeout(handle, kBusyTimeoutMs);
     return Transact(/*may_write=*/false, [this](SqlSession& sql) {
-      if (!HasTable(sql, "trivet_participant")) return absl::OkStatus();
+      if (!HasTable(sql, "trivet_participant"))
+        return absl::NotFoundError("no SqliteResource has used it");
       for (const auto& row : sql.Run("SELECT name FROM trivet_participant"))
         participant_ = row[0].text;
       return absl::OkStatus();
@@ -174,7 +176,8 @@ absl::StatusOr<ResourceDataList> OpenSqliteResourceData(
     const std::string& path) {
   ResourceDataList list;
   std::error_code unknown;
-  if (!std::filesystem::is_regular_file(path, unknown)) return list;
+  if (!std::filesystem::is_regular_file(path, unknown))
+    return absl::NotFoundError(path + " is no file");
   auto data = std::make_unique<SqliteResourceData>(path);
   if (absl::Status status = data->Open(); !status.ok()) return status;
   if (!data->participant().empty()) list.push_back(std::move(data));

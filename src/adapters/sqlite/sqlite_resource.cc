@@ -96,7 +96,8 @@ absl::StatusOr<Resource::Identity> IdentityIn(SqlSession& sql,
       return Resource::Identity{row[1].text, static_cast<Epoch>(row[2].number)};
     return absl::DataLossError(
         absl::StrCat("the file belongs to participant ", Quoted(row[0].text),
-                     "; give each participant a file of its own"));
+                     "; give each participant a file of its own, or free this "
+                     "one with `trivet txn retire`"));
   }
   Resource::Identity identity = {UniqueId(), 0};
   sql.Run("INSERT INTO trivet_participant VALUES ($1, $2, 0)",

@@ -53,7 +53,7 @@ void AddBranch(const std::string& name, const internal::LoggedBranch& logged,
   } else {
     branch.is_prepared = !answer.has_value();
     branch.state = branch.is_prepared ? "prepared" : "committing";
-    report->is_unfinished = true;
+    branch.is_open_in_log = true;
   }
 }
 

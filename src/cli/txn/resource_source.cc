@@ -44,6 +44,15 @@ class ResourceSource final : public TxnSource {
 
   // A marker proves the commit, whatever a log says.
   absl::Status ReadDecision(const TxnId& id, TxnReport* report) override {
+    const auto logged = report->branches.find(name());
+    const bool is_expected =
+        logged != report->branches.end() && logged->second.is_prepared;
+    // A running participant may have prepared it since Read.
+    if (is_expected && prepared_.count(id) == 0) {
+      const auto prepared = data_->ListPrepared();
+      if (!prepared.ok()) return prepared.status();
+      for (const auto& branch : *prepared) prepared_.insert(branch.id);
+    }
     if (prepared_.count(id) > 0) {
       report->branches[name()].is_prepared |= data_->can_finish();
       return absl::OkStatus();
@@ -51,15 +60,13 @@ class ResourceSource final : public TxnSource {
     return data_->WithMarkers(
         /*may_write=*/false, [&](internal::SqlMarkers& markers) {
           if (!markers.Of(id.coordinator)->HasMarker(id.number)) {
-            const auto logged = report->branches.find(name());
-            if (logged != report->branches.end() && logged->second.is_prepared)
-              logged->second.state = BranchReport::kGone;
+            if (is_expected) logged->second.state = BranchReport::kGone;
             return absl::OkStatus();
           }
           BranchReport& branch = report->branches[name()];
           report->has_marker = true;
           branch.state = "committed";
-          branch.is_prepared = false;
+          branch.is_prepared = branch.is_open_in_log = false;
           branch.decision = report->decision = Decision::kCommit;
           return absl::OkStatus();
         });

@@ -24,6 +24,23 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
+// A branch that is gone needs nothing more, unless it had to commit.
+bool IsUnfinished(const TxnSources& sources, const TxnId& id,
+                  const TxnReport& report) {
+  const bool is_uncommitted =
+      report.decision != Decision::kCommit &&
+      std::any_of(sources.begin(), sources.end(),
+                  [&](const auto& source) { return source->Decides(id); });
+  return report.is_unfinished ||
+         std::any_of(
+             report.branches.begin(), report.branches.end(),
+             [&](const auto& entry) {
+               const BranchReport& branch = entry.second;
+               return branch.is_open_in_log &&
+                      !(is_uncommitted && branch.state == BranchReport::kGone);
+             });
+}
+
 // Returns the unfinished transactions, or exactly the one that is `wanted`.
 absl::StatusOr<TxnReports> Collect(const TxnSources& sources,
                                    const TxnId* wanted) {
@@ -34,13 +51,15 @@ absl::StatusOr<TxnReports> Collect(const TxnSources& sources,
   if (wanted != nullptr) all.try_emplace(*wanted);
   TxnReports selected;
   for (auto& [id, report] : all) {
-    if (wanted != nullptr ? id != *wanted : !report.is_unfinished) continue;
+    if (wanted != nullptr ? id != *wanted : !IsUnfinished(sources, id, report))
+      continue;
     for (const auto& source : sources) {
       // `list` names such a source instead of failing.
       if (wanted != nullptr || source->unread().empty())
         status.Update(source->ReadDecision(id, &report));
     }
     if (!status.ok()) return status;
+    if (wanted == nullptr && !IsUnfinished(sources, id, report)) continue;
     if (report.branches.empty()) {
       return absl::NotFoundError("these sources have no record of " +
                                  Shown(id.ToString()) +
@@ -151,6 +170,26 @@ absl::Status CheckNothingToSave(const TxnReports& reports) {
   return absl::OkStatus();
 }
 
+// Without its commit in the coordinator's log, such a branch would roll back.
+absl::Status CheckDataIsNamed(const TxnSources& sources,
+                              const TxnReports& reports,
+                              const std::string& participant) {
+  for (const auto& source : sources) {
+    if (source->data() != nullptr && source->name() == participant)
+      return absl::OkStatus();
+  }
+  for (const auto& [id, report] : reports) {
+    const auto branch = report.branches.find(participant);
+    if (branch == report.branches.end() || !branch->second.is_prepared)
+      continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the log of ", Brief(participant), " has ", Shown(id.ToString()),
+        " as prepared; name its database too. If that is lost for good, name "
+        "only the coordinator's log, with ?log=NAME"));
+  }
+  return absl::OkStatus();
+}
+
 bool LacksCommit(const TxnReport& report) {
   return report.decision == Decision::kCommit &&
          std::any_of(report.branches.begin(), report.branches.end(),
@@ -178,7 +217,8 @@ absl::Status AcceptOrRetire(const TxnCommand& command,
               "missing, first start its role with `create`");
   }
   absl::Status status =
-      command.retired ? absl::OkStatus() : CheckNothingToSave(*reports);
+      command.retired ? CheckDataIsNamed(sources, *reports, *command.retired)
+                      : CheckNothingToSave(*reports);
   if (!status.ok()) return status;
   for (const Repair& repair : *repairs) err << repair.text << "\n";
   err << (command.retired ? kRetireWarning : kAcceptWarning);

@@ -182,12 +182,13 @@ class SourceOpener {
                                     const StoreUrl& url) {
     if (!store.open_resources) return false;
     auto found = store.open_resources(url);
+    if (absl::IsNotFound(found.status())) return false;
     if (!found.ok()) return found.status();
     for (auto& data : *found) {
       if (resources_.insert(data->place() + " " + data->participant()).second)
         inputs_.sources.push_back(NewResourceSource(std::move(data)));
     }
-    return !found->empty();
+    return true;
   }
 
   absl::Status AddDatabases(const internal::Store& store, const StoreUrl& url) {

@@ -37,6 +37,8 @@ struct BranchReport {
   // The participant's database has it, and can finish it without the
   // participant.
   bool is_in_reach = false;
+  // Its participant's log has not finished it. The data may know better.
+  bool is_open_in_log = false;
 };
 
 // What the sources together record about one transaction.

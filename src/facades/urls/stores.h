@@ -62,7 +62,8 @@ struct Store {
   std::function<absl::StatusOr<std::vector<std::string>>(const StoreUrl&)>
       list_logs = {};
 
-  // For `trivet txn`: the participants whose data is here.
+  // For `trivet txn`: the participants whose data is here. kNotFound: none
+  // has ever been.
   std::function<absl::StatusOr<ResourceDataList>(const StoreUrl&)>
       open_resources = {};
 

@@ -374,6 +374,10 @@ TEST_P(ServiceLossTest, AParticipantIsRenamed) {
       AllOf(HasSubstr(id), ContainsRegex(is_sqlite ? "east +prepared"
                                                    : "east +prepared +for")));
   EXPECT_THAT(Retire("east"), HasSubstr("has 1 prepared"));
+  cli::TxnCommand without_data = {{Url("postgres")}};
+  without_data.retired = "east";
+  EXPECT_THAT(TxnTool(without_data, "retire"),
+              HasSubstr("name its database too"));
   if (is_sqlite) {
     EXPECT_THAT(LossOf(Start("east2")), HasSubstr("belongs to participant"));
     Start("east");
@@ -393,6 +397,7 @@ TEST_P(ServiceLossTest, AParticipantIsRenamed) {
   }
   EXPECT_THAT(Retire("east"), HasSubstr("ended: "));
   AwaitQuiet();  // No request makes the coordinator write.
+  Eventually([&] { return TxnTool({Sources()}) == "0 unfinished\n"; });
   Start("east2");
   EXPECT_EQ(Pay("next", "east2"), absl::OkStatus());
   AwaitQuiet();
@@ -456,6 +461,7 @@ TEST_F(Service, TheToolAbortsTheBranchOfAnAbsentParticipant) {
   EXPECT_THAT(Resolve(id, Decision::kCommit),
               HasSubstr("has recorded no commit"));
   EXPECT_THAT(Resolve(id, Decision::kAbort), HasSubstr("resolved: abort"));
+  EXPECT_EQ(TxnTool({Sources()}), "0 unfinished\n");
   Start("east");
   EXPECT_EQ(Pay("next"), absl::OkStatus());
 }
