@@ -44,6 +44,8 @@ namespace {
 
 constexpr size_t kGidSizeMax = 199;
 constexpr char kNoSuchBranch[] = "42704";
+// After a dump, the branch may be prepared in the old database of this server.
+constexpr char kBranchInOtherDatabase[] = "0A000";
 constexpr char kOutOfSharedMemory[] =
     "53200";  // Also for max_prepared_transactions.
 
@@ -241,7 +243,9 @@ absl::Status PostgresResourceStatements::Finish(const PostgresTerm& term,
       term,
       absl::StrCat(decision == Decision::kCommit ? "COMMIT" : "ROLLBACK",
                    " PREPARED ", SqlLiteral(Prefix(term) + id.ToString())));
-  if (reply.sqlstate != kNoSuchBranch) return reply.status;
+  if (reply.sqlstate != kNoSuchBranch &&
+      reply.sqlstate != kBranchInOtherDatabase)
+    return reply.status;
   // An earlier try may have finished it without waiting for the standbys.
   absl::Status status = connection_.Begin(term, kAwaitStandbys).status;
   if (!status.ok() || decision == Decision::kAbort || !term.has_markers)

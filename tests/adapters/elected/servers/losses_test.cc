@@ -436,6 +436,16 @@ TEST_P(ServiceLossTest, ACoordinatorsLogThatGoesBackStopsItAndSavesTheBranch) {
   EXPECT_EQ(InEast("SELECT count(*) FROM entry"), "3");
 }
 
+TEST_F(Service, ABranchInAnotherDatabaseOfTheServerIsALoss) {
+  StartAll();
+  const std::string id = CommitWithoutEast();
+  const std::string gid =
+      InEast("SELECT gid FROM pg_prepared_xacts WHERE database = 'east'");
+  ASSERT_EQ(InEast("ROLLBACK PREPARED '" + gid + "'"), "");
+  ASSERT_EQ(InLogs("BEGIN; PREPARE TRANSACTION '" + gid + "'"), "");
+  EXPECT_THAT(LossOf(Start("east")), HasSubstr(id));
+}
+
 TEST_F(Service, BothRolesNameACoordinatorsTwoLogs) {
   StartAll();
   const std::string id = CommitWithoutEast();
