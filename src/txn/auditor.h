@@ -4,6 +4,8 @@
 //
 //   due --> asked for a statement --> running in the resource --> idle
 //            (again, with backoff)
+//                 ^
+//                 '--> checking the last commit, if no statement comes
 //
 // Thread safety: thread-compatible.
 
@@ -26,10 +28,13 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct Auditor {
-  enum class Phase { kIdle, kAsked, kRunning, kWaiving };
+  enum class Phase { kIdle, kAsked, kRunning, kWaiving, kChecking };
+
+  // After as many, the coordinator counts as silent.
+  static constexpr uint32_t kAsksWithoutAnswer = 5;
 
   bool IsInResource() const {
-    return phase == Phase::kRunning || phase == Phase::kWaiving;
+    return phase != Phase::kIdle && phase != Phase::kAsked;
   }
 
   // Schedules an audit whose statement is requested from now on.
@@ -52,6 +57,9 @@ struct Auditor {
   TxnNumber seen;            // See AuditResult.
   std::optional<TxnNumber> stated_next;  // Of the running audit's statement.
   absl::Status error;                    // Of the last call of the resource.
+
+  // The commit that was applied last. It stands in for a missing count.
+  std::optional<TxnNumber> last_commit;
 
   std::optional<TxnNumber> waiver;  // Verdicts below it wait for their waiver.
   TxnNumber waived;                 // The last one that the resource was given.

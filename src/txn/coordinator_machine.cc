@@ -308,9 +308,10 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     }
     // CO-30: with a key, read-only means that the work was done before.
     if (!txn->key.empty() && txn->unacked < txn->members.size()) {
-      Abort(number, txn,
-            "only some participants have committed this key: it was used for "
-            "other branches, or has begun to expire");
+      Abort(
+          number, txn,
+          "only some participants have committed this key: it was used for "
+          "other branches, has begun to expire, or a participant has lost it");
       out_->finished.back().is_refusal = true;
       out_->finished.back().key_has_committed = true;
       return;

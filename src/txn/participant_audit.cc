@@ -73,6 +73,13 @@ void ParticipantState::RunDueAudits(Audits* audits) {  // PA-42
       AuditRequest request;
       request.waive_below = auditor.waived;
       audits->push_back({coordinator, std::move(request)});
+    } else if (auditor.phase == Auditor::Phase::kAsked && auditor.last_commit &&
+               auditor.asks >= Auditor::kAsksWithoutAnswer) {  // PA-52
+      auditor.phase = Auditor::Phase::kChecking;
+      auditor.due = MonotonicTime::InfiniteFuture();
+      AuditRequest request;
+      request.last_commit = auditor.last_commit;
+      audits->push_back({coordinator, std::move(request)});
     } else {
       AskForStatement(coordinator, &peer);
     }
@@ -90,6 +97,7 @@ void ParticipantState::OnStatement(HorizonNotice notice, Audits* audits) {
   AuditRequest request;
   request.horizon = notice.horizon;
   request.statement = std::move(notice.statement);
+  request.last_commit = auditor.last_commit;
   if (auditor.may_advance) request.advance_to = notice.horizon;
   for (const auto& [txn, branch] : branches_) {
     if (txn.coordinator != notice.coordinator || branch->applied) continue;
@@ -107,6 +115,10 @@ void ParticipantState::EndAudit(PeerId coordinator,
   const Auditor::Phase phase =
       std::exchange(auditor.phase, Auditor::Phase::kIdle);
   auditor.error = result.status();
+  if (phase == Auditor::Phase::kChecking) {
+    audit_at_ = auditor.due = now_;
+    return;
+  }
   auditor.due =
       std::exchange(auditor.due_afterwards, MonotonicTime::InfiniteFuture());
   bool has_passed = false;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -199,6 +200,13 @@ void ParticipantState::Compact() {
       copy(Resolved{txn, *branch->answer}, &branch->resolved_ticket);
     }
     copy(Forgotten{txn}, &branch->forgotten_ticket);
+  }
+  // These are not live, but they are trimmed only by the next compaction.
+  for (const auto& [coordinator, peer] : peers_) {  // PA-52
+    if (const std::optional<TxnNumber> last = peer.auditor.last_commit) {
+      Write(Durability::kForced,
+            Resolved{{coordinator, *last}, Decision::kCommit}, {}, nullptr);
+    }
   }
   log_.EndCopies();
 }

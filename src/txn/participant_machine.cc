@@ -128,10 +128,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   }
 
   std::vector<Audited> FailedAudits() const {
-    constexpr uint32_t kAsksWithoutAnswer = 5;
     std::vector<Audited> failed;
     for (const auto& [coordinator, peer] : peers_) {
-      if (peer.auditor.asks >= kAsksWithoutAnswer) {
+      if (peer.auditor.asks >= internal::Auditor::kAsksWithoutAnswer) {
         failed.push_back(
             {coordinator, absl::DeadlineExceededError("it does not answer")});
       } else if (!peer.auditor.error.ok()) {
@@ -431,6 +430,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       Write(Durability::kLazy, Applied{txn}, {}, nullptr);
       AcknowledgeIfDone(txn, *branch);
       WantAudit(txn.coordinator, now_ + options_.inquire_min);
+      if (has_markers_ && !branch->verdict)
+        peers_[txn.coordinator].auditor.last_commit = txn.number;
     } else if (branch->prepared_ticket != 0) {  // PA-10
       WriteResolved(txn, branch);
     }

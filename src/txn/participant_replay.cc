@@ -3,6 +3,7 @@
 // Rebuilds the participant's state from its log.
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -12,9 +13,11 @@
 #include "src/txn/live_records.h"
 #include "src/txn/logged_branches.h"
 #include "src/txn/participant_state.h"
+#include "trivet/host/log_store.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_message.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -65,12 +68,19 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
     peer.received = peer.issued = peer.durable = last.record->horizon;
     keep(last, &peer.horizon_ticket);
   }
+  std::map<PeerId, LogIndex> last_commits;
   for (const auto& [key, fact] : facts.branches) {
     std::unique_ptr<LocalBranch> branch = RestoreBranch(fact);
     // A restored coordinator may have issued the id again, and the resource may
     // have committed the branch under its first use.
     branch->may_vote_yes = !has_markers_;
     Peer& peer = peers_[key.coordinator];
+    if (has_markers_ && branch->applied && branch->answer_durable &&
+        !branch->verdict &&
+        fact.resolved.index > last_commits[key.coordinator]) {  // PA-52
+      last_commits[key.coordinator] = fact.resolved.index;
+      peer.auditor.last_commit = key.number;
+    }
     if (branch->Finished()) {
       if (facts.IsPassed(key)) continue;
       peer.finished.insert(key.number);

@@ -31,6 +31,7 @@ struct Difference {
 
   std::vector<TxnNumber> lost;  // Committed, but neither prepared nor marked.
   int64_t missing = 0;          // Negative if the data has more commits.
+  bool is_counted = true;
 };
 
 std::vector<TxnNumber> PendingIn(const CommitStatement& statement) {
@@ -72,6 +73,7 @@ std::vector<TxnNumber> FindLost(const Tally& tally, const AuditRequest& request,
 Difference Compare(const Tally& tally, const AuditRequest& request,
                    MarkerTables* tables) {
   Difference difference = {FindLost(tally, request, tables)};
+  difference.is_counted = request.statement.has_value();
   if (request.statement && tally.count && request.horizon >= tally.horizon) {
     difference.missing =
         CountBelowHorizon(tally, *request.statement, tables) - *tally.count;
@@ -94,6 +96,10 @@ std::string Explain(const std::string& coordinator,
                      ", by a dump, a restore or a rollback by hand:", ids,
                      count > kShownMax ? " ..." : ""));
   }
+  if (!facts.empty() && !difference.is_counted)
+    facts.emplace_back(
+        "there is no count to compare, so earlier commits may be missing "
+        "too");
   const std::string name = Quoted(coordinator, coordinator.size());
   if (difference.missing > 0) {
     facts.push_back(
@@ -140,9 +146,18 @@ absl::StatusOr<AuditResult> RunAudit(const std::string& coordinator,
   Tally tally = stored.value_or(Tally());  // New data counts from 0.
   const std::optional<CommitStatement>& statement = request.statement;
   const bool is_current = request.horizon >= tally.horizon;
+  const bool adopts =
+      statement &&
+      (!tally.count || (stored && stored->origin != statement->origin));
+  if (request.last_commit && (!statement || adopts)) {
+    // No count can be compared, so this commit is the only evidence.
+    AuditRequest alone;
+    alone.lost = {*request.last_commit};
+    if (!FindLost(tally, alone, tables).empty())
+      return RunAudit(coordinator, alone, tables);
+  }
   if (statement && is_current) {
-    if (!tally.count || (stored && stored->origin != statement->origin))
-      tally.count = CountBelowHorizon(tally, *statement, tables);
+    if (adopts) tally.count = CountBelowHorizon(tally, *statement, tables);
     tally.origin = statement->origin;
   }
   const Difference difference = Compare(tally, request, tables);

@@ -33,7 +33,7 @@ struct CommitStatement {
 // Its numbers are those of one coordinator.
 struct AuditRequest {
   TxnNumber horizon;  // The coordinator's.
-  // Missing if the coordinator's release is 0.7 or older.
+  // Missing if the coordinator is silent, or its release is 0.7 or older.
   std::optional<CommitStatement> statement;
   // The commits for which Resource::Apply has returned kDataLoss.
   std::vector<TxnNumber> lost;
@@ -41,6 +41,8 @@ struct AuditRequest {
   TxnNumber advance_to;
   // If set, nothing is compared. The branches below it are no longer audited.
   std::optional<TxnNumber> waive_below;
+  // The commit that the participant applied last. The data must have it.
+  std::optional<TxnNumber> last_commit;
 };
 
 struct AuditResult {

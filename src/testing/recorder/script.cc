@@ -157,7 +157,9 @@ std::string Details(const AuditRequest& request) {
       " horizon=", Describe(request.horizon),
       request.statement ? Describe(*request.statement) : "",
       request.lost.empty() ? "" : " lost=", Describe(request.lost),
-      " advance-to=", Describe(request.advance_to));
+      " advance-to=", Describe(request.advance_to),
+      request.last_commit ? " last-commit=" + Describe(*request.last_commit)
+                          : "");
 }
 
 // Formats the current LogLag if it differs from the default.

@@ -91,7 +91,8 @@ struct Service : ::testing::Test {
     }
     ParticipantOptions options;
     options.inquire_min = absl::Milliseconds(50);
-    options.inquire_max = options.orphan_scan = absl::Milliseconds(200);
+    options.orphan_scan = absl::Milliseconds(200);
+    options.inquire_max = absl::Seconds(2);
     roles[name] =
         ElectedParticipant::Start(net, name, data[name].get(), where, options)
             .value();
@@ -264,6 +265,35 @@ TEST_P(ServiceLossTest, DataOfAnEarlierTermIsJoinedToTheLogAndThenAudited) {
   EXPECT_THAT(Accept(), HasSubstr("accepted: "));
   Start("east");
   EXPECT_EQ(Pay("next"), absl::OkStatus());
+}
+
+TEST_P(ServiceLossTest, DataThatGoesBackIsNoticedWithoutItsCoordinator) {
+  StartAll();
+  ASSERT_EQ(InEast(Save(data_tables)), "");
+  ASSERT_EQ(Pay("a"), absl::OkStatus());
+  AwaitQuiet();
+  roles.erase("east");
+  bank.reset();
+  bank = ElectedCoordinator::Start(net, "renamed", where).value();
+  ASSERT_EQ(InEast(Restore(data_tables)), "");
+  EXPECT_THAT(LossOf(Start("east")),
+              HasSubstr("earlier commits may be missing"));
+  EXPECT_THAT(Accept(), HasSubstr("accepted: "));
+  Start("east");
+  EXPECT_EQ(Pay("next"), absl::OkStatus());
+  EXPECT_EQ(roles["west"]->Health(), absl::OkStatus());
+}
+
+TEST_P(ServiceLossTest, DataFromBeforeItsFirstCountIsNoticed) {
+  StartAll();
+  ASSERT_EQ(InEast(Save(data_tables) +
+                   "UPDATE saved_trivet_tally SET commits = NULL"),
+            "");
+  ASSERT_EQ(Pay("a"), absl::OkStatus());
+  AwaitQuiet();
+  ASSERT_EQ(InEast(Restore(data_tables)), "");
+  EXPECT_THAT(LossOf(*roles["east"]),
+              HasSubstr("earlier commits may be missing"));
 }
 
 TEST_P(ServiceLossTest, ALostLogLosesNoCommit) {
