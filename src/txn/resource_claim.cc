@@ -75,7 +75,8 @@ std::string DescribeMismatch(const LogOwner& owner,
   if (data.epoch > owner.epoch_max) {
     return absl::StrCat("the resource is at epoch ", data.epoch,
                         " and the log at ", owner.epoch_max,
-                        ", so the log is a backup; put the current log back");
+                        ", so the log is a backup, or the participant has "
+                        "since run on one; put the current log back");
   }
   if (data.epoch >= owner.epoch_min) return "";
   return absl::StrCat("the resource is at epoch ", data.epoch, " but was at ",
@@ -138,10 +139,10 @@ absl::Status ResourceClaim::Compare(const LogOwner& owner) {
   }
   const std::string mismatch = DescribeMismatch(owner, identity_);
   if (mismatch.empty()) return absl::OkStatus();
-  return absl::DataLossError(
-      absl::StrCat("participant ", Quoted(participant_), ": ", mismatch,
-                   ". If it is lost for good, run `trivet txn accept` with the "
-                   "log and the database"));
+  return absl::DataLossError(absl::StrCat(
+      "participant ", Quoted(participant_), ": ", mismatch,
+      ". If there is no better one, run `trivet txn accept` with the "
+      "log and the database"));
 }
 
 absl::Status ResourceClaim::Record(Epoch epoch_min, LogStore* log,

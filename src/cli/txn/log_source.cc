@@ -106,6 +106,7 @@ class LogSource : public TxnSource {
     }
 
     const internal::LoggedBranches log(records);
+    if (log_.is_read() && records.empty()) participant_ = log_.name();
     if (log.owner.record != nullptr)
       participant_ = log.owner.record->participant;
     for (const auto& [key, branch] : log.branches)
@@ -121,7 +122,8 @@ class LogSource : public TxnSource {
   absl::Status Lock() override {
     return absl::FailedPreconditionError(
         "writing to the shared log of " + Brief(participant_) +
-        " would depose it; call Participant::Resolve in its process");
+        " would depose it; call Participant::Resolve in its process, or add "
+        "the database of its SqliteResource to the sources");
   }
 
   absl::Status LockCoordinator(const TxnReport& report) override {
@@ -150,21 +152,31 @@ class LogSource : public TxnSource {
     });
   }
 
-  absl::Status Resolve(const TxnId&, Decision) override { return Lock(); }
-
-  absl::Status LockToSave() override {
+  absl::Status LockOrDepose() override {
     return log_.Lock("stop its participant first");
+  }
+
+  absl::Status Resolve(const TxnId& id, Decision decision) override {
+    return Decide<Heuristic>(id, decision);
   }
 
   // It is no verdict, because the coordinator has made this decision.
   absl::Status Save(const TxnId& id) override {
-    return log_.Amend(0, [&] {
-      return std::vector<TxnRecord>{Resolved{
-          {log_.peers().Intern(id.coordinator), id.number}, Decision::kCommit}};
-    });
+    return Decide<Resolved>(id, Decision::kCommit);
   }
 
  private:
+  template <typename Record>
+  absl::Status Decide(const TxnId& id, Decision decision) {
+    return log_.Amend(0, [&] {
+      std::vector<TxnRecord> records;
+      if (log_.records().empty()) records.emplace_back(LogOwner{participant_});
+      records.emplace_back(
+          Record{{log_.peers().Intern(id.coordinator), id.number}, decision});
+      return records;
+    });
+  }
+
   StoredLog log_;
   const std::string found_as_;
   std::string unread_;
@@ -178,9 +190,7 @@ class FileLogSource final : public LogSource {
   FileLogSource(const std::string& directory, std::string found_as)
       : LogSource(StoredLog::InFolder(directory), std::move(found_as)) {}
 
-  absl::Status Lock() override {
-    return log()->Lock("stop its participant first");
-  }
+  absl::Status Lock() override { return LockOrDepose(); }
 
   absl::Status LockCoordinator(const TxnReport& report) override {
     const bool is_within_reach = std::all_of(
@@ -190,13 +200,6 @@ class FileLogSource final : public LogSource {
     if (is_within_reach && report.decision.has_value()) return absl::OkStatus();
     return log()->Lock(
         "its coordinator is running, and will finish the transaction");
-  }
-
-  absl::Status Resolve(const TxnId& id, Decision decision) override {
-    return log()->Amend(0, [&] {
-      return std::vector<TxnRecord>{Heuristic{
-          {log()->peers().Intern(id.coordinator), id.number}, decision}};
-    });
   }
 };
 

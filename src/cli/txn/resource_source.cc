@@ -34,7 +34,7 @@ class ResourceSource final : public TxnSource {
       (*reports)[id].is_unfinished = true;
       BranchReport& branch = (*reports)[id].branches[name()];
       branch.state = "prepared";
-      branch.is_prepared = true;
+      branch.is_prepared = branch.is_in_data = true;
       branch.is_in_reach = data_->can_finish();
       branch.age = age;
       if (work.has_value()) branch.work = work;

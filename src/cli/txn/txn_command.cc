@@ -240,15 +240,6 @@ absl::Status AcceptOrRetire(const TxnCommand& command,
   return status;
 }
 
-// A marker proves the commit, and its coordinator's log does not have it.
-bool IsLostCommit(const TxnSources& sources, const TxnId& id,
-                  const TxnReport& report) {
-  return report.has_marker && !report.is_resent &&
-         std::any_of(sources.begin(), sources.end(), [&](const auto& source) {
-           return source->log() != nullptr && source->Decides(id);
-         });
-}
-
 absl::Status GiveUp(const TxnSources& sources, const TxnId& id,
                     const TxnReport& report, Confirmation confirm) {
   for (const auto& source : sources) {
@@ -265,7 +256,8 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
   auto reports = Collect(sources, &id);
   if (!reports.ok()) return reports.status();
   absl::Status status = CheckAgrees(sources, id, reports->at(id), decision);
-  const bool is_lost = IsLostCommit(sources, id, reports->at(id));
+  // A marker proves the commit, and no coordinator's log here has it.
+  const bool is_lost = reports->at(id).has_marker && !reports->at(id).is_resent;
   std::vector<TxnSource*> locked;
   for (const auto& source : sources) {
     if (status.ok() && !is_lost && source->Decides(id))
@@ -274,7 +266,10 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
   for (const auto& source : sources) {
     if (!status.ok() || !FinishesBranch(*source, sources, reports->at(id)))
       continue;
-    status = is_lost ? source->LockToSave() : source->Lock();
+    // Only the participant can finish such a branch, and it may have stopped.
+    const bool may_depose =
+        is_lost || reports->at(id).branches.at(source->name()).is_in_data;
+    status = may_depose ? source->LockOrDepose() : source->Lock();
     locked.push_back(source.get());
   }
   if (!status.ok()) return status;

@@ -187,18 +187,23 @@ Records CommitsWithout(StoredLog* log, const std::string& participant) {
 absl::StatusOr<std::vector<Repair>> FindLosses(const TxnSources& sources) {
   std::vector<Repair> repairs;
   std::map<std::string, Named> participants;
-  absl::Status status;
   for (const auto& source : sources) {
     if (StoredLog* const log = source->log()) {
       AddOutdated(log, &repairs);
       participants[OwnerOf(*log).participant].logs.push_back(log);
     } else if (ResourceData* const data = source->data()) {
-      status.Update(AddFindings(data, &repairs));
       participants[data->participant()].data.push_back(data);
     }
   }
-  for (const auto& [name, participant] : participants)
+  absl::Status status;
+  for (const auto& [name, participant] : participants) {
+    const size_t before = repairs.size();
     status.Update(AddMismatch(participant, &repairs));
+    // A finding may stem from another log. The next audit repeats a true one.
+    if (repairs.size() > before) continue;
+    for (ResourceData* const data : participant.data)
+      status.Update(AddFindings(data, &repairs));
+  }
   if (!status.ok()) return status;
   return repairs;
 }

@@ -37,6 +37,7 @@ struct BranchReport {
   // The participant's database has it, and can finish it without the
   // participant.
   bool is_in_reach = false;
+  bool is_in_data = false;  // The participant's database has it.
   // Its participant's log has not finished it. The data may know better.
   bool is_open_in_log = false;
 };
@@ -99,9 +100,10 @@ class TxnSource {
   // Ends the prepared branch. REQUIRES: Lock succeeded.
   virtual absl::Status Resolve(const TxnId& id, Decision decision) = 0;
 
-  // These replace Lock and Resolve for a commit that its coordinator's log has
-  // lost. Nobody else will finish it, so they may depose a participant.
-  virtual absl::Status LockToSave() { return Lock(); }
+  // Like Lock, but lets Resolve and Save depose a participant.
+  virtual absl::Status LockOrDepose() { return Lock(); }
+
+  // Replaces Resolve for a commit that its coordinator's log has lost.
   virtual absl::Status Save(const TxnId& id) {
     return Resolve(id, Decision::kCommit);
   }

@@ -310,6 +310,54 @@ TEST_P(ServiceLossTest, ALostLogLosesNoCommit) {
   EXPECT_EQ(Pay("next"), absl::OkStatus());
 }
 
+TEST_P(ServiceLossTest, TheLossOfAllLogsLosesNoCommitThatHasAMarker) {
+  StartAll();
+  const std::string id = CommitWithoutEast();
+  Eventually([&] {
+    return Session(Url("west")).Run("SELECT count(*) FROM entry") == "2";
+  });
+  roles.clear();
+  bank.reset();
+  ASSERT_EQ(InLogs("DELETE FROM trivet_log_batch; DELETE FROM trivet_log"), "");
+  StartBank();
+  for (const char* const name : {"east", "west"})
+    EXPECT_THAT(LossOf(Start(name)), HasSubstr("another log"));
+  EXPECT_THAT(Accept(), HasSubstr("commit it first"));
+  EXPECT_THAT(Resolve(id, Decision::kCommit), HasSubstr("resolved: commit"));
+  EXPECT_THAT(Accept(), HasSubstr("accepted: "));
+  Start("east");
+  Start("west");
+  EXPECT_EQ(Pay("next"), absl::OkStatus());
+  Eventually([&] { return InEast("SELECT count(*) FROM entry") == "3"; });
+}
+
+TEST_P(ServiceLossTest, LogsThatArePutBackNeedOneAcceptance) {
+  StartAll();
+  const auto stop = [&] {
+    roles.clear();
+    bank.reset();
+  };
+  ASSERT_EQ(InLogs(Save(log_tables)), "");
+  ASSERT_EQ(Pay("a"), absl::OkStatus());
+  AwaitQuiet();
+  stop();
+  ASSERT_EQ(InLogs("CREATE SCHEMA newer; SET search_path = newer, public;" +
+                   Save(log_tables)),
+            "");
+  ASSERT_EQ(InLogs(Restore(log_tables)), "");
+  StartBank();
+  EXPECT_THAT(LossOf(Start("east")), HasSubstr("lacks 1 of the commits"));
+  stop();
+  ASSERT_EQ(InLogs("SET search_path = newer, public;" + Restore(log_tables)),
+            "");
+  StartBank();
+  EXPECT_THAT(LossOf(Start("east")), HasSubstr("has since run on one"));
+  EXPECT_THAT(Accept(), ::testing::Not(HasSubstr("lacks")));
+  Start("east");
+  Start("west");
+  EXPECT_EQ(Pay("next"), absl::OkStatus());
+}
+
 TEST_P(ServiceLossTest, ALogThatGoesBackLosesNoCommit) {
   StartAll();
   ASSERT_EQ(InLogs(Save(log_tables, "name = 'east'")), "");
@@ -487,6 +535,26 @@ TEST_F(Service, BothRolesNameACoordinatorsTwoLogs) {
   AwaitWarning(*bank, old_name + ".*another log, as \"bank#");
   StartBank();
   Eventually([&] { return InEast("SELECT count(*) FROM entry") == "2"; });
+}
+
+TEST_P(ServiceLossTest, TheToolAbortsTheBranchOfACoordinatorThatIsGone) {
+  StartAll();
+  ASSERT_TRUE(bank->With([](Coordinator& role) {
+    role.RunAsync({{"east", "k -1"}, {"absent", ""}}, {absl::Hours(1)},
+                  [](const auto& /*outcome*/) {});
+  }));
+  Eventually([&] { return !roles["east"]->Status().unfinished.empty(); });
+  const std::string id = roles["east"]->Status().unfinished.at(0).id.ToString();
+  roles.erase("east");
+  bank.reset();
+  ASSERT_EQ(InLogs("DELETE FROM trivet_log_batch WHERE name = 'bank'; DELETE "
+                   "FROM trivet_log WHERE name = 'bank'"),
+            "");
+  ASSERT_EQ(Start("east").AwaitServing(kPatience), absl::OkStatus());
+  EXPECT_THAT(Resolve(id, Decision::kAbort), HasSubstr("resolved: abort"));
+  Eventually([&] {
+    return PreparedOf(*data["east"]).value_or(std::vector<TxnId>(1)).empty();
+  });
 }
 
 TEST_F(Service, TheToolAbortsTheBranchOfAnAbsentParticipant) {
