@@ -297,6 +297,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
           return Probe(notice.txn);
         if (notice.decision == Decision::kAbort && !IsOpenTo(from))
           return Hurry(from, &peers_[from]);  // PA-43
+        if (notice.decision == Decision::kAbort && has_markers_ &&
+            branch->inquiries > 1)
+          return CheckClaim(notice.txn, branch);
         SetAnswer(branch, notice.decision);
         return Apply(notice.txn, branch);  // PA-9, PA-10
       case State::kOverriding:
@@ -307,6 +310,20 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         WriteResolved(notice.txn, branch);  // PA-13
         return CheckFinished(notice.txn, branch);
     }
+  }
+
+  // PA-53: during a long doubt, `trivet txn resolve` may have claimed the log
+  // to save a commit that the coordinator has lost. An append then fails.
+  void CheckClaim(const TxnKey& txn, LocalBranch* branch) {
+    if (!std::exchange(branch->checks_claim, true))
+      Write(Durability::kForced, owner_, {ParticipantWriteTag::kClaim, txn},
+            nullptr);
+  }
+
+  void OnClaimChecked(const TxnKey& txn, LocalBranch* branch) {
+    if (branch == nullptr || branch->state != State::kInDoubt) return;
+    SetAnswer(branch, Decision::kAbort);
+    Apply(txn, branch);
   }
 
   // Without markers, Apply needs the work.
@@ -494,6 +511,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         return OnVerdictDurable(tag->txn, Find(tag->txn));
       case ParticipantWriteTag::kHorizon:
         return OnHorizonDurable(*tag);
+      case ParticipantWriteTag::kClaim:
+        return OnClaimChecked(tag->txn, Find(tag->txn));
       case ParticipantWriteTag::kProbe:
       case ParticipantWriteTag::kNone:
         return;

@@ -62,6 +62,7 @@ struct LocalBranch {
   State state = State::kVoting;
   bool is_recorded = true;    // False if the log has no Prepared for it.
   bool may_vote_yes = false;  // For kInDoubt.
+  bool checks_claim = false;  // For kInDoubt: an abort waits for an append.
   bool is_queued = false;     // For kVoting: the host has not been asked yet.
   bool may_miss_commit = false;  // It ran before an earlier commit was applied.
   std::string work;              // Until kDone.
@@ -145,7 +146,15 @@ struct Peer {
 
 // Identifies the state that waits for a write to complete.
 struct ParticipantWriteTag {
-  enum Kind { kNone, kPrepared, kResolved, kHeuristic, kHorizon, kProbe };
+  enum Kind {
+    kNone,
+    kPrepared,
+    kResolved,
+    kHeuristic,
+    kHorizon,
+    kProbe,
+    kClaim
+  };
   Kind kind = kNone;
   TxnKey txn;             // kHorizon: the coordinator, and its horizon.
   uint64_t replaces = 0;  // kHorizon: the previous horizon's ticket.

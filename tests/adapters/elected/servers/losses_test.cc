@@ -34,6 +34,7 @@
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/resource.h"
+#include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -512,6 +513,30 @@ TEST_P(ServiceLossTest, ACoordinatorsLogThatGoesBackStopsItAndSavesTheBranch) {
   EXPECT_EQ(Pay("next"), absl::OkStatus());
   AwaitQuiet();
   EXPECT_EQ(InEast("SELECT count(*) FROM entry"), "3");
+}
+
+TEST_P(ServiceLossTest, ARunningParticipantKeepsACommitThatTheToolHasSaved) {
+  StartAll();
+  ASSERT_EQ(InLogs(Save(log_tables, "name = 'bank'")), "");
+  const std::string id = CommitWithoutEast();
+  Eventually([&] {
+    return Session(Url("west")).Run("SELECT count(*) FROM entry") == "2";
+  });
+  ASSERT_EQ(InLogs(Restore(log_tables, "name = 'bank'")), "");
+  EXPECT_TRUE(absl::IsDataLoss(
+      bank->RunOnce("other", {{"west", "other 0"}}, kPatience).status()));
+  where.lease_ttl = absl::Hours(1);  // East does not probe its log.
+  Eventually([&, &east = Start("east")] {
+    const RoleStatus status = east.Status();
+    return !status.unfinished.empty() &&
+           status.unfinished[0].age > absl::Milliseconds(200);
+  });
+  EXPECT_THAT(Resolve(id, Decision::kCommit), HasSubstr("resolved: commit"));
+  EXPECT_THAT(Accept(), ContainsRegex("accepted: .*bank"));
+  StartBank();
+  EXPECT_THAT(LossOf(*roles["east"]),
+              HasSubstr("lacks 1 of the commits in the data"));
+  EXPECT_EQ(InEast("SELECT count(*) FROM entry"), "2");
 }
 
 TEST_F(Service, ABranchInAnotherDatabaseOfTheServerIsALoss) {
