@@ -137,8 +137,26 @@ struct Named {
   std::vector<ResourceData*> data;
 };
 
+// An audit needs the participant's log or the coordinator's as a second party.
+absl::Status AddWhatNoAuditCovers(const TxnSources& sources, ResourceData* data,
+                                  std::string* text) {
+  return data->WithMarkers(/*may_write=*/false, [&](SqlMarkers& markers) {
+    for (const std::string& coordinator : markers.Coordinators()) {
+      if (std::none_of(sources.begin(), sources.end(), [&](const auto& source) {
+            return source->Decides({coordinator, {}});
+          })) {
+        absl::StrAppend(
+            text, ". These sources also lack the log of ", Shown(coordinator),
+            ", so nothing can check the data: if it is a backup, it has lost "
+            "commits; compare trivet_request with the other participants'");
+      }
+    }
+    return absl::OkStatus();
+  });
+}
+
 // With several logs or databases of one name, the tool cannot tell the pairs.
-absl::Status AddMismatch(const Named& participant,
+absl::Status AddMismatch(const TxnSources& sources, const Named& participant,
                          std::vector<Repair>* repairs) {
   if (participant.logs.size() != 1 || participant.data.size() != 1)
     return absl::OkStatus();
@@ -153,7 +171,7 @@ absl::Status AddMismatch(const Named& participant,
       {absl::StrCat(Where(*data), " does not fit the log ", Shown(log->name()),
                     ": ", *mismatch),
        [log, data, seen = *mismatch] { return Bind(log, data, seen); }});
-  return absl::OkStatus();
+  return AddWhatNoAuditCovers(sources, data, &repairs->back().text);
 }
 
 // --- Retirement --------------------------------------------------------------
@@ -198,7 +216,7 @@ absl::StatusOr<std::vector<Repair>> FindLosses(const TxnSources& sources) {
   absl::Status status;
   for (const auto& [name, participant] : participants) {
     const size_t before = repairs.size();
-    status.Update(AddMismatch(participant, &repairs));
+    status.Update(AddMismatch(sources, participant, &repairs));
     // A finding may stem from another log. The next audit repeats a true one.
     if (repairs.size() > before) continue;
     for (ResourceData* const data : participant.data)

@@ -325,7 +325,8 @@ TEST_P(ServiceLossTest, TheLossOfAllLogsLosesNoCommitThatHasAMarker) {
     EXPECT_THAT(LossOf(Start(name)), HasSubstr("another log"));
   EXPECT_THAT(Accept(), HasSubstr("commit it first"));
   EXPECT_THAT(Resolve(id, Decision::kCommit), HasSubstr("resolved: commit"));
-  EXPECT_THAT(Accept(), HasSubstr("accepted: "));
+  EXPECT_THAT(Accept(),
+              ContainsRegex("accepted: .*nothing can check the data"));
   Start("east");
   Start("west");
   EXPECT_EQ(Pay("next"), absl::OkStatus());
