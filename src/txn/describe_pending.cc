@@ -48,6 +48,10 @@ bool IsConnected(const TransportStatus& network, const std::string& role) {
                      });
 }
 
+bool IsCutOff(const TransportStatus& network, const std::string& role) {
+  return !IsConnected(network, role) && !ErrorOfLinks(network, role).ok();
+}
+
 absl::Status CheckNotExpired(const TransportStatus& network) {
   if (!network.certificate_has_expired) return absl::OkStatus();
   return absl::UnavailableError("the certificate expired at " +

@@ -31,6 +31,10 @@ void DescribePending(const std::vector<PendingBranch>& pending,
 TRIVET_EXPORT bool IsConnected(const TransportStatus& network,
                                const std::string& role);
 
+// Whether it has none, and an attempt to connect has failed.
+TRIVET_EXPORT bool IsCutOff(const TransportStatus& network,
+                            const std::string& role);
+
 TRIVET_EXPORT absl::Status CheckNotExpired(const TransportStatus& network);
 
 }  // namespace internal

@@ -30,11 +30,13 @@
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/txn/describe_pending.h"
 #include "src/txn/results.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
@@ -178,6 +180,9 @@ class ElectedRole::Impl : public internal::ForkGuard {
   std::optional<absl::StatusOr<Outcome>> Try(
       const RunOptions& options, const std::vector<Branch>& branches,
       absl::Duration left) const;
+  std::optional<std::string> WhyCutOff(const std::string& key,
+                                       const std::vector<Branch>& branches,
+                                       absl::Duration timeout) const;
   absl::Status RefuseAsStandby(MonotonicTime end) const;
   MonotonicTime Now() const { return network_.executor->Now(); }
   absl::Status Named(const absl::Status& status) const {
@@ -245,9 +250,27 @@ std::optional<absl::StatusOr<Outcome>> ElectedRole::Impl::Try(
   return pending.Wait(left + kGrace);
 }
 
+// A try would lock rows at the other participants until its time-out. A look-up
+// locks none, and also makes the transport connect again.
+std::optional<std::string> ElectedRole::Impl::WhyCutOff(
+    const std::string& key, const std::vector<Branch>& branches,
+    absl::Duration timeout) const {
+  if (branches.size() < 2) return std::nullopt;
+  const TransportStatus network = network_.transport->Diagnose();
+  for (const Branch& branch : branches) {
+    if (!internal::IsCutOff(network, branch.participant)) continue;
+    const auto answer = Try({timeout, key, /*is_look_up=*/true},
+                            {{branch.participant, ""}}, timeout);
+    if (!answer.has_value()) return "";
+    if (!IsFinal(*answer)) return CauseOf(*answer);
+  }
+  return std::nullopt;
+}
+
 absl::StatusOr<Outcome> ElectedRole::Impl::Repeat(
     RunOptions options, const std::vector<Branch>& branches,
     absl::Duration timeout) {
+  constexpr absl::Duration kFirstLookUp = absl::Milliseconds(250);
   const MonotonicTime end = Now() + timeout;
   internal::Admission::Caller caller(&admission_, branches);
   std::string cause;
@@ -259,6 +282,15 @@ absl::StatusOr<Outcome> ElectedRole::Impl::Repeat(
     const absl::Status health = election_.AwaitServing(end - Now());
     if (!election_.Sleep(absl::ZeroDuration()))
       return Named(election_.Health());
+    const absl::Duration patience =
+        std::min({prepare_timeout, end - Now(), kFirstLookUp * (attempt + 1)});
+    if (const auto why = health.ok()
+                             ? WhyCutOff(options.key, branches, patience)
+                             : std::nullopt) {
+      if (!why->empty()) cause = *why;
+      election_.Sleep(std::min(end - Now(), kFirstLookUp / 10));
+      continue;
+    }
     const absl::Status turn = health.ok() ? caller.Enter(end - Now()) : health;
     if (health.ok() && absl::IsResourceExhausted(turn)) {
       return Named(absl::ResourceExhaustedError(

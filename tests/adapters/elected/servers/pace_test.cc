@@ -70,6 +70,12 @@ struct Network : InProcessTransport {
     if (!loses_decisions || envelope.payload[1] != kDecisionFrame)
       InProcessTransport::Send(std::move(envelope));
   }
+  TransportStatus Diagnose() const override {
+    TransportStatus status;
+    status.links.emplace_back().role = "absent";
+    status.links[0].error = absl::UnavailableError("connection refused");
+    return status;
+  }
   std::atomic<bool> loses_decisions{false};
 };
 
@@ -277,6 +283,28 @@ TEST_F(Pace, AnOlderBranchGivesWayAndAYoungerOneWaits) {
               HasSubstr("deadlock, because the later transaction bank#1/1.2"));
   Commit(2);
   EXPECT_EQ(younger.get().result, "2");
+}
+
+TEST_F(Pace, ARequestLocksNoRowWhileOneOfItsParticipantsIsCutOff) {
+  in_east = [this](SqlSession&) { ++runs; };
+  StartAll();
+  const auto pay = [&](absl::Duration timeout) {
+    return bank
+        ->RunOnceOrError("k", {{"east", "1 1"}, {"absent", "1 1"}}, timeout)
+        .status();
+  };
+  EXPECT_THAT(pay(absl::Seconds(1)).ToString(),
+              ContainsRegex("DEADLINE_EXCEEDED.*absent"));
+  EXPECT_EQ(runs, 1);
+  data["absent"] =
+      PostgresResource::Open({Url("west")}, [](SqlSession&,
+                                               const std::string&) {
+        return std::string();
+      }).value();
+  roles["absent"] =
+      ElectedParticipant::Start(net, "absent", data["absent"].get(), where)
+          .value();
+  EXPECT_EQ(pay(kPatience), absl::OkStatus());
 }
 
 TEST_F(Pace, AHotRowRunsEachBranchOnce) {
