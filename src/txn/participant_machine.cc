@@ -581,6 +581,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       }
     }
     finished_during_scan_.clear();
+    if (has_scanned_) passed_commits_.clear();
     if (!holds_requests) return;
     for (auto& [coordinator, peer] : peers_) Release(coordinator, &peer);
   }
@@ -594,9 +595,13 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         ApplyAgain(txn, known);
       return;
     }
-    // PA-23: the log may have lost its yes vote, so only the coordinator knows.
     LocalBranch* const branch = Add(txn);
     branch->is_recorded = false;
+    if (passed_commits_.contains(txn)) {  // PA-41
+      SetAnswer(branch, Decision::kCommit);
+      return Apply(txn, branch);
+    }
+    // PA-23: the log may have lost its yes vote, so only the coordinator knows.
     branch->state = State::kInDoubt;
     branch->since = now_;
     Distrust(txn.coordinator);

@@ -82,7 +82,11 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
       peer.auditor.last_commit = key.number;
     }
     if (branch->Finished()) {
-      if (facts.IsPassed(key)) continue;
+      if (facts.IsPassed(key)) {
+        if (has_markers_ && branch->decision() == Decision::kCommit)
+          passed_commits_.insert(key);
+        continue;
+      }
       peer.finished.insert(key.number);
     }
     if (branch->state != LocalBranch::State::kDone) ++in_flight_;

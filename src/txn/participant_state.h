@@ -254,6 +254,8 @@ class ParticipantState {
   bool listing_ = false;      // ListPrepared is in progress.
   bool has_scanned_ = false;  // It has succeeded in this term.
   absl::flat_hash_set<TxnKey> finished_during_scan_;
+  // The log's commits that replay has dropped. Kept until the first scan.
+  absl::flat_hash_set<TxnKey> passed_commits_;
 
   // No auditor is due before this time.
   MonotonicTime audit_at_ = MonotonicTime::InfiniteFuture();

@@ -81,7 +81,8 @@ std::string DescribeMismatch(const LogOwner& owner,
   if (data.epoch >= owner.epoch_min) return "";
   return absl::StrCat("the resource is at epoch ", data.epoch, " but was at ",
                       owner.epoch_min,
-                      ", so it is a backup or a clone; use the current data");
+                      ", so it is a backup or a clone, or the participant has "
+                      "since run on one; use the current data");
 }
 
 absl::StatusOr<ResourceClaim> ResourceClaim::Begin(

@@ -48,6 +48,8 @@ void AddBranch(const std::string& name, const internal::LoggedBranch& logged,
     branch.state = std::string("heuristic ") + NameOf(verdict);
     report->is_unfinished |=
         logged.forgotten.record == nullptr && answer != verdict;
+  } else if (logged.IsApplied() && branch.is_in_data) {
+    branch.state = answer == Decision::kCommit ? "committing" : "prepared";
   } else if (logged.IsApplied()) {
     branch.state = answer == Decision::kCommit ? "committed" : "aborted";
   } else {
