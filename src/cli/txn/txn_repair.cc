@@ -23,6 +23,7 @@
 #include "src/txn/logged_branches.h"
 #include "src/txn/resource_claim.h"
 #include "src/txn/tally.h"
+#include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
@@ -92,8 +93,34 @@ absl::Status AddFindings(ResourceData* data, std::vector<Repair>* repairs) {
 
 // --- A coordinator's log -----------------------------------------------------
 
+// Raises `epoch` to the highest that `witness` knows of `coordinator`.
+absl::Status RaiseEpoch(const TxnSource& coordinator, TxnSource& witness,
+                        Epoch* epoch) {
+  const auto note = [&](const std::string& name, TxnNumber number) {
+    if (coordinator.Decides({name, number}))
+      *epoch = std::max(*epoch, number.epoch);
+  };
+  if (StoredLog* const log = witness.log()) {
+    const internal::LoggedBranches logged(log->records());
+    for (const auto& [peer, last] : logged.horizons)
+      note(log->peers().Name(peer), last.record->horizon);
+  }
+  if (witness.data() == nullptr) return absl::OkStatus();
+  return witness.data()->WithMarkers(/*may_write=*/false, [&](SqlMarkers&
+                                                                  markers) {
+    for (const std::string& name : markers.Coordinators()) {
+      note(name, markers.Of(name)->LastMarker().value_or(TxnNumber()));
+      note(name,
+           markers.Of(name)->ReadTally().value_or(internal::Tally()).horizon);
+    }
+    return absl::OkStatus();
+  });
+}
+
 // The next term's ids must be above those of the lost past.
-void AddOutdated(StoredLog* log, std::vector<Repair>* repairs) {
+void AddOutdated(const TxnSources& sources, TxnSource* source,
+                 std::vector<Repair>* repairs) {
+  StoredLog* const log = source->log();
   const std::optional<TxnNumber> missing =
       IsCoordinators(*log) ? internal::OutdatedAt(log->records())
                            : std::nullopt;
@@ -102,7 +129,12 @@ void AddOutdated(StoredLog* log, std::vector<Repair>* repairs) {
       {absl::StrCat("the coordinator's log ", Shown(log->name()),
                     " has gone back in time; the commits that it has lost "
                     "count as aborted"),
-       [log, epoch = missing->epoch] {
+       [&sources, source, log, least = missing->epoch] {
+         Epoch epoch = least;
+         absl::Status status;
+         for (const auto& witness : sources)
+           status.Update(RaiseEpoch(*source, *witness, &epoch));
+         if (!status.ok()) return status;
          return log->Amend(epoch, [log] {
            return Records{HorizonPassed{log->peers().Intern("accepted"), {}}};
          });
@@ -207,7 +239,7 @@ absl::StatusOr<std::vector<Repair>> FindLosses(const TxnSources& sources) {
   std::map<std::string, Named> participants;
   for (const auto& source : sources) {
     if (StoredLog* const log = source->log()) {
-      AddOutdated(log, &repairs);
+      AddOutdated(sources, source.get(), &repairs);
       participants[OwnerOf(*log).participant].logs.push_back(log);
     } else if (ResourceData* const data = source->data()) {
       participants[data->participant()].data.push_back(data);

@@ -540,6 +540,28 @@ TEST_P(ServiceLossTest, ARunningParticipantKeepsACommitThatTheToolHasSaved) {
   EXPECT_EQ(InEast("SELECT count(*) FROM entry"), "2");
 }
 
+TEST_F(Service, OneAcceptancePassesAllTermsThatALogHasLost) {
+  StartAll();
+  ASSERT_EQ(InLogs(Save(log_tables, "name = 'bank'")), "");
+  for (const char* const key : {"a", "b", "c", "d", "e"}) {
+    StartBank();
+    ASSERT_EQ(Pay(key), absl::OkStatus());
+  }
+  AwaitQuiet();
+  bank.reset();
+  roles.clear();
+  ASSERT_EQ(InLogs(Restore(log_tables, "name = 'bank'")), "");
+  StartBank();
+  ASSERT_EQ(bank->AwaitServing(kPatience), absl::OkStatus());
+  Start("east");
+  bank->RunOnce("f", {{"east", "f 0"}}, absl::Seconds(1)).IgnoreError();
+  EXPECT_THAT(LossOf(*bank), HasSubstr("gone back in time"));
+  roles.clear();
+  EXPECT_THAT(Accept(), HasSubstr("accepted: "));
+  EXPECT_GE(
+      std::stoi(InLogs("SELECT epoch FROM trivet_log WHERE name = 'bank'")), 6);
+}
+
 TEST_F(Service, ABranchInAnotherDatabaseOfTheServerIsALoss) {
   StartAll();
   const std::string id = CommitWithoutEast();
