@@ -73,7 +73,7 @@ void ParticipantState::RunDueAudits(Audits* audits) {  // PA-42
       AuditRequest request;
       request.waive_below = auditor.waived;
       audits->push_back({coordinator, std::move(request)});
-    } else if (auditor.phase == Auditor::Phase::kAsked && auditor.last_commit &&
+    } else if (auditor.phase == Auditor::Phase::kAsked &&
                auditor.asks >= Auditor::kAsksWithoutAnswer) {  // PA-52
       auditor.phase = Auditor::Phase::kChecking;
       auditor.due = MonotonicTime::InfiniteFuture();

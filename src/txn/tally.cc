@@ -126,6 +126,24 @@ void Advance(TxnNumber limit, Tally* tally, MarkerTables* tables) {
   tally->horizon = limit;
 }
 
+// The only evidence then is an earlier finding, and the last commit.
+absl::StatusOr<std::string> CheckWithoutCount(const std::string& coordinator,
+                                              const AuditRequest& request,
+                                              Tally tally,
+                                              MarkerTables* tables) {
+  absl::StatusOr<std::string> earlier =
+      request.statement ? "" : ReviewFinding(coordinator, "", tables);
+  if (!earlier.ok() || !earlier->empty() || !request.last_commit)
+    return earlier;
+  AuditRequest alone;
+  alone.lost = {*request.last_commit};
+  const Difference difference = Compare(tally, alone, tables);
+  tally.finding = EncodeAudit(alone);
+  if (!difference.IsEmpty()) tables->WriteTally(tally);
+  if (!tables->status().ok()) return tables->status();
+  return Explain(coordinator, difference);
+}
+
 bool IsSame(const Tally& a, const Tally& b) {
   return a.horizon == b.horizon && a.count == b.count && a.origin == b.origin &&
          a.finding == b.finding;
@@ -149,12 +167,13 @@ absl::StatusOr<AuditResult> RunAudit(const std::string& coordinator,
   const bool adopts =
       statement &&
       (!tally.count || (stored && stored->origin != statement->origin));
-  if (request.last_commit && (!statement || adopts)) {
-    // No count can be compared, so this commit is the only evidence.
-    AuditRequest alone;
-    alone.lost = {*request.last_commit};
-    if (!FindLost(tally, alone, tables).empty())
-      return RunAudit(coordinator, alone, tables);
+  if (!statement || adopts) {
+    const auto finding = CheckWithoutCount(coordinator, request, tally, tables);
+    if (!finding.ok()) return finding.status();
+    result.finding = *finding;
+    // A silent coordinator has sent no horizon either.
+    if (!finding->empty() || (!statement && request.horizon == TxnNumber()))
+      return result;
   }
   if (statement && is_current) {
     if (adopts) tally.count = CountBelowHorizon(tally, *statement, tables);

@@ -246,6 +246,9 @@ TEST_P(ServiceLossTest, DataThatGoesBackDuringATermStopsItsParticipant) {
   AwaitQuiet();
   ASSERT_EQ(InEast(Restore(data_tables)), "");
   EXPECT_THAT(LossOf(*roles["east"]), HasSubstr("lacks 3 of the commits"));
+  bank.reset();
+  EXPECT_THAT(LossOf(Start("east")), HasSubstr("lacks 3 of the commits"));
+  StartBank();
   EXPECT_THAT(Accept(), HasSubstr("lacks 3 of the commits"));
   Start("east");
   EXPECT_EQ(Pay("next"), absl::OkStatus());
