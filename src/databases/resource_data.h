@@ -39,6 +39,9 @@ class ResourceData {
   virtual const std::string& participant() const = 0;
   virtual std::string place() const = 0;  // For people.
 
+  // What this user may not read, if that can hide a loss.
+  virtual std::string unread() const { return ""; }
+
   // Without an id if the participant has no row, or this user may not read it.
   virtual absl::StatusOr<Resource::Identity> Identify() = 0;
 

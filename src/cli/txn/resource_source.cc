@@ -73,6 +73,7 @@ class ResourceSource final : public TxnSource {
   }
 
   std::string name() const override { return data_->participant(); }
+  std::string unread() const override { return data_->unread(); }
   internal::ResourceData* data() override { return data_.get(); }
   bool Decides(const TxnId& /*id*/) const override { return false; }
 

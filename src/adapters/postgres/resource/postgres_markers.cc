@@ -42,6 +42,12 @@ SELECT nspname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 WHERE relname = $1 AND relkind = 'r' AND has_schema_privilege(n.oid, 'USAGE')
   AND has_table_privilege(c.oid, 'SELECT'))sql";
 
+constexpr char kUnreadableSchemas[] = R"sql(
+SELECT DISTINCT nspname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+WHERE relname IN ('trivet_participant', 'trivet_tally') AND relkind = 'r'
+  AND NOT (has_schema_privilege(n.oid, 'USAGE')
+           AND has_table_privilege(c.oid, 'SELECT')))sql";
+
 std::string TablePrefix(const std::string& schema) {
   return '"' + absl::StrReplaceAll(schema, {{"\"", "\"\""}}) + "\".";
 }
@@ -98,6 +104,13 @@ class PostgresResourceData final : public ResourceData {
   const std::string& participant() const override { return participant_; }
   std::string place() const override {
     return absl::StrCat(connection_->target.name, ", schema ", schema_);
+  }
+
+  // An object without a participant stands for those that cannot be listed.
+  std::string unread() const override {
+    if (!participant_.empty()) return "";
+    return "the losses in " + place() +
+           "; this user may not read trivet_participant or trivet_tally";
   }
 
   absl::StatusOr<Resource::Identity> Identify() override {
@@ -221,6 +234,8 @@ absl::StatusOr<ResourceDataList> OpenPostgresResourceData(
                        "trivet_participant"))
             found.emplace(schema[0].text, row[0].text);
         }
+        for (const auto& schema : sql.Run(kUnreadableSchemas))
+          found.emplace(schema[0].text, "");
         for (const auto& row : ListGids(sql, "trivet/")) {
           if (const auto name = BranchName::Parse(row[0].text))
             found.emplace(name->schema, name->participant);

@@ -630,6 +630,8 @@ TEST_F(Service, TermsWithoutTheRightToMarkersWarnAndRaiseNoAlarm) {
   ASSERT_EQ(InEast("CREATE ROLE app LOGIN; GRANT ALL ON account, entry, "
                    "trivet_participant, trivet_request TO app"),
             "");
+  EXPECT_THAT(TxnTool({{Url("east", "app")}}),
+              HasSubstr("not read: the losses in"));
   roles.erase("east");
   data.erase("east");
   AwaitWarning(Start("east", "app"), "lost commits go unnoticed");
