@@ -60,7 +60,7 @@ std::string Pay(ElectedCoordinator& bank, const std::string& request_id,
   const absl::StatusOr<std::vector<std::string>> results = bank.RunOnceOrError(
       request_id, {{"east", "-" + cents}, {"west", cents}}, absl::Seconds(30));
   if (results.ok()) return "paid; east has " + results->front();
-  const std::string why(results.status().message());
+  std::string why(results.status().message());
   if (absl::IsAlreadyExists(results.status())) return why;   // Paid before.
   return absl::IsFailedPrecondition(results.status()) ? why  // A refusal.
                                                       : "send it again: " + why;

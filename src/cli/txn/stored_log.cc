@@ -49,8 +49,9 @@ absl::Status StoredLog::Load(const Reader& read) {
   records_.clear();
   absl::Status status = read([this](LogIndex index, std::string_view bytes) {
     auto record = internal::DecodeRecord(bytes, &peers_);
-    if (record.ok()) records_.push_back({index, *std::move(record)});
-    return record.status();
+    if (!record.ok()) return record.status();
+    records_.push_back({index, *std::move(record)});
+    return absl::OkStatus();
   });
   is_read_ = status.ok();
   if (!is_read_) records_.clear();
@@ -80,8 +81,9 @@ absl::Status StoredLog::Lock(const char* if_in_use) {
   if (!directory_.empty() && absl::IsFailedPrecondition(store.status()))
     return absl::FailedPreconditionError(Shown(directory_) + " is in use; " +
                                          if_in_use);
-  if (store.ok()) store_ = *std::move(store);
-  return store.status();
+  if (!store.ok()) return store.status();
+  store_ = *std::move(store);
+  return absl::OkStatus();
 }
 
 absl::Status StoredLog::Amend(

@@ -238,9 +238,10 @@ absl::StatusOr<std::vector<Repair>> FindLosses(const TxnSources& sources) {
   std::vector<Repair> repairs;
   std::map<std::string, Named> participants;
   for (const auto& source : sources) {
-    if (StoredLog* const log = source->log()) {
+    if (source->log() != nullptr) {
       AddOutdated(sources, source.get(), &repairs);
-      participants[OwnerOf(*log).participant].logs.push_back(log);
+      participants[OwnerOf(*source->log()).participant].logs.push_back(
+          source->log());
     } else if (ResourceData* const data = source->data()) {
       participants[data->participant()].data.push_back(data);
     }

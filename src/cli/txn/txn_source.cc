@@ -165,7 +165,7 @@ class SourceOpener {
     for (const std::string& log : logs)
       AddLog(store, url, log, /*is_named=*/false);
     if (store.open_databases) {
-      const absl::Status added = AddDatabases(store, url);
+      absl::Status added = AddDatabases(store, url);
       if (!added.ok() && !absl::IsNotFound(added)) return added;
       const absl::StatusOr<bool> has_resources = AddResources(store, url);
       if (!has_resources.ok()) return has_resources.status();

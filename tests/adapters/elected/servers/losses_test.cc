@@ -296,8 +296,9 @@ TEST_P(ServiceLossTest, DataFromBeforeItsFirstCountIsNoticed) {
   ASSERT_EQ(Pay("a"), absl::OkStatus());
   AwaitQuiet();
   ASSERT_EQ(InEast(Restore(data_tables)), "");
+  // An audit that overlaps the restore may still have the count.
   EXPECT_THAT(LossOf(*roles["east"]),
-              HasSubstr("earlier commits may be missing"));
+              ContainsRegex("earlier commits may be missing|lacks 1 of"));
 }
 
 TEST_P(ServiceLossTest, ALostLogLosesNoCommit) {
