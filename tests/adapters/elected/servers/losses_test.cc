@@ -191,6 +191,13 @@ struct Service : ::testing::Test {
     return sql + "COMMIT";
   }
 
+  // Like pg_restore, it locks the table, and so overlaps no audit.
+  std::string RestoreEast() const {
+    std::string sql = Restore(data_tables);
+    if (!is_sqlite) sql.insert(sql.find(';') + 1, "LOCK TABLE trivet_tally;");
+    return InEast(sql);
+  }
+
   const Words data_tables = {
       "account",       "entry",        "trivet_participant", "trivet_request",
       "trivet_marker", "trivet_tally", "trivet_term"};
@@ -244,7 +251,7 @@ TEST_P(ServiceLossTest, DataThatGoesBackDuringATermStopsItsParticipant) {
   for (const char* const key : {"a", "b", "c"})
     ASSERT_EQ(Pay(key), absl::OkStatus());
   AwaitQuiet();
-  ASSERT_EQ(InEast(Restore(data_tables)), "");
+  ASSERT_EQ(RestoreEast(), "");
   EXPECT_THAT(LossOf(*roles["east"]), HasSubstr("lacks 3 of the commits"));
   bank.reset();
   EXPECT_THAT(LossOf(Start("east")), HasSubstr("lacks 3 of the commits"));
@@ -262,7 +269,7 @@ TEST_P(ServiceLossTest, DataOfAnEarlierTermIsJoinedToTheLogAndThenAudited) {
   ASSERT_EQ(Pay("a"), absl::OkStatus());
   AwaitQuiet();
   roles.erase("east");
-  ASSERT_EQ(InEast(Restore(data_tables)), "");
+  ASSERT_EQ(RestoreEast(), "");
   EXPECT_THAT(LossOf(Start("east")), HasSubstr("backup or a clone"));
   EXPECT_THAT(Accept(), ContainsRegex("accepted: .*backup or a clone"));
   EXPECT_THAT(LossOf(Start("east")), HasSubstr("lacks 1 of the commits"));
@@ -279,7 +286,7 @@ TEST_P(ServiceLossTest, DataThatGoesBackIsNoticedWithoutItsCoordinator) {
   roles.erase("east");
   bank.reset();
   bank = ElectedCoordinator::Start(net, "renamed", where).value();
-  ASSERT_EQ(InEast(Restore(data_tables)), "");
+  ASSERT_EQ(RestoreEast(), "");
   EXPECT_THAT(LossOf(Start("east")),
               HasSubstr("earlier commits may be missing"));
   EXPECT_THAT(Accept(), HasSubstr("accepted: "));
@@ -295,7 +302,7 @@ TEST_P(ServiceLossTest, DataFromBeforeItsFirstCountIsNoticed) {
             "");
   ASSERT_EQ(Pay("a"), absl::OkStatus());
   AwaitQuiet();
-  ASSERT_EQ(InEast(Restore(data_tables)), "");
+  ASSERT_EQ(RestoreEast(), "");
   // An audit that overlaps the restore may still have the count.
   EXPECT_THAT(LossOf(*roles["east"]),
               ContainsRegex("earlier commits may be missing|lacks 1 of"));
