@@ -165,6 +165,15 @@ bool SqlMarkers::HasMarker(TxnNumber number) {
               .empty();
 }
 
+std::optional<absl::Duration> SqlMarkers::AgeOfMarker(TxnNumber number) {
+  const auto rows = Run(absl::StrCat("SELECT ", dialect_.age,
+                                     " FROM {schema}trivet_marker WHERE {own} "
+                                     "AND epoch = $1 AND sequence = $2"),
+                        {number.epoch, number.sequence});
+  if (rows.empty()) return std::nullopt;
+  return absl::Seconds(rows[0][0].number);
+}
+
 std::optional<TxnNumber> SqlMarkers::LastMarker() {
   const auto rows =
       Run("SELECT epoch, sequence FROM {schema}trivet_marker WHERE {own} "

@@ -32,6 +32,7 @@ struct SqlDialect {
   std::string (*literal)(std::string_view text);
   const char* now;        // The value of trivet_marker.committed.
   const char* from_unix;  // A function that makes such a value from seconds.
+  const char* age;        // Of such a value, in whole seconds.
   // Returns the participant's prepared branches.
   std::function<std::vector<TxnId>(SqlSession&)> list_branches;
 };
@@ -59,6 +60,9 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables {
   bool DeleteExpired(absl::Time cutoff);
 
   std::vector<std::string> Coordinators();
+
+  // Returns nullopt if the branch has no marker. REQUIRES: Of was called.
+  std::optional<absl::Duration> AgeOfMarker(TxnNumber number);
 
   // Chooses the coordinator for the methods of MarkerTables.
   MarkerTables* Of(const std::string& coordinator) {

@@ -167,8 +167,13 @@ class SqliteResourceData final : public ResourceData {
 }  // namespace
 
 const SqlDialect& SqliteDialect() {
-  static const auto* const dialect = new SqlDialect{
-      "", SqliteLiteral, "strftime('%s', 'now')", "", ListSqliteBranches};
+  static const auto* const dialect =
+      new SqlDialect{"",
+                     SqliteLiteral,
+                     "strftime('%s', 'now')",
+                     "",
+                     "strftime('%s', 'now') - committed",
+                     ListSqliteBranches};
   return *dialect;
 }
 

@@ -2,16 +2,20 @@
 //
 // The data of a PostgresResource or SqliteResource as a TxnSource.
 
+#include <algorithm>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "src/cli/txn/txn_source.h"
 #include "src/databases/resource_data.h"
 #include "src/databases/sql_markers.h"
 #include "src/txn/tally.h"
+#include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -19,6 +23,21 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 namespace {
+
+// A coordinator whose log has gone back issues its ids again. The branches of
+// one transaction begin within its prepare_timeout, so a much older marker
+// belongs to another transaction. Each age is from its own database's clock.
+bool PredatesABranch(absl::Duration marker_age, const TxnReport& report) {
+  const absl::Duration margin =
+      CoordinatorOptions().prepare_timeout + absl::Seconds(1);
+  return report.decision != Decision::kCommit &&
+         std::any_of(report.branches.begin(), report.branches.end(),
+                     [&](const auto& entry) {
+                       const std::optional<absl::Duration>& age =
+                           entry.second.age;
+                       return age.has_value() && marker_age > *age + margin;
+                     });
+}
 
 class ResourceSource final : public TxnSource {
  public:
@@ -42,7 +61,7 @@ class ResourceSource final : public TxnSource {
     return absl::OkStatus();
   }
 
-  // A marker proves the commit, whatever a log says.
+  // A marker of this transaction proves the commit, whatever a log says.
   absl::Status ReadDecision(const TxnId& id, TxnReport* report) override {
     const auto logged = report->branches.find(name());
     const bool is_expected =
@@ -59,11 +78,18 @@ class ResourceSource final : public TxnSource {
     }
     return data_->WithMarkers(
         /*may_write=*/false, [&](internal::SqlMarkers& markers) {
-          if (!markers.Of(id.coordinator)->HasMarker(id.number)) {
+          markers.Of(id.coordinator);
+          const std::optional<absl::Duration> age =
+              markers.AgeOfMarker(id.number);
+          if (!age.has_value()) {
             if (is_expected) logged->second.state = BranchReport::kGone;
             return absl::OkStatus();
           }
           BranchReport& branch = report->branches[name()];
+          if (PredatesABranch(*age, *report)) {
+            branch.state = "committed an earlier one with this id";
+            return absl::OkStatus();
+          }
           report->has_marker = true;
           branch.state = "committed";
           branch.is_prepared = branch.is_open_in_log = false;

@@ -204,7 +204,11 @@ std::optional<BranchName> BranchName::Parse(const std::string& gid) {
 
 SqlDialect PostgresDialect(const std::string& schema,
                            const std::string& participant) {
-  return {TablePrefix(schema), SqlLiteral, "now()", "to_timestamp",
+  return {TablePrefix(schema),
+          SqlLiteral,
+          "now()",
+          "to_timestamp",
+          "extract(epoch FROM now() - committed)::bigint",
           [prefix = BranchName::Prefix(schema, participant)](SqlSession& sql) {
             std::vector<TxnId> ids;
             for (const auto& row : ListGids(sql, prefix)) {

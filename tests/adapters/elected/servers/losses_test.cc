@@ -551,6 +551,29 @@ TEST_P(ServiceLossTest, ARunningParticipantKeepsACommitThatTheToolHasSaved) {
   EXPECT_EQ(InEast("SELECT count(*) FROM entry"), "2");
 }
 
+TEST_P(ServiceLossTest, AnOlderMarkerWithTheSameIdProvesNoCommit) {
+  StartAll();
+  ASSERT_TRUE(bank->With([](Coordinator& role) {
+    role.RunAsync({{"west", "new 1"}, {"absent", ""}}, {absl::Hours(1)},
+                  [](const auto& /*outcome*/) {});
+  }));
+  Eventually([&] { return !roles["west"]->Status().unfinished.empty(); });
+  const TxnId id = roles["west"]->Status().unfinished.at(0).id;
+  roles.clear();
+  ASSERT_EQ(
+      InEast(absl::StrCat(
+          "UPDATE trivet_marker SET sequence = ", id.number.sequence,
+          ", committed = committed - ", is_sqlite ? "60" : "interval '60 s'")),
+      "");
+  EXPECT_THAT(TxnTool({Sources()}),
+              AllOf(ContainsRegex("decision +unknown"),
+                    HasSubstr("an earlier one with this id")));
+  EXPECT_THAT(Resolve(id.ToString(), Decision::kCommit),
+              HasSubstr("cannot commit"));
+  EXPECT_THAT(Resolve(id.ToString(), Decision::kAbort),
+              HasSubstr("resolved: abort"));
+}
+
 TEST_F(Service, OneAcceptancePassesAllTermsThatALogHasLost) {
   StartAll();
   ASSERT_EQ(InLogs(Save(log_tables, "name = 'bank'")), "");
