@@ -96,6 +96,10 @@ constexpr PostgresPlan kAddMarker = {
     "trivet_add_marker", "text, bigint, bigint",
     "INSERT INTO $0.trivet_marker VALUES ($1, $2, $3, $4)"};
 
+constexpr char kLockTally[] = R"sql(
+SELECT FROM $0.trivet_tally WHERE participant = $1 AND coordinator = $2
+FOR UPDATE)sql";
+
 constexpr char kListBranches[] = R"sql(
 SELECT gid FROM pg_prepared_xacts
 WHERE database = current_database() AND starts_with(gid, $2))sql";
@@ -320,6 +324,13 @@ absl::StatusOr<AuditResult> PostgresResourceStatements::Audit(
                            "SELECT")
           .status;
   if (status.ok() && !term.has_markers) status = NotMarking();
+  // An advance must not overwrite a tally that was restored since it was read.
+  // The lock costs a sync, so audits that only compare do without it.
+  if (status.ok() && request.advance_to != TxnNumber())
+    status = connection_
+                 .Continue(connection_.Sql(kLockTally, term.participant,
+                                           SqlLiteral(coordinator)))
+                 .status;
   absl::StatusOr<AuditResult> result;
   if (status.ok()) {
     status = WithMarkers(term, [&](SqlMarkers& markers) {

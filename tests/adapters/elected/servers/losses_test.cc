@@ -191,13 +191,6 @@ struct Service : ::testing::Test {
     return sql + "COMMIT";
   }
 
-  // Like pg_restore, it locks the table, and so overlaps no audit.
-  std::string RestoreEast() const {
-    std::string sql = Restore(data_tables);
-    if (!is_sqlite) sql.insert(sql.find(';') + 1, "LOCK TABLE trivet_tally;");
-    return InEast(sql);
-  }
-
   const Words data_tables = {
       "account",       "entry",        "trivet_participant", "trivet_request",
       "trivet_marker", "trivet_tally", "trivet_term"};
@@ -251,7 +244,7 @@ TEST_P(ServiceLossTest, DataThatGoesBackDuringATermStopsItsParticipant) {
   for (const char* const key : {"a", "b", "c"})
     ASSERT_EQ(Pay(key), absl::OkStatus());
   AwaitQuiet();
-  ASSERT_EQ(RestoreEast(), "");
+  ASSERT_EQ(InEast(Restore(data_tables)), "");
   EXPECT_THAT(LossOf(*roles["east"]), HasSubstr("lacks 3 of the commits"));
   bank.reset();
   EXPECT_THAT(LossOf(Start("east")), HasSubstr("lacks 3 of the commits"));
@@ -269,7 +262,7 @@ TEST_P(ServiceLossTest, DataOfAnEarlierTermIsJoinedToTheLogAndThenAudited) {
   ASSERT_EQ(Pay("a"), absl::OkStatus());
   AwaitQuiet();
   roles.erase("east");
-  ASSERT_EQ(RestoreEast(), "");
+  ASSERT_EQ(InEast(Restore(data_tables)), "");
   EXPECT_THAT(LossOf(Start("east")), HasSubstr("backup or a clone"));
   EXPECT_THAT(Accept(), ContainsRegex("accepted: .*backup or a clone"));
   EXPECT_THAT(LossOf(Start("east")), HasSubstr("lacks 1 of the commits"));
@@ -286,7 +279,7 @@ TEST_P(ServiceLossTest, DataThatGoesBackIsNoticedWithoutItsCoordinator) {
   roles.erase("east");
   bank.reset();
   bank = ElectedCoordinator::Start(net, "renamed", where).value();
-  ASSERT_EQ(RestoreEast(), "");
+  ASSERT_EQ(InEast(Restore(data_tables)), "");
   EXPECT_THAT(LossOf(Start("east")),
               HasSubstr("earlier commits may be missing"));
   EXPECT_THAT(Accept(), HasSubstr("accepted: "));
@@ -302,10 +295,10 @@ TEST_P(ServiceLossTest, DataFromBeforeItsFirstCountIsNoticed) {
             "");
   ASSERT_EQ(Pay("a"), absl::OkStatus());
   AwaitQuiet();
-  ASSERT_EQ(RestoreEast(), "");
-  // An audit that overlaps the restore may still have the count.
-  EXPECT_THAT(LossOf(*roles["east"]),
-              ContainsRegex("earlier commits may be missing|lacks 1 of"));
+  roles.erase("east");
+  ASSERT_EQ(InEast(Restore(data_tables)), "");
+  EXPECT_THAT(LossOf(Start("east")),
+              HasSubstr("earlier commits may be missing"));
 }
 
 TEST_P(ServiceLossTest, ALostLogLosesNoCommit) {
@@ -572,6 +565,22 @@ TEST_P(ServiceLossTest, AnOlderMarkerWithTheSameIdProvesNoCommit) {
               HasSubstr("cannot commit"));
   EXPECT_THAT(Resolve(id.ToString(), Decision::kAbort),
               HasSubstr("resolved: abort"));
+}
+
+TEST_F(Service, AnAuditDoesNotOverwriteATallyThatIsBeingRestored) {
+  StartAll();
+  Eventually([&] { return InEast("SELECT commits FROM trivet_tally") == "1"; });
+  ASSERT_EQ(InEast(Save(data_tables)), "");
+  Session dba(Url("east"));
+  ASSERT_EQ(dba.Run("BEGIN; SELECT commits FROM trivet_tally FOR UPDATE"), "1");
+  ASSERT_EQ(Pay("a"), absl::OkStatus());
+  // The commit is applied, and an audit waits for the row.
+  Eventually([&] {
+    return InEast("SELECT count(*) FROM trivet_marker") == "2" &&
+           InEast("SELECT count(*) FROM pg_locks WHERE NOT granted") != "0";
+  });
+  ASSERT_EQ(dba.Run(Restore(data_tables).substr(sizeof("BEGIN"))), "");
+  EXPECT_THAT(LossOf(*roles["east"]), HasSubstr("lacks 1 of the commits"));
 }
 
 TEST_F(Service, OneAcceptancePassesAllTermsThatALogHasLost) {
