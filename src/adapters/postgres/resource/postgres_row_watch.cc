@@ -154,13 +154,19 @@ void PostgresRowWatch::Run() {
     }
     if (cancelled.empty()) continue;
     // If this fails, the next look tries again.
-    connection.Begin(term,
-                     absl::StrCat("SELECT pg_cancel_backend(unnest(ARRAY[",
-                                  absl::StrJoin(cancelled, ","), "]))"));
+    const QueryReply reply = connection.Begin(
+        term, absl::StrCat("SELECT pg_cancel_backend(unnest(ARRAY[",
+                           absl::StrJoin(cancelled, ","), "]))"));
     const PlainLock lock(&mu_);
+    if (!reply.status.ok()) NoteFailure(reply.status);
     for (const int pid : cancelled) running_.at(pid).is_cancelling = false;
     cancelled_.notify_all();
   }
+}
+
+void PostgresRowWatch::NoteFailure(absl::Status error) {
+  failure_ = std::move(error);
+  failed_until_ = PollLoop::Now() + kPauseAfterError;
 }
 
 // Returns false when the watch stops.
@@ -204,7 +210,7 @@ std::map<int, PostgresRowWatch::Holder> PostgresRowWatch::Look(
       {&kFindHolders});
   if (!reply.status.ok()) {
     const PlainLock lock(&mu_);
-    failed_until_ = PollLoop::Now() + kPauseAfterError;
+    NoteFailure(reply.status);
   }
   std::map<int, Holder> holders;
   for (const std::vector<std::string>& row : reply.rows) {
@@ -312,6 +318,12 @@ std::vector<std::string> PostgresRowWatch::Warnings() const {
     waits.longest = std::max(waits.longest, waiter.seen_at - waiter.since);
   }
   std::vector<std::string> warnings;
+  if (!failure_.ok() && now < failed_until_ + kWaiterLifetime) {
+    warnings.push_back(
+        absl::StrCat("a locked row delays all requests for lock_timeout, "
+                     "because the watch of waits fails: ",
+                     failure_.message()));
+  }
   for (const auto& [text, waits] : by_holder) {
     if (waits.longest < kWaitForWarning) continue;
     warnings.push_back(absl::StrCat(

@@ -101,6 +101,7 @@ class PostgresRowWatch {
   void Remember(const Running& branch, MonotonicTime now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void WakeAt(MonotonicTime when) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void NoteFailure(absl::Status error) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   PostgresServerState* const server_;
   const absl::Duration lock_timeout_;
@@ -113,6 +114,7 @@ class PostgresRowWatch {
   MonotonicTime wakes_at_ ABSL_GUARDED_BY(mu_);
   MonotonicTime failed_until_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
+  absl::Status failure_ ABSL_GUARDED_BY(mu_);  // The latest.
   PostgresTerm term_ ABSL_GUARDED_BY(mu_);
   std::map<int, Running> running_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, Waiter> waiters_ ABSL_GUARDED_BY(mu_);  // By key.

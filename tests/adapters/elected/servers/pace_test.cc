@@ -274,6 +274,23 @@ TEST_F(Pace, ABranchWaitsForAnotherProgramUntilItsConnectionIsNeeded) {
   EXPECT_THAT(vote.reason, HasSubstr("the prepared transaction \"audit\""));
 }
 
+TEST_F(Pace, AWatchThatFailsIsAWarning) {
+  FenceEast();
+  Session office(Url("east"));
+  ASSERT_EQ(office.Run("ALTER FUNCTION pg_blocking_pids RENAME TO renamed"),
+            "");
+  ASSERT_EQ(office.Run("BEGIN; SELECT id FROM account WHERE id = 1 FOR UPDATE"),
+            "1");
+  std::future<Vote> blocked = Prepare(1, "1 1");
+  Eventually([&] {
+    return ::testing::Value(
+        absl::StrJoin(data["east"]->SafetyWarnings(), "\n"),
+        ContainsRegex("watch of waits fails: .*pg_blocking_pids"));
+  });
+  EXPECT_EQ(office.Run("COMMIT"), "");
+  EXPECT_EQ(blocked.get().kind, Vote::kYes);
+}
+
 TEST_F(Pace, AnOlderBranchGivesWayAndAYoungerOneWaits) {
   tuning.connections = 2;
   FenceEast();
