@@ -184,8 +184,7 @@ class TermsOf final : public Terms {
   absl::Status CheckNetwork() const {
     const TransportStatus network = network_.transport->Diagnose();
     for (const TransportStatus::Link& link : network.links) {
-      if (link.role != name_ && !link.error.ok() &&
-          !IsConnected(network, link.role))
+      if (link.role != name_ && IsCutOff(network, link.role))
         return CheckNotExpired(network);
     }
     return absl::OkStatus();
