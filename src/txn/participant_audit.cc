@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -14,6 +15,7 @@
 #include "src/txn/tally.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/audit.h"
+#include "trivet/txn/participant_machine.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_message.h"
 
@@ -142,6 +144,21 @@ void ParticipantState::EndAudit(PeerId coordinator,
   }
   if (result.ok() && auditor.waiver.has_value()) auditor.due = now_;
   audit_at_ = std::min(audit_at_, auditor.due);
+}
+
+std::vector<ParticipantMachine::Audited> ParticipantState::FailedAudits()
+    const {
+  std::vector<ParticipantMachine::Audited> failed;
+  for (const auto& [coordinator, peer] : peers_) {
+    if (peer.auditor.asks >= Auditor::kAsksWithoutAnswer) {
+      failed.push_back(
+          {coordinator, absl::DeadlineExceededError("it does not answer")});
+    } else if (!peer.auditor.error.ok()) {
+      failed.push_back(
+          {coordinator, absl::UnavailableError(peer.auditor.error.message())});
+    }
+  }
+  return failed;
 }
 
 }  // namespace internal

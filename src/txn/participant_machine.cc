@@ -127,20 +127,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
            });
   }
 
-  std::vector<Audited> FailedAudits() const {
-    std::vector<Audited> failed;
-    for (const auto& [coordinator, peer] : peers_) {
-      if (peer.auditor.asks >= internal::Auditor::kAsksWithoutAnswer) {
-        failed.push_back(
-            {coordinator, absl::DeadlineExceededError("it does not answer")});
-      } else if (!peer.auditor.error.ok()) {
-        failed.push_back({coordinator, absl::UnavailableError(
-                                           peer.auditor.error.message())});
-      }
-    }
-    return failed;
-  }
-
+  using ParticipantState::FailedAudits;
   size_t in_flight() const { return in_flight_; }
   size_t remembered() const { return branches_.size() - in_flight_; }
 

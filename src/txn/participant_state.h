@@ -216,6 +216,7 @@ class ParticipantState {
   void RunDueAudits(Audits* audits);
   void OnStatement(HorizonNotice notice, Audits* audits);
   void EndAudit(PeerId coordinator, const absl::StatusOr<AuditResult>& result);
+  std::vector<ParticipantMachine::Audited> FailedAudits() const;
 
   // --- Order ----------------------------------------------------------------
   // Queues a request with a key behind the commits that it must see.
