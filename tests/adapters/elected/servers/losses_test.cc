@@ -146,6 +146,23 @@ struct Service : ::testing::Test {
     return outcome.id.ToString();
   }
 
+  void AwaitCommitAtWest() const {
+    Eventually([&] {
+      return Session(Url("west")).Run("SELECT count(*) FROM entry") == "2";
+    });
+  }
+
+  // The coordinator's log then goes back to before that commit, which stops it.
+  std::string CommitWithoutEastAndLoseIt() {
+    EXPECT_EQ(InLogs(Save(log_tables, "name = 'bank'")), "");
+    std::string id = CommitWithoutEast();
+    AwaitCommitAtWest();
+    EXPECT_EQ(InLogs(Restore(log_tables, "name = 'bank'")), "");
+    EXPECT_TRUE(absl::IsDataLoss(
+        bank->RunOnce("other", {{"west", "other 0"}}, kPatience).status()));
+    return id;
+  }
+
   static std::string LossOf(const ElectedRole& role) {
     Eventually([&] { return absl::IsDataLoss(role.Health()); });
     return std::string(role.Health().message());
@@ -318,9 +335,7 @@ TEST_P(ServiceLossTest, ALostLogLosesNoCommit) {
 TEST_P(ServiceLossTest, TheLossOfAllLogsLosesNoCommitThatHasAMarker) {
   StartAll();
   const std::string id = CommitWithoutEast();
-  Eventually([&] {
-    return Session(Url("west")).Run("SELECT count(*) FROM entry") == "2";
-  });
+  AwaitCommitAtWest();
   roles.clear();
   bank.reset();
   ASSERT_EQ(InLogs("DELETE FROM trivet_log_batch; DELETE FROM trivet_log"), "");
@@ -470,9 +485,7 @@ TEST_P(ServiceLossTest, AParticipantIsRenamed) {
   } else {
     data.erase("east");
     AwaitWarning(Start("east2"), "\"east\" is not running, and keeps 1 branch");
-    Eventually([&] {
-      return Session(Url("west")).Run("SELECT count(*) FROM entry") == "2";
-    });
+    AwaitCommitAtWest();
     EXPECT_THAT(
         TxnTool(
             {{Url("east"), Url("west")}, id, Decision::kAbort, false, true}),
@@ -493,14 +506,7 @@ TEST_P(ServiceLossTest, AParticipantIsRenamed) {
 
 TEST_P(ServiceLossTest, ACoordinatorsLogThatGoesBackStopsItAndSavesTheBranch) {
   StartAll();
-  ASSERT_EQ(InLogs(Save(log_tables, "name = 'bank'")), "");
-  const std::string id = CommitWithoutEast();
-  Eventually([&] {
-    return Session(Url("west")).Run("SELECT count(*) FROM entry") == "2";
-  });
-  ASSERT_EQ(InLogs(Restore(log_tables, "name = 'bank'")), "");
-  EXPECT_TRUE(absl::IsDataLoss(
-      bank->RunOnce("other", {{"west", "other 0"}}, kPatience).status()));
+  const std::string id = CommitWithoutEastAndLoseIt();
   StartBank();
   EXPECT_THAT(LossOf(*bank), HasSubstr("gone back in time"));
   EXPECT_THAT(Accept(), HasSubstr("commit it first"));
@@ -522,14 +528,7 @@ TEST_P(ServiceLossTest, ACoordinatorsLogThatGoesBackStopsItAndSavesTheBranch) {
 
 TEST_P(ServiceLossTest, ARunningParticipantKeepsACommitThatTheToolHasSaved) {
   StartAll();
-  ASSERT_EQ(InLogs(Save(log_tables, "name = 'bank'")), "");
-  const std::string id = CommitWithoutEast();
-  Eventually([&] {
-    return Session(Url("west")).Run("SELECT count(*) FROM entry") == "2";
-  });
-  ASSERT_EQ(InLogs(Restore(log_tables, "name = 'bank'")), "");
-  EXPECT_TRUE(absl::IsDataLoss(
-      bank->RunOnce("other", {{"west", "other 0"}}, kPatience).status()));
+  const std::string id = CommitWithoutEastAndLoseIt();
   where.lease_ttl = absl::Hours(1);  // East does not probe its log.
   Eventually([&, &east = Start("east")] {
     const RoleStatus status = east.Status();
