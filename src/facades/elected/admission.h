@@ -74,7 +74,7 @@ class TRIVET_EXPORT Admission::Caller {
   // Returns OK when a try may begin. Leave must follow.
   //   kResourceExhausted  Half of the time left has passed while others were
   //                       answered. A later try would have too little.
-  //   kDeadlineExceeded   Nobody was answered. The message has the cause.
+  //   kDeadlineExceeded   No try was answered. The message has the cause.
   absl::Status Enter(absl::Duration left);
 
   // The try has run from `begin` until `now`, and was allowed `timeout`.
