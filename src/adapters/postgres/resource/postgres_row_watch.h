@@ -73,7 +73,7 @@ class PostgresRowWatch {
     enum Kind { kNone, kYounger, kOutsider };
     Kind kind = kNone;
     std::string transaction;  // The server's name for it.
-    std::string text;         // What it holds, and who it is.
+    std::string text;         // Names the holder and its lock.
   };
   struct Running {
     TxnId id;
