@@ -14,7 +14,6 @@
 #include "src/cli/txn/txn_source.h"
 #include "src/databases/resource_data.h"
 #include "src/databases/sql_markers.h"
-#include "src/txn/tally.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/transaction.h"
 
