@@ -579,7 +579,9 @@ TEST_F(Service, AnAuditDoesNotOverwriteATallyThatIsBeingRestored) {
            InEast("SELECT count(*) FROM pg_locks WHERE NOT granted") != "0";
   });
   ASSERT_EQ(dba.Run(Restore(data_tables).substr(sizeof("BEGIN"))), "");
-  EXPECT_THAT(LossOf(*roles["east"]), HasSubstr("lacks 1 of the commits"));
+  // The audit's statement may be from before the acknowledgement or after it.
+  EXPECT_THAT(LossOf(*roles["east"]),
+              ContainsRegex("lacks 1 of the commits|branch of 1 commit"));
 }
 
 TEST_F(Service, OneAcceptancePassesAllTermsThatALogHasLost) {
