@@ -17,6 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
+#include "absl/time/time.h"
 #include "src/adapters/sqlite/sqlite_session.h"
 #include "src/databases/resource_data.h"
 #include "src/databases/sql_markers.h"
@@ -93,10 +94,17 @@ class SqliteResourceData final : public ResourceData {
   absl::StatusOr<std::vector<Branch>> ListPrepared() override {
     std::vector<Branch> branches;
     absl::Status status = Transact(/*may_write=*/false, [&](SqlSession& sql) {
-      for (const auto& row : sql.Run("SELECT txn, work FROM trivet_branch")) {
+      const char* const query =
+          HasTable(sql, "trivet_branch_time")
+              ? "SELECT txn, work, max(0, strftime('%s', 'now') - prepared) "
+                "FROM trivet_branch LEFT JOIN trivet_branch_time USING (txn)"
+              : "SELECT txn, work, NULL FROM trivet_branch";
+      for (const auto& row : sql.Run(query)) {
         absl::StatusOr<TxnId> id = TxnId::Parse(row[0].text);
         if (!id.ok()) return id.status();
         branches.push_back({*std::move(id), std::nullopt, row[1].text});
+        if (!row[2].is_null())
+          branches.back().age = absl::Seconds(row[2].number);
       }
       return absl::OkStatus();
     });

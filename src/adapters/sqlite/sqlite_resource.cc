@@ -64,6 +64,9 @@ absl::Status MakeResourceTables(SqliteConnection* database) {
         {"trivet_branch",
          "txn BLOB PRIMARY KEY, key BLOB UNIQUE, work BLOB NOT NULL, result "
          "BLOB NOT NULL"},
+        // Release 0.7 could not write to a wider trivet_branch.
+        {"trivet_branch_time",
+         "txn BLOB PRIMARY KEY, prepared INTEGER NOT NULL"},
         {"trivet_request",
          "key BLOB PRIMARY KEY, work BLOB NOT NULL, result BLOB NOT NULL, "
          "committed INTEGER NOT NULL"},
@@ -298,6 +301,10 @@ class SqliteResourceImpl final : public SqliteResource {
           if (stored->epoch >= epoch) return Deposed();
           sql.Run("UPDATE trivet_participant SET epoch = $1",
                   {static_cast<int64_t>(epoch)});
+          // Release 0.7 finishes a branch without deleting its time.
+          sql.Run(
+              "DELETE FROM trivet_branch_time WHERE txn NOT IN (SELECT txn "
+              "FROM trivet_branch)");
           if (waivers != nullptr)
             SqlMarkers(&sql, &SqliteDialect(), participant)
                 .BeginTerm(stored->epoch, epoch, *waivers);
@@ -405,6 +412,9 @@ class SqliteResourceImpl final : public SqliteResource {
     if (!result.ok()) return result.status();
     sql.Run("INSERT INTO trivet_branch VALUES ($1, $2, $3, $4)",
             {txn, key, work, SqlValue::Blob(*result)});
+    sql.Run(
+        "REPLACE INTO trivet_branch_time VALUES ($1, strftime('%s', 'now'))",
+        {txn});
     return VoteWith(Vote::kYes, *std::move(result));
   }
 
@@ -419,6 +429,7 @@ class SqliteResourceImpl final : public SqliteResource {
       return CheckCommitted(id.number, markers->Of(id.coordinator));
     }
     sql.Run("DELETE FROM trivet_branch WHERE txn = $1", {txn});
+    sql.Run("DELETE FROM trivet_branch_time WHERE txn = $1", {txn});
     const SqlSession::Row& branch = rows[0];
     if (decision == Decision::kAbort) {
       options_.cancel(sql, branch[1].text);

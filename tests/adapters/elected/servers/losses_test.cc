@@ -146,6 +146,16 @@ struct Service : ::testing::Test {
     return outcome.id.ToString();
   }
 
+  // East votes yes, and the other participant never does.
+  TxnId PrepareAtEast() {
+    EXPECT_TRUE(bank->With([](Coordinator& role) {
+      role.RunAsync({{"east", "k -1"}, {"absent", ""}}, {absl::Hours(1)},
+                    [](const auto& /*outcome*/) {});
+    }));
+    Eventually([&] { return !roles["east"]->Status().unfinished.empty(); });
+    return roles["east"]->Status().unfinished.at(0).id;
+  }
+
   void AwaitCommitAtWest() const {
     Eventually([&] {
       return Session(Url("west")).Run("SELECT count(*) FROM entry") == "2";
@@ -468,10 +478,8 @@ TEST_P(ServiceLossTest, TheToolReadsAndAcceptsTheGoldenFinding) {
 TEST_P(ServiceLossTest, AParticipantIsRenamed) {
   StartAll();
   const std::string id = CommitWithoutEast();
-  EXPECT_THAT(
-      TxnTool({{Sources().back()}}),
-      AllOf(HasSubstr(id), ContainsRegex(is_sqlite ? "east +prepared"
-                                                   : "east +prepared +for")));
+  EXPECT_THAT(TxnTool({{Sources().back()}}),
+              AllOf(HasSubstr(id), ContainsRegex("east +prepared +for")));
   EXPECT_THAT(Retire("east"), HasSubstr("has 1 prepared"));
   cli::TxnCommand without_data = {{Url("postgres")}};
   without_data.retired = "east";
@@ -543,20 +551,26 @@ TEST_P(ServiceLossTest, ARunningParticipantKeepsACommitThatTheToolHasSaved) {
   EXPECT_EQ(InEast("SELECT count(*) FROM entry"), "2");
 }
 
+TEST_F(Service, TheToolReadsTheGoldenTimeOfASqliteBranch) {
+  const std::string path = folder.Sub("golden");
+  ASSERT_EQ(SqliteFile(path).Run(GoldenSql("sqlite_resource_v1.sql")), "");
+  EXPECT_THAT(TxnTool({{"sqlite://" + path}}),
+              ContainsRegex("east +prepared\n"));
+  ASSERT_EQ(SqliteFile(path).Run(GoldenSql("sqlite_branch_time_v1.sql")), "");
+  EXPECT_THAT(TxnTool({{"sqlite://" + path}}),
+              ContainsRegex("east +prepared +for"));
+}
+
 TEST_P(ServiceLossTest, AnOlderMarkerWithTheSameIdProvesNoCommit) {
   StartAll();
-  ASSERT_TRUE(bank->With([](Coordinator& role) {
-    role.RunAsync({{"west", "new 1"}, {"absent", ""}}, {absl::Hours(1)},
-                  [](const auto& /*outcome*/) {});
-  }));
-  Eventually([&] { return !roles["west"]->Status().unfinished.empty(); });
-  const TxnId id = roles["west"]->Status().unfinished.at(0).id;
+  const TxnId id = PrepareAtEast();
   roles.clear();
-  ASSERT_EQ(
-      InEast(absl::StrCat(
-          "UPDATE trivet_marker SET sequence = ", id.number.sequence,
-          ", committed = committed - ", is_sqlite ? "60" : "interval '60 s'")),
-      "");
+  bank.reset();
+  ASSERT_EQ(Session(Url("west"))
+                .Run(absl::StrCat(
+                    "UPDATE trivet_marker SET sequence = ", id.number.sequence,
+                    ", committed = committed - interval '60 s'")),
+            "");
   EXPECT_THAT(TxnTool({Sources()}),
               AllOf(ContainsRegex("decision +unknown"),
                     HasSubstr("an earlier one with this id")));
@@ -631,12 +645,7 @@ TEST_F(Service, BothRolesNameACoordinatorsTwoLogs) {
 
 TEST_P(ServiceLossTest, TheToolAbortsTheBranchOfACoordinatorThatIsGone) {
   StartAll();
-  ASSERT_TRUE(bank->With([](Coordinator& role) {
-    role.RunAsync({{"east", "k -1"}, {"absent", ""}}, {absl::Hours(1)},
-                  [](const auto& /*outcome*/) {});
-  }));
-  Eventually([&] { return !roles["east"]->Status().unfinished.empty(); });
-  const std::string id = roles["east"]->Status().unfinished.at(0).id.ToString();
+  const std::string id = PrepareAtEast().ToString();
   roles.erase("east");
   bank.reset();
   ASSERT_EQ(InLogs("DELETE FROM trivet_log_batch WHERE name = 'bank'; DELETE "
@@ -651,12 +660,7 @@ TEST_P(ServiceLossTest, TheToolAbortsTheBranchOfACoordinatorThatIsGone) {
 
 TEST_F(Service, TheToolAbortsTheBranchOfAnAbsentParticipant) {
   StartAll();
-  ASSERT_TRUE(bank->With([](Coordinator& role) {
-    role.RunAsync({{"east", "k -1"}, {"absent", ""}}, {absl::Hours(1)},
-                  [](const auto& /*outcome*/) {});
-  }));
-  Eventually([&] { return !roles["east"]->Status().unfinished.empty(); });
-  const std::string id = roles["east"]->Status().unfinished.at(0).id.ToString();
+  const std::string id = PrepareAtEast().ToString();
   roles.erase("east");
   EXPECT_THAT(Resolve(id, Decision::kCommit),
               HasSubstr("has recorded no commit"));
