@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
@@ -53,14 +54,22 @@ std::vector<SqlSession::Row> SqlMarkers::Run(const std::string& text,
       values);
 }
 
-void SqlMarkers::BeginTerm(Epoch previous, Epoch epoch,
-                           const std::vector<TxnId>& waivers) {
+bool SqlMarkers::CoverTerm(Epoch epoch) {
   const auto marked =
       Run("SELECT epoch FROM {schema}trivet_term WHERE participant = "
           "{participant}");
-  const bool had_markers =
-      !marked.empty() && static_cast<Epoch>(marked[0][0].number) == previous;
-  if (previous != 0 && !had_markers) {
+  return epoch == 0 ||
+         (!marked.empty() && static_cast<Epoch>(marked[0][0].number) == epoch);
+}
+
+absl::Status SqlMarkers::BeginTerm(Epoch previous, Epoch epoch,
+                                   const std::vector<TxnId>& waivers) {
+  // This comes first, because a waiver would erase the evidence.
+  for (const std::string& coordinator : Coordinators()) {
+    absl::Status status = CheckNoStoredLoss(coordinator, Of(coordinator));
+    if (absl::IsDataLoss(status)) return status;
+  }
+  if (!CoverTerm(previous)) {
     Run("UPDATE {schema}trivet_tally SET commits = NULL WHERE participant = "
         "{participant}");
     for (const TxnId& end : waivers) Waive(end.number, Of(end.coordinator));
@@ -68,6 +77,7 @@ void SqlMarkers::BeginTerm(Epoch previous, Epoch epoch,
   Run("INSERT INTO {schema}trivet_term VALUES ({participant}, $1, NULL) "
       "ON CONFLICT (participant) DO UPDATE SET epoch = excluded.epoch",
       {epoch});
+  return absl::OkStatus();
 }
 
 std::optional<absl::Time> SqlMarkers::ReadClock() {

@@ -47,9 +47,12 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables {
         participant_(dialect->literal(participant)) {}
 
   // Records that the term `epoch`, which follows `previous`, has markers. See
-  // Resource::FenceWithMarkers.
-  void BeginTerm(Epoch previous, Epoch epoch,
-                 const std::vector<TxnId>& waivers);
+  // Resource::FenceWithMarkers. Fails only with kDataLoss.
+  absl::Status BeginTerm(Epoch previous, Epoch epoch,
+                         const std::vector<TxnId>& waivers);
+
+  // Whether the term `epoch`, which is the last one, has written markers.
+  bool CoverTerm(Epoch epoch);
 
   // See ExpiryClock.
   std::optional<absl::Time> ReadClock();

@@ -35,7 +35,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-class CommitCounts {
+class TRIVET_EXPORT CommitCounts {
  public:
   // With more names, counting begins anew. Otherwise participants whose names
   // change would fill the log.

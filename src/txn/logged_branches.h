@@ -74,6 +74,20 @@ class LoggedBranches {
            key.number < found->second.record->horizon;
   }
 
+  // For each coordinator, the commit that was applied last (PA-52).
+  absl::btree_map<PeerId, TxnNumber> LastCommits() const {
+    absl::btree_map<PeerId, TxnNumber> last;
+    absl::btree_map<PeerId, LogIndex> indexes;
+    for (const auto& [key, branch] : branches) {
+      if (!branch.IsApplied() || branch.answer() != Decision::kCommit ||
+          branch.verdict() || branch.resolved.index <= indexes[key.coordinator])
+        continue;
+      indexes[key.coordinator] = branch.resolved.index;
+      last[key.coordinator] = key.number;
+    }
+    return last;
+  }
+
   absl::btree_map<TxnKey, LoggedBranch> branches;
   absl::btree_map<PeerId, LastCopy<HorizonPassed>> horizons;
   LastCopy<LogOwner> owner;

@@ -22,6 +22,7 @@
 #include "src/txn/auditor.h"
 #include "src/txn/below_horizon.h"
 #include "src/txn/participant_state.h"
+#include "src/txn/tally.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/role_status.h"
@@ -640,10 +641,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (IsDeposedBy(audited.result.status()))
       return Stop(audited.result.status());
     if (audited.result.ok() && !audited.result->finding.empty()) {  // PA-45
-      return Stop(absl::DataLossError(
-          audited.result->finding +
-          ". Put the current data or log back, or run `trivet txn accept` with "
-          "the database; then restart the participant"));
+      return Stop(absl::DataLossError(audited.result->finding +
+                                      internal::kAfterAFinding));
     }
     const bool was_open = IsOpenTo(coordinator);
     const bool has_waived =

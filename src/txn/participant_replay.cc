@@ -3,7 +3,6 @@
 // Rebuilds the participant's state from its log.
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -68,19 +67,15 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
     peer.received = peer.issued = peer.durable = last.record->horizon;
     keep(last, &peer.horizon_ticket);
   }
-  std::map<PeerId, LogIndex> last_commits;
+  for (const auto& [coordinator, number] : facts.LastCommits()) {  // PA-52
+    if (has_markers_) peers_[coordinator].auditor.last_commit = number;
+  }
   for (const auto& [key, fact] : facts.branches) {
     std::unique_ptr<LocalBranch> branch = RestoreBranch(fact);
     // A restored coordinator may have issued the id again, and the resource may
     // have committed the branch under its first use.
     branch->may_vote_yes = !has_markers_;
     Peer& peer = peers_[key.coordinator];
-    if (has_markers_ && branch->applied && branch->answer_durable &&
-        !branch->verdict &&
-        fact.resolved.index > last_commits[key.coordinator]) {  // PA-52
-      last_commits[key.coordinator] = fact.resolved.index;
-      peer.auditor.last_commit = key.number;
-    }
     if (branch->Finished()) {
       if (facts.IsPassed(key)) {
         if (has_markers_ && branch->decision() == Decision::kCommit)

@@ -108,6 +108,8 @@ absl::Status ResourceClaim::Finish(LogStore* log, const PeerTable& peers,
     status = resource_->Fence(participant_, claimed->epoch);  // P7
   self->has_fence = !absl::IsUnimplemented(status);
   if (!self->has_fence) return absl::OkStatus();
+  if (absl::IsDataLoss(status))
+    return WithContext("participant " + Quoted(participant_), status);
   status = WithContext(
       absl::StrCat("fencing the resource of participant ", Quoted(participant_),
                    " at epoch ", claimed->epoch),
@@ -140,10 +142,10 @@ absl::Status ResourceClaim::Compare(const LogOwner& owner) {
   }
   const std::string mismatch = DescribeMismatch(owner, identity_);
   if (mismatch.empty()) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat(
-      "participant ", Quoted(participant_), ": ", mismatch,
-      ". If there is no better one, run `trivet txn accept` with the "
-      "log and the database"));
+  return absl::DataLossError(
+      absl::StrCat("participant ", Quoted(participant_), ": ", mismatch,
+                   ". If there is no better one, run `trivet txn accept` with "
+                   "the logs and the databases"));
 }
 
 absl::Status ResourceClaim::Record(Epoch epoch_min, LogStore* log,

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <set>
 #include <string>
@@ -28,6 +29,7 @@ namespace {
 // How the data differs from a coordinator's account.
 struct Difference {
   bool IsEmpty() const { return lost.empty() && missing == 0; }
+  bool IsInData() const { return !lost.empty() || missing > 0; }
 
   std::vector<TxnNumber> lost;  // Committed, but neither prepared nor marked.
   int64_t missing = 0;          // Negative if the data has more commits.
@@ -144,6 +146,44 @@ absl::StatusOr<std::string> CheckWithoutCount(const std::string& coordinator,
   return Explain(coordinator, difference);
 }
 
+// What still differs of the stored finding.
+absl::StatusOr<Difference> CompareAgain(const Tally& tally,
+                                        MarkerTables* tables) {
+  if (!tables->status().ok()) return tables->status();
+  if (tally.finding.empty()) return Difference();
+  const std::optional<AuditRequest> request = DecodeAudit(tally.finding);
+  if (request) return Compare(tally, *request, tables);
+  return absl::UnimplementedError(
+      "trivet_tally has a finding that this trivet cannot read; use a newer "
+      "one");
+}
+
+void Accept(const Difference& difference, Tally* tally, MarkerTables* tables) {
+  for (const TxnNumber lost : difference.lost) tables->AddMarker(lost);
+  if (tally->count) *tally->count += difference.missing;
+  tally->finding.clear();
+}
+
+// The request that a coordinator would cause if it knew the data's horizon, and
+// had nothing undecided.
+AuditRequest RequestFor(const LoggedAccount& account, const Tally& tally,
+                        bool has_count) {
+  AuditRequest request;
+  request.horizon = tally.horizon;
+  if (!has_count) {
+    request.lost = account.unended;
+    if (account.last_commit) request.lost.push_back(*account.last_commit);
+    return request;
+  }
+  CommitStatement& statement = request.statement.emplace();
+  statement.next = {std::numeric_limits<int64_t>::max(), 0};
+  for (const TxnNumber number : account.unended) {
+    if (number >= tally.horizon) statement.unacknowledged.push_back(number);
+  }
+  statement.acknowledged = account.commits - statement.unacknowledged.size();
+  return request;
+}
+
 bool IsSame(const Tally& a, const Tally& b) {
   return a.horizon == b.horizon && a.count == b.count && a.origin == b.origin &&
          a.finding == b.finding;
@@ -218,24 +258,58 @@ absl::StatusOr<std::string> ReviewFinding(const std::string& coordinator,
                                           const std::string& accepted,
                                           MarkerTables* tables) {
   Tally tally = tables->ReadTally().value_or(Tally());
-  if (!tables->status().ok()) return tables->status();
-  if (tally.finding.empty()) return "";
-  const std::optional<AuditRequest> request = DecodeAudit(tally.finding);
-  if (!request) {
-    return absl::UnimplementedError(
-        "trivet_tally has a finding that this trivet cannot read; use a newer "
-        "one");
-  }
-  const Difference difference = Compare(tally, *request, tables);
-  std::string text = Explain(coordinator, difference);
+  const absl::StatusOr<Difference> difference = CompareAgain(tally, tables);
+  if (!difference.ok()) return difference.status();
+  std::string text = Explain(coordinator, *difference);
   if (!text.empty() && text == accepted) {
-    for (const TxnNumber lost : difference.lost) tables->AddMarker(lost);
-    if (tally.count) *tally.count += difference.missing;
-    tally.finding.clear();
+    Accept(*difference, &tally, tables);
     tables->WriteTally(tally);
   }
   if (!tables->status().ok()) return tables->status();
   return text;
+}
+
+absl::Status CheckNoStoredLoss(const std::string& coordinator,
+                               MarkerTables* tables) {
+  const absl::StatusOr<Difference> difference =
+      CompareAgain(tables->ReadTally().value_or(Tally()), tables);
+  if (!tables->status().ok()) return tables->status();
+  if (!difference.ok() || !difference->IsInData()) return difference.status();
+  return absl::DataLossError(Explain(coordinator, *difference) +
+                             kAfterAFinding);
+}
+
+absl::StatusOr<Review> ReviewAgainstLogs(const std::string& coordinator,
+                                         const LoggedAccount& account,
+                                         const std::string& accepted,
+                                         MarkerTables* tables) {
+  const std::optional<Tally> stored = tables->ReadTally();
+  Tally tally = stored.value_or(Tally());
+  const bool has_count = account.origin && tally.count &&
+                         (!stored || stored->origin == *account.origin);
+  const absl::StatusOr<Difference> earlier = CompareAgain(tally, tables);
+  if (!earlier.ok()) return earlier.status();
+  const Difference difference =
+      has_count || earlier->IsEmpty()
+          ? Compare(tally, RequestFor(account, tally, has_count), tables)
+          : *earlier;
+  // Data that fits the log again has still lost what an audit has found.
+  const bool shows_earlier = difference.IsEmpty() && earlier->IsInData();
+  Review review = {Explain(coordinator, shows_earlier ? *earlier : difference),
+                   difference.missing < 0};
+  if (!review.text.empty() && review.text == accepted) {
+    Accept(difference, &tally, tables);
+    if (has_count) tally.origin = *account.origin;
+    // The participant looks for this marker whenever it gets no count.
+    if (account.last_commit && *account.last_commit >= tally.horizon &&
+        !tables->HasMarker(*account.last_commit)) {
+      tables->AddMarker(*account.last_commit);
+      if (tally.count) --*tally.count;
+    }
+    tables->WriteTally(tally);
+  }
+  if (!tables->status().ok()) return tables->status();
+  return review;
 }
 
 }  // namespace internal

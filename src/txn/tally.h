@@ -80,6 +80,33 @@ TRIVET_EXPORT absl::StatusOr<std::string> ReviewFinding(
     const std::string& coordinator, const std::string& accepted,
     MarkerTables* tables);
 
+// kDataLoss if the stored finding is one that only other data could cure.
+TRIVET_EXPORT absl::Status CheckNoStoredLoss(const std::string& coordinator,
+                                             MarkerTables* tables);
+
+inline constexpr char kAfterAFinding[] =
+    ". Put the current data or log back, or run `trivet txn accept` with the "
+    "logs and the databases; then restart the participant";
+
+// What the logs of a coordinator and a participant record of their commits.
+struct LoggedAccount {
+  std::optional<TxnNumber> origin;  // Missing if there is no count.
+  uint64_t commits = 0;
+  std::vector<TxnNumber> unended;        // Those commits that are sent again.
+  std::optional<TxnNumber> last_commit;  // See AuditRequest.
+};
+
+struct Review {
+  std::string text;  // Empty if nothing differs.
+  bool log_lacks_commits = false;
+};
+
+// Like ReviewFinding, but it also finds what the next audit would find.
+// REQUIRES: the participant has got no other commit since `account` was read.
+TRIVET_EXPORT absl::StatusOr<Review> ReviewAgainstLogs(
+    const std::string& coordinator, const LoggedAccount& account,
+    const std::string& accepted, MarkerTables* tables);
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -164,7 +164,9 @@ class TRIVET_EXPORT Resource {
   // Each branch of this epoch then commits a marker row with its id. Apply
   // needs no `work`, and fails with kDataLoss for a commit that has neither a
   // branch nor a marker. If the stored epoch had no markers, each coordinator's
-  // branches below its id in `waivers` are not audited.
+  // branches below its id in `waivers` are not audited. Fails with kDataLoss
+  // while the data has a loss that an audit has found, and no operator has
+  // accepted.
   virtual absl::Status FenceWithMarkers(const std::string& /*participant*/,
                                         Epoch /*epoch*/,
                                         const std::vector<TxnId>& /*waivers*/) {

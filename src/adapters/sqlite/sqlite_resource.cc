@@ -305,9 +305,10 @@ class SqliteResourceImpl final : public SqliteResource {
           sql.Run(
               "DELETE FROM trivet_branch_time WHERE txn NOT IN (SELECT txn "
               "FROM trivet_branch)");
-          if (waivers != nullptr)
-            SqlMarkers(&sql, &SqliteDialect(), participant)
-                .BeginTerm(stored->epoch, epoch, *waivers);
+          if (waivers == nullptr) return true;
+          absl::Status status = SqlMarkers(&sql, &SqliteDialect(), participant)
+                                    .BeginTerm(stored->epoch, epoch, *waivers);
+          if (!status.ok()) return status;
           return true;
         });
     if (!fenced.ok()) return fenced.status();

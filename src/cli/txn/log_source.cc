@@ -162,9 +162,9 @@ class LogSource : public TxnSource {
     return Decide<Heuristic>(id, decision);
   }
 
-  // It is no verdict, because the coordinator has made this decision.
-  absl::Status Save(const TxnId& id) override {
-    return Decide<Resolved>(id, Decision::kCommit);
+  // After a verdict, the participant would ask the coordinator for ever.
+  absl::Status Conclude(const TxnId& id, Decision decision) override {
+    return Decide<Resolved>(id, decision);
   }
 
  private:

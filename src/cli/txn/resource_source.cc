@@ -10,11 +10,13 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/cli/txn/txn_source.h"
 #include "src/databases/resource_data.h"
 #include "src/databases/sql_markers.h"
 #include "trivet/txn/coordinator_machine.h"
+#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -63,6 +65,10 @@ class ResourceSource final : public TxnSource {
   // A marker of this transaction proves the commit, whatever a log says.
   absl::Status ReadDecision(const TxnId& id, TxnReport* report) override {
     const auto logged = report->branches.find(name());
+    if (logged != report->branches.end()) {
+      absl::Status status = ReadHasMarkers(&logged->second);
+      if (!status.ok()) return status;
+    }
     const bool is_expected =
         logged != report->branches.end() && logged->second.is_prepared;
     // A running participant may have prepared it since Read.
@@ -112,7 +118,30 @@ class ResourceSource final : public TxnSource {
                                    : absl::OkStatus();
   }
 
+  // The marker of a branch that only its participant can commit is written
+  // now, so that `accept` counts it.
+  absl::Status Conclude(const TxnId& id, Decision decision) override {
+    if (data_->can_finish()) return Resolve(id, decision);
+    if (decision == Decision::kAbort) return absl::OkStatus();
+    return data_->WithMarkers(
+        /*may_write=*/true, [&](internal::SqlMarkers& markers) {
+          markers.Of(id.coordinator)->AddMarker(id.number);
+          return absl::OkStatus();
+        });
+  }
+
  private:
+  absl::Status ReadHasMarkers(BranchReport* branch) {
+    const absl::StatusOr<Resource::Identity> identity = data_->Identify();
+    if (!identity.ok()) return identity.status();
+    return data_->WithMarkers(
+        /*may_write=*/false, [&](internal::SqlMarkers& markers) {
+          branch->has_markers =
+              identity->epoch != 0 && markers.CoverTerm(identity->epoch);
+          return absl::OkStatus();
+        });
+  }
+
   const std::unique_ptr<internal::ResourceData> data_;
   std::set<TxnId> prepared_;
 };

@@ -6,10 +6,12 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -23,6 +25,8 @@
 #include "src/txn/codec.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/host/log_store.h"
+#include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_message.h"
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
@@ -43,6 +47,19 @@ StoredLog StoredLog::InFolder(const std::string& directory) {
       });
   log.directory_ = directory;
   return log;
+}
+
+std::map<TxnKey, CommitDecided> StoredLog::UnendedCommits() const {
+  std::map<TxnKey, CommitDecided> commits;
+  for (const LoggedRecord& logged : records_) {
+    if (const auto* commit = std::get_if<CommitDecided>(&logged.record))
+      commits[commit->txn] = *commit;
+  }
+  for (const LoggedRecord& logged : records_) {
+    if (const auto* ended = std::get_if<Ended>(&logged.record))
+      commits.erase(ended->txn);
+  }
+  return commits;
 }
 
 absl::Status StoredLog::Load(const Reader& read) {

@@ -7,6 +7,7 @@
 #define TRIVET_SRC_CLI_TXN_STORED_LOG_H_
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -19,6 +20,7 @@
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_message.h"
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
@@ -41,6 +43,9 @@ class StoredLog {
   bool is_read() const { return is_read_; }
   const std::vector<LoggedRecord>& records() const { return records_; }
   internal::PeerTable& peers() { return peers_; }
+
+  // The last copy of each commit that a coordinator has not ended.
+  std::map<TxnKey, CommitDecided> UnendedCommits() const;
 
   // Does not disturb the log's role.
   absl::Status Read();

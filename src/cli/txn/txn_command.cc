@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/cli/text.h"
+#include "src/cli/txn/txn_audit.h"
 #include "src/cli/txn/txn_output.h"
 #include "src/cli/txn/txn_repair.h"
 #include "src/cli/txn/txn_source.h"
@@ -235,8 +236,7 @@ absl::Status AcceptOrRetire(const TxnCommand& command,
     if (LacksCommit(report))
       out << "repair by hand: " << TxnText(id, report, /*with_work=*/true);
   }
-  out << "Restart all candidates of the stopped roles. If an audit then "
-         "finds that commits differ, accept that too.\n";
+  out << "Restart all candidates of the stopped roles.\n";
   return status;
 }
 
@@ -256,25 +256,35 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
   auto reports = Collect(sources, &id);
   if (!reports.ok()) return reports.status();
   absl::Status status = CheckAgrees(sources, id, reports->at(id), decision);
+  const TxnReport before = reports->at(id);
   // A marker proves the commit, and no coordinator's log here has it.
-  const bool is_lost = reports->at(id).has_marker && !reports->at(id).is_resent;
-  std::vector<TxnSource*> locked;
+  const bool is_lost = before.has_marker && !before.is_resent;
+  bool has_coordinator = false;
   for (const auto& source : sources) {
-    if (status.ok() && !is_lost && source->Decides(id))
-      status = source->LockCoordinator(reports->at(id));
+    if (!status.ok() || is_lost || !source->Decides(id)) continue;
+    has_coordinator = true;
+    status = source->LockCoordinator(before);
   }
+  std::vector<TxnSource*> locked;     // These finish their branch.
+  std::vector<TxnSource*> concluded;  // These also end its doubt.
   for (const auto& source : sources) {
-    if (!status.ok() || !FinishesBranch(*source, sources, reports->at(id)))
-      continue;
-    // Only the participant can finish such a branch, and it may have stopped.
-    const bool may_depose =
-        is_lost || reports->at(id).branches.at(source->name()).is_in_data;
-    status = may_depose ? source->LockOrDepose() : source->Lock();
-    locked.push_back(source.get());
+    if (!status.ok() || !IsPreparedIn(*source, before)) continue;
+    const BranchReport& branch = before.branches.at(source->name());
+    const bool is_final = !has_coordinator && branch.has_markers;
+    if (FinishesBranch(*source, sources, before)) {
+      // Only the participant can finish such a branch, and it may have stopped.
+      status = is_lost || is_final || branch.is_in_data ? source->LockOrDepose()
+                                                        : source->Lock();
+      (is_final ? concluded : locked).push_back(source.get());
+    } else if (is_final &&
+               (source->data() != nullptr || source->LockOrDepose().ok())) {
+      concluded.push_back(source.get());
+    }
   }
   if (!status.ok()) return status;
-  if (locked.empty()) return GiveUp(sources, id, reports->at(id), confirm);
-  status = confirm(reports->at(id), kResolveWarning);
+  if (locked.empty() && concluded.empty())
+    return GiveUp(sources, id, before, confirm);
+  status = confirm(before, kResolveWarning);
   if (!status.ok()) return status;
 
   reports = Collect(sources, &id);  // It may have been decided meanwhile.
@@ -287,11 +297,37 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
   if (!status.ok()) return status;
   for (TxnSource* const source : locked) {
     if (IsPreparedIn(*source, reports->at(id)))
-      status.Update(is_lost ? source->Save(id) : source->Resolve(id, decision));
+      status.Update(source->Resolve(id, decision));
+  }
+  // No log or marker may record what its database has failed to do.
+  std::stable_partition(concluded.begin(), concluded.end(),
+                        [&](TxnSource* source) {
+                          return FinishesBranch(*source, sources, before);
+                        });
+  for (TxnSource* const source : concluded) {
+    if (status.ok() && IsPreparedIn(*source, reports->at(id)))
+      status = source->Conclude(id, decision);
   }
   return {status.code(),
           absl::StrCat(status.message(),
                        "; repeat the command for the remaining branches")};
+}
+
+void NameWhatIsLeft(const TxnSources& sources, const TxnId& id,
+                    std::ostream& out) {
+  const absl::StatusOr<TxnReports> reports = Collect(sources, &id);
+  if (!reports.ok()) return;
+  for (const auto& [name, branch] : reports->at(id).branches) {
+    if (branch.is_in_data) {
+      out << Brief(name)
+          << " applies it in its next term; start it if it is not running\n";
+    } else if (branch.is_prepared && branch.has_markers &&
+               LogOf(sources, id.coordinator) == nullptr) {
+      out << "the log of " << Brief(name)
+          << " is still in doubt; stop that participant, and repeat this "
+             "command\n";
+    }
+  }
 }
 
 absl::Status List(const TxnInputs& inputs, bool json, std::ostream& out,
@@ -345,7 +381,9 @@ absl::Status RunTxn(const TxnCommand& command, std::istream& in,
                   err << TxnText(*id, report, /*with_work=*/true) << warning;
                   return Confirm(command, NameOf(command.decision), in, err);
                 });
-    if (status.ok()) out << "resolved: " << NameOf(command.decision) << "\n";
+    if (!status.ok()) return status;
+    out << "resolved: " << NameOf(command.decision) << "\n";
+    NameWhatIsLeft(sources, *id, out);
     return status;
   }
   const auto reports = Collect(sources, &*id);

@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/cli/text.h"
 #include "src/cli/txn/stored_log.h"
+#include "src/cli/txn/txn_audit.h"
 #include "src/cli/txn/txn_source.h"
 #include "src/databases/resource_data.h"
 #include "src/databases/sql_markers.h"
@@ -66,31 +67,6 @@ LogOwner OwnerOf(const StoredLog& log) {
   return {log.is_read() && log.records().empty() ? log.name() : ""};
 }
 
-// --- Audits ------------------------------------------------------------------
-
-absl::Status AcceptFinding(ResourceData* data, const std::string& coordinator,
-                           const std::string& text) {
-  return data->WithMarkers(/*may_write=*/true, [&](SqlMarkers& markers) {
-    const auto now = ReviewFinding(coordinator, text, markers.Of(coordinator));
-    return !now.ok() || *now == text ? now.status() : Changed();
-  });
-}
-
-absl::Status AddFindings(ResourceData* data, std::vector<Repair>* repairs) {
-  return data->WithMarkers(/*may_write=*/false, [&](SqlMarkers& markers) {
-    for (const std::string& coordinator : markers.Coordinators()) {
-      const auto text = ReviewFinding(coordinator, "", markers.Of(coordinator));
-      if (!text.ok()) return text.status();
-      if (text->empty()) continue;
-      repairs->push_back(
-          {Where(*data) + ": " + *text, [data, coordinator, seen = *text] {
-             return AcceptFinding(data, coordinator, seen);
-           }});
-    }
-    return absl::OkStatus();
-  });
-}
-
 // --- A coordinator's log -----------------------------------------------------
 
 // Raises `epoch` to the highest that `witness` knows of `coordinator`.
@@ -118,6 +94,19 @@ absl::Status RaiseEpoch(const TxnSource& coordinator, TxnSource& witness,
 }
 
 // The next term's ids must be above those of the lost past.
+absl::Status PassLostTerms(const TxnSources& sources, TxnSource* source,
+                           Epoch epoch) {
+  absl::Status status;
+  for (const auto& witness : sources)
+    status.Update(RaiseEpoch(*source, *witness, &epoch));
+  if (!status.ok()) return status;
+  StoredLog* const log = source->log();
+  return log->Amend(epoch, [log] {
+    if (!internal::OutdatedAt(log->records())) return Records();
+    return Records{HorizonPassed{log->peers().Intern("accepted"), {}}};
+  });
+}
+
 void AddOutdated(const TxnSources& sources, TxnSource* source,
                  std::vector<Repair>* repairs) {
   StoredLog* const log = source->log();
@@ -129,15 +118,8 @@ void AddOutdated(const TxnSources& sources, TxnSource* source,
       {absl::StrCat("the coordinator's log ", Shown(log->name()),
                     " has gone back in time; the commits that it has lost "
                     "count as aborted"),
-       [&sources, source, log, least = missing->epoch] {
-         Epoch epoch = least;
-         absl::Status status;
-         for (const auto& witness : sources)
-           status.Update(RaiseEpoch(*source, *witness, &epoch));
-         if (!status.ok()) return status;
-         return log->Amend(epoch, [log] {
-           return Records{HorizonPassed{log->peers().Intern("accepted"), {}}};
-         });
+       [&sources, source, least = missing->epoch] {
+         return PassLostTerms(sources, source, least);
        }});
 }
 
@@ -167,6 +149,7 @@ absl::Status Bind(StoredLog* log, ResourceData* data,
 struct Named {
   std::vector<StoredLog*> logs;
   std::vector<ResourceData*> data;
+  bool is_mismatched = false;
 };
 
 // An audit needs the participant's log or the coordinator's as a second party.
@@ -174,9 +157,7 @@ absl::Status AddWhatNoAuditCovers(const TxnSources& sources, ResourceData* data,
                                   std::string* text) {
   return data->WithMarkers(/*may_write=*/false, [&](SqlMarkers& markers) {
     for (const std::string& coordinator : markers.Coordinators()) {
-      if (std::none_of(sources.begin(), sources.end(), [&](const auto& source) {
-            return source->Decides({coordinator, {}});
-          })) {
+      if (LogOf(sources, coordinator) == nullptr) {
         absl::StrAppend(
             text, ". These sources also lack the log of ", Shown(coordinator),
             ", so nothing can check the data: if it is a backup, it has lost "
@@ -206,23 +187,57 @@ absl::Status AddMismatch(const TxnSources& sources, const Named& participant,
   return AddWhatNoAuditCovers(sources, data, &repairs->back().text);
 }
 
+// --- Audits ------------------------------------------------------------------
+
+absl::Status AcceptFinding(const TxnSources& sources, const DataAudit& audit,
+                           const std::string& coordinator,
+                           const std::string& text) {
+  const absl::StatusOr<internal::Review> now = audit.Run(coordinator, text);
+  if (!now.ok()) return now.status();
+  if (now->text != text) return Changed();
+  // A coordinator that runs on a file log notices lost terms by itself.
+  TxnSource* const source = LogOf(sources, coordinator);
+  if (!now->log_lacks_commits || source == nullptr ||
+      !source->log()->Lock("").ok())
+    return absl::OkStatus();
+  return PassLostTerms(sources, source, 0);
+}
+
+absl::Status AddFindings(const TxnSources& sources, const Named& participant,
+                         std::vector<Repair>* repairs) {
+  // With several databases of one name, the logs may belong to another one.
+  static const auto* const no_logs = new TxnSources;
+  const bool is_clear = participant.data.size() == 1;
+  for (ResourceData* const data : participant.data) {
+    const DataAudit audit(is_clear ? &sources : no_logs, data,
+                          is_clear && participant.logs.size() == 1
+                              ? participant.logs.front()
+                              : nullptr);
+    const auto coordinators = audit.Coordinators(participant.is_mismatched);
+    if (!coordinators.ok()) return coordinators.status();
+    for (const std::string& coordinator : *coordinators) {
+      const absl::StatusOr<internal::Review> review =
+          audit.Run(coordinator, "");
+      if (!review.ok()) return review.status();
+      if (review->text.empty()) continue;
+      repairs->push_back({Where(*data) + ": " + review->text,
+                          [&sources, audit, coordinator, seen = review->text] {
+                            return AcceptFinding(sources, audit, coordinator,
+                                                 seen);
+                          }});
+    }
+  }
+  return absl::OkStatus();
+}
+
 // --- Retirement --------------------------------------------------------------
 
 // Returns the unfinished commits that name `participant`, without that name. At
 // replay, the last copy of a commit counts.
 Records CommitsWithout(StoredLog* log, const std::string& participant) {
-  std::map<TxnKey, CommitDecided> commits;
-  for (const LoggedRecord& logged : log->records()) {
-    if (const auto* commit = std::get_if<CommitDecided>(&logged.record))
-      commits[commit->txn] = *commit;
-  }
-  for (const LoggedRecord& logged : log->records()) {
-    if (const auto* ended = std::get_if<Ended>(&logged.record))
-      commits.erase(ended->txn);
-  }
   Records records;
   const PeerId retired = log->peers().Intern(participant);
-  for (auto& [txn, commit] : commits) {
+  for (auto& [txn, commit] : log->UnendedCommits()) {
     const auto found =
         std::find(commit.yes_voters.begin(), commit.yes_voters.end(), retired);
     if (found == commit.yes_voters.end()) continue;
@@ -247,13 +262,11 @@ absl::StatusOr<std::vector<Repair>> FindLosses(const TxnSources& sources) {
     }
   }
   absl::Status status;
-  for (const auto& [name, participant] : participants) {
+  for (auto& [name, participant] : participants) {
     const size_t before = repairs.size();
     status.Update(AddMismatch(sources, participant, &repairs));
-    // A finding may stem from another log. The next audit repeats a true one.
-    if (repairs.size() > before) continue;
-    for (ResourceData* const data : participant.data)
-      status.Update(AddFindings(data, &repairs));
+    participant.is_mismatched = repairs.size() > before;
+    status.Update(AddFindings(sources, participant, &repairs));
   }
   if (!status.ok()) return status;
   return repairs;
@@ -284,7 +297,11 @@ absl::StatusOr<std::vector<Repair>> PlanRetirement(
       return absl::FailedPreconditionError(absl::StrCat(
           Where(*data), " has ", prepared->size(), " prepared, such as ",
           Shown(prepared->front().id.ToString()),
-          "; start it until it has drained, or use `trivet txn resolve`"));
+          data->can_finish()
+              ? "; start it until it has drained, or use `trivet txn resolve`"
+              : "; only its own confirm and cancel can finish them, so start "
+                "it under that name until it has drained. If their coordinator "
+                "is gone, first use `trivet txn resolve`"));
     }
     if (data->is_exclusive())
       repairs.push_back(

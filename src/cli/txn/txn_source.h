@@ -40,6 +40,8 @@ struct BranchReport {
   bool is_in_data = false;  // The participant's database has it.
   // Its participant's log has not finished it. The data may know better.
   bool is_open_in_log = false;
+  bool has_markers =
+      false;  // Its database was read, and its last term had them.
 };
 
 // What the sources together record about one transaction.
@@ -103,9 +105,10 @@ class TxnSource {
   // Like Lock, but lets Resolve and Save depose a participant.
   virtual absl::Status LockOrDepose() { return Lock(); }
 
-  // Replaces Resolve for a commit that its coordinator's log has lost.
-  virtual absl::Status Save(const TxnId& id) {
-    return Resolve(id, Decision::kCommit);
+  // Replaces Resolve if no coordinator will ever answer for `id`. REQUIRES: the
+  // participant has markers, which notice a later answer that differs.
+  virtual absl::Status Conclude(const TxnId& id, Decision decision) {
+    return Resolve(id, decision);
   }
 
   // Whether it has an unfinished commit of `id`, and how to stop waiting for

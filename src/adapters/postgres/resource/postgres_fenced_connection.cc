@@ -114,7 +114,10 @@ absl::Status PostgresFencedConnection::CreateTables() {
         return Continue(Sql(kHasResourceTables, ""));
       });
   if (!found.status.ok() || found.Value(0) == "t") return found.status;
-  return Continue(Sql(kCreateResourceTables, "")).status;
+  // With the markers' tables, `trivet txn accept` can audit new data at once.
+  return Continue(Sql(kCreateResourceTables, "") + ";" +
+                  Sql(kCreateMarkerTables, ""))
+      .status;
 }
 
 absl::StatusOr<Resource::Identity> PostgresFencedConnection::Identify(
@@ -170,10 +173,10 @@ absl::Status PostgresFencedConnection::RaiseEpoch(
     status = ContinueWith([&](SqlSession& sql) {
       const SqlDialect dialect =
           PostgresDialect(server_->target.schema, participant);
-      SqlMarkers(&sql, &dialect, participant)
+      return SqlMarkers(&sql, &dialect, participant)
           .BeginTerm(previous, epoch, *waivers);
-      return absl::OkStatus();
     });
+    if (absl::IsDataLoss(status)) return status;
   }
   if (status.ok())
     status = Continue(Sql(kRaiseEpoch, participant, epoch) + "; COMMIT").status;

@@ -3,6 +3,7 @@
 // A service whose stores go back in time, and the tool's ways out. East keeps
 // its data in PostgreSQL or SQLite. The logs and west are in PostgreSQL.
 
+#include <chrono>
 #include <future>
 #include <map>
 #include <memory>
@@ -185,6 +186,16 @@ struct Service : ::testing::Test {
     });
   }
 
+  // Waits until a participant has checked its data without its coordinator.
+  void ExpectNoCheckFails(const std::string& name) {
+    const ElectedRole& role = *roles[name];
+    Eventually([&] {
+      return role.Counters().messages_sent >= 8 ||
+             absl::IsDataLoss(role.Health());
+    });
+    EXPECT_EQ(role.Health(), absl::OkStatus());
+  }
+
   std::string Accept() const {
     cli::TxnCommand command = {Sources()};
     command.accepts = true;
@@ -274,7 +285,13 @@ TEST_P(ServiceLossTest, DataThatGoesBackDuringATermStopsItsParticipant) {
   ASSERT_EQ(InEast(Restore(data_tables)), "");
   EXPECT_THAT(LossOf(*roles["east"]), HasSubstr("lacks 3 of the commits"));
   bank.reset();
-  EXPECT_THAT(LossOf(Start("east")), HasSubstr("lacks 3 of the commits"));
+  // It does not serve for a moment, even after a term without markers.
+  roles.erase("east");
+  ASSERT_EQ(data["east"]->Fence(
+                "east", data["east"]->Identify("east").value().epoch + 1),
+            absl::OkStatus());
+  EXPECT_THAT(data["east"]->FenceWithMarkers("east", 100, {}).ToString(),
+              ContainsRegex("DATA_LOSS.*lacks 3 of the commits"));
   StartBank();
   EXPECT_THAT(Accept(), HasSubstr("lacks 3 of the commits"));
   Start("east");
@@ -282,7 +299,7 @@ TEST_P(ServiceLossTest, DataThatGoesBackDuringATermStopsItsParticipant) {
   EXPECT_TRUE(absl::IsAlreadyExists(Pay("a")));
 }
 
-TEST_P(ServiceLossTest, DataOfAnEarlierTermIsJoinedToTheLogAndThenAudited) {
+TEST_P(ServiceLossTest, DataOfAnEarlierTermNeedsOneAcceptance) {
   StartAll();
   ASSERT_EQ(InEast(Save(data_tables)), "");
   Start("east");
@@ -291,11 +308,48 @@ TEST_P(ServiceLossTest, DataOfAnEarlierTermIsJoinedToTheLogAndThenAudited) {
   roles.erase("east");
   ASSERT_EQ(InEast(Restore(data_tables)), "");
   EXPECT_THAT(LossOf(Start("east")), HasSubstr("backup or a clone"));
-  EXPECT_THAT(Accept(), ContainsRegex("accepted: .*backup or a clone"));
-  EXPECT_THAT(LossOf(Start("east")), HasSubstr("lacks 1 of the commits"));
-  EXPECT_THAT(Accept(), HasSubstr("accepted: "));
+  EXPECT_THAT(Accept(),
+              AllOf(ContainsRegex("accepted: .*backup or a clone"),
+                    ContainsRegex("accepted: .*lacks 1 of the commits")));
+  bank.reset();  // East checks its last commit instead.
+  Start("east");
+  ExpectNoCheckFails("east");
+  StartBank();
+  EXPECT_EQ(Pay("next"), absl::OkStatus());
+}
+
+TEST_P(ServiceLossTest, DataThatIsLostNeedsOneAcceptance) {
+  StartAll();
+  roles.erase("east");
+  data.erase("east");
+  for (const std::string& table : data_tables)
+    ASSERT_EQ(InEast("DROP TABLE " + table), "");
+  ASSERT_EQ(InEast(is_sqlite ? "DROP TABLE trivet_branch; DROP TABLE "
+                               "trivet_branch_time; DROP TABLE trivet_format"
+                             : kAccountSchema),
+            "");
+  EXPECT_THAT(LossOf(Start("east")), HasSubstr("another resource"));
+  EXPECT_THAT(Accept(), ContainsRegex("accepted: .*lacks 1 of the commits"));
   Start("east");
   EXPECT_EQ(Pay("next"), absl::OkStatus());
+}
+
+TEST_P(ServiceLossTest, TheToolFindsALossBeforeAnyRoleAndNoneUnderLoad) {
+  StartAll();
+  ASSERT_EQ(InEast(Save(data_tables)), "");
+  std::future<void> load = std::async(std::launch::async, [&] {
+    for (int i = 0; i < 40; ++i)
+      EXPECT_EQ(Pay(absl::StrCat("k", i)), absl::OkStatus());
+  });
+  Eventually([&] {
+    EXPECT_THAT(TxnTool({Sources()}), ::testing::Not(HasSubstr("loss:")));
+    return load.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+  });
+  AwaitQuiet();
+  roles.clear();
+  ASSERT_EQ(InEast(Restore(data_tables)), "");
+  EXPECT_THAT(TxnTool({Sources()}),
+              ContainsRegex("loss: .*east.*lacks [0-9]+ of the commits"));
 }
 
 TEST_P(ServiceLossTest, DataThatGoesBackIsNoticedWithoutItsCoordinator) {
@@ -480,7 +534,10 @@ TEST_P(ServiceLossTest, AParticipantIsRenamed) {
   const std::string id = CommitWithoutEast();
   EXPECT_THAT(TxnTool({{Sources().back()}}),
               AllOf(HasSubstr(id), ContainsRegex("east +prepared +for")));
-  EXPECT_THAT(Retire("east"), HasSubstr("has 1 prepared"));
+  EXPECT_THAT(
+      Retire("east"),
+      ContainsRegex(is_sqlite ? "has 1 prepared.*start it under that name"
+                              : "has 1 prepared"));
   cli::TxnCommand without_data = {{Url("postgres")}};
   without_data.retired = "east";
   EXPECT_THAT(TxnTool(without_data, "retire"),
@@ -519,14 +576,15 @@ TEST_P(ServiceLossTest, ACoordinatorsLogThatGoesBackStopsItAndSavesTheBranch) {
   EXPECT_THAT(LossOf(*bank), HasSubstr("gone back in time"));
   EXPECT_THAT(Accept(), HasSubstr("commit it first"));
   EXPECT_THAT(Resolve(id, Decision::kCommit), HasSubstr("resolved: commit"));
-  EXPECT_THAT(Accept(), ContainsRegex("accepted: .*bank"));
+  EXPECT_THAT(
+      Accept(),
+      AllOf(
+          ContainsRegex("accepted: .*log bank"),
+          ContainsRegex(
+              "accepted: [^\n]*east[^\n]*lacks 1 of the commits in the data"),
+          ContainsRegex(
+              "accepted: [^\n]*west[^\n]*lacks 1 of the commits in the data")));
   StartBank();
-  EXPECT_THAT(LossOf(Start("east")),
-              HasSubstr("lacks 1 of the commits in the data"));
-  EXPECT_THAT(LossOf(*roles["west"]),
-              HasSubstr("lacks 1 of the commits in the data"));
-  EXPECT_THAT(Accept(), AllOf(ContainsRegex("accepted: .*east"),
-                              ContainsRegex("accepted: .*west")));
   Start("east");
   Start("west");
   EXPECT_EQ(Pay("next"), absl::OkStatus());
@@ -546,9 +604,9 @@ TEST_P(ServiceLossTest, ARunningParticipantKeepsACommitThatTheToolHasSaved) {
   EXPECT_THAT(Resolve(id, Decision::kCommit), HasSubstr("resolved: commit"));
   EXPECT_THAT(Accept(), ContainsRegex("accepted: .*bank"));
   StartBank();
-  EXPECT_THAT(LossOf(*roles["east"]),
-              HasSubstr("lacks 1 of the commits in the data"));
-  EXPECT_EQ(InEast("SELECT count(*) FROM entry"), "2");
+  EXPECT_EQ(Pay("next"), absl::OkStatus());
+  AwaitQuiet();
+  EXPECT_EQ(InEast("SELECT count(*) FROM entry"), "3");
 }
 
 TEST_F(Service, TheToolReadsTheGoldenTimeOfASqliteBranch) {
@@ -618,6 +676,10 @@ TEST_F(Service, OneAcceptancePassesAllTermsThatALogHasLost) {
   EXPECT_THAT(Accept(), HasSubstr("accepted: "));
   EXPECT_GE(
       std::stoi(InLogs("SELECT epoch FROM trivet_log WHERE name = 'bank'")), 6);
+  Start("east");
+  Start("west");
+  StartBank();
+  EXPECT_EQ(Pay("next"), absl::OkStatus());
 }
 
 TEST_F(Service, ABranchInAnotherDatabaseOfTheServerIsALoss) {
@@ -654,8 +716,11 @@ TEST_P(ServiceLossTest, TheToolAbortsTheBranchOfACoordinatorThatIsGone) {
   ASSERT_EQ(Start("east").AwaitServing(kPatience), absl::OkStatus());
   EXPECT_THAT(Resolve(id, Decision::kAbort), HasSubstr("resolved: abort"));
   Eventually([&] {
-    return PreparedOf(*data["east"]).value_or(std::vector<TxnId>(1)).empty();
+    return PreparedOf(*data["east"]).value_or(std::vector<TxnId>(1)).empty() &&
+           roles["east"]->Health().ok() &&
+           roles["east"]->Status().unfinished.empty();
   });
+  EXPECT_EQ(TxnTool({Sources()}), "0 unfinished\n");
 }
 
 TEST_F(Service, TheToolAbortsTheBranchOfAnAbsentParticipant) {

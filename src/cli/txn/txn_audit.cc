@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/cli/txn/txn_audit.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <variant>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/cli/txn/stored_log.h"
+#include "src/cli/txn/txn_source.h"
+#include "src/databases/sql_markers.h"
+#include "src/txn/commit_counts.h"
+#include "src/txn/logged_branches.h"
+#include "src/txn/tally.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_message.h"
+#include "trivet/txn/txn_record.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace cli {
+
+TxnSource* LogOf(const TxnSources& sources, const std::string& coordinator) {
+  for (const auto& source : sources) {
+    if (source->log() != nullptr && source->Decides({coordinator, {}}))
+      return source.get();
+  }
+  return nullptr;
+}
+
+absl::StatusOr<std::set<std::string>> DataAudit::Coordinators(
+    bool is_replaced) const {
+  std::set<std::string> names;
+  absl::Status status = data_->WithMarkers(
+      /*may_write=*/false, [&](internal::SqlMarkers& markers) {
+        for (const std::string& name : markers.Coordinators())
+          names.insert(name);
+        return absl::OkStatus();
+      });
+  if (!status.ok()) return status;
+  if (!is_replaced) return names;
+  for (const auto& source : *sources_) {
+    StoredLog* const log = source->log();
+    if (log == nullptr) continue;
+    for (const LoggedRecord& logged : log->records()) {
+      if (const auto* commit = std::get_if<CommitDecided>(&logged.record))
+        names.insert(log->peers().Name(commit->txn.coordinator));
+    }
+  }
+  if (log_ == nullptr) return names;
+  for (const auto& [peer, number] :
+       internal::LoggedBranches(log_->records()).LastCommits())
+    names.insert(log_->peers().Name(peer));
+  return names;
+}
+
+absl::StatusOr<internal::LoggedAccount> DataAudit::ReadAccount(
+    const std::string& coordinator) const {
+  internal::LoggedAccount account;
+  if (log_ != nullptr) {
+    for (const auto& [peer, number] :
+         internal::LoggedBranches(log_->records()).LastCommits()) {
+      if (log_->peers().Name(peer) == coordinator) account.last_commit = number;
+    }
+  }
+  TxnSource* const source = LogOf(*sources_, coordinator);
+  if (source == nullptr) return account;
+  StoredLog* const log = source->log();
+  if (absl::Status status = log->Read(); !status.ok()) return status;
+  const PeerId participant = log->peers().Intern(data_->participant());
+  const internal::CommitCounts counts(log->records());
+  account.origin = counts.origin();
+  account.commits = counts.Of(participant);
+  for (const auto& [txn, commit] : log->UnendedCommits()) {
+    if (!internal::HoldsCounts(txn) &&
+        std::count(commit.yes_voters.begin(), commit.yes_voters.end(),
+                   participant) > 0)
+      account.unended.push_back(txn.number);
+  }
+  return account;
+}
+
+absl::StatusOr<internal::Review> DataAudit::Run(
+    const std::string& coordinator, const std::string& accepted) const {
+  const absl::StatusOr<Resource::Identity> identity = data_->Identify();
+  if (!identity.ok()) return identity.status();
+  const absl::StatusOr<internal::LoggedAccount> account =
+      ReadAccount(coordinator);
+  if (!account.ok()) return account.status();
+  absl::StatusOr<internal::Review> review = internal::Review();
+  absl::Status status =
+      data_->WithMarkers(!accepted.empty(), [&](internal::SqlMarkers& markers) {
+        review = ReviewAgainstLogs(coordinator,
+                                   markers.CoverTerm(identity->epoch)
+                                       ? *account
+                                       : internal::LoggedAccount(),
+                                   accepted, markers.Of(coordinator));
+        return review.status();
+      });
+  if (!status.ok()) return status;
+  if (review->text.empty() || !accepted.empty()) return review;
+  // A participant that goes on committing makes its own audits.
+  const absl::StatusOr<internal::LoggedAccount> later =
+      ReadAccount(coordinator);
+  if (!later.ok()) return later.status();
+  return later->commits == account->commits ? review : internal::Review();
+}
+
+}  // namespace cli
+TRIVET_NAMESPACE_END
+}  // namespace trivet
