@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
+#include "src/txn/symptoms.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
@@ -69,8 +70,7 @@ inline Vote VoteOverloaded(absl::Duration patience) {
 }
 
 inline absl::Status KeyInProgress() {
-  return absl::UnavailableError(
-      "another transaction with this key is in progress");
+  return absl::UnavailableError(kKeyInProgress);
 }
 
 // For a branch that has a marker, or is below the data's horizon.

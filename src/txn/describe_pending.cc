@@ -61,6 +61,12 @@ absl::Status CheckNotExpired(const TransportStatus& network) {
                                 ", so new connections fail; replace its files");
 }
 
+absl::Status NotHeard() {
+  return absl::UnavailableError(
+      "its peers are connected, but none of their messages arrives; check that "
+      "they can reach this process");
+}
+
 void DescribePending(const std::vector<PendingBranch>& pending,
                      MonotonicTime now, const SharedPeers& peers,
                      const Transport& transport, const std::string& self,
@@ -68,8 +74,15 @@ void DescribePending(const std::vector<PendingBranch>& pending,
   const TransportStatus network = transport.Diagnose();
   status->certificate_expiry = network.certificate_expiry;
   status->warnings = symptoms.Warnings(now);
-  if (const absl::Status expired = CheckNotExpired(network); !expired.ok())
-    status->warnings.emplace_back(expired.message());
+  status->obstacle = CheckNotExpired(network);
+  if (!status->obstacle.ok())
+    status->warnings.emplace_back(status->obstacle.message());
+  if (const auto failures = symptoms.DescribeFailures(now))
+    status->obstacle.Update(absl::UnavailableError(*failures));
+  for (const std::string& participant : symptoms.SilentParticipants(now)) {
+    if (IsConnected(network, participant) && !symptoms.HeardAnyoneLately(now))
+      status->obstacle.Update(NotHeard());
+  }
   if (!network.certificate_error.ok()) {
     status->warnings.push_back(
         absl::StrCat("the new certificate is not in use: ",

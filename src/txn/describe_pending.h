@@ -21,7 +21,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Sets `unfinished` and `certificate_expiry` for the role at address `self`.
+// Sets all but `health` for the role at address `self`.
 void DescribePending(const std::vector<PendingBranch>& pending,
                      MonotonicTime now, const SharedPeers& peers,
                      const Transport& transport, const std::string& self,
@@ -36,6 +36,9 @@ TRIVET_EXPORT bool IsCutOff(const TransportStatus& network,
                             const std::string& role);
 
 TRIVET_EXPORT absl::Status CheckNotExpired(const TransportStatus& network);
+
+// The RoleStatus::obstacle of a role that its peers may be unable to reach.
+absl::Status NotHeard();
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

@@ -122,7 +122,7 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
   void Prepare(Machine::Prepare prepare);
   void Apply(Machine::Apply apply);
   void Audit(Machine::Audit audit);
-  void WarnOfAudits(std::vector<std::string>* warnings) const;
+  void WarnOfAudits(RoleStatus* status) const;
   std::vector<TxnKey> KeysOf(const std::vector<TxnId>& ids);
 
   // Returns a `done` callback for the resource. It enqueues the event that
@@ -251,7 +251,7 @@ RoleStatus Participant::Impl::StatusWithWarnings() const {
   if (status.health.ok()) {
     for (std::string& warning : resource_->SafetyWarnings())
       status.warnings.push_back(std::move(warning));
-    WarnOfAudits(&status.warnings);
+    WarnOfAudits(&status);
   }
   const absl::Status scan =
       Inspect([](const Machine& machine) { return machine.scan_error(); });
@@ -264,23 +264,25 @@ RoleStatus Participant::Impl::StatusWithWarnings() const {
   return status;
 }
 
-void Participant::Impl::WarnOfAudits(std::vector<std::string>* warnings) const {
+void Participant::Impl::WarnOfAudits(RoleStatus* status) const {
   for (const Machine::Audited& audit :
        Inspect([](const Machine& m) { return m.FailedAudits(); })) {
     const std::string name = peers().IdOf({audit.coordinator, {}}).coordinator;
     const std::string peer(internal::AddressOf(name));
     const absl::Status& error = audit.result.status();
     if (!absl::IsDeadlineExceeded(error)) {
-      warnings->push_back(
+      status->warnings.push_back(
           absl::StrCat("lost commits go unnoticed until Resource::Audit "
                        "succeeds; it failed with ",
                        error.message()));
     } else if (internal::IsConnected(transport().Diagnose(), peer) &&
                !symptoms().DescribeReplacement(name).has_value()) {
-      warnings->push_back(absl::StrCat(
+      status->warnings.push_back(absl::StrCat(
           "coordinator ", internal::Quoted(peer),
           " is connected but does not answer; check that it has a leader, and "
           "that it can reach this process at one of its addresses"));
+      if (!symptoms().HeardAnyoneLately(executor()->Now()))
+        status->obstacle.Update(internal::NotHeard());
     }
   }
 }
@@ -368,7 +370,7 @@ void Participant::Impl::Prepare(Machine::Prepare prepare) {
   }
   auto done = MakeCompletion(
       [txn = prepare.txn, now = executor()->Now()](Impl& self, Vote&& vote) {
-        self.symptoms().NoteOwnVote(vote, now);
+        self.symptoms().NoteOwnVote(&vote, now);
         return Machine::Voted{txn, std::move(vote)};
       });
   if (prepare.key.empty()) {

@@ -2,10 +2,12 @@
 
 #include "src/txn/symptoms.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -78,21 +80,62 @@ std::optional<std::string> Symptoms::DescribeReplacement(
       Whole(found->second.name), kOtherLogRemedy);
 }
 
-void Symptoms::NoteOwnVote(const Vote& vote, MonotonicTime now) {
+bool Symptoms::HeardAnyoneLately(MonotonicTime now) const {
   const PlainLock lock(&mu_);
-  if (vote.kind != Vote::kNo || vote.is_refusal) {
+  return std::any_of(heard_.begin(), heard_.end(), [now](const auto& entry) {
+    return now - entry.second.at < kLately;
+  });
+}
+
+void Symptoms::NoteOwnVote(Vote* vote, MonotonicTime now) {
+  const PlainLock lock(&mu_);
+  if (vote->kind != Vote::kNo || vote->is_refusal) {
     failures_ = {};
     return;
   }
-  if (vote.obstacle == Vote::kHeldRow) return;  // The resource names the row.
-  if (vote.obstacle == Vote::kOverload) {
+  // The resource names a held row itself.
+  if (vote->obstacle == Vote::kHeldRow || vote->reason == kKeyInProgress)
+    return;
+  if (vote->obstacle == Vote::kOverload) {
+    if (failures_.IsRecent(now))
+      absl::StrAppend(&vote->reason,
+                      "; an earlier one failed: ", last_failure_);
     if (!overloads_.IsRecent(now)) overloads_ = {};
     overloads_.Add(now);
-    last_overload_ = vote.reason;
+    last_overload_ = vote->reason;
     return;
   }
   failures_.Add(now);
-  last_failure_ = vote.reason;
+  last_failure_ = vote->reason;
+}
+
+std::string Symptoms::FailuresText(MonotonicTime now) const {
+  // A failure that takes a time-out repeats only slowly.
+  const bool is_steady =
+      failures_.count >= kFailuresForWarning ||
+      (failures_.count > 1 && failures_.last - failures_.first >= kLately / 2);
+  if (!is_steady || !failures_.IsRecent(now)) return "";
+  return absl::StrCat("the resource has failed all ", failures_.count,
+                      " branches of the last ", Age(failures_.first, now),
+                      "; repair the cause, which is: ", last_failure_);
+}
+
+std::optional<std::string> Symptoms::DescribeFailures(MonotonicTime now) const {
+  const PlainLock lock(&mu_);
+  std::string text = FailuresText(now);
+  // A failure has the time at which its branch arrived, and may take long.
+  if (text.empty() || now - failures_.last >= 3 * kLately) return std::nullopt;
+  return text;
+}
+
+std::vector<std::string> Symptoms::SilentParticipants(MonotonicTime now) const {
+  const PlainLock lock(&mu_);
+  std::vector<std::string> names;
+  for (const auto& [participant, streak] : silent_) {
+    if (streak.count >= kSilencesForWarning && streak.IsRecent(now))
+      names.push_back(participant);
+  }
+  return names;
 }
 
 void Symptoms::NoteSilence(const std::string& participant, MonotonicTime now) {
@@ -120,12 +163,8 @@ void Symptoms::NoteInquiryForOtherLog(const std::string& participant,
 std::vector<std::string> Symptoms::Warnings(MonotonicTime now) const {
   const PlainLock lock(&mu_);
   std::vector<std::string> warnings;
-  if (failures_.count >= kFailuresForWarning && failures_.IsRecent(now)) {
-    warnings.push_back(
-        absl::StrCat("the resource has failed all ", failures_.count,
-                     " branches of the last ", Age(failures_.first, now),
-                     "; repair the cause, which is: ", last_failure_));
-  }
+  if (std::string text = FailuresText(now); !text.empty())
+    warnings.push_back(std::move(text));
   if (overloads_.count >= kFailuresForWarning && overloads_.IsRecent(now)) {
     warnings.push_back(
         absl::StrCat("the resource has turned ", overloads_.count,
@@ -135,10 +174,10 @@ std::vector<std::string> Symptoms::Warnings(MonotonicTime now) const {
   for (const auto& [participant, streak] : silent_) {
     if (streak.count < kSilencesForWarning || !streak.IsRecent(now)) continue;
     warnings.push_back(absl::StrCat(
-        "participant ", Whole(participant), " has sent no vote for ",
-        Age(streak.first, now), ", and ", streak.count,
-        " transactions have timed out; check that its leader runs, and is "
-        "reachable at one of its addresses"));
+        "participant ", Whole(participant),
+        " has sent no vote in time for the last ", streak.count,
+        " transactions; check that its leader runs, is reachable at one of its "
+        "addresses, and is not stuck in its resource"));
   }
   if (other_log_.IsRecent(now)) warnings.push_back(other_log_text_);
   return warnings;

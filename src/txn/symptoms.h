@@ -26,6 +26,10 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// The reason of a no vote that says nothing about the resource's health.
+inline constexpr char kKeyInProgress[] =
+    "another transaction with this key is in progress";
+
 class Symptoms {
  public:
   // `name` is a participant's address, or a coordinator's full name.
@@ -33,15 +37,22 @@ class Symptoms {
                    MonotonicTime now);
   bool WasHeardLately(const std::string& address, MonotonicTime now) const;
 
+  bool HeardAnyoneLately(MonotonicTime now) const;
+
   // Says so if the address of `coordinator` now speaks for another log.
   std::optional<std::string> DescribeReplacement(
       const std::string& coordinator) const;
 
   // For a participant.
-  void NoteOwnVote(const Vote& vote, MonotonicTime now);
+  // Adds the earlier failures to a vote that blames the queue behind them.
+  void NoteOwnVote(Vote* vote, MonotonicTime now);
+
+  // Says so if the resource has failed all branches, and one of them lately.
+  std::optional<std::string> DescribeFailures(MonotonicTime now) const;
 
   // For a coordinator.
   void NoteSilence(const std::string& participant, MonotonicTime now);
+  std::vector<std::string> SilentParticipants(MonotonicTime now) const;
   void NoteVoteOf(const std::string& participant);
   void NoteInquiryForOtherLog(const std::string& participant,
                               std::string_view other, const std::string& self,
@@ -62,6 +73,10 @@ class Symptoms {
     MonotonicTime first;
     MonotonicTime last;
   };
+
+  // Empty unless they deserve a warning.
+  std::string FailuresText(MonotonicTime now) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   mutable PlainMutex mu_;
   std::map<std::string, Heard, std::less<>> heard_ ABSL_GUARDED_BY(mu_);

@@ -51,6 +51,11 @@ struct RoleStatus {
 
   // From Transport::Diagnose.
   absl::Time certificate_expiry = absl::InfiniteFuture();
+
+  // The warning that another process might not have: the resource fails every
+  // branch, no connected peer is heard, or the certificate has expired. An
+  // elected role gives way if this lasts. OK if there is none.
+  absl::Status obstacle = {};
 };
 
 TRIVET_NAMESPACE_END

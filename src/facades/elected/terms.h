@@ -28,6 +28,7 @@
 #include "src/facades/elected/election.h"
 #include "src/facades/elected/home.h"
 #include "src/facades/elected/log_memory.h"
+#include "src/facades/elected/patience.h"
 #include "src/facades/elected/resource_probe.h"
 #include "src/facades/elected/role_log.h"
 #include "src/internal/mutex_lock.h"
@@ -81,7 +82,8 @@ class TermsOf final : public Terms {
         name_(std::move(name)),
         election_(*election),
         resource_(resource),
-        open_(std::move(open)) {}
+        open_(std::move(open)),
+        patience_(election->options().lease_ttl) {}
 
   absl::Status Run(const OpenedLog& log, const HeldLock* lease) override {
     if (absl::Status cut_off = CheckNetwork(); !cut_off.ok()) return cut_off;
@@ -190,8 +192,7 @@ class TermsOf final : public Terms {
     return absl::OkStatus();
   }
 
-  bool HasWaitedLong(const Role& role) const {
-    const RoleStatus status = role.Status();
+  bool HasWaitedLong(const RoleStatus& status) const {
     return std::any_of(status.unfinished.begin(), status.unfinished.end(),
                        [this](const UnfinishedBranch& branch) {
                          return branch.age >= election_.options().lease_ttl / 3;
@@ -235,7 +236,7 @@ class TermsOf final : public Terms {
   }
 
   // Returns when the term must end: with an error if the resource, the log
-  // or the certificate are the cause.
+  // or the network are the cause.
   absl::Status Watch(Role* role, const OpenedLog& log, const HeldLock* lease,
                      std::weak_ptr<const void> route) {
     const auto ring = [alarm = election_.alarm()] { alarm->Ring(); };
@@ -246,6 +247,7 @@ class TermsOf final : public Terms {
     const auto goes_on_after = [&](absl::Duration pause) {
       return election_.Sleep(pause) && IsElected(lease) && role->Health().ok();
     };
+    patience_.BeginTerm(Now());
     while (goes_on_after(absl::ZeroDuration())) {
       const absl::Status trouble = probe.Poll(Now());
       election_.SetTrouble(trouble);
@@ -256,9 +258,12 @@ class TermsOf final : public Terms {
       fault.Update(
           claim_error.Wait(absl::ZeroDuration()).value_or(absl::OkStatus()));
       if (!fault.ok()) return fault;
+      const RoleStatus status = role->Status();
+      if (patience_.RunsOut(!status.obstacle.ok(), Now()))
+        return status.obstacle;
       // A role that only waits writes nothing, so it would not notice that
       // `trivet txn` has claimed its log to end that wait.
-      if (log.probe != nullptr && HasWaitedLong(*role)) {
+      if (log.probe != nullptr && HasWaitedLong(status)) {
         log.probe([ring, fail = claim_error.Callback()](
                       const absl::StatusOr<LogIndex>& index) {
           if (index.ok()) return;
@@ -315,6 +320,7 @@ class TermsOf final : public Terms {
   Election& election_;
   Resource* const resource_;
   const Open open_;
+  Patience patience_;
   std::atomic<bool> is_drained_{true};
   LogMemory memory_;             // A coordinator's.
   bool is_log_verified_ = true;  // Since the last term.

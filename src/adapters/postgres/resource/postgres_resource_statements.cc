@@ -261,9 +261,17 @@ absl::Status PostgresResourceStatements::Finish(const PostgresTerm& term,
 
 absl::StatusOr<std::vector<TxnId>> PostgresResourceStatements::List(
     const PostgresTerm& term) {
-  const QueryReply reply = connection_.Begin(
-      term, connection_.Sql(kListBranches, term.participant,
-                            SqlLiteral("trivet/" + target_.schema + "/")));
+  // An elected participant uses this call to learn whether it can serve.
+  QueryReply reply = connection_.Begin(term, "SHOW transaction_read_only");
+  if (reply.Value(0) == "on") {
+    return absl::UnavailableError(
+        target_.name +
+        " is read-only; check its disk, and default_transaction_read_only");
+  }
+  if (reply.status.ok())
+    reply = connection_.Continue(
+        connection_.Sql(kListBranches, term.participant,
+                        SqlLiteral("trivet/" + target_.schema + "/")));
   if (!reply.status.ok()) return reply.status;
   std::vector<TxnId> ids;
   std::map<std::string, int> others;

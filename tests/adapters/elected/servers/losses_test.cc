@@ -774,6 +774,26 @@ TEST_F(Service, AStandbyNamesTheLeaderAndChecksItsData) {
   EXPECT_EQ(bank->Counters().commits, 1U);
 }
 
+TEST_F(Service, ALeaderOnAReadOnlyDatabaseIsNotHealthy) {
+  StartAll();
+  const auto set = [&](const std::string& value) {
+    ASSERT_EQ(
+        InLogs("ALTER DATABASE east SET default_transaction_read_only = " +
+               value),
+        "");
+    InLogs(
+        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname "
+        "= 'east'");
+  };
+  set("on");
+  Eventually([&] {
+    return ::testing::Value(roles["east"]->Health().ToString(),
+                            HasSubstr("read-only"));
+  });
+  set("off");
+  EXPECT_EQ(Pay("next"), absl::OkStatus());
+}
+
 }  // namespace
 }  // namespace losses_test
 }  // namespace trivet

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Patience: decides when a leader with an obstacle lets a standby try.
+//
+// The leader cannot know whether a standby exists, or has the same obstacle. So
+// it waits twice as long each time, until it has served for a while without
+// one.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_FACADES_ELECTED_PATIENCE_H_
+#define TRIVET_SRC_FACADES_ELECTED_PATIENCE_H_
+
+#include <algorithm>
+
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class Patience {
+ public:
+  explicit Patience(absl::Duration least) : least_(least), wait_(least) {}
+
+  void BeginTerm(MonotonicTime now) {
+    since_ = now;
+    has_obstacle_ = false;
+  }
+
+  // Call it several times within `least`. Returns whether to end the term.
+  bool RunsOut(bool has_obstacle, MonotonicTime now) {
+    if (has_obstacle != has_obstacle_) since_ = now;
+    has_obstacle_ = has_obstacle;
+    if (!has_obstacle && now - since_ >= kCalmFactor * least_) wait_ = least_;
+    if (!has_obstacle || now - since_ < wait_) return false;
+    wait_ = std::min(2 * wait_, kFactorMax * least_);
+    return true;
+  }
+
+ private:
+  static constexpr int kCalmFactor = 4;
+  static constexpr int kFactorMax = 256;
+
+  const absl::Duration least_;
+  absl::Duration wait_;
+  MonotonicTime since_;  // When `has_obstacle_` was last changed.
+  bool has_obstacle_ = false;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_FACADES_ELECTED_PATIENCE_H_

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A leader that runs but gets nothing done lets its standby try.
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "src/facades/elected/patience.h"
+#include "tests/adapters/elected/account.h"
+#include "tests/support/real_time.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/adapters/elected/elected.h"
+#include "trivet/adapters/inprocess/inprocess_transport.h"
+#include "trivet/adapters/sqlite/sqlite_resource.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/transport.h"
+#include "trivet/txn/coordinator_machine.h"
+#include "trivet/txn/participant_machine.h"
+
+namespace trivet {
+namespace giving_way_test {
+namespace {
+
+// One process's access to the network. It reports that it is connected.
+struct Port : Transport {
+  explicit Port(InProcessTransport* network) : wire(network) {}
+
+  void Register(const std::string& role, RoleNetwork::Receiver receiver) {
+    wire->Register(role,
+                   [this, deliver = std::move(receiver)](Envelope envelope) {
+                     if (is_reachable) deliver(std::move(envelope));
+                   });
+  }
+  void Unregister(const std::string& role) const { wire->Unregister(role); }
+  void Send(Envelope envelope) override { wire->Send(std::move(envelope)); }
+  TransportStatus Diagnose() const override {
+    TransportStatus status;
+    status.certificate_has_expired = has_expired;
+    for (const char* const role : {"bank", "east"}) {
+      status.links.emplace_back().role = role;
+      status.links.back().connected = true;
+    }
+    return status;
+  }
+
+  InProcessTransport* const wire;
+  std::atomic<bool> is_reachable{true};
+  std::atomic<bool> has_expired{false};
+};
+
+struct GivingWayTest : ::testing::Test {
+  struct East {
+    std::unique_ptr<SqliteResource> data;
+    std::unique_ptr<ElectedParticipant> role;
+  };
+
+  GivingWayTest() {
+    where.lease_ttl = absl::Milliseconds(600);
+    where.drain_timeout = absl::ZeroDuration();
+  }
+
+  East StartEast(Port* port,
+                 const SqliteResourceOptions& how = SqliteAccount()) const {
+    ParticipantOptions options;
+    options.inquire_min = absl::Milliseconds(10);
+    East east = {SqliteResource::Open(folder.Sub("east"), how).value(),
+                 nullptr};
+    east.role = ElectedParticipant::Start({threads.get(), port}, "east",
+                                          east.data.get(), where, options)
+                    .value();
+    return east;
+  }
+  std::unique_ptr<ElectedCoordinator> StartBank(Port* port) const {
+    CoordinatorOptions options;
+    options.prepare_timeout = absl::Milliseconds(300);
+    return ElectedCoordinator::Start({threads.get(), port}, "bank", where,
+                                     options)
+        .value();
+  }
+  static absl::Status Pay(ElectedCoordinator& bank,
+                          absl::Duration timeout = kPatience) {
+    return bank.RunOnceOrError("k", {{"east", "k -1"}}, timeout).status();
+  }
+
+  const TempDir folder{WhereSyncsAreCheap()};
+  const std::unique_ptr<ThreadExecutor> threads =
+      ThreadExecutor::Create().value();
+  InProcessTransport network{threads.get()};
+  Port good{&network};
+  Port bad{&network};
+  ElectedOptions where = {"file://" + folder.Sub("logs"), /*create=*/true};
+};
+
+TEST_F(GivingWayTest, AParticipantThatItsCoordinatorCannotReach) {
+  const auto bank = StartBank(&good);
+  {
+    const East earlier = StartEast(&good);
+    ASSERT_EQ(bank->RunOnceOrError("first", {{"east", "first 1"}}, kPatience)
+                  .status(),
+              absl::OkStatus());
+  }
+  bad.is_reachable = false;
+  const East leader = StartEast(&bad);
+  ASSERT_EQ(leader.role->AwaitServing(kPatience), absl::OkStatus());
+  const East standby = StartEast(&good);
+  EXPECT_EQ(Pay(*bank), absl::OkStatus());
+  EXPECT_EQ(standby.role->Health(), absl::OkStatus());
+}
+
+TEST_F(GivingWayTest, ACoordinatorThatItsParticipantsCannotReach) {
+  const East east = StartEast(&good);
+  bad.is_reachable = false;
+  const auto leader = StartBank(&bad);
+  ASSERT_EQ(leader->AwaitServing(kPatience), absl::OkStatus());
+  const auto standby = StartBank(&good);
+  Eventually([&] {
+    EXPECT_FALSE(Pay(*leader, absl::Milliseconds(400)).ok());
+    return standby->Health().ok();
+  });
+  EXPECT_EQ(Pay(*standby), absl::OkStatus());
+}
+
+TEST_F(GivingWayTest, AnExpiredCertificateWithOpenConnections) {
+  const auto leader = StartBank(&bad);
+  ASSERT_EQ(leader->AwaitServing(kPatience), absl::OkStatus());
+  const auto standby = StartBank(&good);
+  bad.has_expired = true;
+  EXPECT_EQ(standby->AwaitServing(kPatience), absl::OkStatus());
+}
+
+TEST_F(GivingWayTest, AParticipantWhoseSqlAlwaysFails) {
+  SqliteResourceOptions broken = SqliteAccount();
+  broken.reserve = [](SqlSession& sql, const std::string& /*work*/) {
+    sql.Run("SELECT misspelt FROM account");
+    return "";
+  };
+  const East leader = StartEast(&bad, broken);
+  ASSERT_EQ(leader.role->AwaitServing(kPatience), absl::OkStatus());
+  const East standby = StartEast(&good);
+  EXPECT_EQ(Pay(*StartBank(&good)), absl::OkStatus());
+}
+
+TEST(PatienceTest, DoublesUntilATermHasBeenCalm) {
+  internal::Patience patience(absl::Seconds(10));
+  MonotonicTime now;
+  const auto seconds_until_it_runs_out = [&] {
+    int seconds = 0;
+    for (; seconds < 1000 && !patience.RunsOut(true, now); ++seconds)
+      now = now + absl::Seconds(1);
+    patience.BeginTerm(now);
+    return seconds;
+  };
+  patience.BeginTerm(now);
+  EXPECT_EQ(seconds_until_it_runs_out(), 10);
+  EXPECT_EQ(seconds_until_it_runs_out(), 20);
+  now = now + absl::Seconds(39);
+  EXPECT_FALSE(patience.RunsOut(false, now));
+  EXPECT_EQ(seconds_until_it_runs_out(), 40);
+  now = now + absl::Seconds(40);
+  EXPECT_FALSE(patience.RunsOut(false, now));
+  EXPECT_EQ(seconds_until_it_runs_out(), 10);
+}
+
+}  // namespace
+}  // namespace giving_way_test
+}  // namespace trivet
