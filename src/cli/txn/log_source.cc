@@ -134,7 +134,7 @@ class LogSource : public TxnSource {
     must_depose_ = !report.decision.has_value() &&
                    std::any_of(report.branches.begin(), report.branches.end(),
                                [](const auto& branch) {
-                                 return branch.second.is_in_reach;
+                                 return branch.second.is_in_data;
                                });
     if (report.decision.has_value() || must_depose_) return absl::OkStatus();
     return absl::FailedPreconditionError(
