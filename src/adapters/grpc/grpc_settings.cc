@@ -20,6 +20,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/adapters/grpc/listen_check.h"
 #include "src/adapters/grpc/own_certificate.h"
@@ -207,7 +208,9 @@ bool GrpcSettings::HasNewFiles() const {
 }
 
 absl::Status GrpcSettings::CheckStillValid() const {
-  if (!options_.tls.has_value()) return absl::OkStatus();
+  // This runs for each request, and parsing takes longer than a round trip.
+  if (!options_.tls.has_value() || absl::Now() < certificate()->expiry)
+    return absl::OkStatus();
   const absl::Status status =
       OwnCertificate::Inspect(certificate()->pem).status();
   return status.ok() ? status : Unfit(status.message());
