@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <deque>
+#include <limits>
 #include <memory>
 #include <string>
 #include <utility>
@@ -249,7 +251,9 @@ class RemoteLog final : public PlacedLog, ForkGuard {
 
     absl::Mutex writer_mu;
     std::unique_ptr<TableWriter> writer ABSL_PT_GUARDED_BY(writer_mu);
-    BatchThread<Operation> thread;
+    // Long enough for a lone client's next branch to arrive and be prepared.
+    BatchThread<Operation> thread{std::numeric_limits<size_t>::max(),
+                                  std::chrono::milliseconds(15)};
   };
 
   const std::shared_ptr<State> state_ = MakeForkSafe<State>();
