@@ -2,11 +2,15 @@
 
 #include "trivet/adapters/postgres/postgres_log_store.h"
 
+#include <libpq-fe.h>
+
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
@@ -60,7 +64,17 @@ WITH head AS (
     AND first_index >= $3 AND first_index < $5
 ), added AS (
   INSERT INTO $0.trivet_log_batch SELECT name, $4, $7 FROM head WHERE $6 > $4
-) SELECT true FROM head)sql";
+) SELECT true, $8 FROM head)sql";
+
+// On a session of its own, a write is one planned statement. Without the last
+// setting, a plan for a small table would stay until the next ANALYZE.
+constexpr char kPlanWrites[] = R"sql(
+SET default_transaction_isolation = 'read committed';
+SET default_transaction_read_only = off;
+SET client_min_messages = warning;
+SET lock_timeout = $0;
+SET enable_seqscan = off;
+PREPARE trivet_write (numeric, bigint, bigint, bigint, bigint, bytea) AS $1)sql";
 
 constexpr char kReadLogHead[] = R"sql(
 SELECT epoch, first_index, next_index FROM $0.trivet_log WHERE name = $1)sql";
@@ -99,8 +113,14 @@ class PostgresLogTable final : public LogTable {
 
   absl::StatusOr<bool> Write(const LogHead& from, const LogHead& to,
                              const std::string& batch) override {
-    return Change(Sql(kWriteLog, from.epoch, from.first, from.next, to.first,
-                      to.next, Bytea(batch)));
+    return Change(
+        [&](bool is_planned) {
+          return Sql(is_planned ? "EXECUTE trivet_write($2, $3, $4, $5, $6, $7)"
+                                : kWriteLog,
+                     from.epoch, from.first, from.next, to.first, to.next,
+                     Bytea(batch), MakeDurableSql());
+        },
+        /*may_plan=*/true);
   }
 
   absl::StatusOr<LogHead> ReadHead() override {
@@ -138,15 +158,37 @@ class PostgresLogTable final : public LogTable {
                             values...);
   }
 
-  // The transaction is one message, so a stopped client never holds the lock.
   absl::StatusOr<bool> Change(const std::string& sql) {
+    return Change([&](bool) { return sql; }, /*may_plan=*/false);
+  }
+
+  // A pooler may run the next statement in another session.
+  QueryReply PlanWrites(PostgresQuery* query) {
+    QueryReply reply = query->Run("SELECT pg_backend_pid()");
+    is_planned_ =
+        reply.Value(0) == absl::StrCat(PQbackendPID(connection_.handle()));
+    if (is_planned_ != true) return reply;
+    return query->Run(absl::Substitute(
+        kPlanWrites, absl::ToInt64Milliseconds(target_.answer_timeout * 0.8),
+        Sql(kWriteLog, "$1", "$2", "$3", "$4", "$5", "$6", MakeDurableSql())));
+  }
+
+  // The transaction is one message, so a stopped client never holds the lock.
+  absl::StatusOr<bool> Change(
+      absl::FunctionRef<std::string(bool is_planned)> sql, bool may_plan) {
     const absl::Duration timeout = target_.answer_timeout;
     const QueryReply reply = connection_.Run(
         /*is_durable=*/true, [&](PostgresQuery* query, bool check_standbys) {
+          if (may_plan && !check_standbys) {
+            QueryReply planned =
+                is_planned_.has_value() ? QueryReply() : PlanWrites(query);
+            if (!planned.status.ok()) return WithServer(std::move(planned));
+            if (is_planned_ == true) return WithServer(query->Run(sql(true)));
+          }
           return WithServer(query->Run(
               absl::StrCat(BeginDurableSql(timeout),
                            check_standbys ? CheckStandbysSql(timeout) : "", ";",
-                           sql, "; COMMIT")));
+                           sql(false), "; COMMIT")));
         });
     if (!reply.status.ok()) return reply.status;
     return !reply.rows.empty();
@@ -167,10 +209,14 @@ class PostgresLogTable final : public LogTable {
 
   const PostgresTarget target_;
   const std::string name_;
+  std::optional<bool> is_planned_;  // On this connection. Missing: not tried.
   // A write whose reply was lost may have happened, so it must not run again.
   PostgresBlockingConnection connection_{
-      [this] { return target_.ConnectAndWait(); }, target_.answer_timeout,
-      PostgresBlockingConnection::Retry::kNever};
+      [this] {
+        is_planned_.reset();
+        return target_.ConnectAndWait();
+      },
+      target_.answer_timeout, PostgresBlockingConnection::Retry::kNever};
 };
 
 }  // namespace

@@ -245,9 +245,10 @@ QueryReply PostgresFencedConnection::Plan(
   std::string sql;
   for (const PostgresPlan* const plan : plans) {
     if (!plans_.insert(plan).second) continue;
-    absl::StrAppend(&sql, "PREPARE ", plan->name, "(", plan->types, ") AS ",
-                    Sql(plan->text, term_.participant, "$1", "$2", "$3", "$4"),
-                    ";");
+    absl::StrAppend(
+        &sql, "PREPARE ", plan->name, "(", plan->types, ") AS ",
+        Sql(plan->text, term_.participant, "$1", "$2", "$3", "$4", "$5", "$6"),
+        ";");
   }
   if (++calls_with_plans_ == kCallsPerPlanning) {
     calls_with_plans_ = 0;

@@ -23,6 +23,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_waits.h"
+#include "src/adapters/postgres/resource/postgres_branch_plans.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_markers.h"
 #include "src/adapters/postgres/resource/postgres_row_watch.h"
@@ -48,53 +49,6 @@ constexpr char kNoSuchBranch[] = "42704";
 constexpr char kBranchInOtherDatabase[] = "0A000";
 constexpr char kOutOfSharedMemory[] =
     "53200";  // Also for max_prepared_transactions.
-
-// A prepared transaction keeps its advisory locks, also over a restart. So
-// these tell whether a branch with the same id or key is prepared. Rows are
-// read by a later statement, which sees a commit that has just freed a lock.
-constexpr char kLockId[] =
-    "set_config('trivet.has_id', "
-    "pg_try_advisory_xact_lock(hashtextextended($2, 0))::text, true)";
-constexpr char kLockKey[] = R"sql(
-set_config('trivet.has_key', pg_try_advisory_xact_lock(
-  hashtextextended('$0' || $1 || encode($2, 'hex'), 1))::text, true))sql";
-
-// The columns that BeginBranch returns. The last four need a key.
-enum BranchColumn : size_t {
-  kHasId,
-  kIsPast,
-  kHasKey,
-  kKeyIsKnown,
-  kKeyWork,
-  kKeyResult
-};
-
-constexpr PostgresPlan kReadIsPast = {"trivet_is_past", "text, bigint, bigint",
-                                      R"sql(
-SELECT set_config('trivet.is_past', (
-  EXISTS (SELECT FROM $0.trivet_marker WHERE participant = $1 AND coordinator = $2
-          AND epoch = $3 AND sequence = $4) OR
-  EXISTS (SELECT FROM $0.trivet_tally WHERE participant = $1 AND coordinator = $2
-          AND (horizon_epoch, horizon_sequence) > ($3, $4)))::text, true))sql"};
-
-constexpr char kReadWithoutKey[] = R"sql(
-SELECT current_setting('trivet.has_id') = 'true',
-  current_setting('trivet.is_past', true) = 'true')sql";
-
-constexpr PostgresPlan kReadKey = {"trivet_read_key", "bytea", R"sql(
-SELECT current_setting('trivet.has_id', true) = 'true',
-  current_setting('trivet.is_past', true) = 'true',
-  current_setting('trivet.has_key') = 'true', key IS NOT NULL,
-  encode(work, 'base64'), encode(result, 'base64')
-FROM (SELECT) AS one
-LEFT JOIN $0.trivet_request ON participant = $1 AND key = $2)sql"};
-
-constexpr PostgresPlan kAddKey = {
-    "trivet_add_key", "bytea, bytea, bytea",
-    "INSERT INTO $0.trivet_request VALUES ($1, $2, $3, $4)"};
-constexpr PostgresPlan kAddMarker = {
-    "trivet_add_marker", "text, bigint, bigint",
-    "INSERT INTO $0.trivet_marker VALUES ($1, $2, $3, $4)"};
 
 constexpr char kLockTally[] = R"sql(
 SELECT FROM $0.trivet_tally WHERE participant = $1 AND coordinator = $2
@@ -152,26 +106,22 @@ QueryReply PostgresResourceStatements::BeginBranch(const PostgresTerm& term,
   // With jitter, one side of a deadlock gives up first and the other succeeds.
   const auto half = static_cast<uint64_t>(
       absl::ToInt64Milliseconds(options_.lock_timeout) / 2);
-  std::string sql = absl::StrCat(
-      "BEGIN; SET LOCAL lock_timeout = ", half + RandomSeed() % (half + 1),
-      "; SET LOCAL statement_timeout = ",
-      absl::ToInt64Milliseconds(options_.statement_timeout), "; SELECT ",
-      connection_.Sql(kLockId, name, SqlLiteral(Prefix(term) + id.ToString())),
-      key.empty() ? "" : "," + connection_.Sql(kLockKey, name, Bytea(key)),
-      "; ");
-  std::vector<const PostgresPlan*> plans;
-  if (term.has_markers) {
-    plans = {&kReadIsPast, &kAddMarker};
-    absl::StrAppend(
-        &sql,
-        connection_.Call(kReadIsPast, name, SqlLiteral(id.coordinator),
-                         id.number.epoch, id.number.sequence),
-        "; ");
-  }
-  if (key.empty()) return connection_.Begin(term, sql + kReadWithoutKey, plans);
-  plans.insert(plans.end(), {&kReadKey, &kAddKey});
+  const auto& plans = PostgresBranchPlans::For(term.has_markers, !key.empty());
   return connection_.Begin(
-      term, sql + connection_.Call(kReadKey, name, Bytea(key)), plans);
+      term,
+      absl::StrCat(
+          "BEGIN; ",
+          connection_.Call(
+              plans.lock, name,
+              absl::StrCat("'", half + RandomSeed() % (half + 1), "'"),
+              absl::StrCat(
+                  "'", absl::ToInt64Milliseconds(options_.statement_timeout),
+                  "'"),
+              SqlLiteral(Prefix(term) + id.ToString()), Bytea(key)),
+          "; ",
+          connection_.Call(plans.read, name, SqlLiteral(id.coordinator),
+                           id.number.epoch, id.number.sequence, Bytea(key))),
+      {&plans.lock, &plans.read, &plans.store});
 }
 
 Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
@@ -219,18 +169,13 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
 
   // Only the role that prepares a branch may finish it.
   reply = connection_.Continue(absl::StrCat(
-      "RESET ROLE; SET LOCAL client_min_messages = warning; SELECT ",
-      MakeDurableSql(), "; ",
-      key.empty() ? ""
-                  : connection_.Call(kAddKey, term.participant, Bytea(key),
-                                     Bytea(work), Bytea(*result)) +
-                        "; ",
-      term.has_markers ? connection_.Call(kAddMarker, term.participant,
-                                          SqlLiteral(id.coordinator),
-                                          id.number.epoch, id.number.sequence) +
-                             "; "
-                       : "",
-      "PREPARE TRANSACTION ", SqlLiteral(gid)));
+      "RESET ROLE; ",
+      connection_.Call(
+          PostgresBranchPlans::For(term.has_markers, !key.empty()).store,
+          term.participant, SqlLiteral(id.coordinator), id.number.epoch,
+          id.number.sequence, Bytea(key), Bytea(key.empty() ? "" : work),
+          Bytea(key.empty() ? "" : *result)),
+      "; ", "PREPARE TRANSACTION ", SqlLiteral(gid)));
   if (reply.status.ok()) return VoteWith(Vote::kYes, *std::move(result));
   // It may be prepared. If this fails too, the next scan finds it.
   if (reply.lost || reply.unreplicated)
@@ -311,11 +256,17 @@ absl::Status PostgresResourceStatements::WarnOfForsaken(
 
 absl::StatusOr<std::optional<std::string>> PostgresResourceStatements::FindKey(
     const PostgresTerm& term, const std::string& key) {
+  const auto& plans =
+      PostgresBranchPlans::For(/*has_markers=*/false, /*has_key=*/true);
+  const std::string limit = absl::StrCat(
+      "'", absl::ToInt64Milliseconds(target_.answer_timeout * 0.8), "'");
+  // No branch has the empty gid.
   const QueryReply reply = connection_.Begin(
-      term, absl::StrCat(
-                LimitLockWaitsSql(target_.answer_timeout), "SELECT ",
-                connection_.Sql(kLockKey, term.participant, Bytea(key)), "; ",
-                connection_.Sql(kReadKey.text, term.participant, Bytea(key))));
+      term, absl::StrCat(connection_.Sql(plans.lock.text, term.participant,
+                                         limit, limit, "''", Bytea(key)),
+                         "; ",
+                         connection_.Sql(plans.read.text, term.participant,
+                                         "''", 0, 0, Bytea(key))));
   if (!reply.status.ok()) return absl::UnavailableError(reply.status.message());
   if (reply.Value(kKeyIsKnown) == "t") return BytesIn(reply, kKeyResult);
   if (reply.Value(kHasKey) == "f") return KeyInProgress();

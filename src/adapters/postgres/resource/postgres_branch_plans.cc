@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/postgres/resource/postgres_branch_plans.h"
+
+#include <array>
+#include <list>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "src/adapters/postgres/postgres_query.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+// A prepared transaction keeps its advisory locks, also over a restart. So
+// these tell whether a branch with the same id or key is prepared. Rows are
+// read by a later statement, which sees a commit that has just freed a lock.
+constexpr char kLockId[] = R"sql(
+SELECT set_config('lock_timeout', $2, true), set_config('statement_timeout', $3, true),
+  set_config('trivet.has_id', pg_try_advisory_xact_lock(hashtextextended($4, 0))::text, true))sql";
+constexpr char kLockKey[] = R"sql(,
+  set_config('trivet.has_key', pg_try_advisory_xact_lock(
+    hashtextextended('$0' || $1 || encode($5, 'hex'), 1))::text, true))sql";
+
+constexpr char kReadIsPast[] = R"sql(
+  EXISTS (SELECT FROM $0.trivet_marker WHERE participant = $1 AND coordinator = $2
+          AND epoch = $3 AND sequence = $4) OR
+  EXISTS (SELECT FROM $0.trivet_tally WHERE participant = $1 AND coordinator = $2
+          AND (horizon_epoch, horizon_sequence) > ($3, $4)))sql";
+constexpr char kReadKey[] = R"sql(,
+  current_setting('trivet.has_key') = 'true', key IS NOT NULL,
+  encode(work, 'base64'), encode(result, 'base64')
+FROM (SELECT) AS one
+LEFT JOIN $0.trivet_request ON participant = $1 AND key = $5)sql";
+
+constexpr char kAddKey[] =
+    "keyed AS (INSERT INTO $0.trivet_request VALUES ($1, $5, $6, $7))";
+constexpr char kAddMarker[] =
+    "marked AS (INSERT INTO $0.trivet_marker VALUES ($1, $2, $3, $4))";
+
+// Owns the strings that its plans point to.
+class Plans {
+ public:
+  Plans(bool has_markers, bool has_key) {
+    const std::string suffix =
+        absl::StrCat(has_markers ? "_marked" : "", has_key ? "_keyed" : "");
+    plans_.lock = Make("trivet_lock" + suffix, "text, text, text, bytea",
+                       absl::StrCat(kLockId, has_key ? kLockKey : ""));
+    plans_.read =
+        Make("trivet_read" + suffix, "text, bigint, bigint, bytea",
+             absl::StrCat("SELECT current_setting('trivet.has_id') = 'true', ",
+                          has_markers ? kReadIsPast : "false",
+                          has_key ? kReadKey : ""));
+    plans_.store = Make(
+        "trivet_store" + suffix, "text, bigint, bigint, bytea, bytea, bytea",
+        absl::StrCat(
+            has_markers || has_key ? "WITH " : "", has_key ? kAddKey : "",
+            has_markers && has_key ? ", " : "", has_markers ? kAddMarker : "",
+            " SELECT set_config('client_min_messages', 'warning', true), ",
+            MakeDurableSql()));
+  }
+
+  const PostgresBranchPlans& get() const { return plans_; }
+
+ private:
+  PostgresPlan Make(const std::string& name, const char* types,
+                    const std::string& text) {
+    return {strings_.emplace_back(name).c_str(), types,
+            strings_.emplace_back(text).c_str()};
+  }
+
+  std::list<std::string> strings_;
+  PostgresBranchPlans plans_ = {};
+};
+
+}  // namespace
+
+const PostgresBranchPlans& PostgresBranchPlans::For(bool has_markers,
+                                                    bool has_key) {
+  static const auto* const all = new std::array<Plans, 4>{
+      {{false, false}, {false, true}, {true, false}, {true, true}}};
+  return (*all)[(has_markers ? 2U : 0U) + (has_key ? 1U : 0U)].get();
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
