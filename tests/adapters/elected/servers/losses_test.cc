@@ -645,15 +645,25 @@ TEST_F(Service, AnAuditDoesNotOverwriteATallyThatIsBeingRestored) {
   Session dba(Url("east"));
   ASSERT_EQ(dba.Run("BEGIN; SELECT commits FROM trivet_tally FOR UPDATE"), "1");
   ASSERT_EQ(Pay("a"), absl::OkStatus());
-  // The commit is applied, and an audit waits for the row.
+  AwaitQuiet();
+  // The first audit that waits for the row may have a statement from before the
+  // acknowledgement. The one after it has not.
+  const std::string waiting =
+      "FROM pg_stat_activity WHERE datname = 'east' AND wait_event_type = "
+      "'Lock'";
+  std::string first;
   Eventually([&] {
-    return InEast("SELECT count(*) FROM trivet_marker") == "2" &&
-           InEast("SELECT count(*) FROM pg_locks WHERE NOT granted") != "0";
+    first =
+        InEast("SELECT CASE WHEN pg_cancel_backend(pid) THEN xact_start END " +
+               waiting);
+    return !first.empty();
+  });
+  Eventually([&] {
+    return InEast(absl::StrCat("SELECT count(*) ", waiting,
+                               " AND xact_start > '", first, "'")) == "1";
   });
   ASSERT_EQ(dba.Run(Restore(data_tables).substr(sizeof("BEGIN"))), "");
-  // The audit's statement may be from before the acknowledgement or after it.
-  EXPECT_THAT(LossOf(*roles["east"]),
-              ContainsRegex("lacks 1 of the commits|branch of 1 commit"));
+  EXPECT_THAT(LossOf(*roles["east"]), HasSubstr("lacks 1 of the commits"));
 }
 
 TEST_F(Service, OneAcceptancePassesAllTermsThatALogHasLost) {
