@@ -147,14 +147,14 @@ struct Service : ::testing::Test {
     return outcome.id.ToString();
   }
 
-  // East votes yes, and the other participant never does.
-  TxnId PrepareAtEast() {
-    EXPECT_TRUE(bank->With([](Coordinator& role) {
-      role.RunAsync({{"east", "k -1"}, {"absent", ""}}, {absl::Hours(1)},
+  // `name` votes yes, and the other participant never does.
+  TxnId PrepareAt(const std::string& name) {
+    EXPECT_TRUE(bank->With([&](Coordinator& role) {
+      role.RunAsync({{name, "k -1"}, {"absent", ""}}, {absl::Hours(1)},
                     [](const auto& /*outcome*/) {});
     }));
-    Eventually([&] { return !roles["east"]->Status().unfinished.empty(); });
-    return roles["east"]->Status().unfinished.at(0).id;
+    Eventually([&] { return !roles[name]->Status().unfinished.empty(); });
+    return roles[name]->Status().unfinished.at(0).id;
   }
 
   void AwaitCommitAtWest() const {
@@ -203,6 +203,15 @@ struct Service : ::testing::Test {
   }
   std::string Resolve(const std::string& id, Decision decision) const {
     return TxnTool({Sources(), id, decision, /*json=*/false, /*yes=*/true});
+  }
+  void ExpectThatOnlyAnAbortIsAllowed(const TxnId& id) const {
+    EXPECT_THAT(TxnTool({Sources()}),
+                AllOf(ContainsRegex("decision +unknown"),
+                      HasSubstr("an earlier one with this id")));
+    EXPECT_THAT(Resolve(id.ToString(), Decision::kCommit),
+                HasSubstr("cannot commit"));
+    EXPECT_THAT(Resolve(id.ToString(), Decision::kAbort),
+                HasSubstr("resolved: abort"));
   }
   std::string Retire(const std::string& name) const {
     cli::TxnCommand command = {Sources()};
@@ -285,6 +294,7 @@ TEST_P(ServiceLossTest, DataThatGoesBackDuringATermStopsItsParticipant) {
   ASSERT_EQ(InEast(Restore(data_tables)), "");
   EXPECT_THAT(LossOf(*roles["east"]), HasSubstr("lacks 3 of the commits"));
   bank.reset();
+  EXPECT_THAT(LossOf(Start("east")), HasSubstr("lacks 3 of the commits"));
   // It does not serve for a moment, even after a term without markers.
   roles.erase("east");
   ASSERT_EQ(data["east"]->Fence(
@@ -619,9 +629,21 @@ TEST_F(Service, TheToolReadsTheGoldenTimeOfASqliteBranch) {
               ContainsRegex("east +prepared +for"));
 }
 
-TEST_P(ServiceLossTest, AnOlderMarkerWithTheSameIdProvesNoCommit) {
+TEST_P(ServiceLossTest, AnOlderMarkerAtEastProvesNoCommitAtWest) {
   StartAll();
-  const TxnId id = PrepareAtEast();
+  const TxnId id = PrepareAt("west");
+  roles.clear();
+  ASSERT_EQ(
+      InEast(absl::StrCat(
+          "UPDATE trivet_marker SET sequence = ", id.number.sequence,
+          ", committed = committed - ", is_sqlite ? "60" : "interval '60 s'")),
+      "");
+  ExpectThatOnlyAnAbortIsAllowed(id);
+}
+
+TEST_P(ServiceLossTest, AnOlderMarkerAtWestProvesNoCommitAtEast) {
+  StartAll();
+  const TxnId id = PrepareAt("east");
   roles.clear();
   bank.reset();
   ASSERT_EQ(Session(Url("west"))
@@ -629,13 +651,7 @@ TEST_P(ServiceLossTest, AnOlderMarkerWithTheSameIdProvesNoCommit) {
                     "UPDATE trivet_marker SET sequence = ", id.number.sequence,
                     ", committed = committed - interval '60 s'")),
             "");
-  EXPECT_THAT(TxnTool({Sources()}),
-              AllOf(ContainsRegex("decision +unknown"),
-                    HasSubstr("an earlier one with this id")));
-  EXPECT_THAT(Resolve(id.ToString(), Decision::kCommit),
-              HasSubstr("cannot commit"));
-  EXPECT_THAT(Resolve(id.ToString(), Decision::kAbort),
-              HasSubstr("resolved: abort"));
+  ExpectThatOnlyAnAbortIsAllowed(id);
 }
 
 TEST_F(Service, AnAuditDoesNotOverwriteATallyThatIsBeingRestored) {
@@ -717,7 +733,7 @@ TEST_F(Service, BothRolesNameACoordinatorsTwoLogs) {
 
 TEST_P(ServiceLossTest, TheToolAbortsTheBranchOfACoordinatorThatIsGone) {
   StartAll();
-  const std::string id = PrepareAtEast().ToString();
+  const std::string id = PrepareAt("east").ToString();
   roles.erase("east");
   bank.reset();
   ASSERT_EQ(InLogs("DELETE FROM trivet_log_batch WHERE name = 'bank'; DELETE "
@@ -735,7 +751,7 @@ TEST_P(ServiceLossTest, TheToolAbortsTheBranchOfACoordinatorThatIsGone) {
 
 TEST_F(Service, TheToolAbortsTheBranchOfAnAbsentParticipant) {
   StartAll();
-  const std::string id = PrepareAtEast().ToString();
+  const std::string id = PrepareAt("east").ToString();
   roles.erase("east");
   EXPECT_THAT(Resolve(id, Decision::kCommit),
               HasSubstr("has recorded no commit"));
