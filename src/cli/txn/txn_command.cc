@@ -270,11 +270,11 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
   for (const auto& source : sources) {
     if (!status.ok() || !IsPreparedIn(*source, before)) continue;
     const BranchReport& branch = before.branches.at(source->name());
-    const bool is_final = !has_coordinator && branch.has_markers;
+    const bool is_final = is_lost || (!has_coordinator && branch.has_markers);
     if (FinishesBranch(*source, sources, before)) {
       // Only the participant can finish such a branch, and it may have stopped.
-      status = is_lost || is_final || branch.is_in_data ? source->LockOrDepose()
-                                                        : source->Lock();
+      status = is_final || branch.is_in_data ? source->LockOrDepose()
+                                             : source->Lock();
       (is_final ? concluded : locked).push_back(source.get());
     } else if (is_final &&
                (source->data() != nullptr || source->LockOrDepose().ok())) {

@@ -40,8 +40,8 @@ struct BranchReport {
   bool is_in_data = false;  // The participant's database has it.
   // Its participant's log has not finished it. The data may know better.
   bool is_open_in_log = false;
-  bool has_markers =
-      false;  // Its database was read, and its last term had them.
+  // Its database was read, and its last term had markers.
+  bool has_markers = false;
 };
 
 // What the sources together record about one transaction.
@@ -102,11 +102,12 @@ class TxnSource {
   // Ends the prepared branch. REQUIRES: Lock succeeded.
   virtual absl::Status Resolve(const TxnId& id, Decision decision) = 0;
 
-  // Like Lock, but lets Resolve and Save depose a participant.
+  // Like Lock, but lets Resolve and Conclude depose a participant.
   virtual absl::Status LockOrDepose() { return Lock(); }
 
-  // Replaces Resolve if no coordinator will ever answer for `id`. REQUIRES: the
-  // participant has markers, which notice a later answer that differs.
+  // Replaces Resolve if no coordinator will ever answer for `id`. REQUIRES: a
+  // marker proves the commit, or the participant has markers, which notice a
+  // later answer that differs.
   virtual absl::Status Conclude(const TxnId& id, Decision decision) {
     return Resolve(id, decision);
   }

@@ -820,6 +820,18 @@ TEST_F(Service, ALeaderOnAReadOnlyDatabaseIsNotHealthy) {
   EXPECT_EQ(Pay("next"), absl::OkStatus());
 }
 
+TEST_F(Service, AnAbortWithoutTheCoordinatorsLogIsReportedIfItWasACommit) {
+  StartAll();
+  const std::string id = CommitWithoutEast();
+  EXPECT_THAT(TxnTool({{Url("postgres") + "?log=east", Url("east")},
+                       id,
+                       Decision::kAbort,
+                       /*json=*/false,
+                       /*yes=*/true}),
+              HasSubstr("resolved: abort"));
+  EXPECT_THAT(LossOf(Start("east")), HasSubstr(id));
+}
+
 }  // namespace
 }  // namespace losses_test
 }  // namespace trivet
