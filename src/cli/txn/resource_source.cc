@@ -59,16 +59,14 @@ class ResourceSource final : public TxnSource {
       branch.age = age;
       if (work.has_value()) branch.work = work;
     }
-    return absl::OkStatus();
+    return ReadHasMarkers();
   }
 
   // A marker of this transaction proves the commit, whatever a log says.
   absl::Status ReadDecision(const TxnId& id, TxnReport* report) override {
     const auto logged = report->branches.find(name());
-    if (logged != report->branches.end()) {
-      absl::Status status = ReadHasMarkers(&logged->second);
-      if (!status.ok()) return status;
-    }
+    if (logged != report->branches.end())
+      logged->second.has_markers = has_markers_;
     const bool is_expected =
         logged != report->branches.end() && logged->second.is_prepared;
     // A running participant may have prepared it since Read.
@@ -131,12 +129,12 @@ class ResourceSource final : public TxnSource {
   }
 
  private:
-  absl::Status ReadHasMarkers(BranchReport* branch) {
+  absl::Status ReadHasMarkers() {
     const absl::StatusOr<Resource::Identity> identity = data_->Identify();
     if (!identity.ok()) return identity.status();
     return data_->WithMarkers(
         /*may_write=*/false, [&](internal::SqlMarkers& markers) {
-          branch->has_markers =
+          has_markers_ =
               identity->epoch != 0 && markers.CoverTerm(identity->epoch);
           return absl::OkStatus();
         });
@@ -144,6 +142,7 @@ class ResourceSource final : public TxnSource {
 
   const std::unique_ptr<internal::ResourceData> data_;
   std::set<TxnId> prepared_;
+  bool has_markers_ = false;
 };
 
 }  // namespace
