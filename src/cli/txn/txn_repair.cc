@@ -195,10 +195,10 @@ absl::Status AcceptFinding(const TxnSources& sources, const DataAudit& audit,
   const absl::StatusOr<internal::Review> now = audit.Run(coordinator, text);
   if (!now.ok()) return now.status();
   if (now->text != text) return Changed();
-  // A coordinator that runs on a file log notices lost terms by itself.
   TxnSource* const source = LogOf(sources, coordinator);
-  if (!now->log_lacks_commits || source == nullptr ||
-      !source->log()->Lock("").ok())
+  if (!now->log_lacks_commits || source == nullptr) return absl::OkStatus();
+  // A coordinator that runs on a file log notices lost terms by itself.
+  if (absl::IsFailedPrecondition(source->log()->Lock("")))
     return absl::OkStatus();
   return PassLostTerms(sources, source, 0);
 }
