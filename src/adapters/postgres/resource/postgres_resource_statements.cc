@@ -206,9 +206,10 @@ absl::Status PostgresResourceStatements::Finish(const PostgresTerm& term,
 
 absl::StatusOr<std::vector<TxnId>> PostgresResourceStatements::List(
     const PostgresTerm& term) {
-  // An elected participant uses this call to learn whether it can serve.
+  // An elected participant uses this call to learn whether it can serve. The
+  // recovery of a ResourceDatabase can finish branches without writing.
   QueryReply reply = connection_.Begin(term, "SHOW transaction_read_only");
-  if (reply.Value(0) == "on") {
+  if (reply.Value(0) == "on" && !term.is_database) {
     return absl::UnavailableError(
         target_.name +
         " is read-only; check its disk, and default_transaction_read_only");
