@@ -169,7 +169,7 @@ class PostgresLogTable final : public LogTable {
         reply.Value(0) == absl::StrCat(PQbackendPID(connection_.handle()));
     if (is_planned_ != true) return reply;
     return query->Run(absl::Substitute(
-        kPlanWrites, absl::ToInt64Milliseconds(target_.answer_timeout * 0.8),
+        kPlanWrites, LockWaitMillis(target_.answer_timeout),
         Sql(kWriteLog, "$1", "$2", "$3", "$4", "$5", "$6", MakeDurableSql())));
   }
 

@@ -5,6 +5,7 @@
 #include <libpq-fe.h>
 #include <postgres_ext.h>
 
+#include <cstdint>
 #include <string>
 
 #include "absl/strings/match.h"
@@ -42,9 +43,13 @@ $$do$$)sql";
 
 }  // namespace
 
+int64_t LockWaitMillis(absl::Duration answer_timeout) {
+  return absl::ToInt64Milliseconds(answer_timeout * 0.8);
+}
+
 std::string LimitLockWaitsSql(absl::Duration answer_timeout) {
-  return absl::StrCat("SET LOCAL lock_timeout = ",
-                      absl::ToInt64Milliseconds(answer_timeout * 0.8), "; ");
+  return absl::StrCat(
+      "SET LOCAL lock_timeout = ", LockWaitMillis(answer_timeout), "; ");
 }
 
 std::string CheckStandbysSql(absl::Duration answer_timeout) {

@@ -8,6 +8,7 @@
 
 #include <libpq-fe.h>
 
+#include <cstdint>
 #include <string>
 
 #include "absl/time/time.h"
@@ -16,6 +17,9 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+// The lock_timeout that ends a wait before the client gives up.
+int64_t LockWaitMillis(absl::Duration answer_timeout);
 
 // A statement that ends this transaction's waits for locks before the client
 // gives up. It must be followed by another statement of the same message.

@@ -259,8 +259,8 @@ absl::StatusOr<std::optional<std::string>> PostgresResourceStatements::FindKey(
     const PostgresTerm& term, const std::string& key) {
   const auto& plans =
       PostgresBranchPlans::For(/*has_markers=*/false, /*has_key=*/true);
-  const std::string limit = absl::StrCat(
-      "'", absl::ToInt64Milliseconds(target_.answer_timeout * 0.8), "'");
+  const std::string limit =
+      absl::StrCat("'", LockWaitMillis(target_.answer_timeout), "'");
   // No branch has the empty gid.
   const QueryReply reply = connection_.Begin(
       term, absl::StrCat(connection_.Sql(plans.lock.text, term.participant,
