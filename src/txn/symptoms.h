@@ -30,7 +30,7 @@ namespace internal {
 inline constexpr char kKeyInProgress[] =
     "another transaction with this key is in progress";
 
-class Symptoms {
+class TRIVET_EXPORT Symptoms {
  public:
   // `name` is a participant's address, or a coordinator's full name.
   void NoteMessage(std::string_view address, std::string_view name,

@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/facades/elected/patience.h"
+#include "src/txn/symptoms.h"
 #include "tests/adapters/elected/account.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
@@ -23,6 +24,7 @@
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant_machine.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace giving_way_test {
@@ -166,6 +168,28 @@ TEST(PatienceTest, DoublesUntilATermHasBeenCalm) {
   now = now + absl::Seconds(40);
   EXPECT_FALSE(patience.RunsOut(false, now));
   EXPECT_EQ(seconds_until_it_runs_out(), 10);
+}
+
+TEST(SymptomsTest, SlowFailuresCountAndExplainTheQueueBehindThem) {
+  internal::Symptoms symptoms;
+  const MonotonicTime begin;
+  Vote failed(Vote::kNo, "no standby");
+  symptoms.NoteOwnVote(&failed, begin);
+  EXPECT_FALSE(symptoms.DescribeFailures(begin).has_value());
+  symptoms.NoteOwnVote(&failed, begin + absl::Seconds(5));
+  EXPECT_TRUE(symptoms.DescribeFailures(begin + absl::Seconds(20)).has_value());
+  EXPECT_FALSE(symptoms.DescribeFailures(begin + absl::Minutes(1)).has_value());
+  Vote queued(Vote::kNo, "overloaded");
+  queued.obstacle = Vote::kOverload;
+  symptoms.NoteOwnVote(&queued, begin + absl::Seconds(6));
+  EXPECT_EQ(queued.reason, "overloaded; an earlier one failed: no standby");
+}
+
+TEST(SymptomsTest, AKeyInProgressIsNoFailure) {
+  internal::Symptoms symptoms;
+  Vote waits(Vote::kNo, internal::kKeyInProgress);
+  for (int i = 0; i < 100; ++i) symptoms.NoteOwnVote(&waits, MonotonicTime());
+  EXPECT_TRUE(symptoms.Warnings(MonotonicTime()).empty());
 }
 
 }  // namespace
