@@ -12,11 +12,9 @@
 #include "src/txn/live_records.h"
 #include "src/txn/logged_branches.h"
 #include "src/txn/participant_state.h"
-#include "trivet/host/log_store.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
-#include "trivet/txn/txn_message.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -100,10 +100,10 @@ absl::Status PassLostTerms(const TxnSources& sources, TxnSource* source,
   for (const auto& witness : sources)
     status.Update(RaiseEpoch(*source, *witness, &epoch));
   if (!status.ok()) return status;
-  StoredLog* const log = source->log();
-  return log->Amend(epoch, [log] {
-    if (!internal::OutdatedAt(log->records())) return Records();
-    return Records{HorizonPassed{log->peers().Intern("accepted"), {}}};
+  StoredLog& log = *source->log();
+  return log.Amend(epoch, [&log] {
+    if (!internal::OutdatedAt(log.records())) return Records();
+    return Records{HorizonPassed{log.peers().Intern("accepted"), {}}};
   });
 }
 
