@@ -20,7 +20,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/adapters/grpc/listen_check.h"
 #include "src/adapters/grpc/own_certificate.h"
@@ -209,7 +208,7 @@ bool GrpcSettings::HasNewFiles() const {
 
 absl::Status GrpcSettings::CheckStillValid() const {
   // This runs for each request, and parsing takes longer than a round trip.
-  if (!options_.tls.has_value() || absl::Now() < certificate()->expiry)
+  if (!options_.tls.has_value() || !certificate()->HasExpired())
     return absl::OkStatus();
   const absl::Status status =
       OwnCertificate::Inspect(certificate()->pem).status();

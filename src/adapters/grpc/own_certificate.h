@@ -29,6 +29,9 @@ struct OwnCertificate {
   // certificate is not valid now. The message continues "the certificate ".
   static absl::StatusOr<OwnCertificate> Inspect(const PemFiles& contents);
 
+  // By the clock that a handshake uses. Much cheaper than Inspect.
+  bool HasExpired() const;
+
   PemFiles pem;
   // The DNS names, in lower case; nullopt if it was not inspected.
   std::optional<std::set<std::string>> names = {};

@@ -164,6 +164,13 @@ absl::StatusOr<OwnCertificate> OwnCertificate::Inspect(
   return own;
 }
 
+bool OwnCertificate::HasExpired() const {
+  if (expiry == absl::InfiniteFuture()) return false;
+  const Owned<ASN1_TIME> until(ASN1_TIME_set(nullptr, absl::ToTimeT(expiry)),
+                               ASN1_TIME_free);
+  return until == nullptr || X509_cmp_current_time(until.get()) <= 0;
+}
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet
