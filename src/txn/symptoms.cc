@@ -15,6 +15,7 @@
 #include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/tally.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 
@@ -25,6 +26,7 @@ namespace internal {
 namespace {
 
 constexpr absl::Duration kLately = absl::Seconds(10);
+constexpr absl::Duration kLongestFailure = absl::Seconds(30);
 constexpr absl::Duration kWarningLifetime = absl::Minutes(2);
 constexpr uint64_t kFailuresForWarning = 10;
 constexpr uint64_t kSilencesForWarning = 2;
@@ -110,10 +112,11 @@ void Symptoms::NoteOwnVote(Vote* vote, MonotonicTime now) {
 }
 
 std::string Symptoms::FailuresText(MonotonicTime now) const {
-  // A failure that takes a time-out repeats only slowly.
-  const bool is_steady =
-      failures_.count >= kFailuresForWarning ||
-      (failures_.count > 1 && failures_.last - failures_.first >= kLately / 2);
+  // A failure that takes a time-out repeats only slowly. Rarer ones are apart.
+  const absl::Duration span = failures_.last - failures_.first;
+  const bool is_steady = failures_.count >= kFailuresForWarning ||
+                         (failures_.count > 1 && span >= kLately / 2 &&
+                          span / (failures_.count - 1) < kLongestFailure);
   if (!is_steady || !failures_.IsRecent(now)) return "";
   return absl::StrCat("the resource has failed all ", failures_.count,
                       " branches of the last ", Age(failures_.first, now),
@@ -124,7 +127,8 @@ std::optional<std::string> Symptoms::DescribeFailures(MonotonicTime now) const {
   const PlainLock lock(&mu_);
   std::string text = FailuresText(now);
   // A failure has the time at which its branch arrived, and may take long.
-  if (text.empty() || now - failures_.last >= 3 * kLately) return std::nullopt;
+  if (text.empty() || now - failures_.last >= kLongestFailure)
+    return std::nullopt;
   return text;
 }
 

@@ -26,10 +26,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The reason of a no vote that says nothing about the resource's health.
-inline constexpr char kKeyInProgress[] =
-    "another transaction with this key is in progress";
-
 class TRIVET_EXPORT Symptoms {
  public:
   // `name` is a participant's address, or a coordinator's full name.

@@ -109,7 +109,7 @@ absl::Status PassLostTerms(const TxnSources& sources, TxnSource* source,
 
 void AddOutdated(const TxnSources& sources, TxnSource* source,
                  std::vector<Repair>* repairs) {
-  StoredLog* const log = source->log();
+  const StoredLog* const log = source->log();
   const std::optional<TxnNumber> missing =
       IsCoordinators(*log) ? internal::OutdatedAt(log->records())
                            : std::nullopt;

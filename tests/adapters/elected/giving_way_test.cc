@@ -12,6 +12,7 @@
 #include "gtest/gtest.h"
 #include "src/facades/elected/patience.h"
 #include "src/txn/symptoms.h"
+#include "src/txn/tally.h"
 #include "tests/adapters/elected/account.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
