@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
 #include "src/txn/peer_table.h"
+#include "trivet/host/log_store.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
@@ -35,28 +36,32 @@ constexpr TxnNumber kSinceTheFirstRecord = {0, 1};
 CommitCounts::CommitCounts(absl::Span<const LoggedRecord> recovered) {
   if (recovered.empty() || recovered.front().index == 1)
     origin_ = kSinceTheFirstRecord;
-  bool has_identity = false;
+  LogIndex identity = 0;
   std::vector<const CommitDecided*> stored;
   absl::flat_hash_set<TxnNumber> counted;
   for (const LoggedRecord& logged : recovered) {
     const auto* const commit = std::get_if<CommitDecided>(&logged.record);
     const auto* const ended = std::get_if<Ended>(&logged.record);
     if (std::holds_alternative<LogIdentity>(logged.record)) {
-      has_identity = true;
+      identity = logged.index;
+      if (identity == 1) needed_from_ = identity;
       stored.clear();
     } else if (commit != nullptr && HoldsCounts(commit->txn)) {
       stored.push_back(commit);
     } else if (commit != nullptr) {
       if (counted.insert(commit->txn.number).second) Add(*commit);
     } else if (ended != nullptr && HoldsCounts(ended->txn)) {
-      if (has_identity) Adopt(stored);
+      if (identity != 0 && !stored.empty()) {
+        Adopt(stored);
+        needed_from_ = identity;
+      }
       stored.clear();
     }
   }
 }
 
 void CommitCounts::Adopt(const std::vector<const CommitDecided*>& records) {
-  if (!records.empty()) commits_.clear();
+  commits_.clear();
   for (const CommitDecided* const record : records) {
     const std::vector<uint64_t>& counts = record->counts;
     // A host's own encoding may lack the field.

@@ -26,6 +26,7 @@
 #include "absl/types/span.h"
 #include "src/txn/peer_table.h"
 #include "trivet/config.h"
+#include "trivet/host/log_store.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
@@ -45,6 +46,11 @@ class TRIVET_EXPORT CommitCounts {
 
   // Missing if the log has lost count, as after a compaction by release 0.7.
   const std::optional<TxnNumber>& origin() const { return origin_; }
+  // The identity record from which a replay needs the log to count again, or 0.
+  // After a torn compaction, that is not the last one.
+  LogIndex needed_from() const {
+    return origin_.has_value() ? needed_from_ : 0;
+  }
   bool MustRestart() const {
     return !origin_.has_value() || commits_.size() > kParticipantsMax;
   }
@@ -60,6 +66,7 @@ class TRIVET_EXPORT CommitCounts {
   void Adopt(const std::vector<const CommitDecided*>& records);
 
   std::optional<TxnNumber> origin_;
+  LogIndex needed_from_ = 0;
   absl::btree_map<PeerId, uint64_t> commits_;
 };
 

@@ -93,6 +93,7 @@ void CoordinatorState::Replay(absl::Span<const LoggedRecord> recovered) {
     live.push_back({fact.forgotten, &txn->forgotten_ticket});
   }
   identity_durable_ = identity != 0;
+  if (counts_.needed_from() != 0) identity = counts_.needed_from();
   if (identity_durable_) live.push_back({identity, &identity_ticket_});
   log_.Adopt(std::move(live), recovered.empty() ? 0 : recovered.back().index);
 }
