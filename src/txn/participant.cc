@@ -308,6 +308,7 @@ void Participant::Impl::Shutdown() {
 
 void Participant::Impl::Perform(Effects& effects) {
   if (effects.stopped.has_value()) {
+    if (absl::IsDataLoss(*effects.stopped)) SendOnly(effects);  // PA-45
     Stop(*effects.stopped);
     return CompleteDrains();
   }

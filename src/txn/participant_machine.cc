@@ -641,6 +641,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (IsDeposedBy(audited.result.status()))
       return Stop(audited.result.status());
     if (audited.result.ok() && !audited.result->finding.empty()) {  // PA-45
+      // An outdated coordinator would abort the other halves of those commits.
+      const TxnNumber seen = audited.result->seen;
+      if (seen > peer->auditor.stated_next.value_or(seen))
+        Send(coordinator, HorizonRequest{coordinator, seen});
       return Stop(absl::DataLossError(audited.result->finding +
                                       internal::kAfterAFinding));
     }

@@ -230,6 +230,9 @@ absl::StatusOr<AuditResult> RunAudit(const std::string& coordinator,
   }
   const std::optional<TxnNumber> last = tables->LastMarker();
   result.seen = last ? std::max(tally.horizon, After(*last)) : tally.horizon;
+  // No id shows that the log is outdated if it has lost only the end of a term.
+  if (statement && difference.missing < 0 && difference.lost.empty())
+    result.seen = std::max(result.seen, {statement->next.epoch + 1, 0});
   if (!stored || !IsSame(*stored, tally)) tables->WriteTally(tally);
   if (!tables->status().ok()) return tables->status();
   return result;

@@ -146,6 +146,11 @@ class TxnDriver : public Pump<Machine> {
     }
   }
 
+  // For a machine that has stopped, and so writes nothing more.
+  void SendOnly(const TxnEffects& effects) {
+    if (!effects.messages.empty()) Send(effects.messages);
+  }
+
   void Stop(const absl::Status& why) {
     std::vector<absl::AnyInvocable<void() &&>> callbacks;
     {

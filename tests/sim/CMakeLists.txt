@@ -128,12 +128,13 @@ if(txn IN_LIST modules)
   endforeach()
   add_test(NAME Sim.long_txn COMMAND trivet_sim long_txn --seeds 1-25)
   add_test(NAME Sim.torn_txn COMMAND trivet_sim torn_txn --seeds 1-250)
+  add_test(NAME Sim.audited_txn COMMAND trivet_sim audited_txn --seeds 1-5000)
   add_test(NAME Sim.txn_on_files_seeds_that_once_failed
            COMMAND trivet_sim txn_on_files --replay
                    ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)
   set_tests_properties(Sim.txn_on_files_seeds_that_once_failed
                        PROPERTIES LABELS sim)
-  set_tests_properties(Sim.long_txn Sim.torn_txn
+  set_tests_properties(Sim.long_txn Sim.torn_txn Sim.audited_txn
                        PROPERTIES LABELS sim-long TIMEOUT 600)
 endif()
 

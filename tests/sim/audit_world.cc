@@ -149,6 +149,7 @@ class World {
     logs_["bank"].Attach(host);
     auto role = Coordinator::Open(host->executor(), host->transport(),
                                   &logs_["bank"], "bank", options);
+    NoteCoordinator(role.status());
     if (!role.ok()) return nullptr;
     auto process = std::make_shared<CoordinatorProcess>(
         CoordinatorProcess{*std::move(role)});
@@ -198,21 +199,47 @@ class World {
   void Advance(absl::Duration span) {
     for (; span > absl::ZeroDuration(); span -= kStep) {
       sim_.RunFor(kStep);
-      if (const absl::Status health = HealthOf(bank_);
-          absl::IsDataLoss(health) && !is_outdated_) {
-        is_outdated_ = true;
-        Alarm(health);
-      }
+      NoteCoordinator(HealthOf(bank_));
       for (const std::string name : kParticipants) {
+        if (absl::Duration& left = downtimes_[name];
+            left > absl::ZeroDuration()) {
+          left -= kStep;
+          if (left <= absl::ZeroDuration()) sim_.FindHost(name)->Restart();
+          continue;
+        }
         const absl::Status health = HealthOf(participants_[name]);
         if (health.ok()) continue;
         sim_.FindHost(name)->Crash();
         if (absl::IsDataLoss(health)) {
           Alarm(health);
+          if (mishap_ == kDataDuringTerm || mishap_ == kDataBetweenTerms)
+            ResolveRestoredCommits();
           accepted_ += name == "east" ? east_.Accept() : -west_.Accept();
+          // No statement from before the acceptance outlasts the restart.
+          if (faults_.delay_tail > 0) {
+            downtimes_[name] = faults_.delay_tail_max + 2 * faults_.delay_max;
+            continue;
+          }
         }
         sim_.FindHost(name)->Restart();
       }
+    }
+  }
+
+  void NoteCoordinator(const absl::Status& health) {
+    if (!absl::IsDataLoss(health) || is_outdated_) return;
+    is_outdated_ = true;
+    Alarm(health);
+    // A commit by hand looks the same as one that the log has lost.
+    if (mishap_ < kCoordinatorLog && mishap_ != kCommitByHand)
+      violations_.Add("False alarm", health.ToString());
+  }
+
+  // `trivet txn accept` asks for this first.
+  void ResolveRestoredCommits() {
+    for (const auto& [number, branch] : data_backup_.prepared) {
+      if (east_.data.prepared.count(number) > 0 && told_.count(branch.work) > 0)
+        east_.data.Finish(number, Decision::kCommit);
     }
   }
 
@@ -329,7 +356,9 @@ class World {
         violations_.Add("Split", work + " has run twice");
       if (is_lost && east.count(work) + west.count(work) > 0 && alarms_ == 0)
         violations_.Add("Silent", "the coordinator's log has lost " + work);
-      if (mishap_ < kCoordinatorLog && west.count(work) == 0)
+      // A coordinator that has stopped leaves its commits prepared.
+      const bool waits = is_outdated_ && west_.data.prepared.count(number) > 0;
+      if (mishap_ < kCoordinatorLog && west.count(work) == 0 && !waits)
         violations_.Add("Split", "west lacks " + work);
     }
     if (is_outdated_ || is_idle_) return;
@@ -358,6 +387,7 @@ class World {
   std::map<std::string, RestorableLog> logs_;
   std::weak_ptr<CoordinatorProcess> bank_;
   std::map<std::string, std::weak_ptr<ParticipantProcess>> participants_;
+  std::map<std::string, absl::Duration> downtimes_;  // What is left of them.
 
   MarkedData data_backup_;
   RestorableLog::Backup log_backup_;

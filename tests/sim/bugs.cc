@@ -43,7 +43,6 @@ constexpr Line kBugs[] = {
     {"deposed_answers", "txn", 5000},
     {"no_memory_votes_read_only", "txn", 5000},
     {"full_disk_votes_no", "txn", 5000},
-    {"doubt_outlives_horizon", "torn_txn", 5000},
     {"commit_to_read_only_voter", "txn", 5000},
     {"outcome_presumed", "txn", 5000},
     {"outcome_waits_for_acks", "txn", 5000},

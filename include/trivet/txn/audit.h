@@ -48,7 +48,9 @@ struct AuditRequest {
 struct AuditResult {
   // False if the statement is older than the data, and so proves nothing.
   bool is_conclusive = false;
-  // The data shows that all numbers below this one have been issued.
+  // The data shows that all numbers below this one have been issued. If it has
+  // more commits than the statement, this is the start of the epoch after the
+  // statement's, which stops that coordinator.
   TxnNumber seen;
   // Describes what differs. It is empty if nothing does.
   std::string finding;
