@@ -117,6 +117,9 @@ absl::Status SqliteStatements::RunScript(const std::string& sql) {
   const int code =
       sqlite3_exec(connection_, sql.c_str(), nullptr, nullptr, nullptr);
   is_guarded_ = false;
+  if (code == SQLITE_AUTH)
+    return absl::InternalError(
+        "it already runs in a transaction; remove BEGIN and COMMIT");
   return code == SQLITE_OK ? absl::OkStatus() : LastError();
 }
 

@@ -9,7 +9,8 @@
 // The server needs max_prepared_transactions > 0. The connection must be
 // direct, not through a pooler, because the fence belongs to a session. All
 // standbys must log in as the same role. Your function must not release
-// advisory locks that it has not taken, and should use SET LOCAL, not SET.
+// advisory locks that it has not taken. Its SET lasts for one branch, but
+// within a stored procedure it must be SET LOCAL.
 //
 // Thread safety: thread-safe. Each connection has a thread, which also runs the
 // callbacks. In a forked child, every call fails.

@@ -38,6 +38,7 @@ struct SqliteResourceOptions {
   bool create = false;
 
   // Statements that run at every Open, such as CREATE TABLE IF NOT EXISTS.
+  // Run a migration that may not repeat, such as ADD COLUMN, with Transact.
   std::string schema;
 
   // Checks the work and sets aside everything that it needs.

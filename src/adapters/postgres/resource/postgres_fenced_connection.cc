@@ -106,6 +106,11 @@ WHERE locktype = 'advisory' AND objsubid = 2 AND pid <> pg_backend_pid()
   AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
   AND classid = (hashtext('$0' || $1) & 2147483647)::oid AND $2)sql";
 
+std::string SettingsSql() {
+  return absl::StrCat("SELECT ", MakeDurableSql(/*for_session=*/true), ";",
+                      kSessionSettings);
+}
+
 }  // namespace
 
 absl::Status PostgresFencedConnection::CreateTables() {
@@ -296,6 +301,12 @@ void PostgresFencedConnection::End() {
   if (PQtransactionStatus(handle()) != PQTRANS_IDLE) Abandon();
 }
 
+void PostgresFencedConnection::ResetSettings() {
+  if (handle() != nullptr &&
+      !Continue("RESET ALL; " + SettingsSql()).status.ok())
+    Abandon();
+}
+
 void PostgresFencedConnection::Abandon() {
   connection_.Close();
   if (std::exchange(term_.identity.epoch, 0) == 0) return;
@@ -316,8 +327,7 @@ absl::StatusOr<PostgresTarget::Connection> PostgresFencedConnection::Connect() {
   pid_ = PQbackendPID(connection->get());
   const QueryReply reply =
       PostgresQuery(connection->get(), target.answer_timeout)
-          .Run(absl::StrCat("SELECT ", MakeDurableSql(/*for_session=*/true),
-                            ";", kSessionSettings));
+          .Run(SettingsSql());
   if (!reply.status.ok()) return WithContext(target.name, reply.status);
   if (reply.Value(0) != absl::StrCat(pid_)) {
     return absl::FailedPreconditionError(

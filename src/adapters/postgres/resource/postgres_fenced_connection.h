@@ -125,6 +125,9 @@ class PostgresFencedConnection {
   // Ends the call, and rolls back its transaction if that is still open.
   void End();
 
+  // Undoes SET, which outlasts a prepared transaction. REQUIRES: End.
+  void ResetSettings();
+
   PGconn* handle() const { return connection_.handle(); }
 
   // Formats SQL in which $0 is the schema, $1 the participant, and $2 and later

@@ -96,6 +96,7 @@ Vote PostgresResourceStatements::Prepare(const PostgresTerm& term,
                                          const std::string& work) {
   Vote vote = RunBranch(term, id, key, work);
   connection_.End();
+  if (std::exchange(has_stray_settings_, false)) connection_.ResetSettings();
   return vote;
 }
 
@@ -160,8 +161,12 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
   const int pid = PQbackendPID(connection_.handle());
   if (!key.empty()) watch_.Begin(pid, term, id, key);
   absl::StatusOr<std::string> result = work_(sql, work);
+  has_stray_settings_ = sql.may_have_changed_settings();
   if (!key.empty()) {
-    std::optional<Vote> gave_way = watch_.End(pid, sql.has_timed_out_on_lock());
+    std::optional<Vote> gave_way = watch_.End(
+        pid, sql.has_timed_out_on_lock() ? PostgresRowWatch::kLockTimeout
+             : sql.was_cancelled()       ? PostgresRowWatch::kCancelled
+                                         : PostgresRowWatch::kInTime);
     if (gave_way.has_value()) return *std::move(gave_way);
   }
   if (!sql.status().ok()) return VoteNo(sql.status());

@@ -80,6 +80,7 @@ class PostgresResourceStatements {
   const PostgresResourceOptions& options_;
   PostgresRowWatch& watch_;
   PostgresFencedConnection connection_;
+  bool has_stray_settings_ = false;
 };
 
 }  // namespace internal

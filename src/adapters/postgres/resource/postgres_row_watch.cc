@@ -40,6 +40,8 @@ constexpr absl::Duration kLookInterval = absl::Milliseconds(25);
 // For a request whose last try has met an outsider.
 constexpr absl::Duration kFirstLookOfRepeat = absl::Milliseconds(1);
 constexpr absl::Duration kLookIntervalOfRepeat = absl::Milliseconds(2);
+// After this long, the repeat of a statement that timed out gives way.
+constexpr absl::Duration kSlowRepeat = absl::Milliseconds(200);
 constexpr absl::Duration kPauseAfterError = absl::Seconds(1);
 
 // Longer than RunOnce pauses.
@@ -112,16 +114,23 @@ void PostgresRowWatch::Begin(int pid, const PostgresTerm& term, const TxnId& id,
   WakeAt(look_at);
 }
 
-std::optional<Vote> PostgresRowWatch::End(int pid, bool has_timed_out) {
+std::optional<Vote> PostgresRowWatch::End(int pid, Ending ending) {
   const PlainLock lock(&mu_);
   const auto found = running_.find(pid);
   if (found == running_.end()) return std::nullopt;
   while (found->second.is_cancelling) lock.Wait(&cancelled_);
   Running branch = std::move(found->second);
   running_.erase(found);
-  if (has_timed_out && !branch.vote && branch.holder.kind == Holder::kOutsider)
+  if (ending == kLockTimeout && !branch.vote &&
+      branch.holder.kind == Holder::kOutsider)
     branch.vote = VoteAgainst(Vote::kHeldRow, branch.holder.text);
-  if (!branch.vote) waiters_.erase(branch.key);
+  if (!branch.vote && ending == kCancelled) {
+    branch.holder = {Holder::kItself, "itself",
+                     "a statement has run into statement_timeout"};
+    Remember(branch, PollLoop::Now());
+  } else if (!branch.vote) {
+    waiters_.erase(branch.key);
+  }
   return std::move(branch.vote);
 }
 
@@ -269,6 +278,9 @@ bool PostgresRowWatch::Judge(int pid, const TxnId& id, Holder holder,
   Running& branch = found->second;
   const auto waiter = waiters_.find(branch.key);
   const bool is_repeat = waiter != waiters_.end();
+  if (is_repeat && waiter->second.holder.kind == Holder::kItself &&
+      holder.kind == Holder::kNone && now - branch.since >= kSlowRepeat)
+    holder = waiter->second.holder;
   const bool has_stayed =
       holder.transaction == branch.holder.transaction ||
       (is_repeat && holder.transaction == waiter->second.holder.transaction);
@@ -279,13 +291,13 @@ bool PostgresRowWatch::Judge(int pid, const TxnId& id, Holder holder,
                               ? kLookIntervalOfRepeat
                               : kLookInterval);
   if (kind == Holder::kNone || !has_stayed) return false;
-  if (kind == Holder::kOutsider) {
+  if (kind != Holder::kYounger) {
     Remember(branch, now);
     if (!has_queue) return false;
   }
-  branch.vote = VoteAgainst(
-      kind == Holder::kOutsider ? Vote::kHeldRow : Vote::kNoObstacle,
-      branch.holder.text);
+  branch.vote =
+      VoteAgainst(kind == Holder::kYounger ? Vote::kNoObstacle : Vote::kHeldRow,
+                  branch.holder.text);
   branch.is_cancelling = true;
   return true;
 }
@@ -307,6 +319,7 @@ std::vector<std::string> PostgresRowWatch::Warnings() const {
   struct Waits {
     int count = 0;
     absl::Duration longest;
+    bool is_slow = false;
   };
   std::map<std::string, Waits> by_holder;
   const MonotonicTime now = PollLoop::Now();
@@ -315,6 +328,7 @@ std::vector<std::string> PostgresRowWatch::Warnings() const {
     if (now - waiter.seen_at > kWaiterLifetime) continue;
     Waits& waits = by_holder[waiter.holder.text];
     ++waits.count;
+    waits.is_slow = waiter.holder.kind == Holder::kItself;
     waits.longest = std::max(waits.longest, waiter.seen_at - waiter.since);
   }
   std::vector<std::string> warnings;
@@ -325,12 +339,14 @@ std::vector<std::string> PostgresRowWatch::Warnings() const {
                      failure_.message()));
   }
   for (const auto& [text, waits] : by_holder) {
-    if (waits.longest < kWaitForWarning) continue;
-    warnings.push_back(absl::StrCat(
-        server_->target.name, ": ", text, "; ", waits.count,
-        waits.count == 1 ? " request has waited for "
-                         : " requests have waited for up to ",
-        absl::ToInt64Seconds(waits.longest), "s, until that transaction ends"));
+    if (waits.longest < kWaitForWarning && !waits.is_slow) continue;
+    warnings.push_back(
+        absl::StrCat(server_->target.name, ": ", text, "; ", waits.count,
+                     waits.count == 1 ? " request has waited for "
+                                      : " requests have waited for up to ",
+                     absl::ToInt64Seconds(waits.longest), "s, until ",
+                     waits.is_slow ? "the SQL is faster or the limit higher"
+                                   : "that transaction ends"));
   }
   return warnings;
 }

@@ -55,22 +55,26 @@ class PostgresRowWatch {
 
   absl::Status Start();
 
+  // How the last statement ended. statement_timeout cancels it.
+  enum Ending { kInTime, kLockTimeout, kCancelled };
+
   // These enclose the user's function, which runs in the server's process
   // `pid`. If End returns a vote, the branch must roll back. No statement is
-  // cancelled after End. `has_timed_out`: a wait has reached lock_timeout.
+  // cancelled after End.
   void Begin(int pid, const PostgresTerm& term, const TxnId& id,
              const std::string& key);
-  std::optional<Vote> End(int pid, bool has_timed_out);
+  std::optional<Vote> End(int pid, Ending ending);
 
   // A branch has begun to await a connection.
   void NoteQueue();
 
-  // One for each lock that requests have been waiting for.
+  // One for each lock that requests have been waiting for, and for slow SQL.
   std::vector<std::string> Warnings() const;
 
  private:
   struct Holder {
-    enum Kind { kNone, kYounger, kOutsider };
+    // kItself: no lock holds the branch up, but its last try was too slow.
+    enum Kind { kNone, kYounger, kOutsider, kItself };
     Kind kind = kNone;
     std::string transaction;  // The server's name for it.
     std::string text;         // Names the holder and its lock.

@@ -77,6 +77,22 @@ bool IsAllowedInBranch(absl::string_view sql) {
   return true;
 }
 
+// A false alarm costs only a round trip.
+bool MayChangeSettings(absl::string_view sql) {
+  if (absl::StrContains(absl::AsciiStrToLower(sql), "set_config")) return true;
+  const std::string first = TakeKeyword(&sql);
+  return first == "RESET" || (first == "SET" && TakeKeyword(&sql) != "LOCAL");
+}
+
+// Invalid data, constraints, checked views, RAISE, and the classes of SQLSTATE
+// that only an application raises.
+bool IsRefusal(const std::string& kind) {
+  constexpr char kOthersOfTheServer[] =
+      "00 01 02 03 08 0A 0B 0F 0L 0P 0Z 10 20 21 24 25 26 28 2B 2D 2F 34 38 39 "
+      "3B 3D 3F 40 42 53 54 55 57 58 72 F0 HV XX";
+  return !absl::StrContains(kOthersOfTheServer, kind);
+}
+
 SqlValue CellOf(const PGresult* table, int row, int column) {
   if (PQgetisnull(table, row, column) != 0) return {};
   const char* const text = PQgetvalue(table, row, column);
@@ -111,9 +127,7 @@ absl::Status SessionErrorOf(const QueryReply& reply) {
   if (reply.status.ok()) return reply.status;
   const std::string kind = reply.lost ? "" : reply.sqlstate.substr(0, 2);
   const std::string message(reply.status.message());
-  // Invalid data, a constraint, and RAISE.
-  if (kind == "22" || kind == "23" || kind == "P0")
-    return absl::FailedPreconditionError(message);
+  if (IsRefusal(kind)) return absl::FailedPreconditionError(message);
   // Syntax, names and rights; an unsupported feature; wrong parameters.
   if (kind == "42" || kind == "0A" ||
       (kind == "08" && reply.sqlstate == "08P01"))
@@ -129,6 +143,7 @@ absl::StatusOr<std::vector<SqlSession::Row>> PostgresSession::Execute(
         " is empty, is a COPY, or would begin or end the transaction; "
         "return an error to undo the work");
   }
+  may_have_changed_settings_ |= MayChangeSettings(sql);
   std::vector<Oid> types;
   std::vector<const char*> values;
   std::vector<int> sizes;

@@ -34,6 +34,8 @@ class PostgresSession final : public SqlSession {
       : query_(connection, timeout) {}
 
   bool has_timed_out_on_lock() const { return sqlstate_ == "55P03"; }
+  bool was_cancelled() const { return sqlstate_ == "57014"; }
+  bool may_have_changed_settings() const { return may_have_changed_settings_; }
 
  private:
   absl::StatusOr<std::vector<Row>> Execute(const std::string& sql,
@@ -41,6 +43,7 @@ class PostgresSession final : public SqlSession {
 
   PostgresQuery query_;
   std::string sqlstate_;  // Of the last statement.
+  bool may_have_changed_settings_ = false;
 };
 
 }  // namespace internal

@@ -344,6 +344,49 @@ TEST_F(Pace, AFunctionMayDeallocateAllStatements) {
   EXPECT_EQ(Pay("1 1"), absl::OkStatus());
 }
 
+TEST_F(Pace, TheRepeatOfASlowStatementGivesWay) {
+  tuning.statement_timeout = absl::Seconds(2);
+  std::atomic<int> slow_runs{2};
+  in_east = [&](SqlSession& sql) {
+    if (slow_runs-- > 0) sql.Run("SELECT pg_sleep(3600)");
+  };
+  FenceEast();
+  EXPECT_EQ(Prepare(1, "1 1").get().obstacle, Vote::kNoObstacle);
+  EXPECT_THAT(data["east"]->SafetyWarnings(),
+              ::testing::ElementsAre(HasSubstr("statement_timeout")));
+  std::future<Vote> repeat = Prepare(1, "1 1");
+  std::future<Vote> other = Prepare(2, "2 1", /*has_key=*/false);
+  EXPECT_EQ(repeat.get().obstacle, Vote::kHeldRow);
+  EXPECT_EQ(other.get().kind, Vote::kYes);
+}
+
+TEST_F(Pace, ASettingLastsForOneBranch) {
+  std::vector<std::string> seen;
+  in_east = [&](SqlSession& sql) {
+    seen.push_back(sql.Run("SHOW application_name").at(0).at(0).text);
+    sql.Run(seen.size() == 1
+                ? "SET application_name = x"
+                : "SELECT set_config('application_name', 'y', false)");
+  };
+  FenceEast();
+  for (uint64_t i = 1; i <= 3; ++i)
+    ASSERT_EQ(Prepare(i, absl::StrCat(i, " 1")).get().kind, Vote::kYes);
+  EXPECT_THAT(seen, ::testing::Each(seen.at(0)));
+}
+
+TEST_F(Pace, AnApplicationsOwnErrorCodeIsARefusal) {
+  std::string code;
+  in_east = [&](SqlSession& sql) {
+    sql.Run("DO $$ BEGIN RAISE 'frozen' USING errcode = '" + code +
+            "'; END $$");
+  };
+  FenceEast();
+  for (const char* const next : {"45000", "U0001", "PX001", "44000", "40001"}) {
+    code = next;
+    EXPECT_EQ(Prepare(1, "1 1").get().is_refusal, code != "40001") << code;
+  }
+}
+
 }  // namespace
 }  // namespace pace_test
 }  // namespace trivet
