@@ -20,9 +20,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The log NAME.home records where the data of the elected role NAME is.
-inline constexpr char kHomeSuffix[] = ".home";
-
 // Opens FOLDER/NAME. With `create`, makes a missing log and `folder`, but not
 // its parents. The error for a missing log names `create_option`.
 inline absl::StatusOr<std::unique_ptr<FileLogStore>> OpenLogInFolder(

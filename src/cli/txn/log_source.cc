@@ -37,8 +37,12 @@ void AddBranch(const std::string& name, const internal::LoggedBranch& logged,
   const std::optional<Decision> answer = logged.answer();
   const std::optional<Decision> verdict = logged.verdict();
   BranchReport& branch = report->branches[name];
-  if (branch.is_in_reach && logged.IsApplied())
-    return;  // The data knows better.
+  if (branch.is_in_reach && logged.IsApplied()) {  // The data knows better.
+    // The participant would commit it again (PA-41).
+    if (answer == Decision::kCommit && !verdict.has_value())
+      report->decision = answer;
+    return;
+  }
   if (logged.prepared.record != nullptr)
     branch.work = logged.prepared.record->work;
   branch.decision = verdict.has_value() ? verdict : answer;

@@ -15,6 +15,7 @@
 #include "src/cli/txn/txn_source.h"
 #include "src/databases/resource_data.h"
 #include "src/databases/sql_markers.h"
+#include "src/txn/tally.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
@@ -76,8 +77,15 @@ class ResourceSource final : public TxnSource {
       for (const auto& branch : *prepared) prepared_.insert(branch.id);
     }
     if (prepared_.count(id) > 0) {
-      report->branches[name()].is_prepared |= data_->can_finish();
-      return absl::OkStatus();
+      BranchReport& branch = report->branches[name()];
+      branch.is_prepared |= data_->can_finish();
+      if (data_->can_finish() || !has_markers_) return absl::OkStatus();
+      return data_->WithMarkers(
+          /*may_write=*/false, [&](internal::SqlMarkers& markers) {
+            branch.lacks_marker = !internal::MayHaveCommitted(
+                id.number, markers.Of(id.coordinator));
+            return absl::OkStatus();
+          });
     }
     return data_->WithMarkers(
         /*may_write=*/false, [&](internal::SqlMarkers& markers) {

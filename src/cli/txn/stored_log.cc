@@ -21,6 +21,7 @@
 #include "src/adapters/file/file_ops.h"
 #include "src/adapters/file/log_files.h"
 #include "src/cli/text.h"
+#include "src/facades/role_format.h"
 #include "src/internal/wait.h"
 #include "src/txn/codec.h"
 #include "trivet/adapters/file/file_log_store.h"
@@ -44,6 +45,11 @@ StoredLog StoredLog::InFolder(const std::string& directory) {
       },
       [directory]() -> absl::StatusOr<std::unique_ptr<LogStore>> {
         return FileLogStore::Open(directory);
+      },
+      [home = path.parent_path().string() +
+              internal::kHomeSuffix](LogStore::Visitor visit) {
+        return internal::LogFiles::Read(internal::FileOps::Posix(), home,
+                                        visit);
       });
   log.directory_ = directory;
   return log;
@@ -83,6 +89,25 @@ absl::Status StoredLog::Read() {
        ++i)
     status = Load(read_);
   return status;
+}
+
+internal::Home StoredLog::ReadHome() const {
+  absl::StatusOr<internal::Home> home;
+  const auto keep = [&home](LogIndex, std::string_view record) {
+    home = internal::DecodeHome(record);
+    return absl::OkStatus();
+  };
+  if (read_home_ == nullptr || !read_home_(keep).ok()) return {};
+  return home.value_or(internal::Home());
+}
+
+absl::Status StoredLog::CheckIsStopped() {
+  if (!directory_.empty()) return Lock("stop its role first");
+  const std::string leader = read_leader_ == nullptr ? "" : read_leader_();
+  if (leader.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      Brief(name_), " is running, as ", Shown(leader),
+      "; stop all of its candidates first. After a crash, wait for lease_ttl"));
 }
 
 absl::Status StoredLog::Lock(const char* if_in_use) {

@@ -16,6 +16,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "src/facades/role_format.h"
 #include "src/txn/peer_table.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
@@ -32,10 +33,18 @@ class StoredLog {
   using Reader = std::function<absl::Status(LogStore::Visitor)>;
   using Opener = std::function<absl::StatusOr<std::unique_ptr<LogStore>>()>;
 
-  StoredLog(std::string name, Reader read, Opener open)
+  // Reads the log NAME.home of an elected role.
+  using HomeReader = Reader;
+  // Returns who holds the lease of an elected role, or "".
+  using LeaderReader = std::function<std::string()>;
+
+  StoredLog(std::string name, Reader read, Opener open,
+            HomeReader read_home = nullptr, LeaderReader read_leader = nullptr)
       : name_(std::move(name)),
         read_(std::move(read)),
-        open_(std::move(open)) {}
+        open_(std::move(open)),
+        read_home_(std::move(read_home)),
+        read_leader_(std::move(read_leader)) {}
 
   static StoredLog InFolder(const std::string& directory);
 
@@ -49,6 +58,12 @@ class StoredLog {
 
   // Does not disturb the log's role.
   absl::Status Read();
+
+  // Empty unless an elected role has used this log.
+  internal::Home ReadHome() const;
+
+  // Fails if its role is known to be running. Locks a file log.
+  absl::Status CheckIsStopped();
 
   // Keeps the role of a file log from starting. If that is running, fails with
   // `if_in_use` in the message.
@@ -67,6 +82,8 @@ class StoredLog {
   std::string directory_;  // Of a file log.
   Reader read_;
   Opener open_;
+  HomeReader read_home_;
+  LeaderReader read_leader_;
   std::unique_ptr<LogStore> store_;
   bool is_read_ = false;
   internal::PeerTable peers_;

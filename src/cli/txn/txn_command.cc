@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <istream>
+#include <optional>
 #include <ostream>
 #include <string>
 #include <utility>
@@ -15,9 +16,11 @@
 #include "absl/strings/str_cat.h"
 #include "src/cli/text.h"
 #include "src/cli/txn/txn_audit.h"
+#include "src/cli/txn/txn_copies.h"
 #include "src/cli/txn/txn_output.h"
 #include "src/cli/txn/txn_repair.h"
 #include "src/cli/txn/txn_source.h"
+#include "src/databases/resource_data.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -154,18 +157,21 @@ absl::Status Confirm(const TxnCommand& command, const char* word,
       "not confirmed, so nothing was changed; scripts can pass --yes");
 }
 
-// The coordinator would presume abort for such a branch.
+// The coordinator would presume abort for such a branch, or an audit would
+// count it as lost and then find it.
 absl::Status CheckNothingToSave(const TxnReports& reports) {
   for (const auto& [id, report] : reports) {
     for (const auto& [name, branch] : report.branches) {
+      const bool is_logged = branch.decision == Decision::kCommit;
       if (!branch.is_prepared || report.decision != Decision::kCommit ||
-          report.is_resent || branch.decision == Decision::kCommit)
+          report.is_resent || (is_logged && !branch.lacks_marker))
         continue;
       return absl::FailedPreconditionError(
           absl::StrCat(Shown(id.ToString()),
                        " has committed, and is still prepared at ", Brief(name),
                        "; commit it first with `trivet txn resolve`, or it "
-                       "will be rolled back"));
+                       "will be ",
+                       is_logged ? "counted as lost" : "rolled back"));
     }
   }
   return absl::OkStatus();
@@ -257,8 +263,15 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
   if (!reports.ok()) return reports.status();
   absl::Status status = CheckAgrees(sources, id, reports->at(id), decision);
   const TxnReport before = reports->at(id);
-  // A marker proves the commit, and no coordinator's log here has it.
-  const bool is_lost = before.has_marker && !before.is_resent;
+  // The commit is proved, and no coordinator's log here has it.
+  const bool is_lost =
+      !before.is_resent &&
+      (before.has_marker ||
+       std::any_of(before.branches.begin(), before.branches.end(),
+                   [](const auto& entry) {
+                     return entry.second.lacks_marker &&
+                            entry.second.state == "committing";
+                   }));
   bool has_coordinator = false;
   for (const auto& source : sources) {
     if (!status.ok() || is_lost || !source->Decides(id)) continue;
@@ -362,6 +375,27 @@ absl::Status List(const TxnInputs& inputs, bool json, std::ostream& out,
   return absl::OkStatus();
 }
 
+// A copy may be retired, so that it can be the data of another participant.
+absl::Status CheckForCopies(const TxnCommand& command,
+                            const TxnSources& sources, std::ostream& err) {
+  for (const auto& source : sources) {
+    internal::ResourceData* const data = source->data();
+    const std::optional<Original> original =
+        data == nullptr ? std::nullopt : OriginalOf(sources, data);
+    if (!original.has_value()) continue;
+    const std::string text = DescribeCopy(*data, *original);
+    if (command.retired == data->participant()) {
+      if (!original->is_here) continue;
+      return absl::FailedPreconditionError(
+          text +
+          ". To free the copy for another participant, name only the copy");
+    }
+    if (original->is_here) return absl::FailedPreconditionError(text);
+    err << "warning: " << text << "\n";
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status RunTxn(const TxnCommand& command, std::istream& in,
@@ -369,6 +403,8 @@ absl::Status RunTxn(const TxnCommand& command, std::istream& in,
   const absl::StatusOr<TxnInputs> inputs = OpenTxnSources(command.sources);
   if (!inputs.ok()) return inputs.status();
   const TxnSources& sources = inputs->sources;
+  if (absl::Status status = CheckForCopies(command, sources, err); !status.ok())
+    return status;
   if (command.accepts || command.retired)
     return AcceptOrRetire(command, sources, in, out, err);
   if (!command.id.has_value()) return List(*inputs, command.json, out, err);

@@ -29,6 +29,12 @@ std::string NameShown(std::string_view name, const std::string& display_name) {
              : Shown(display_name);
 }
 
+// Whole, because a repair by hand needs it.
+std::string Quoted(const std::string& work) {
+  const std::string shown = Shown(work);
+  return shown == work ? "\"" + work + "\"" : shown;
+}
+
 Json JsonOf(const TxnId& id, const TxnReport& report, bool with_work) {
   Json branches = Json::array();
   for (const auto& [name, branch] : report.branches) {
@@ -55,6 +61,9 @@ std::string TxnText(const TxnId& id, const TxnReport& report, bool with_work) {
       {"  coordinator",
        NameShown(internal::AddressOf(id.coordinator), report.commit_point)},
       {"  decision", NameOf(report.decision)}};
+  const bool has_ages = std::any_of(
+      report.branches.begin(), report.branches.end(),
+      [](const auto& entry) { return entry.second.age.has_value(); });
   for (const auto& [name, branch] : report.branches) {
     rows.push_back(
         {"  branch", NameShown(name, branch.display_name), branch.state});
@@ -64,8 +73,9 @@ std::string TxnText(const TxnId& id, const TxnReport& report, bool with_work) {
                                 ? "for 0s"
                                 : "for " + absl::FormatDuration(age));
     }
-    if (with_work && branch.work.has_value())
-      rows.back().push_back(Brief(*branch.work));
+    if (!with_work || !branch.work.has_value()) continue;
+    if (has_ages && !branch.age.has_value()) rows.back().emplace_back();
+    rows.back().push_back(Quoted(*branch.work));
   }
   return Shown(id.ToString()) + "\n" + Columns(rows);
 }

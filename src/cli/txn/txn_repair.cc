@@ -230,6 +230,27 @@ absl::Status AddFindings(const TxnSources& sources, const Named& participant,
   return absl::OkStatus();
 }
 
+std::map<std::string, Named> ByName(const TxnSources& sources) {
+  std::map<std::string, Named> participants;
+  for (const auto& source : sources) {
+    if (StoredLog* const log = source->log()) {
+      participants[OwnerOf(*log).participant].logs.push_back(log);
+    } else if (ResourceData* const data = source->data()) {
+      participants[data->participant()].data.push_back(data);
+    }
+  }
+  return participants;
+}
+
+absl::Status AddLosses(const TxnSources& sources, Named participant,
+                       std::vector<Repair>* repairs) {
+  const size_t before = repairs->size();
+  absl::Status status = AddMismatch(sources, participant, repairs);
+  participant.is_mismatched = repairs->size() > before;
+  status.Update(AddFindings(sources, participant, repairs));
+  return status;
+}
+
 // --- Retirement --------------------------------------------------------------
 
 // Returns the unfinished commits that name `participant`, without that name. At
@@ -247,33 +268,52 @@ Records CommitsWithout(StoredLog* log, const std::string& participant) {
   return records;
 }
 
+// Nothing audits a retired participant, so its losses would go unreported.
+absl::Status CheckMayRetire(const TxnSources& sources,
+                            const Named& participant) {
+  std::vector<Repair> losses;
+  absl::Status status;
+  for (StoredLog* const log : participant.logs)
+    status.Update(log->CheckIsStopped());
+  if (status.ok()) status = AddLosses(sources, participant, &losses);
+  if (!status.ok() || losses.empty()) return status;
+  return absl::FailedPreconditionError(
+      losses.back().text +
+      ". Put the current data back, or run `trivet txn accept` first. To free "
+      "a copy for another participant, name only the copy");
+}
+
+// The file gets a new id, so the log must forget the old one. Its name could
+// otherwise not return.
+absl::Status Release(const std::vector<StoredLog*>& logs, ResourceData* data) {
+  const absl::StatusOr<Resource::Identity> identity = data->Identify();
+  if (!identity.ok()) return identity.status();
+  absl::Status status = data->Release();
+  for (StoredLog* const log : logs) {
+    if (status.ok() && OwnerOf(*log).resource == identity->id)
+      status = log->Amend(
+          0, [data] { return Records{LogOwner{data->participant()}}; });
+  }
+  return status;
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<Repair>> FindLosses(const TxnSources& sources) {
   std::vector<Repair> repairs;
-  std::map<std::string, Named> participants;
   for (const auto& source : sources) {
-    if (source->log() != nullptr) {
-      AddOutdated(sources, source.get(), &repairs);
-      participants[OwnerOf(*source->log()).participant].logs.push_back(
-          source->log());
-    } else if (ResourceData* const data = source->data()) {
-      participants[data->participant()].data.push_back(data);
-    }
+    if (source->log() != nullptr) AddOutdated(sources, source.get(), &repairs);
   }
   absl::Status status;
-  for (auto& [name, participant] : participants) {
-    const size_t before = repairs.size();
-    status.Update(AddMismatch(sources, participant, &repairs));
-    participant.is_mismatched = repairs.size() > before;
-    status.Update(AddFindings(sources, participant, &repairs));
-  }
+  for (const auto& [name, participant] : ByName(sources))
+    status.Update(AddLosses(sources, participant, &repairs));
   if (!status.ok()) return status;
   return repairs;
 }
 
 absl::StatusOr<std::vector<Repair>> PlanRetirement(
     const TxnSources& sources, const std::string& participant) {
+  const Named named = ByName(sources)[participant];
   std::vector<Repair> repairs;
   for (const auto& source : sources) {
     StoredLog* const log = source->log();
@@ -303,11 +343,17 @@ absl::StatusOr<std::vector<Repair>> PlanRetirement(
                 "it under that name until it has drained. If their coordinator "
                 "is gone, first use `trivet txn resolve`"));
     }
-    if (data->is_exclusive())
-      repairs.push_back(
-          {Where(*data) + " keeps any other participant out of that file",
-           [data] { return data->Release(); }});
+    if (!data->is_exclusive()) continue;
+    repairs.push_back(
+        {Where(*data) + " keeps any other participant out of that file",
+         [logs = named.logs, data] { return Release(logs, data); }});
+    absl::Status status =
+        AddWhatNoAuditCovers(sources, data, &repairs.back().text);
+    if (!status.ok()) return status;
   }
+  if (repairs.empty()) return repairs;
+  if (absl::Status status = CheckMayRetire(sources, named); !status.ok())
+    return status;
   return repairs;
 }
 

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <system_error>
@@ -15,15 +16,19 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "src/cli/text.h"
 #include "src/cli/txn/stored_log.h"
 #include "src/databases/inventory.h"
-#include "src/facades/log_folder.h"
+#include "src/facades/role_format.h"
 #include "src/facades/urls/backend_url.h"
 #include "src/facades/urls/stores.h"
+#include "src/internal/wait.h"
+#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/host/log_store.h"
+#include "trivet/lock/lock_backend.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -51,6 +56,23 @@ absl::StatusOr<std::set<std::string>> FoldersIn(const std::string& folder) {
                       Shown(folder) + ": " + error.message());
 }
 
+// Returns "" also if that is unknown.
+std::string LeaderOf(const std::string& store, const std::string& role) {
+  constexpr absl::Duration kTimeout = absl::Seconds(5);
+  const auto locks = Locks::Open(store);
+  if (!locks.ok()) return "";
+  LeaseKey key;
+  key.lock = internal::LockOfRole(role);
+  const std::optional<LeaseHolder> holder =
+      internal::Block<absl::StatusOr<std::optional<LeaseHolder>>>(
+          [&](auto done) {
+            (*locks)->backend()->Inspect(
+                key, (*locks)->executor()->Now() + kTimeout, std::move(done));
+          })
+          .value_or(std::nullopt);
+  return holder.has_value() ? holder->owner : "";
+}
+
 class SourceOpener {
  public:
   absl::Status Add(const std::string& text) {
@@ -62,6 +84,7 @@ class SourceOpener {
     if (!url.ok()) return url.status();
     const std::string log = url->Option("log");
     url->options.erase("log");
+    text_ = log.empty() ? text : "";
     const internal::Store* const store = internal::FindStore(url->scheme);
     if (store == nullptr || store->txn_syntax == nullptr)
       return Unreadable(*url);
@@ -142,7 +165,11 @@ class SourceOpener {
          [open = store.open_log, url,
           log]() -> absl::StatusOr<std::unique_ptr<LogStore>> {
            return open(url, log, /*create=*/false);
-         }},
+         },
+         [read = store.read_log, url, log](LogStore::Visitor visit) {
+           return read(url, log + internal::kHomeSuffix, visit);
+         },
+         [text = text_, log] { return LeaderOf(text, log); }},
         found_as);
   }
 
@@ -225,6 +252,8 @@ class SourceOpener {
   }
 
   TxnInputs inputs_;
+  std::string
+      text_;  // Of the URL that is being added, if it names a whole store.
   // Logs and databases, by their place in a URL.
   std::set<std::string> named_;
   std::set<std::string> resources_;

@@ -42,6 +42,8 @@ struct BranchReport {
   bool is_open_in_log = false;
   // Its database was read, and its last term had markers.
   bool has_markers = false;
+  // Only its participant can finish it, and an audit does not count it yet.
+  bool lacks_marker = false;
 };
 
 // What the sources together record about one transaction.

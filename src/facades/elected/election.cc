@@ -13,6 +13,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/facades/locks/stop_listener.h"
+#include "src/facades/role_format.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
@@ -89,7 +90,7 @@ bool Election::AwaitStore(absl::Status status) {
 
 void Election::CompeteForLease(Locks* locks) {
   const LockedWorker worker(
-      locks, LockName(),
+      locks, LockOfRole(name_),
       [this](const HeldLock& lease) { return Attempt(&lease); },
       options_.pause);
   {
@@ -122,7 +123,7 @@ std::optional<std::string> Election::OtherLeader(absl::Duration timeout) const {
   if (!IsStandby()) return std::nullopt;
   if (locks_ == nullptr) return "another process on this machine";
   LeaseKey key;
-  key.lock = LockName();
+  key.lock = LockOfRole(name_);
   const auto holder =
       Block<absl::StatusOr<std::optional<LeaseHolder>>>([&](auto done) {
         locks_->backend()->Inspect(key, locks_->executor()->Now() + timeout,

@@ -78,7 +78,6 @@ class Election {
   void CompeteForLease(Locks* locks);
   absl::Status Attempt(const HeldLock* lease);
   void RunCheck();
-  std::string LockName() const { return "trivet-role-" + name_; }
   void End(const absl::Status& why);
 
   // OK for a standby.

@@ -3,7 +3,6 @@
 #include "src/facades/elected/home.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <filesystem>
 #include <memory>
 #include <string>
@@ -17,7 +16,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/facades/elected/role_log.h"
-#include "src/internal/bytes.h"
+#include "src/facades/role_format.h"
 #include "src/internal/wait.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
@@ -26,28 +25,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
-
-constexpr uint8_t kHomeVersion = 1;
-
-std::string EncodeHome(const Home& home) {
-  std::string record;
-  ByteWriter writer(&record);
-  writer.U8(kHomeVersion);
-  for (const std::string* field : {&home.log, &home.data_id, &home.data})
-    writer.Bytes(*field);
-  return record;
-}
-
-absl::StatusOr<Home> DecodeHome(std::string_view record) {
-  ByteReader reader(record);
-  if (reader.U8() > kHomeVersion)
-    return absl::UnimplementedError("a newer trivet has written its home log");
-  Home home;
-  for (std::string* field : {&home.log, &home.data_id, &home.data})
-    *field = reader.Bytes(record.size());
-  if (reader.Finished()) return home;
-  return absl::DataLossError("its home log is damaged");
-}
 
 // Files that were moved, or are mounted elsewhere, leave no original behind.
 bool HasNoOriginal(const std::string& path, const std::string& now) {

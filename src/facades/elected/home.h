@@ -23,6 +23,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/facades/elected/role_log.h"
+#include "src/facades/role_format.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
@@ -30,12 +31,6 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
-
-struct Home {
-  std::string log;
-  std::string data_id = {};  // This and the next come from Resource::Identity.
-  std::string data = {};
-};
 
 class HomeLog {
  public:

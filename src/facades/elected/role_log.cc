@@ -17,6 +17,7 @@
 #include "src/adapters/file/file_ops.h"
 #include "src/adapters/file/log_files.h"
 #include "src/facades/log_folder.h"
+#include "src/facades/role_format.h"
 #include "src/facades/urls/backend_url.h"
 #include "src/facades/urls/stores.h"
 #include "src/internal/quoted.h"

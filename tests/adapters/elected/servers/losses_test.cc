@@ -579,6 +579,113 @@ TEST_P(ServiceLossTest, AParticipantIsRenamed) {
       is_sqlite ? absl::StatusCode::kOk : absl::StatusCode::kAlreadyExists);
 }
 
+TEST_P(ServiceLossTest, RetiringHidesNoLoss) {
+  StartAll();
+  const std::string id = CommitWithoutEast();
+  AwaitCommitAtWest();
+  EXPECT_EQ(InEast(is_sqlite ? "DELETE FROM trivet_branch"
+                             : "ROLLBACK PREPARED '" +
+                                   InEast("SELECT gid FROM pg_prepared_xacts "
+                                          "WHERE database = 'east'") +
+                                   "'"),
+            "");
+  EXPECT_THAT(Retire("east"),
+              AllOf(HasSubstr(id), HasSubstr("run `trivet txn accept` first")));
+  EXPECT_THAT(Accept(), HasSubstr("repair by hand"));
+  EXPECT_THAT(Retire("east"), HasSubstr("ended: "));
+}
+
+TEST_P(ServiceLossTest, AParticipantThatFindsALogOutdatedStopsItsCoordinator) {
+  StartAll();
+  ASSERT_EQ(InLogs(Save(log_tables, "name = 'bank'")), "");
+  const std::string id = CommitWithoutEast();
+  AwaitCommitAtWest();
+  bank.reset();
+  roles.clear();
+  ASSERT_EQ(InLogs(Restore(log_tables, "name = 'bank'")), "");
+  StartBank();
+  EXPECT_THAT(LossOf(Start("west")),
+              HasSubstr("lacks 1 of the commits in the data"));
+  EXPECT_THAT(LossOf(*bank), HasSubstr("gone back in time"));
+  EXPECT_THAT(Resolve(id, Decision::kCommit), HasSubstr("resolved: commit"));
+  EXPECT_THAT(Accept(), HasSubstr("accepted: "));
+  StartBank();
+  Start("east");
+  Start("west");
+  EXPECT_EQ(Pay("next"), absl::OkStatus());
+  Eventually([&] { return InEast("SELECT count(*) FROM entry") == "3"; });
+}
+
+struct ServiceOnSqlite : Service {
+  ServiceOnSqlite() : Service(/*sqlite=*/true) {}
+};
+
+TEST_F(ServiceOnSqlite, RetiringNeedsAStoppedParticipantAndCanBeUndone) {
+  StartAll();
+  EXPECT_THAT(Retire("east"), HasSubstr("\"east\" is running"));
+  std::string name = "east";
+  for (const std::string next : {"east2", "east"}) {
+    roles.erase(name);
+    EXPECT_THAT(Retire(name), HasSubstr("ended: "));
+    Start(name = next);
+    EXPECT_EQ(Pay(name, name), absl::OkStatus());
+    AwaitQuiet();
+  }
+  EXPECT_EQ(TxnTool({Sources()}), "0 unfinished\n");
+}
+
+TEST_F(ServiceOnSqlite, TheToolDoesNotTakeACopyForTheData) {
+  StartAll();
+  const std::string copy = "sqlite://" + folder.Sub("copy");
+  ASSERT_EQ(InEast("VACUUM INTO '" + folder.Sub("copy") + "'"), "");
+  CommitWithoutEast();
+  cli::TxnCommand command = {{Url("postgres"), copy}};
+  EXPECT_THAT(TxnTool(command), HasSubstr("is a copy of"));
+  command.retired = "east";
+  EXPECT_THAT(TxnTool(command, "retire"), HasSubstr("name only the copy"));
+  command.sources = {copy};
+  EXPECT_THAT(TxnTool(command, "retire"),
+              ContainsRegex("ended: .*nothing can check the data"));
+  Start("east");
+  AwaitQuiet();
+  EXPECT_EQ(InEast("SELECT count(*) FROM entry"), "2");
+}
+
+TEST_F(ServiceOnSqlite, ABranchInABackupIsCommittedAndNotCountedAsLost) {
+  StartAll();
+  const std::string id = CommitWithoutEast();
+  Words tables = data_tables;
+  tables.insert(tables.end(), {"trivet_branch", "trivet_branch_time"});
+  ASSERT_EQ(InEast(Save(tables)), "");
+  Start("east");
+  ASSERT_EQ(Pay("a"), absl::OkStatus());
+  AwaitQuiet();
+  roles.erase("east");
+  ASSERT_EQ(InEast(Restore(tables)), "");
+  EXPECT_THAT(Accept(), HasSubstr("commit it first"));
+  EXPECT_THAT(Resolve(id, Decision::kCommit), HasSubstr("resolved: commit"));
+  EXPECT_THAT(Accept(), HasSubstr("lacks 1 of the commits"));
+  Start("east");
+  EXPECT_EQ(Pay("next"), absl::OkStatus());
+  AwaitQuiet();
+  EXPECT_EQ(InEast("SELECT count(*) FROM entry"), "3");
+  EXPECT_EQ(TxnTool({Sources()}), "0 unfinished\n");
+}
+
+TEST_F(Service, TheToolShowsLongWorkWhole) {
+  StartAll();
+  const std::string work = std::string(100, 'k') + " -1";
+  EXPECT_TRUE(bank->With([&](Coordinator& role) {
+    role.RunAsync({{"east", work}, {"absent", ""}}, {absl::Hours(1)},
+                  [](const auto& /*outcome*/) {});
+  }));
+  Eventually([&] { return !roles["east"]->Status().unfinished.empty(); });
+  const std::string id = roles["east"]->Status().unfinished.at(0).id.ToString();
+  Eventually([&] {
+    return ::testing::Value(TxnTool({Sources(), id}), HasSubstr(work));
+  });
+}
+
 TEST_P(ServiceLossTest, ACoordinatorsLogThatGoesBackStopsItAndSavesTheBranch) {
   StartAll();
   const std::string id = CommitWithoutEastAndLoseIt();

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What an elected role stores beside its log. `trivet txn` reads it too.
+
+#ifndef TRIVET_SRC_FACADES_ROLE_FORMAT_H_
+#define TRIVET_SRC_FACADES_ROLE_FORMAT_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/internal/bytes.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+inline std::string LockOfRole(const std::string& name) {
+  return "trivet-role-" + name;
+}
+
+// The log NAME.home records where the data of the elected role NAME is.
+inline constexpr char kHomeSuffix[] = ".home";
+
+struct Home {
+  std::string log;
+  std::string data_id = {};  // This and the next come from Resource::Identity.
+  std::string data = {};
+};
+
+inline constexpr uint8_t kHomeVersion = 1;
+
+inline std::string EncodeHome(const Home& home) {
+  std::string record;
+  ByteWriter writer(&record);
+  writer.U8(kHomeVersion);
+  for (const std::string* field : {&home.log, &home.data_id, &home.data})
+    writer.Bytes(*field);
+  return record;
+}
+
+inline absl::StatusOr<Home> DecodeHome(std::string_view record) {
+  ByteReader reader(record);
+  if (reader.U8() > kHomeVersion)
+    return absl::UnimplementedError("a newer trivet has written its home log");
+  Home home;
+  for (std::string* field : {&home.log, &home.data_id, &home.data})
+    *field = reader.Bytes(record.size());
+  if (reader.Finished()) return home;
+  return absl::DataLossError("its home log is damaged");
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_FACADES_ROLE_FORMAT_H_
