@@ -15,6 +15,7 @@
 #include "src/internal/bytes.h"
 #include "src/internal/crc32c.h"
 #include "trivet/config.h"
+#include "trivet/host/versioned_store.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -45,6 +46,22 @@ Number ReadBelow(uint64_t end, ByteReader* reader) {
   const uint64_t value = reader->Varint();
   if (value >= end) reader->Fail();
   return static_cast<Number>(reader->ok() ? value : 0);
+}
+
+// A register that was never written gives the default value.
+template <typename Value, typename ReadBody>
+absl::StatusOr<Value> DecodeRegister(std::string_view magic,
+                                     const VersionedValue& stored,
+                                     ReadBody read_body) {
+  Value value{};
+  if (stored.version == 0) return value;
+  absl::StatusOr<ByteReader> reader = ReadFrame(magic, stored.value);
+  if (!reader.ok()) return reader.status();
+  read_body(*reader, value);
+  if (reader->Finished()) return value;
+  return absl::DataLossError(
+      "it is damaged, or another program uses this key; write its last good "
+      "value back");
 }
 
 }  // namespace internal

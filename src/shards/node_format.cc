@@ -27,21 +27,6 @@ constexpr std::string_view kMarkMagic = "TVM1";
 constexpr std::string_view kStatusMagic = "TVN1";
 constexpr std::string_view kZonesMagic = "TVZ1";
 
-template <typename Value, typename ReadBody>
-absl::StatusOr<Value> DecodeRegister(std::string_view magic,
-                                     const VersionedValue& stored,
-                                     ReadBody read_body) {
-  Value value;
-  if (stored.version == 0) return value;
-  absl::StatusOr<ByteReader> reader = ReadFrame(magic, stored.value);
-  if (!reader.ok()) return reader.status();
-  read_body(*reader, value);
-  if (reader->Finished()) return value;
-  return absl::DataLossError(
-      "it is damaged, or another program uses this key; write its last good "
-      "value back");
-}
-
 }  // namespace
 
 std::string MarkKey(const std::string& table, const std::string& id) {

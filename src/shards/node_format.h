@@ -39,10 +39,15 @@ struct DiskMark {
   std::string id;
   uint64_t series = 0;  // Random, so it differs between clusters.
   uint64_t count = 0;
-  uint64_t table_version = 0;  // The latest that the node had seen.
+  uint64_t table_version = 0;  // Up to 0.7, the latest that the node had seen.
   bool is_accepted = false;    // An operator admits the waiting disk.
   bool must_yield = false;     // This disk was admitted, and has not entered.
 };
+
+// A process is named by its first session, and counts up from there.
+inline bool IsSessionOf(uint64_t process, uint64_t session) {
+  return process != 0 && session - process <= UINT32_MAX;
+}
 
 // Stored in TABLE/status/ID. See status_machine.h.
 struct NodeStatus {
@@ -54,9 +59,7 @@ struct NodeStatus {
   };
 
   // Whether the process that has this session wrote the status.
-  bool IsOf(uint64_t session) const {
-    return process != 0 && session - process <= UINT32_MAX;
-  }
+  bool IsOf(uint64_t session) const { return IsSessionOf(process, session); }
 
   Drain drain = Drain::kNone;
   uint64_t twin_beats = 0;  // A second process with the node's id raises it.

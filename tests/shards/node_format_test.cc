@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The stored forms of a node's mark and status, and of the zones.
+// The stored forms of a node's mark, status, floor, record and answer, and of
+// the zones and the head.
 
 #include "src/shards/node_format.h"
 
 #include <cstddef>
 #include <fstream>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
 #include "gtest/gtest.h"
+#include "src/shards/cluster_format.h"
 #include "src/shards/frame.h"
+#include "tests/shards/table_text.h"
 #include "tests/support/hex.h"
 
 namespace trivet {
@@ -26,6 +30,11 @@ struct ShardNodeFormatTest : ::testing::Test {
     status = BytesFromHex(status);
     std::ifstream("tests/golden/shard_zones_v1.txt") >> zones;
     zones = BytesFromHex(zones);
+    std::ifstream cluster("tests/golden/shard_cluster_v1.txt");
+    for (std::string* const value : {&head, &floor, &record, &answer}) {
+      cluster >> *value;
+      *value = BytesFromHex(*value);
+    }
   }
 
   template <typename Decode, typename Encode>
@@ -48,6 +57,10 @@ struct ShardNodeFormatTest : ::testing::Test {
   std::string mark;
   std::string status;
   std::string zones;
+  std::string head;
+  std::string floor;
+  std::string record;
+  std::string answer;
 };
 
 TEST_F(ShardNodeFormatTest, HasTheGoldenKeysAndBytes) {
@@ -62,10 +75,29 @@ TEST_F(ShardNodeFormatTest, HasTheGoldenKeysAndBytes) {
   EXPECT_EQ(internal::EncodeZones({{"a", "east"}, {"b", "west"}}), zones);
 }
 
+TEST_F(ShardNodeFormatTest, HasTheGoldenKeysAndBytesOfTheCluster) {
+  EXPECT_EQ(internal::HeadKey("t"), "t/head");
+  EXPECT_EQ(internal::FloorKey("t", 0xAB, "a"), "t/floor/00000000000000ab/a");
+  EXPECT_EQ(internal::AnswerKey("t", "a"), "t/answer/a");
+  EXPECT_STREQ(internal::kLocalRecordKey, "shard-record");
+  EXPECT_EQ(internal::EncodeHead({3, 5, 7, "why", {"a", "b"}}), head);
+  EXPECT_EQ(internal::EncodeFloor(300), floor);
+  const internal::NodeRecord saved = {
+      3, TableOf({"ab", "b>a", "c"}), {1, 0, std::nullopt}};
+  EXPECT_EQ(internal::EncodeRecord(saved), record);
+  EXPECT_EQ(internal::EncodeAnswer(
+                {9, 3, 2, true, false, 7, 11, {"t", "a", 7, 300}, saved}),
+            answer);
+}
+
 TEST_F(ShardNodeFormatTest, RefusesEveryTruncationAndFlippedBit) {
   Damage(mark, internal::DecodeMark, internal::EncodeMark);
   Damage(status, internal::DecodeStatus, internal::EncodeStatus);
   Damage(zones, internal::DecodeZones, internal::EncodeZones);
+  Damage(head, internal::DecodeHead, internal::EncodeHead);
+  Damage(floor, internal::DecodeFloor, internal::EncodeFloor);
+  Damage(record, internal::DecodeRecord, internal::EncodeRecord);
+  Damage(answer, internal::DecodeAnswer, internal::EncodeAnswer);
 }
 
 }  // namespace

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The values that let a cluster outlive its table. All are version 1
+// (tests/golden/shard_cluster_v1.txt).
+//
+//   head    "TVH1" | u64 cluster | u64 era | u64 alarm | cause
+//                  | count, ids in ascending order | crc
+//   floor   "TVF1" | clock | crc
+//   record  "TVR1" | body | crc
+//   body    u64 cluster | table, or "" | count, one code for each shard
+//   code    0 for no copy, else 1 + (its epoch XOR that of the table's row)
+//
+//   answer  "TVA1" | u64 process | replicas | min_copies | has_local
+//                  | is_behind | u64 alarm | u64 loss | mark | body | crc
+//
+// Numbers are varints unless marked, and a string follows its size. `table` and
+// `mark` are strings in the formats of table_format.h and node_format.h.
+
+#ifndef TRIVET_SRC_SHARDS_CLUSTER_FORMAT_H_
+#define TRIVET_SRC_SHARDS_CLUSTER_FORMAT_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "src/shards/node_format.h"
+#include "src/shards/shard_table.h"
+#include "trivet/config.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// Stored in TABLE/head.
+struct ClusterHead {
+  uint64_t cluster = 0;  // Random. 0: there is no head.
+  uint64_t era = 0;      // Equals `cluster` until the first recovery.
+  uint64_t alarm = 0;    // Random. Unless it is 0, all nodes stop.
+  std::string cause = {};
+  std::set<std::string> answered = {};  // The nodes that answered the alarm.
+};
+
+// Stored on a node's disk. See record_machine.h.
+struct NodeRecord {
+  // For each copy on the disk, the epoch last opened; 0 if it was only
+  // received.
+  using Held = std::vector<std::optional<uint64_t>>;
+
+  bool has_table() const { return !table.rows.empty(); }
+  std::optional<uint64_t> HeldEpoch(size_t shard) const {
+    return shard < held.size() ? held[shard] : std::nullopt;
+  }
+
+  uint64_t cluster = 0;
+  ShardTable table = {};  // The latest that the node has acted on.
+  Held held = {};
+};
+
+// Stored in TABLE/answer/ID. See answer_machine.h.
+struct NodeAnswer {
+  uint64_t process = 0;   // As in NodeStatus.
+  uint32_t replicas = 0;  // These three are the node's options.
+  uint32_t min_copies = 0;
+  bool has_local = false;
+  bool is_behind = false;  // It waits with an empty disk or a backup.
+  uint64_t alarm = 0;      // The one that it answers.
+  uint64_t loss = 0;       // The LossDigest of its table.
+  DiskMark mark = {};      // From its disk, with `alarm` or `is_behind`.
+  NodeRecord record = {};  // With `alarm`. Otherwise at most `held`.
+};
+
+inline constexpr char kLocalRecordKey[] = "shard-record";
+TRIVET_EXPORT std::string HeadKey(const std::string& table);
+TRIVET_EXPORT std::string FloorKey(const std::string& table, uint64_t era,
+                                   const std::string& id);
+TRIVET_EXPORT std::string AnswerKey(const std::string& table,
+                                    const std::string& id);
+
+// 16 hexadecimal digits.
+TRIVET_EXPORT std::string ClusterText(uint64_t cluster);
+
+TRIVET_EXPORT std::string EncodeHead(const ClusterHead& head);
+TRIVET_EXPORT std::string EncodeFloor(uint64_t clock);
+TRIVET_EXPORT std::string EncodeRecord(const NodeRecord& record);
+TRIVET_EXPORT std::string EncodeAnswer(const NodeAnswer& answer);
+
+// These work like DecodeMark.
+TRIVET_EXPORT absl::StatusOr<ClusterHead> DecodeHead(
+    const VersionedValue& stored);
+TRIVET_EXPORT absl::StatusOr<uint64_t> DecodeFloor(
+    const VersionedValue& stored);
+TRIVET_EXPORT absl::StatusOr<NodeRecord> DecodeRecord(
+    const VersionedValue& stored);
+TRIVET_EXPORT absl::StatusOr<NodeAnswer> DecodeAnswer(
+    const VersionedValue& stored);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_CLUSTER_FORMAT_H_
