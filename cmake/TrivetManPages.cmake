@@ -11,7 +11,7 @@ function(write_pages)
   string(JOIN - name trivet ${ARGN})
   string(REPLACE "${TOOL}" trivet help "${help}")
   string(REGEX MATCH "\n(Subcommands|SUBCOMMANDS):\n( [^\n]*\n)+" list "${help}")
-  string(REGEX MATCHALL "\n  [a-z]+" subcommands "${list}")
+  string(REGEX MATCHALL "\n  [a-z-]+" subcommands "${list}")
   list(TRANSFORM subcommands STRIP)
 
   string(REPLACE "\\" "\\e" text "${help}")

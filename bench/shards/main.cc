@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <iostream>
 #include <map>
 #include <memory>
@@ -58,6 +59,27 @@ void ShowPlan(uint64_t nodes, size_t shards, uint32_t replicas) {
   std::cout << ", join " << TimeOf(plan) << ", fullest/share "
             << *std::max_element(loads.begin(), loads.end()) << "\n";
 }
+
+class MemoryDisk final : public VersionedStore {
+ public:
+  void Get(std::string key, Done<VersionedValue> done) override {
+    std::unique_lock lock(mu_);
+    VersionedValue value = values_[key];
+    lock.unlock();
+    std::move(done)(std::move(value));
+  }
+  void CompareAndSet(std::string key, uint64_t expected, std::string value,
+                     Done<uint64_t> done) override {
+    std::unique_lock lock(mu_);
+    values_[key] = {std::move(value), expected + 1};
+    lock.unlock();
+    std::move(done)(expected + 1);
+  }
+
+ private:
+  std::mutex mu_;
+  std::map<std::string, VersionedValue> values_;
+};
 
 // The host and the store of all nodes. Shards are empty.
 class Cluster final : public ShardHost, public VersionedStore {
@@ -151,6 +173,42 @@ class Cluster final : public ShardHost, public VersionedStore {
               << "\n";
   }
 
+  // The nodes are durable, with default times. etcd hangs for 10 s.
+  void ShowOutage(size_t count) {
+    ShardOptions options = ShardOptions::Durable(nullptr, 3);
+    options.create_table = options.spread_over_zones = true;
+    options.shards = options_.shards;
+    for (size_t i = 0; i < count; ++i) {
+      const std::string id = absl::StrCat("node-", i);
+      options.local = &disks_.emplace_back();
+      const std::scoped_lock lock(mu_);
+      nodes_[id] =
+          ShardNode::Join(executor_.get(), this, locks_.get(), this,
+                          {id, 1, absl::StrCat("zone-", i % 3)}, options)
+              .value();
+    }
+    const auto await_members = [&] {
+      for (int poll = 0; poll < 1200; ++poll) {
+        absl::SleepFor(absl::Milliseconds(100));
+        if (std::all_of(nodes_.begin(), nodes_.end(), [](const auto& node) {
+              return node.second->Health().ok();
+            }))
+          return;
+      }
+      Fail(absl::DeadlineExceededError("not all nodes are members"));
+    };
+    await_members();
+    absl::SleepFor(3 * options.steady);
+    server_.Pause();
+    absl::SleepFor(absl::Seconds(10));
+    writes_ = conflicts_ = 0;
+    server_.Continue();
+    const absl::Duration took = TimeOf(await_members);
+    std::cout << count << " nodes after an outage: members in " << took << ", "
+              << writes_ << " writes, " << conflicts_ << " conflicts\n"
+              << std::flush;
+  }
+
   void ShowWrite() {
     GrowTo(1);
     ShardNode& node = *nodes_.begin()->second;
@@ -171,7 +229,8 @@ class Cluster final : public ShardHost, public VersionedStore {
  private:
   ShardOptions options_;
   std::atomic<size_t> reads_{0}, writes_{0}, conflicts_{0}, size_{0};
-  const EtcdServer server_;
+  EtcdServer server_;
+  std::deque<MemoryDisk> disks_;
   const std::string url_ =
       absl::StrCat("etcd://127.0.0.1:", server_.ports()[0]);
   const std::unique_ptr<ThreadExecutor> executor_ =
@@ -191,8 +250,11 @@ class Cluster final : public ShardHost, public VersionedStore {
 }  // namespace trivet
 
 // NOLINTNEXTLINE(bugprone-exception-escape): an exception ends the run.
-int main() {
+int main(int argc, char** argv) {
   using trivet::bench::Cluster;
+  Cluster(1024).ShowOutage(100);
+  Cluster(1024).ShowOutage(300);
+  if (argc > 1 && std::string(argv[1]) == "outage") return 0;
   trivet::bench::ShowPlan(100, 4096, 1);
   trivet::bench::ShowPlan(1000, 16384, 3);
   Cluster(4096).ShowWrite();

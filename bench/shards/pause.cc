@@ -32,6 +32,7 @@
 #include "examples/11_iot_gateways/shard_file.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
+#include "trivet/adapters/file/file_versioned_store.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"
 #include "trivet/host/versioned_store.h"
@@ -83,14 +84,16 @@ int RunNode(const std::string& folder, const std::string& id, uint32_t copies,
             bool sends_ahead) {
   const auto threads = ThreadExecutor::Create({4}).value();
   const auto call = [&](const std::string& to, const std::string& request) {
-    return Rpc(folder + to, request);
+    return Rpc(folder + to + ".peers", request);
   };
-  Gateway gateway(id, folder + id + ".disk", call, threads.get());
+  Gateway gateway(id, folder + id + ".disk", /*shards=*/1, call, threads.get());
   WholeShards whole(&gateway);
-  ShardOptions options;
+  const auto mark =
+      FileVersionedStore::OpenOrCreate(folder + id + ".disk/mark").value();
+  ShardOptions options = ShardOptions::Durable(mark.get(), copies);
+  options.rebuild_after = absl::ZeroDuration();  // Each move sends all rows.
   options.create_table = true;
   options.shards = 1;
-  options.replicas = copies;
   options.steady = absl::Milliseconds(500);
   options.poll = absl::Milliseconds(200);
   const auto executor = ThreadExecutor::Create().value();
@@ -102,8 +105,12 @@ int RunNode(const std::string& folder, const std::string& id, uint32_t copies,
                                     host, {id, 1, ""}, options)
                         .value();
   gateway.node = node.get();
-  ServeRpc(folder + id, threads.get(), &gateway);
-  return 1;
+  const auto handle = [&](const std::string& request) {
+    return gateway.Handle(request);
+  };
+  const RpcServer for_gateways(folder + id + ".peers", 2, handle);
+  const RpcServer for_clients(folder + id, 2, handle);
+  return pause();  // Until it is killed.
 }
 
 // One shard, and one node more than it has copies.

@@ -1,19 +1,21 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# sh run.sh PROGRAM [URL]: kills one of three zones under load.
+# sh run.sh PROGRAM [URL [SHARDS]]: kills one of three zones under load.
 set -eu
-iot=${1:?usage: sh run.sh PROGRAM [URL]}
+iot=${1:?usage: sh run.sh PROGRAM [URL [SHARDS]]}
 folder=$(mktemp -d)/
 url=${2:-sqlite://${folder}shards.db}
+shards=${3:-32}
 pids=
 trap 'kill $pids 2>/dev/null || :; wait; rm -rf "$folder"' EXIT
 trap 'exit 130' INT TERM
 start() {
-  "$iot" "$url" "$folder" "$@" &
+  "$iot" "$url" "$folder" "$@" 3 "$shards" &
   pids="$pids $!"
 }
 
+"$iot" "$url" "$folder" create 3 "$shards"
 start a1 a
 start a2 a
 start b1 b && victims=$!

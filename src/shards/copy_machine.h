@@ -71,6 +71,10 @@ class TRIVET_EXPORT CopyMachine {
     return access >= ShardAccess::kWrite;
   }
 
+  bool IsSaved(const StepContext& context) const;
+  bool MayCall(const StepContext& context) const {
+    return context.IsDue(retry_at_) && IsSaved(context);
+  }
   Phase Next(const StepContext& context, const ShardRow& row);
   Phase NextWhileOpen(const StepContext& context, const ShardRow& row);
   Phase Open(const StepContext& context, const ShardRow& row);

@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "src/internal/quoted.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node_format.h"
@@ -25,6 +26,28 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+absl::Status LocalStoreError(const absl::Status& cause) {
+  return absl::DataLossError(
+      absl::StrCat("the local store failed: ", cause.ToString(),
+                   "; repair or replace the disk, and start the node again"));
+}
+
+absl::Status SilentDiskError(absl::Duration age) {
+  return absl::UnavailableError(
+      absl::StrCat("the local store has not answered for ", AgeText(age),
+                   "; check the disk"));
+}
+
+absl::Status CheckOwner(const DiskMark& mark, const std::string& table,
+                        const std::string& id) {
+  if (mark.count <= 1 || (mark.table == table && mark.id == id))
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the disk belongs to node ", Quoted(mark.id), " of table ",
+                   Quoted(mark.table), ", not to ", Quoted(id), " of ",
+                   Quoted(table), "; check the id, the table and the volume"));
+}
+
 MarkMachine::MarkMachine(const ShardOptions& options, const std::string& id,
                          uint64_t random)
     : next_{options.table, id},
@@ -33,7 +56,7 @@ MarkMachine::MarkMachine(const ShardOptions& options, const std::string& id,
 
 void MarkMachine::OnNewLease() {
   rounds_ = 0;
-  has_entered_ = false;
+  has_entered_ = is_ahead_ = false;
   is_outdated_ = calling_since_.has_value();
   step_ = Step::kReadLocal;
   next_round_ = MonotonicTime::InfinitePast();
@@ -41,9 +64,8 @@ void MarkMachine::OnNewLease() {
 
 void MarkMachine::OnEntered() {
   if (std::exchange(has_entered_, true)) return;
-  must_yield_ = false;
-  // Records that, and the version of a table that the node has just created.
-  next_round_ = MonotonicTime::InfinitePast();
+  if (std::exchange(must_yield_, false))  // The mark must say so too.
+    next_round_ = MonotonicTime::InfinitePast();
 }
 
 absl::Status MarkMachine::Advance(const StepContext& context,
@@ -59,9 +81,11 @@ absl::Status MarkMachine::Advance(const StepContext& context,
   }
   calling_since_ = context.now;
   ShardEffects::RegisterCall& call = context.effects->registers.emplace_back();
-  call.which = IsLocalStep() ? Register::kLocalMark : Register::kSharedMark;
+  call.which = Register::kMark;
+  call.is_local = IsLocalStep();
+  call.key = call.is_local ? kLocalMarkKey : MarkKey(next_.table, next_.id);
   if (step_ >= Step::kWriteLocal) {
-    call.write = {IsLocalStep() ? local_version_ : shared_version_,
+    call.write = {call.is_local ? local_version_ : shared_version_,
                   EncodeMark(next_)};
   }
   return absl::OkStatus();
@@ -72,11 +96,7 @@ absl::Status MarkMachine::OnDone(const StepContext& context,
   calling_since_.reset();
   if (std::exchange(is_outdated_, false)) return absl::OkStatus();
   const bool is_local = IsLocalStep();
-  if (!result.ok() && is_local) {
-    return absl::DataLossError(
-        absl::StrCat("the local store failed: ", result.status().ToString(),
-                     "; repair or replace the disk, and start the node again"));
-  }
+  if (!result.ok() && is_local) return LocalStoreError(result.status());
   if (!result.ok()) {
     if (!absl::IsAborted(result.status())) shared_error_ = result.status();
     step_ = Step::kReadLocal;
@@ -110,8 +130,11 @@ absl::Status MarkMachine::Judge(const StepContext& context) {
   if (local_.series != shared_.series && local_.count <= 1)
     local_ = {next_.table, next_.id, shared_.series};
   // After a crash between the two writes, the disk is ahead by one.
-  if (local_.series != shared_.series || local_.count > shared_.count + 1)
-    return ForeignDiskError();  // S17
+  if (local_.series != shared_.series || local_.count > shared_.count + 1) {
+    absl::Status foreign = CheckOwner(local_, next_.table, next_.id);  // S17
+    is_ahead_ = foreign.ok();
+    return is_ahead_ ? OtherStoreError() : foreign;
+  }
   is_behind_ = !kept_data_ || local_.count < shared_.count;
   if (is_behind_ && is_proven()) {
     return absl::DataLossError(
@@ -136,28 +159,29 @@ absl::Status MarkMachine::Conclude(const StepContext& context,
                                    bool knows_table) {
   const ShardTable& table = context.table;
   const uint64_t seen = std::max(local_.table_version, shared_.table_version);
-  if (knows_table && table.version < seen)
-    return TableWentBackError(seen, table.version);                    // S17
+  if (knows_table && compares_versions_ && table.version < seen)
+    return TableWentBackError(WentBackText("version", seen, table.version));
   if (!knows_table || (is_behind_ && table.Listings(next_.id) > 0)) {  // S15
     if (context.IsDue(next_round_)) step_ = Step::kReadLocal;
     return absl::OkStatus();
   }
   next_.series = shared_.series != 0 ? shared_.series : new_series_;
   next_.count = shared_.count + 1;
-  next_.table_version = table.version;
   next_.must_yield = must_yield_;
+  next_.table_version = notes_versions_ ? table.version : 0;
   step_ = Step::kWriteLocal;  // S16
   return absl::OkStatus();
 }
 
-absl::Status MarkMachine::ForeignDiskError() const {
-  if (local_.count > 0 &&
-      (local_.table != next_.table || local_.id != next_.id)) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the disk belongs to node ", Quoted(local_.id), " of table ",
-        Quoted(local_.table), ", not to ", Quoted(next_.id), " of ",
-        Quoted(next_.table), "; check the id, the table and the volume"));
-  }
+std::string MarkMachine::AheadText() const {
+  return absl::StrCat(
+      "the store went back: the mark of ", Quoted(next_.id), " is ",
+      local_.count, " on its disk, but ",
+      local_.series == shared_.series ? absl::StrCat(shared_.count) : "missing",
+      " in the store");
+}
+
+absl::Status MarkMachine::OtherStoreError() const {
   if (local_.series != shared_.series) {
     return absl::FailedPreconditionError(absl::StrCat(
         "the disk of ", Quoted(next_.id),
@@ -165,10 +189,8 @@ absl::Status MarkMachine::ForeignDiskError() const {
         "whether the store was restored from a backup"));
   }
   return absl::DataLossError(
-      absl::StrCat("the store went back: the mark of ", Quoted(next_.id),
-                   " is ", local_.count, " on its disk, but ", shared_.count,
-                   " in the store; restore the store's latest state, and start "
-                   "the node again"));
+      AheadText() +
+      "; restore the store's latest state, and start the node again");
 }
 
 std::string MarkMachine::DescribeDisk() const {
@@ -180,11 +202,8 @@ std::string MarkMachine::DescribeDisk() const {
 
 absl::Status MarkMachine::Health(const ShardOptions& options,
                                  MonotonicTime now) const {
-  if (IsLocalStep() && now > calling_since_.value_or(now) + options.ttl) {
-    return absl::UnavailableError(absl::StrCat(
-        "the local store has not answered for ",
-        AgeText(now - calling_since_.value_or(now)), "; check the disk"));
-  }
+  if (IsLocalStep() && now > calling_since_.value_or(now) + options.ttl)
+    return SilentDiskError(now - calling_since_.value_or(now));
   return shared_error_;
 }
 

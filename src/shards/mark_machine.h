@@ -27,6 +27,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/shards/node_format.h"
 #include "src/shards/step_context.h"
 #include "trivet/config.h"
@@ -38,6 +39,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+absl::Status LocalStoreError(const absl::Status& cause);
+absl::Status SilentDiskError(absl::Duration age);
+// Fails if the disk with this mark has served another node or table.
+absl::Status CheckOwner(const DiskMark& mark, const std::string& table,
+                        const std::string& id);
+
 class TRIVET_EXPORT MarkMachine {
  public:
   MarkMachine(const ShardOptions& options, const std::string& id,
@@ -46,6 +53,10 @@ class TRIVET_EXPORT MarkMachine {
   // Another process may have used this id since the previous lease.
   void OnNewLease();
   void OnEntered();
+  // For a node without a record, which can only compare the table's versions.
+  void SetNotesVersions(bool notes) { notes_versions_ = notes; }
+  // The store may be another, so a mark of 0.7 says nothing about its versions.
+  void OnRecovered() { compares_versions_ = false; }
 
   // An error from one of these two stops the node.
   absl::Status OnDone(const StepContext& context,
@@ -57,6 +68,12 @@ class TRIVET_EXPORT MarkMachine {
   // After two rounds, no other disk can match the register.
   bool is_proven() const { return rounds_ >= 2; }  // S16
   bool is_behind() const { return is_behind_; }
+  // The error of OnDone was that the register is older than the disk.
+  bool is_ahead() const { return is_ahead_; }
+  std::string AheadText() const;
+  bool is_idle() const { return !calling_since_.has_value(); }
+  // Whether the data on the disk is as new as its mark says.
+  bool has_kept_data() const { return kept_data_; }
   // The disk was accepted, so any other live copy is better than its own.
   bool must_yield() const { return must_yield_; }
 
@@ -80,7 +97,7 @@ class TRIVET_EXPORT MarkMachine {
   }
   absl::Status Judge(const StepContext& context);
   absl::Status Conclude(const StepContext& context, bool knows_table);
-  absl::Status ForeignDiskError() const;
+  absl::Status OtherStoreError() const;
 
   DiskMark next_;  // The mark that this round writes.
   // The marks as this round has read them, and their registers' versions.
@@ -96,8 +113,11 @@ class TRIVET_EXPORT MarkMachine {
   std::optional<MonotonicTime> calling_since_;  // While a call is outstanding.
   bool is_outdated_ = false;  // The call began under an earlier lease.
   MonotonicTime next_round_ = MonotonicTime::InfinitePast();
-  uint64_t rounds_ = 0;        // Completed under this lease.
-  bool is_behind_ = false;     // The disk is older than the register.
+  uint64_t rounds_ = 0;     // Completed under this lease.
+  bool is_behind_ = false;  // The disk is older than the register.
+  bool is_ahead_ = false;
+  bool notes_versions_ = false;
+  bool compares_versions_ = true;
   bool must_yield_ = false;    // It was accepted, and the node has not entered.
   bool has_entered_ = false;   // The table, under this lease.
   absl::Status shared_error_;  // The register's latest, until a round ends.

@@ -23,6 +23,15 @@ inline std::string AgeText(absl::Duration age) {
   return absl::FormatDuration(absl::Trunc(age, absl::Seconds(1)));
 }
 
+inline std::string AlarmText(const std::string& cause) {
+  return absl::StrCat(
+      "the cluster has stopped and keeps its data, because the table cannot be "
+      "trusted: ",
+      cause,
+      "; check the store's URL. If it is right, start all nodes, and run "
+      "`trivet shards recover URL`");
+}
+
 // "1 shard", "2 shards".
 inline std::string CountText(size_t count, const char* noun) {
   return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");

@@ -3,10 +3,8 @@
 #include "src/shards/operator_calls.h"
 
 #include <algorithm>
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,122 +12,147 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/quoted.h"
+#include "src/internal/random.h"
 #include "src/internal/status.h"
-#include "src/shards/message_text.h"
+#include "src/shards/acceptance.h"
+#include "src/shards/cluster_format.h"
+#include "src/shards/cluster_view.h"
 #include "src/shards/node_format.h"
 #include "src/shards/report.h"
 #include "src/shards/shard_table.h"
 #include "src/shards/table_format.h"
 #include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_options.h"
 #include "trivet/shards/shard_report.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
 namespace {
 
 // A node writes its status at most a few times in a row.
 constexpr int kDrainAttempts = 16;
 
-// The reads of the zones and all status registers. The last one to end makes
-// the report.
-struct Survey {
-  void EndRead() {
-    if (--reads > 0) return;
-    ShardReport report = Summarize(table, zones.value_or(NodeZones()));
-    report.notes = NotesOf(table, statuses, zones);
-    std::move(done)(std::move(report));
-  }
-
-  ShardTable table;
-  std::vector<absl::StatusOr<NodeStatus>> statuses;
-  absl::StatusOr<NodeZones> zones;
-  VersionedStore::Done<ShardReport> done;
-  std::atomic<size_t> reads{1};  // That of the zones starts last.
-};
-
-absl::Status UnknownNodeError(const ShardTable& table, const std::string& id) {
-  std::vector<std::string> ids;
-  ids.reserve(table.members.size());
-  for (const ShardMember& member : table.members) ids.push_back(member.id);
-  std::sort(ids.begin(), ids.end());
-  return absl::NotFoundError(absl::StrCat("the table has no node ", Quoted(id),
-                                          "; its nodes are ", NodesText(ids)));
+template <typename Value>
+absl::StatusOr<Value> Decoded(
+    const std::string& key, const absl::StatusOr<VersionedValue>& stored,
+    absl::StatusOr<Value> (*decode)(const VersionedValue&)) {
+  absl::StatusOr<Value> value = stored.ok() ? decode(*stored) : stored.status();
+  if (!value.ok()) return OfRegister(key, value.status());
+  return value;
 }
 
-absl::Status CheckIsAwaited(const ShardTable& table, const std::string& id) {
-  const MemberIndex node = table.Find(id);
-  if (node == kNoMember) return UnknownNodeError(table, id);
+void ReadNotes(const ClusterStore& store, ClusterView view,
+               VersionedStore::Done<ShardReport> done) {
+  std::vector<std::string> keys;
+  for (const ShardMember& member : view.table->members)
+    keys.push_back(StatusKey(store.name, member.id));
+  keys.push_back(ZonesKey(store.name));
+  store.ReadAll(keys, [keys, view = std::move(view), done = std::move(done)](
+                          const ClusterStore::Values& values) mutable {
+    std::vector<absl::StatusOr<NodeStatus>> statuses;
+    for (size_t i = 0; i + 1 < keys.size(); ++i)
+      statuses.push_back(Decoded(keys[i], values[i], DecodeStatus));
+    const auto zones = Decoded(keys.back(), values.back(), DecodeZones);
+    ShardReport report = Summarize(*view.table, zones.value_or(NodeZones()));
+    AddHead(view.head, &report);
+    report.notes = NotesOf(*view.table, statuses, zones);
+    AddBestCopyNotes(view, &report.notes);
+    std::move(done)(std::move(report));
+  });
+}
+
+absl::Status CheckMayHaveCopies(const ClusterView& view, uint32_t copies) {
+  const ShardTable& table = *view.table;
   for (const ShardRow& row : table.rows) {
-    if (row.Has(node) && table.IsLost(row)) return absl::OkStatus();
+    if (!row.is_moving() && table.LiveCopies(row) == row.copies.size())
+      continue;
+    return absl::FailedPreconditionError(
+        "shards are moving, or have copies on dead nodes; try again once "
+        "`trivet shards status` shows neither");
   }
-  return absl::FailedPreconditionError(absl::StrCat(
-      "no shard waits for ", Quoted(id),
-      ", so nothing was changed; accept a disk only once `trivet shards "
-      "status` says that shards wait for its node"));
+  for (const ShardMember& member : table.members) {
+    if (member.session == 0) continue;
+    const NodeAnswer* const answer = view.AnswerOf(member);
+    if (answer == nullptr) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          Quoted(member.id), " is restarting, or its version of trivet cannot ",
+          "change its copies; try again, or upgrade it"));
+    }
+    if (copies >= answer->min_copies && copies <= answer->replicas) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        Quoted(member.id), " has min_copies=", answer->min_copies,
+        " replicas=", answer->replicas, ", which does not include ", copies,
+        "; first restart each node with a range that includes both ",
+        table.replicas, " and ", copies));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
 
 void OperatorCalls::Diagnose(VersionedStore::Done<ShardReport> done) const {
   ReadTable([calls = *this,
-             done = std::move(done)](absl::StatusOr<ShardTable> table) mutable {
-    if (!table.ok()) return std::move(done)(table.status());
-    const auto survey = std::make_shared<Survey>();
-    survey->table = *std::move(table);
-    survey->statuses.resize(survey->table.members.size());
-    survey->done = std::move(done);
-    for (size_t i = 0; i < survey->statuses.size(); ++i) {
-      const std::string key =
-          StatusKey(calls.name, survey->table.members[i].id);
-      ++survey->reads;
-      calls.store->Get(
-          key, [survey, i, key](const absl::StatusOr<VersionedValue>& stored) {
-            absl::StatusOr<NodeStatus>& status = survey->statuses[i];
-            status = stored.ok() ? DecodeStatus(*stored) : stored.status();
-            if (!status.ok()) status = OfRegister(key, status.status());
-            survey->EndRead();
-          });
+             done = std::move(done)](absl::StatusOr<ClusterView> view) mutable {
+    if (!view.ok()) return std::move(done)(view.status());
+    if (view->head.alarm != 0) {
+      ShardReport report = Summarize(view->table.value_or(ShardTable()), {});
+      AddHead(view->head, &report);
+      return std::move(done)(std::move(report));
     }
-    const std::string key = ZonesKey(calls.name);
-    calls.store->Get(
-        key, [survey, key](const absl::StatusOr<VersionedValue>& stored) {
-          survey->zones = stored.ok() ? DecodeZones(*stored) : stored.status();
-          if (!survey->zones.ok())
-            survey->zones = OfRegister(key, survey->zones.status());
-          survey->EndRead();
-        });
+    if (!view->table.ok())
+      return std::move(done)(OfTable(calls.name, view->table.status()));
+    const Ids ids =
+        view->table->LossDigest() != 0 ? MembersOf(*view->table) : Ids();
+    const ClusterView without_nodes = *view;
+    calls.ReadNodes(*std::move(view), ids,
+                    [calls, without_nodes, done = std::move(done)](
+                        const absl::StatusOr<ClusterView>& full) mutable {
+                      ReadNotes(calls, full.value_or(without_nodes),
+                                std::move(done));
+                    });
   });
 }
 
 void OperatorCalls::AcceptDisk(const std::string& id, Done done) const {
-  ReadTable([calls = *this, id, done = std::move(done)](
-                const absl::StatusOr<ShardTable>& table) mutable {
-    absl::Status status =
-        table.ok() ? CheckIsAwaited(*table, id) : table.status();
-    if (!status.ok()) return std::move(done)(std::move(status));
-    const std::string key = MarkKey(calls.name, id);
-    const auto accept =
-        [key](const VersionedValue& stored) -> absl::StatusOr<std::string> {
-      absl::StatusOr<DiskMark> mark = DecodeMark(stored);
-      if (!mark.ok()) return OfRegister(key, mark.status());
-      mark->is_accepted = true;
-      return EncodeMark(*mark);
-    };
-    // A conflict means that the node has returned with its latest disk.
-    calls.Modify(key, /*attempts=*/1, accept, std::move(done));
+  ReadTrusted(MembersOf, [calls = *this, id, done = std::move(done)](
+                             const absl::StatusOr<ClusterView>& view) mutable {
+    const absl::StatusOr<Acceptance> plan =
+        view.ok() ? PlanAcceptance(*view, id) : view.status();
+    if (!plan.ok()) return std::move(done)(plan.status());
+    std::vector<RegisterWrite> table;
+    if (plan->table.has_value())
+      table.push_back(
+          {calls.name, view->version, EncodeShardTable(*plan->table)});
+    // A conflict here means that the node has returned with its latest disk.
+    std::vector<RegisterWrite> mark;
+    if (plan->needs_mark) {
+      DiskMark accepted = view->Node(id).mark;
+      accepted.is_accepted = true;
+      mark.push_back({MarkKey(calls.name, id), view->Node(id).mark_version,
+                      EncodeMark(accepted)});
+    }
+    calls.WriteAll(std::move(table), [calls, mark, done = std::move(done)](
+                                         absl::Status status) mutable {
+      if (!status.ok()) return std::move(done)(std::move(status));
+      calls.WriteAll(std::move(mark), std::move(done));
+    });
   });
 }
 
 void OperatorCalls::SetDrained(const std::string& id, bool is_drained,
                                Done done) const {
   ReadTable([calls = *this, id, is_drained,
-             done = std::move(done)](absl::StatusOr<ShardTable> read) mutable {
+             done = std::move(done)](absl::StatusOr<ClusterView> read) mutable {
     if (!read.ok()) return std::move(done)(read.status());
+    if (!read->table.ok())
+      return std::move(done)(OfTable(calls.name, read->table.status()));
     const std::string key = StatusKey(calls.name, id);
     const auto order =
-        [=, table = *std::move(read)](
+        [=, table = *std::move(read->table)](
             const VersionedValue& stored) -> absl::StatusOr<std::string> {
       absl::StatusOr<NodeStatus> status = DecodeStatus(stored);
       if (!status.ok()) return OfRegister(key, status.status());
@@ -151,13 +174,59 @@ void OperatorCalls::SetDrained(const std::string& id, bool is_drained,
   });
 }
 
-void OperatorCalls::ReadTable(VersionedStore::Done<ShardTable> done) const {
-  store->Get(name, [table_name = name, done = std::move(done)](
-                       const absl::StatusOr<VersionedValue>& stored) mutable {
-    absl::StatusOr<ShardTable> table =
-        stored.ok() ? DecodeShardTable(*stored) : stored.status();
-    if (!table.ok()) table = OfTable(table_name, table.status());
-    std::move(done)(std::move(table));
+void OperatorCalls::SetCopies(uint32_t copies, Done done) const {
+  if (absl::Status valid =
+          CheckLimit("the number of copies", copies, 1, kReplicasMax);
+      !valid.ok())
+    return std::move(done)(std::move(valid));
+  ReadTrusted(MembersOf, [calls = *this, copies, done = std::move(done)](
+                             const absl::StatusOr<ClusterView>& view) mutable {
+    if (!view.ok() || view->table->replicas == copies)
+      return std::move(done)(view.status());
+    if (absl::Status status = CheckMayHaveCopies(*view, copies); !status.ok())
+      return std::move(done)(std::move(status));
+    ShardTable next = *view->table;
+    next.replicas = copies;
+    for (ShardRow& row : next.rows) {
+      // A recovery takes the number from the table with the highest epoch.
+      if (row.copies.size() > copies || &row == next.rows.data())
+        next.NewEpoch(&row);
+      row.copies.resize(std::min<size_t>(row.copies.size(), copies));
+    }
+    calls.WriteAll({{calls.name, view->version, EncodeShardTable(next)}},
+                   std::move(done));
+  });
+}
+
+void OperatorCalls::Create(const ShardOptions& options, Done done) const {
+  if (absl::Status valid = options.Validate(); !valid.ok())
+    return std::move(done)(std::move(valid));
+  ReadTable([calls = *this, value = EncodeShardTable(NewShardTable(options)),
+             done = std::move(done)](
+                const absl::StatusOr<ClusterView>& view) mutable {
+    if (!view.ok()) return std::move(done)(view.status());
+    const bool was_interrupted =
+        view->table.ok() && EncodeShardTable(*view->table) == value;
+    if (view->head_version != 0 || (view->version != 0 && !was_interrupted)) {
+      return std::move(done)(OfTable(
+          calls.name,
+          absl::AlreadyExistsError(
+              "its cluster exists already, so nothing was changed; see `trivet "
+              "shards status`, or choose another name")));
+    }
+    const uint64_t cluster = RandomSeed() | 1U;
+    calls.WriteAll(
+        {{calls.name, view->version, value}},
+        [calls, cluster, done = std::move(done)](absl::Status status) mutable {
+          if (!status.ok()) return std::move(done)(std::move(status));
+          calls.WriteAll(
+              {{HeadKey(calls.name), 0, EncodeHead({cluster, cluster})}},
+              [done = std::move(done)](absl::Status head) mutable {
+                // A node that was waiting for the table may write it first.
+                std::move(done)(absl::IsAborted(head) ? absl::OkStatus()
+                                                      : std::move(head));
+              });
+        });
   });
 }
 

@@ -4,13 +4,17 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/quoted.h"
+#include "src/shards/cluster_format.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node_format.h"
 #include "src/shards/shard_table.h"
@@ -65,10 +69,7 @@ class Diagnosis {
     } else if (is_ordered) {
       add("drain", "is to be drained, and has not read that order yet");
     } else if (is_live && table_.Listings(table_.members[node].id) == 0) {
-      add("no_shards",
-          "has no shards yet; a node gets some once it has been up for "
-          "`steady`, which each restart or lost lease doubles, up to 16 times "
-          "as long. Other warnings may name a further cause");
+      add("no_shards", WhyItHasNoShards());
     }
   }
 
@@ -77,6 +78,24 @@ class Diagnosis {
   bool IsCurrent(MemberIndex node) const {
     return table_.IsLive(node) && statuses_[node].ok() &&
            statuses_[node]->IsOf(table_.members[node].session);
+  }
+
+  size_t Takers() const {
+    size_t takers = 0;
+    for (const ShardMember& member : table_.members)
+      takers += member.session != 0 && member.weight > 0 ? 1U : 0U;
+    return takers;
+  }
+
+  std::string WhyItHasNoShards() const {
+    const size_t copies = table_.rows.size() * table_.replicas;
+    if (Takers() > copies) {
+      return absl::StrCat("has no shards, because they are used up: ", Takers(),
+                          " nodes share ", copies, " copies; it is a spare");
+    }
+    return "has no shards yet; a node gets some once it has been up for "
+           "`steady`, which each restart or lost lease doubles, up to 16 times "
+           "as long. Other warnings may name a further cause";
   }
 
   std::string DrainText(MemberIndex node, bool lasts) const {
@@ -91,10 +110,7 @@ class Diagnosis {
   }
 
   std::string WhyCopiesRemain(MemberIndex node) const {
-    size_t takers = 0;
-    for (const ShardMember& member : table_.members)
-      takers += member.session != 0 && member.weight > 0 ? 1U : 0U;
-    if (takers < table_.replicas) {
+    if (const size_t takers = Takers(); takers < table_.replicas) {
       return absl::StrCat("the drain is stuck, because it needs ",
                           CountText(table_.replicas, "live node"),
                           " with a weight above 0, and the cluster has ",
@@ -120,6 +136,54 @@ class Diagnosis {
   const ShardTable& table_;
   const std::vector<absl::StatusOr<NodeStatus>>& statuses_;
 };
+
+std::string LettersAndDigits(const std::string& zone) {
+  std::string plain;
+  for (const char c : zone) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (absl::ascii_isalnum(byte) || byte > 0x7F)
+      plain += absl::ascii_tolower(byte);
+  }
+  return plain;
+}
+
+void AddZoneNotes(const ShardTable& table, const NodeZones& zones,
+                  std::vector<ShardReport::Note>* notes) {
+  std::map<std::string, std::vector<std::string>> takers;  // By zone.
+  std::map<std::string, std::set<std::string>> spellings;
+  size_t without_zone = 0;
+  for (const ShardMember& member : table.members) {
+    if (member.session == 0 || member.weight == 0) continue;
+    const auto zone = zones.find(member.id);
+    if (zone == zones.end()) {
+      ++without_zone;
+      continue;
+    }
+    takers[zone->second].push_back(member.id);
+    spellings[LettersAndDigits(zone->second)].insert(zone->second);
+  }
+  const size_t count = takers.size() + without_zone;
+  for (const auto& [zone, ids] : takers) {
+    const std::set<std::string>& alike = spellings[LettersAndDigits(zone)];
+    for (const std::string& id : ids) {
+      if (alike.size() > 1) {
+        notes->push_back(
+            {id, "zone_typo",
+             absl::StrCat("the zones ", NodesText({alike.begin(), alike.end()}),
+                          " look like one, but count as several, so all copies "
+                          "of a shard can be there; spell it in one way")});
+      }
+      if (count < table.replicas && ids.size() > 1) {
+        notes->push_back(
+            {id, "few_zones",
+             absl::StrCat("shards have ", table.replicas, " copies in only ",
+                          CountText(count, "zone"),
+                          ", so the loss of a zone takes several; add a node "
+                          "in another zone")});
+      }
+    }
+  }
+}
 
 }  // namespace
 
@@ -152,6 +216,13 @@ ShardReport Summarize(const ShardTable& table, const NodeZones& zones) {
   return report;
 }
 
+void AddHead(const ClusterHead& head, ShardReport* report) {
+  if (head.cluster != 0) report->cluster = ClusterText(head.cluster);
+  if (head.alarm == 0) return;
+  report->alarm = AlarmText(head.cause);
+  report->answered = {head.answered.begin(), head.answered.end()};
+}
+
 std::vector<ShardReport::Note> NotesOf(
     const ShardTable& table,
     const std::vector<absl::StatusOr<NodeStatus>>& statuses,
@@ -173,6 +244,7 @@ std::vector<ShardReport::Note> NotesOf(
                        "ShardOptions::spread_over_zones on every node"});
     }
   }
+  if (zones.ok()) AddZoneNotes(table, *zones, &notes);
   std::stable_sort(
       notes.begin(), notes.end(),
       [](const auto& a, const auto& b) { return a.node < b.node; });

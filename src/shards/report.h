@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "src/shards/cluster_format.h"
 #include "src/shards/node_format.h"
 #include "src/shards/shard_table.h"
 #include "trivet/config.h"
@@ -19,6 +20,9 @@ namespace internal {
 
 // The kinds of ShardReport::Note that a node writes into its status.
 inline constexpr char kNoLocalNote[] = "no_local";
+inline constexpr char kNoRightsNote[] = "no_rights";
+inline constexpr char kOneCopyNote[] = "one_copy";
+inline constexpr char kFewerCopiesNote[] = "fewer_copies";
 inline constexpr char kNotJoinedNote[] = "not_joined";
 inline constexpr char kHostErrorNote[] = "host_error";
 inline constexpr char kReadOnlyNote[] = "read_only";
@@ -28,6 +32,8 @@ inline constexpr char kAwaitsNote[] = "awaits";
 // Fills in all but the notes.
 TRIVET_EXPORT ShardReport Summarize(const ShardTable& table,
                                     const NodeZones& zones);
+
+void AddHead(const ClusterHead& head, ShardReport* report);
 
 // `statuses` has one entry for each member.
 std::vector<ShardReport::Note> NotesOf(

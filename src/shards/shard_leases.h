@@ -6,27 +6,36 @@
 //                   that the session which it saw earlier has ended.
 //   TABLE/keeper    held by one of the nodes
 //
+// In a large cluster, only a few nodes wait for the keeper's lease at a time,
+// and the keeper waits only for nodes that a listing of the leases lacks.
+//
 // Thread safety: thread-safe.
 
 #ifndef TRIVET_SRC_SHARDS_SHARD_LEASES_H_
 #define TRIVET_SRC_SHARDS_SHARD_LEASES_H_
 
+#include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/internal/plain_mutex.h"
 #include "src/shards/shard_effects.h"
 #include "src/shards/shard_machine.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 #include "trivet/shards/shard_options.h"
@@ -48,6 +57,7 @@ class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
 
   absl::Status Start(LockBackend* backend, Report report);
   void Watch(const ShardEffects::Sessions& sessions);
+  void SetMembers(size_t members) { members_ = members; }
   // Releases all leases. Must be called before destruction.
   void Stop();
 
@@ -56,20 +66,34 @@ class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
     std::string id;  // Of a watched node.
     std::optional<LockClient::Waiting> waiting;
     std::optional<Lease> lease;
+    bool is_bounded = false;  // The wait ends by itself.
   };
 
   void Tick();
   void Update() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void Hold(const std::string& name, Request* request)
+  bool IsCrowd() const { return members_ > kCrowd; }
+  void Hold(const std::string& name, absl::Duration wait, Request* request)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void StartWatches() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void StartWatches(const std::set<std::string>& held, absl::Duration wait)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool WatchesByListing() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    return IsCrowd() && can_list_;
+  }
+  void OnListed(const absl::StatusOr<std::vector<HeldLease>>& leases);
+
+  static constexpr size_t kCrowd = 32;
 
   Executor* const executor_;
   const std::string id_;
   const std::string table_;
   const absl::Duration ttl_;
+  std::atomic<size_t> members_{0};
 
   PlainMutex mu_;
+  LockBackend* backend_ ABSL_GUARDED_BY(mu_) = nullptr;
+  bool can_list_ ABSL_GUARDED_BY(mu_) = true;
+  bool is_listing_ ABSL_GUARDED_BY(mu_) = false;
+  MonotonicTime granted_at_ ABSL_GUARDED_BY(mu_);  // The node's lease.
   Report report_ ABSL_GUARDED_BY(mu_);
   std::unique_ptr<LockClient> client_ ABSL_GUARDED_BY(mu_);  // Null after Stop.
   ShardMachine::Leases state_ ABSL_GUARDED_BY(mu_);

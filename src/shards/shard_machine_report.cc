@@ -2,14 +2,17 @@
 //
 // The methods of ShardMachine that describe its state.
 
+#include <algorithm>
 #include <cstddef>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/quoted.h"
+#include "src/shards/cluster_format.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node_format.h"
 #include "src/shards/report.h"
@@ -29,6 +32,10 @@ constexpr char kNoLocalText[] =
     "keeps data without ShardOptions::local, so a start with an empty disk or "
     "a wrong store can erase the good copies; set that option";
 
+constexpr char kOneCopyText[] =
+    "has min_copies=1, so it acknowledges writes on one disk while the other "
+    "copies are away; ShardOptions::Durable sets a majority";
+
 // These bound the size of the status register.
 constexpr size_t kHostErrorNotesMax = 5;
 constexpr size_t kWaitNotesMax = 10;
@@ -38,15 +45,37 @@ constexpr size_t kNoteSizeMax = 1000;
 
 absl::Status ShardMachine::Health() const {
   absl::Status status = stopped_;
+  if (guard_.is_halted()) {
+    status.Update(guard_.Health(options_, now_, answer_.error()));
+  }
   status.Update(read_error_);
   status.Update(write_error_);
   status.Update(leases_.error);
-  status.Update(mark_.Health(options_, now_));
+  status.Update(DiskHealth());
   if (!IsMember()) {
     status.Update(
         absl::UnavailableError(Quoted(self_.id) + " " + WhyNoMember()));
   }
   return OfTable(options_.table, status);
+}
+
+absl::Status ShardMachine::DiskHealth() const {
+  absl::Status status = mark_.Health(options_, now_);
+  if (!guard_.is_halted())
+    status.Update(guard_.Health(options_, now_, absl::OkStatus()));
+  return status;
+}
+
+std::vector<ShardHostError> ShardMachine::HostErrors() const {
+  std::vector<ShardHostError> errors = host_.Errors(now_);
+  for (ShardHostError& error : failing_.Errors(now_)) {
+    const bool is_shown = std::any_of(errors.begin(), errors.end(),
+                                      [&](const ShardHostError& other) {
+                                        return other.shard == error.shard;
+                                      });
+    if (!is_shown) errors.push_back(std::move(error));
+  }
+  return errors;
 }
 
 std::string ShardMachine::WhyNoMember() const {
@@ -104,9 +133,28 @@ std::vector<ShardId> ShardMachine::LedShards() const {
   return shards;
 }
 
-bool ShardMachine::LacksLocal() const {
-  return options_.local == nullptr && options_.kept_data &&
-         !options_.begin_anew;
+std::vector<NodeStatus::Note> ShardMachine::UnsafeOptions() const {
+  std::vector<NodeStatus::Note> notes;
+  if (has_table_ && table_.replicas < options_.replicas) {
+    notes.push_back({kFewerCopiesNote,
+                     absl::StrCat("has replicas=", options_.replicas,
+                                  ", but the table has ", table_.replicas,
+                                  "; `trivet shards set-copies` raises that")});
+  }
+  if (!options_.kept_data || options_.begin_anew) return notes;
+  if (options_.local == nullptr) notes.push_back({kNoLocalNote, kNoLocalText});
+  if (options_.local != nullptr && guard_.is_headless()) {
+    notes.push_back(
+        {kNoRightsNote, absl::StrCat("may not read the register ",
+                                     Quoted(HeadKey(options_.table)),
+                                     ", so a lost or restored table can erase "
+                                     "data; grant it all registers below ",
+                                     Quoted(options_.table + "/"))});
+  }
+  if (options_.min_copies == 1 &&
+      (has_table_ ? table_.replicas : options_.replicas) > 1)
+    notes.push_back({kOneCopyNote, kOneCopyText});
+  return notes;
 }
 
 std::string ShardMachine::ZonesErrorText() const {
@@ -117,7 +165,8 @@ std::string ShardMachine::ZonesErrorText() const {
 
 std::vector<std::string> ShardMachine::SafetyWarnings() const {
   std::vector<std::string> warnings;
-  if (LacksLocal()) warnings.push_back(Quoted(self_.id) + " " + kNoLocalText);
+  for (const NodeStatus::Note& note : UnsafeOptions())
+    warnings.push_back(Quoted(self_.id) + " " + note.text);
   if (!status_.error().ok()) {
     warnings.push_back(absl::StrCat(
         Quoted(self_.id), " cannot report its status or notice a drain: ",
@@ -142,13 +191,14 @@ ShardCounters ShardMachine::Counters() const {
 }
 
 ShardReport ShardMachine::Report() const {
-  return Summarize(table_, zones_.zones());
+  ShardReport report = Summarize(table_, zones_.zones());
+  AddHead(guard_.head(), &report);
+  return report;
 }
 
 std::vector<NodeStatus::Note> ShardMachine::Notes() const {
-  std::vector<NodeStatus::Note> notes;
-  if (LacksLocal()) notes.push_back({kNoLocalNote, kNoLocalText});
-  const absl::Status disk = mark_.Health(options_, now_);
+  std::vector<NodeStatus::Note> notes = UnsafeOptions();
+  const absl::Status disk = DiskHealth();
   if (!stopped_.ok()) {
     notes.push_back(
         {kNotJoinedNote, absl::StrCat("has stopped: ", stopped_.message())});

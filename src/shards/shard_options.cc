@@ -3,6 +3,7 @@
 #include "trivet/shards/shard_options.h"
 
 #include <cstddef>
+#include <cstdint>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
@@ -10,9 +11,19 @@
 #include "src/internal/argument_checks.h"
 #include "src/shards/shard_table.h"
 #include "src/shards/table_format.h"
+#include "trivet/host/versioned_store.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
+
+ShardOptions ShardOptions::Durable(VersionedStore* local, uint32_t replicas) {
+  ShardOptions options;
+  options.local = local;
+  options.replicas = replicas;
+  options.min_copies = replicas / 2 + 1;
+  options.rebuild_after = absl::Minutes(1);
+  return options;
+}
 
 absl::Status ShardOptions::Validate() const {
   using internal::CheckDuration;

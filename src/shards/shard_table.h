@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
@@ -44,6 +45,9 @@ struct ShardRow {
   // The leader has stopped serving, and `to` may take its place.
   bool is_offered() const { return Has(to); }
 
+  // Within an epoch a row can gain a move, but not lose it.
+  std::pair<uint64_t, bool> age() const { return {epoch, is_moving()}; }
+
   uint64_t epoch = 0;
   // Each has every acknowledged write.
   Copies copies = {};
@@ -60,6 +64,10 @@ struct TRIVET_EXPORT ShardTable {
   // The shard has copies, but all on dead nodes.
   bool IsLost(const ShardRow& row) const {
     return !row.copies.empty() && LiveCopies(row) == 0;
+  }
+  // After a double failure, an operator may need a copy that is not listed.
+  bool NeedsLeftovers(const ShardRow& row) const {
+    return !begin_anew && LiveCopies(row) < replicas;
   }
   std::vector<std::string> IdsOf(const ShardRow& row) const;
   // The number of shards that a node has or is about to get.
@@ -86,13 +94,24 @@ struct TRIVET_EXPORT ShardTable {
   void Take(ShardRow* row) const;
   // Ends a move. Withdraws the offer, if there is one.
   void Cancel(ShardRow* row) const;
-  void NewEpoch(ShardRow* row) const { row->epoch = version + 1; }
+  // By the leader, for a copy whose writes fail. If that is its own, it offers
+  // the shard to its first follower.
+  void Evict(MemberIndex copy, ShardRow* row) const;
+  void NewEpoch(ShardRow* row) const {
+    row->epoch = std::max(version, clock) + 1;  // S37
+  }
+
+  // Call it once the table is known to be stored, under this version.
+  void SetStored(uint64_t stored_version);
+  // Identifies the lost shards with their epochs. 0 if there is none.
+  uint64_t LossDigest() const;
 
   uint64_t version = 0;  // Of the register; not part of the value.
   uint32_t replicas = 1;
   bool begin_anew = false;
   std::vector<ShardMember> members;
   std::vector<ShardRow> rows;
+  uint64_t clock = 0;  // The highest epoch at the time of SetStored.
 };
 
 }  // namespace internal

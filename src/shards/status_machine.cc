@@ -53,7 +53,8 @@ void StatusMachine::Advance(const StepContext& context, Role role,
     if (value != EncodeStatus(stored_)) {
       step_ = Step::kWriting;
       context.effects->registers.push_back(
-          {Register::kStatus, ShardEffects::Write{version_, std::move(value)}});
+          {Register::kStatus, key_,
+           ShardEffects::Write{version_, std::move(value)}});
       return;
     }
     EndRound();
@@ -63,7 +64,7 @@ void StatusMachine::Advance(const StepContext& context, Role role,
     return;
   next_round_ = context.now + context.options.poll;
   step_ = Step::kReading;
-  context.effects->registers.push_back({Register::kStatus});
+  context.effects->registers.push_back({Register::kStatus, key_});
 }
 
 NodeStatus StatusMachine::Update(const StepContext& context, Notes notes) {

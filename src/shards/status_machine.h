@@ -19,6 +19,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -45,7 +47,8 @@ class TRIVET_EXPORT StatusMachine {
   };
   using Notes = absl::FunctionRef<std::vector<NodeStatus::Note>()>;
 
-  explicit StatusMachine(uint64_t process) : process_(process) {}
+  StatusMachine(std::string key, uint64_t process)
+      : key_(std::move(key)), process_(process) {}
 
   void OnDone(const StepContext& context,
               const absl::StatusOr<VersionedValue>& result);
@@ -73,6 +76,7 @@ class TRIVET_EXPORT StatusMachine {
   NodeStatus Update(const StepContext& context, Notes notes);
   void EndRound();
 
+  const std::string key_;
   const uint64_t process_;  // Tells this process from earlier ones.
   Role role_ = Role::kNone;
   Step step_ = Step::kIdle;

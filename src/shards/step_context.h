@@ -20,6 +20,15 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 inline constexpr absl::Duration kStoreRetry = absl::Milliseconds(200);
+inline constexpr absl::Duration kFastPoll = absl::Milliseconds(50);
+
+// Whether a receiver keeps its old copy until Send replaces it.
+inline bool ReusesLeftovers(const ShardOptions& options,
+                            const ShardTable& table) {
+  return !table.begin_anew && options.rebuild_after > absl::ZeroDuration();
+}
+
+class RecordMachine;
 
 struct StepContext {
   // Also asks to be woken at `when`.
@@ -35,6 +44,7 @@ struct StepContext {
   MonotonicTime now;
   MonotonicTime* wakeup;
   ShardEffects* effects;
+  const RecordMachine* record = nullptr;  // Null without ShardOptions::local.
 };
 
 }  // namespace internal

@@ -27,6 +27,7 @@ namespace internal {
 namespace {
 
 constexpr std::string_view kTableMagic = "TVS1";
+constexpr uint64_t kEpochMax = INT64_MAX;
 
 ShardRow ReadRow(const ShardTable& table, ByteReader* reader) {
   ShardRow row;
@@ -46,7 +47,7 @@ ShardRow ReadRow(const ShardTable& table, ByteReader* reader) {
     if (!fits || row.copies.empty() || row.to == row.leader()) reader->Fail();
     if (row.is_offered() && row.instead != row.leader()) reader->Fail();
   }
-  if (row.epoch > table.version ||
+  if (row.epoch > kEpochMax ||
       row.copies.size() > table.replicas + (row.is_offered() ? 1 : 0))
     reader->Fail();
   return row;
@@ -80,14 +81,13 @@ std::string EncodeShardTable(const ShardTable& table) {
 absl::StatusOr<ShardTable> DecodeShardTable(const VersionedValue& stored) {
   if (stored.version == 0) {
     return absl::NotFoundError(
-        "it does not exist; check its name and the store, or set create_table "
-        "for the first start");
+        "it does not exist; check its name and the store. For a new cluster, "
+        "run `trivet shards create` or set create_table");
   }
   absl::StatusOr<ByteReader> body = ReadFrame(kTableMagic, stored.value);
   if (!body.ok()) return body.status();
   ByteReader& reader = *body;
   ShardTable table;
-  table.version = stored.version;
   table.replicas = ReadBelow<uint32_t>(kReplicasMax + 1, &reader);
   table.begin_anew = ReadBelow<bool>(2, &reader);
   table.members.resize(ReadBelow<size_t>(kNoMember, &reader));
@@ -100,6 +100,7 @@ absl::StatusOr<ShardTable> DecodeShardTable(const VersionedValue& stored) {
   }
   table.rows.resize(ReadBelow<size_t>(kShardsMax + 1, &reader));
   for (ShardRow& row : table.rows) row = ReadRow(table, &reader);
+  table.SetStored(stored.version);
   if (reader.Finished() && table.replicas > 0 && !table.rows.empty())
     return table;
   return absl::DataLossError(
@@ -122,10 +123,27 @@ size_t ShardTableSizeMax(const ShardOptions& options,
   return size;
 }
 
-absl::Status TableWentBackError(uint64_t from, uint64_t to) {
+ShardTable NewShardTable(const ShardOptions& options) {
+  return {0,
+          options.replicas,
+          options.begin_anew,
+          {},
+          std::vector<ShardRow>(options.shards)};
+}
+
+absl::Status MissingTableError() {
+  return absl::NotFoundError(
+      "it is missing, but its cluster's head is there; start all nodes with "
+      "their disks, and run `trivet shards recover URL`");
+}
+
+std::string WentBackText(const char* what, uint64_t from, uint64_t to) {
+  return absl::StrCat("it went back from ", what, " ", from, " to ", to);
+}
+
+absl::Status TableWentBackError(const std::string& text) {
   return absl::DataLossError(
-      absl::StrCat("it went back from version ", from, " to ", to,
-                   "; restore its latest value before you restart a node"));
+      text + "; restore its latest value before you restart a node");
 }
 
 absl::Status OfTable(const std::string& name, const absl::Status& status) {

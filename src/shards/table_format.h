@@ -35,14 +35,23 @@ TRIVET_EXPORT std::string EncodeShardTable(const ShardTable& table);
 TRIVET_EXPORT absl::StatusOr<ShardTable> DecodeShardTable(
     const VersionedValue& stored);
 
-// Bounds the size of a table with these members. Epochs are versions of the
-// table, which start at the time in some stores. The bound holds until the
+// Bounds the size of a table with these members. Epochs follow the table's
+// versions, which start at the time in some stores. The bound holds until the
 // version is twice `version`, and at least until 2^35.
 TRIVET_EXPORT size_t ShardTableSizeMax(const ShardOptions& options,
                                        const std::vector<ShardMember>& members,
                                        uint64_t version);
 
-absl::Status TableWentBackError(uint64_t from, uint64_t to);
+// A table without members.
+TRIVET_EXPORT ShardTable NewShardTable(const ShardOptions& options);
+
+// For a table that is missing beside its head.
+absl::Status MissingTableError();
+
+// "it went back from WHAT FROM to TO".
+std::string WentBackText(const char* what, uint64_t from, uint64_t to);
+// For a node that cannot ask for a recovery.
+absl::Status TableWentBackError(const std::string& text);
 
 // Adds the table's name to an error.
 absl::Status OfTable(const std::string& name, const absl::Status& status);

@@ -47,13 +47,14 @@ void ZoneMachine::Advance(const StepContext& context) {
   if (step_ == Step::kRead) {
     step_ = Step::kWriting;
     context.effects->registers.push_back(
-        {Register::kZones,
+        {Register::kZones, ZonesKey(context.options.table),
          ShardEffects::Write{version_,
                              EncodeZones(WithOwnZone(context.table))}});
   } else if (step_ == Step::kIdle && context.IsDue(next_read_)) {
     step_ = Step::kReading;
     next_read_ = context.now + context.options.poll;
-    context.effects->registers.push_back({Register::kZones});
+    context.effects->registers.push_back(
+        {Register::kZones, ZonesKey(context.options.table)});
   }
 }
 

@@ -116,6 +116,7 @@ absl::Status Put(ShardNode& node, KeyValueHost& host, uint64_t seen,
   const ShardStamp stamp = pass->NextStamp();
   for (const std::string& follower : pass->others()) {
     absl::Status copied = host.network->Install(follower, stamp, *rows);
+    node.NoteWrite(*pass, follower, copied);
     if (!copied.ok()) return copied;
   }
   return host.disk->Save(shard, *rows);
@@ -136,15 +137,14 @@ absl::StatusOr<std::string> Get(ShardNode& node, KeyValueHost& host,
 
 // [join]
 absl::Status RunNode(const std::string& id, const std::string& url,
-                     const std::string& data_folder, ShardOptions options,
-                     KeyValueHost& host,
+                     const std::string& data_folder, KeyValueHost& host,
+                     const std::function<void(ShardOptions&)>& tune,
                      const std::function<void(ShardNode&)>& serve) {
   const auto mark = FileVersionedStore::OpenOrCreate(data_folder + "/mark");
   if (!mark.ok()) return mark.status();
-  options.local = mark->get();
-  options.create_table = true;  // Safe at every start, because of `local`.
+  ShardOptions options = ShardOptions::Durable(mark->get(), /*replicas=*/2);
   options.shards = kShards;
-  options.replicas = 2;
+  tune(options);  // Optional; see "Timing".
 
   const auto executor = ThreadExecutor::Create();
   if (!executor.ok()) return executor.status();
@@ -242,10 +242,11 @@ class Cluster : public Network {
   // The node `id` is a member while `body` runs.
   void WithNode(const std::string& id,
                 const std::function<void(ShardNode&)>& body) {
-    ShardOptions options;
-    options.ttl = options.patience = kPatience;
-    options.steady = options.poll = absl::Milliseconds(20);
-    options.moves_per_node = kShards;
+    const auto tune = [](ShardOptions& options) {
+      options.ttl = options.patience = kPatience;
+      options.steady = options.poll = absl::Milliseconds(20);
+      options.moves_per_node = kShards;
+    };
     const TempDir folder(WhereSyncsAreCheap());
     MemoryDisk disk;
     KeyValueHost host(&disk, this);
@@ -255,7 +256,7 @@ class Cluster : public Network {
       state_.Update([&] { servers_.erase(id); });
       state_.WaitFor([&] { return calls_ == 0; });
     };
-    EXPECT_EQ(RunNode(id, url(), folder.path(), options, host, serve),
+    EXPECT_EQ(RunNode(id, url(), folder.path(), host, tune, serve),
               absl::OkStatus());
   }
 
@@ -306,6 +307,9 @@ TEST(ShardsGuide, KeysStayReadableAfterANodeLeaves) {
   const auto store = OpenVersionedStore(url).value();
   ShardRouter router(store.get(), "shards");  // As in ShardOptions::table.
   // [/router]
+  ShardOptions layout = ShardOptions::Durable(nullptr, 2);
+  layout.shards = kShards;
+  ASSERT_EQ(router.Create(layout, kFuture).get(), absl::OkStatus());
   cluster.WithNode("b", [&](ShardNode& b) {
     cluster.WithNode("a", [&](ShardNode& a) {
       ASSERT_TRUE(Eventually([&] { return a.Counters().copies == kShards; }));

@@ -65,9 +65,10 @@ class Gateways final : public Subject {
       return wire_(to, deliver) ? *reply : "";
     };
     std::filesystem::create_directory(folder_.Sub(id));
-    Gateway& gateway =
-        gateways_.try_emplace(id, id, folder_.Sub(id), call, executor())
-            .first->second;
+    Gateway& gateway = gateways_
+                           .try_emplace(id, id, folder_.Sub(id), /*shards=*/1,
+                                        call, executor())
+                           .first->second;
     gateway.node = node;
     return &gateway;
   }
@@ -287,6 +288,25 @@ TEST(ShardReplicationSuiteTest, FindsEachFlaw) {
               ElementsAre("InterruptedWriteIsFinished"));
   EXPECT_THAT(NotKept<PieceHosts>(Flaw::kOpenAsksNobody),
               ElementsAre("OpenSpreadsTheHighestWrite"));
+}
+
+TEST(ShardReplicationSuiteTest, TheExamplesMoveEndsHoweverFastItIsWritten) {
+  const TempDir folder(WhereSyncsAreCheap());
+  Copy copy(folder.Sub("shard"));
+  const auto write = [&] {
+    const uint64_t number = copy.Last().number + 1;
+    copy.Apply({1, number, "device-" + std::to_string(number), 1});
+  };
+  for (size_t i = 0; i < 2 * Piece::kReadingsMax; ++i) write();
+  size_t pieces = 0;
+  for (; pieces < 20 && copy.Unsent() > Piece::kReadingsMax; ++pieces) {
+    copy.NextPiece(/*first=*/pieces == 0, /*at_rest=*/false);
+    for (size_t i = 0; i < 2 * Piece::kReadingsMax && copy.TakeCredit(); ++i)
+      write();
+  }
+  EXPECT_LT(pieces, 20U);
+  copy.Reset(/*drop=*/false);
+  EXPECT_TRUE(copy.TakeCredit());
 }
 
 }  // namespace

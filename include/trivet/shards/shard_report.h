@@ -37,6 +37,9 @@ struct ShardReport {
   // A fact about a node that an operator should know. `kind` is one of these,
   // and later releases may add more:
   //   no_local      It keeps data without ShardOptions::local.
+  //   no_rights     It may not read the registers that protect the table.
+  //   one_copy      It acknowledges writes on one of several copies.
+  //   fewer_copies  The table has fewer copies than its ShardOptions::replicas.
   //   no_status     Its status is missing or unreadable.
   //   not_joined    It waits or has stopped. The process may be gone by now.
   //   duplicate_id  A second process has its id.
@@ -45,6 +48,9 @@ struct ShardReport {
   //   read_only     It leads shards with fewer than ShardOptions::min_copies.
   //   awaits        It plans the moves, and lets shards wait for a dead node.
   //   no_zone       Others have a zone and it has none, or it cannot read them.
+  //   zone_typo     Its zone differs from another only in case or punctuation.
+  //   few_zones     It shares a zone, and there are fewer zones than copies.
+  //   best_copy     It has the newest copy that is left of lost shards.
   //   drain         Its weight is 0. Says what the remaining copies wait for.
   struct Note {
     std::string node;
@@ -64,13 +70,18 @@ struct ShardReport {
   // The shards with several copies in one zone, although another zone has room.
   // This and the nodes' zones are missing from ShardRouter::Report.
   std::vector<ShardId> crowded = {};
+  // Empty unless the cluster has stopped and waits for ShardRouter::Recover.
+  // Then it says why, and the table above may be wrong or missing.
+  std::string alarm = {};
+  std::vector<std::string> answered = {};  // The nodes that are ready for that.
+  std::string cluster = {};  // Its id. Empty if no node has had `local`.
 };
 
 // A call of the host that failed, or has taken longer than ShardOptions::ttl.
 struct ShardHostError {
   ShardId shard = 0;
   // "Open", "SendAhead", "Send" or "Drop". "Pass" if a ShardNode::Pass is held
-  // for so long that it blocks those calls.
+  // for so long that it blocks those calls. "Write" after ShardNode::NoteWrite.
   std::string call;
   std::vector<std::string> peers;  // The receiver, or the other copies.
   absl::Duration age;              // Since the first failure in a row.

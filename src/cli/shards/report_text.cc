@@ -49,18 +49,12 @@ void PrintCrowdedShards(const ShardReport& report, std::ostream& out) {
   out << (count > kShardsShownMax ? " ... --json lists all\n" : "\n");
 }
 
-void PrintLostShards(const ShardReport& report, std::ostream& out) {
-  if (report.waiting_for.empty()) return;
-  out << "\n";
-  for (const auto& [ids, shards] : report.waiting_for) {
-    out << shards << (shards == 1 ? " shard waits" : " shards wait")
-        << " for one of:";
-    for (const std::string& id : ids) out << " " << Shown(id);
-    out << "\n";
-  }
-  out << "Start one of them with its latest disk. If all those disks are lost, "
-         "start one\nwith a backup or an empty disk, and run: trivet shards "
-         "accept URL ID\n";
+// The table may be wrong then, so it is not shown.
+void PrintAlarm(const ShardReport& report, std::ostream& out) {
+  out << "ALARM: " << NoteText(report.alarm)
+      << "\n\ncluster: " << report.cluster << "\nnodes that have answered:";
+  for (const std::string& id : report.answered) out << " " << Shown(id);
+  out << (report.answered.empty() ? " none\n" : "\n");
 }
 
 // Nodes with the same note share a line.
@@ -93,13 +87,30 @@ std::string NoteText(std::string_view text) {
   return shown;
 }
 
+void PrintLostShards(const ShardReport& report, std::ostream& out) {
+  if (report.waiting_for.empty()) return;
+  out << "\n";
+  for (const auto& [ids, shards] : report.waiting_for) {
+    out << shards << (shards == 1 ? " shard waits" : " shards wait")
+        << " for one of:";
+    for (const std::string& id : ids) out << " " << Shown(id);
+    out << "\n";
+  }
+  out << "Start one of them with its latest disk. If all those disks are lost, "
+         "start them\nwith backups or empty disks. Then give the node with the "
+         "newest copy to:\ntrivet shards accept URL ID\n";
+}
+
 void PrintShardsJson(const ShardReport& report, std::ostream& out) {
   Json all = {
-      {"version", report.version},    {"shards", report.shards},
-      {"replicas", report.replicas},  {"nodes", Json::array()},
-      {"moves", Json::array()},       {"short_of_copies", Json::array()},
-      {"waiting_for", Json::array()}, {"notes", Json::array()},
-      {"crowded", report.crowded}};
+      {"version", report.version},       {"shards", report.shards},
+      {"replicas", report.replicas},     {"nodes", Json::array()},
+      {"moves", Json::array()},          {"short_of_copies", Json::array()},
+      {"waiting_for", Json::array()},    {"notes", Json::array()},
+      {"crowded", report.crowded},       {"cluster", report.cluster},
+      {"alarm", NoteText(report.alarm)}, {"answered", Json::array()}};
+  for (const std::string& id : report.answered)
+    all["answered"].push_back(JsonText(id));
   for (const auto& node : report.nodes) {
     all["nodes"].push_back({{"id", JsonText(node.id)},
                             {"state", StateOf(node)},
@@ -128,6 +139,7 @@ void PrintShardsJson(const ShardReport& report, std::ostream& out) {
 }
 
 void PrintShardsText(const ShardReport& report, std::ostream& out) {
+  if (!report.alarm.empty()) return PrintAlarm(report, out);
   std::vector<std::vector<std::string>> rows = {
       {"node", "state", "weight", "copies", "leads", "share"}};
   if (HasZones(report)) rows[0].emplace_back("zone");

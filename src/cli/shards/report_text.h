@@ -18,6 +18,7 @@ namespace cli {
 
 void PrintShardsJson(const ShardReport& report, std::ostream& out);
 void PrintShardsText(const ShardReport& report, std::ostream& out);
+void PrintLostShards(const ShardReport& report, std::ostream& out);
 
 // Escapes what a terminal would not show. A note can quote any host's error.
 std::string NoteText(std::string_view text);

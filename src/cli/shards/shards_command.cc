@@ -7,14 +7,20 @@
 #include <algorithm>
 #include <ostream>
 #include <string>
+#include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "src/cli/shards/report_text.h"
 #include "src/cli/text.h"
 #include "src/facades/urls/stores.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
+#include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"
+#include "trivet/shards/shard_options.h"
 #include "trivet/shards/shard_report.h"
 #include "trivet/shards/shard_router.h"
 
@@ -23,7 +29,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
-constexpr int kDrainPollMs = 500;
+constexpr int kPollMs = 500;
 
 bool HasNoShards(const ShardReport& report, const std::string& id) {
   return std::none_of(
@@ -39,7 +45,7 @@ bool HasNoShards(const ShardReport& report, const std::string& id) {
 // Prints the node's notes whenever they change.
 absl::Status AwaitDrain(const ShardRouter& router, const std::string& id,
                         std::ostream& out) {
-  for (std::string shown; out; poll(nullptr, 0, kDrainPollMs)) {
+  for (std::string shown; out; poll(nullptr, 0, kPollMs)) {
     const absl::StatusOr<ShardReport> report = router.Diagnose(kFuture).get();
     if (!report.ok()) return report.status();
     if (HasNoShards(*report, id)) break;
@@ -63,32 +69,130 @@ absl::Status ShowStatus(const ShardRouter& router, bool json,
   return report.status();
 }
 
+// Prints each new reason for which `attempt` has to be repeated.
+absl::Status Repeat(absl::FunctionRef<absl::Status()> attempt,
+                    absl::FunctionRef<bool(const absl::Status&)> may_pass,
+                    std::ostream& out) {
+  for (absl::Status shown;; poll(nullptr, 0, kPollMs)) {
+    absl::Status status = attempt();
+    if (status.ok() || !may_pass(status) || !out) return status;
+    if (status != shown)
+      out << "waiting: " << NoteText(std::string(status.message())) << "\n"
+          << std::flush;
+    shown = std::move(status);
+  }
+}
+
+absl::Status Create(const ShardRouter& router, const ShardsCommand& command,
+                    std::ostream& out) {
+  absl::Status status = router.Create(command.layout, kFuture).get();
+  if (status.ok())
+    out << "created " << Shown(command.table)
+        << "; start its nodes with shards=" << command.layout.shards
+        << " and replicas=" << command.layout.replicas << ".\n";
+  return status;
+}
+
+absl::Status Recover(const ShardRouter& router, const ShardsCommand& command,
+                     std::ostream& out) {
+  absl::StatusOr<ShardReport> report;
+  int conflicts = 0;
+  absl::Status status = Repeat(
+      [&] {
+        return (report = router.Recover(command.recovery, kFuture).get())
+            .status();
+      },
+      [&](const absl::Status& error) {
+        if (absl::IsAborted(error)) return command.wait || ++conflicts < 10;
+        return command.wait && absl::IsUnavailable(error);
+      },
+      out);
+  if (!status.ok()) return status;
+  out << "recovered; the running nodes go on by themselves.\n";
+  PrintLostShards(*report, out);
+  return status;
+}
+
+absl::Status CanStop(const ShardRouter& router, const ShardsCommand& command,
+                     std::ostream& out) {
+  const auto executor = ThreadExecutor::Create({1});
+  if (!executor.ok()) return executor.status();
+  // The proof takes twice the nodes' `poll`, which the tool does not know.
+  absl::Duration timeout = 4 * ShardOptions().poll;
+  absl::Status status = Repeat(
+      [&] {
+        return router.CanStop(command.id, executor->get(), timeout, kFuture)
+            .get();
+      },
+      [&](const absl::Status& error) {
+        if (absl::IsDeadlineExceeded(error)) timeout *= 2;
+        return command.wait && (absl::IsDeadlineExceeded(error) ||
+                                absl::IsFailedPrecondition(error) ||
+                                absl::IsUnavailable(error));
+      },
+      out);
+  if (status.ok())
+    out << Shown(command.id) << " can be stopped, and its disk replaced.\n";
+  return status;
+}
+
+// Prints `change` if the order that causes it has succeeded.
+absl::Status Announce(absl::Status order, const std::string& change,
+                      std::ostream& out) {
+  if (order.ok())
+    out << change << "; `trivet shards status` shows the progress.\n";
+  return order;
+}
+
+absl::Status Drain(const ShardRouter& router, const ShardsCommand& command,
+                   std::ostream& out) {
+  absl::Status status =
+      router.SetDrained(command.id, /*is_drained=*/true, kFuture).get();
+  if (status.ok() && command.wait) return AwaitDrain(router, command.id, out);
+  return Announce(std::move(status),
+                  Shown(command.id) + " will hand over its shards", out);
+}
+
 }  // namespace
 
 absl::Status RunShards(ShardsVerb verb, const ShardsCommand& command,
                        std::ostream& out) {
-  if (absl::Status found = internal::CheckStoreExists(command.url); !found.ok())
-    return found;
+  if (verb != ShardsVerb::kCreate) {
+    if (absl::Status found = internal::CheckStoreExists(command.url);
+        !found.ok())
+      return found;
+  }
   const auto store = OpenVersionedStore(command.url);
   if (!store.ok()) return store.status();
   const ShardRouter router(store->get(), command.table);
-  if (verb == ShardsVerb::kStatus) return ShowStatus(router, command.json, out);
-
-  const std::string& id = command.id;
-  absl::Status status =
-      verb == ShardsVerb::kAccept
-          ? router.AcceptDisk(id, kFuture).get()
-          : router.SetDrained(id, verb == ShardsVerb::kDrain, kFuture).get();
-  if (!status.ok()) return status;
-  if (command.wait) return AwaitDrain(router, id, out);
-  out << Shown(id)
-      << (verb == ShardsVerb::kAccept ? " will join once with the disk it has, "
-                                        "if it is running and waiting now"
-          : verb == ShardsVerb::kDrain
-              ? " will hand over its shards"
-              : " is not drained, and will have its own weight")
-      << "; `trivet shards status` shows the progress.\n";
-  return absl::OkStatus();
+  const std::string id = Shown(command.id);
+  switch (verb) {
+    case ShardsVerb::kCreate:
+      return Create(router, command, out);
+    case ShardsVerb::kRecover:
+      return Recover(router, command, out);
+    case ShardsVerb::kCanStop:
+      return CanStop(router, command, out);
+    case ShardsVerb::kDrain:
+      return Drain(router, command, out);
+    case ShardsVerb::kUndrain:
+      return Announce(
+          router.SetDrained(command.id, /*is_drained=*/false, kFuture).get(),
+          id + " is not drained, and will have its own weight", out);
+    case ShardsVerb::kAccept:
+      return Announce(router.AcceptDisk(command.id, kFuture).get(),
+                      id + " will join once with the disk it has, if it is "
+                           "running and waiting now, and serve the lost shards",
+                      out);
+    case ShardsVerb::kSetCopies:
+      return Announce(
+          router.SetCopies(command.layout.replicas, kFuture).get(),
+          absl::StrCat("the number of copies is now ", command.layout.replicas),
+          out);
+    case ShardsVerb::kStatus:
+      break;
+  }
+  return ShowStatus(router, command.json, out);
 }
 
 }  // namespace cli

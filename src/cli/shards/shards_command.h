@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `trivet shards status`, `accept`, `drain` and `undrain`.
+// The commands of `trivet shards`.
 
 #ifndef TRIVET_SRC_CLI_SHARDS_SHARDS_COMMAND_H_
 #define TRIVET_SRC_CLI_SHARDS_SHARDS_COMMAND_H_
@@ -10,12 +10,23 @@
 
 #include "absl/status/status.h"
 #include "trivet/config.h"
+#include "trivet/shards/shard_options.h"
+#include "trivet/shards/shard_router.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
-enum class ShardsVerb { kStatus, kAccept, kDrain, kUndrain };
+enum class ShardsVerb {
+  kStatus,
+  kAccept,
+  kDrain,
+  kUndrain,
+  kCreate,
+  kRecover,
+  kCanStop,
+  kSetCopies
+};
 
 struct ShardsCommand {
   std::string url;
@@ -23,6 +34,8 @@ struct ShardsCommand {
   std::string id;
   bool json = false;
   bool wait = false;
+  ShardOptions layout = {};  // For kCreate. kSetCopies uses its `replicas`.
+  ShardRouter::RecoverOptions recovery = {};
 };
 
 absl::Status RunShards(ShardsVerb verb, const ShardsCommand& command,

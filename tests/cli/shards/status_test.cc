@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/shards/cluster_format.h"
 #include "src/shards/node_format.h"
 #include "src/shards/table_format.h"
 #include "tests/shards/table_text.h"
@@ -94,6 +95,29 @@ TEST_F(ShardsToolTest, RefusesOrdersThatCouldNotWork) {
   EXPECT_THAT(Run("accept", "a", 1), HasSubstr("no shard waits"));
   EXPECT_THAT(Run("drain", "a", 1), HasSubstr("takes no orders"));
   EXPECT_THAT(Run("accept", "c", 0), HasSubstr("c will join once"));
+}
+
+TEST_F(ShardsToolTest, CreatesATableOnce) {
+  EXPECT_THAT(Run("create", "--copies=4", 1), HasSubstr("replicas"));
+  EXPECT_THAT(Run("create", "--copies=3", 0), HasSubstr("shards=4096"));
+  EXPECT_THAT(Run("create", "--copies=3", 1), HasSubstr("exists already"));
+  EXPECT_THAT(Run("recover", "--gone=a", 1), HasSubstr("no node has raised"));
+  EXPECT_THAT(Run("recover", "--cluster=x", 1), HasSubstr("16 hexadecimal"));
+  EXPECT_THAT(Run("can-stop", "a", 1), HasSubstr("has no node"));
+  EXPECT_THAT(Run("set-copies", "2", 0), HasSubstr("is now 2"));
+  EXPECT_THAT(Run("status", "--table=shards", 0), HasSubstr("replicas: 2"));
+}
+
+TEST_F(ShardsToolTest, ShowsAnAlarmInPlaceOfTheTable) {
+  Store("shards/head",
+        internal::EncodeHead({1, 1, 3, "it is\x1b missing", {"a"}}));
+  EXPECT_THAT(
+      Run("status", "--table=shards", 0),
+      ::testing::AllOf(HasSubstr("ALARM: "), HasSubstr(R"(is\x1b missing)"),
+                       HasSubstr("answered: a\n")));
+  EXPECT_THAT(Run("status", "--json", 0),
+              HasSubstr(R"("alarm": "the cluster)"));
+  EXPECT_THAT(Run("accept", "a", 1), HasSubstr("trivet shards recover"));
 }
 
 }  // namespace

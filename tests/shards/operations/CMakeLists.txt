@@ -1,4 +1,29 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_test(NAME shards_operations_test
-            SOURCES cluster.cc copies_test.cc disks_test.cc drain_test.cc stalls_test.cc
+            SOURCES checks_test.cc cluster.cc copies_test.cc disks_test.cc drain_test.cc
+                    stalls_test.cc tables_test.cc
             DEPS trivet::shards trivet::testkit)
+
+if(NOT TARGET trivet_mutants)
+  return()
+endif()
+add_executable(shards_operations_mutants checks_test.cc cluster.cc tables_test.cc
+               ${PROJECT_SOURCE_DIR}/tests/adapters/databases/servers/planted_main.cc)
+target_include_directories(shards_operations_mutants PRIVATE ${PROJECT_SOURCE_DIR})
+target_link_libraries(shards_operations_mutants PRIVATE trivet_mutants GTest::gmock)
+add_dependencies(mutants shards_operations_mutants)
+
+function(trivet_shards_bug rule test)
+  add_test(NAME Mutant.shards_s${rule}
+           COMMAND shards_operations_mutants shards_s${rule} --gtest_filter=*.${test})
+  set_tests_properties(Mutant.shards_s${rule} PROPERTIES LABELS mutant TIMEOUT 300)
+endfunction()
+trivet_shards_bug(38 ARouterGivesNoRouteDuringAnAlarm)
+trivet_shards_bug(39 ASlowNodeLosesItsCopiesDownToMinCopies)
+trivet_shards_bug(40 ABackupOfADiskDoesNotCountInARecovery)
+trivet_shards_bug(41 AGoneNodeThatReturnsKeepsItsData)
+trivet_shards_bug(42 AnOutdatedCopyDoesNotReplaceTheNewestInSilence)
+trivet_shards_bug(44 TwoHistoriesNeedAChoice)
+trivet_shards_bug(47 AnEmptyDiskOfAGoneNodeMustBeAccepted)
+trivet_shards_bug(48 AnEmptyDiskDoesNotReplaceAStruckCopy)
+trivet_shards_bug(49 ADeadPeerThatIsStillListedGivesNoProof)

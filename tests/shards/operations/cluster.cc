@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -57,11 +58,15 @@ class Renaming final : public VersionedStore {
 }  // namespace
 
 void Registers::Get(std::string key, Done<VersionedValue> done) {
+  if (is_denied && is_denied(key))
+    return std::move(done)(absl::PermissionDeniedError(key));
   if (!hangs) std::move(done)(values[key]);
 }
 
 void Registers::CompareAndSet(std::string key, uint64_t expected,
                               std::string value, Done<uint64_t> done) {
+  if (is_denied && is_denied(key))
+    return std::move(done)(absl::PermissionDeniedError(key));
   if (!write_error.ok()) return std::move(done)(write_error);
   if (values[key].version != expected)
     return std::move(done)(absl::AbortedError("another version"));
@@ -127,7 +132,14 @@ class Process final : public ShardHost {
     if (!pass.ok()) return false;
     Rows rows = shards()[pass->shard()];
     rows[key] = value;
-    if (!Copy(pass->NextStamp(), pass->others(), rows).ok()) return false;
+    const ShardStamp stamp = pass->NextStamp();
+    for (const std::string& other : pass->others()) {
+      const absl::Status copied = test_.machines[other[0]].is_slow
+                                      ? absl::DeadlineExceededError("too slow")
+                                      : Copy(stamp, {other}, rows);
+      if (test_.notes_writes) node_->NoteWrite(*pass, other, copied);
+      if (!copied.ok()) return false;
+    }
     shards()[pass->shard()] = rows;
     return true;
   }
@@ -262,13 +274,25 @@ ShardReport::Member ShardOperationsTest::Member(char name) {
 std::string ShardOperationsTest::Notes() {
   std::string text;
   const auto report = router.Diagnose(kFuture).get();
-  for (const auto& note : report.value_or(ShardReport()).notes)
-    absl::StrAppend(&text, note.node, " ", note.kind, ": ", note.text, "\n");
+  for (const auto& note : report.value_or(ShardReport()).notes) {
+    if (note.kind != "one_copy")
+      absl::StrAppend(&text, note.node, " ", note.kind, ": ", note.text, "\n");
+  }
   return text;
 }
 
 void ShardOperationsTest::ExpectNote(const std::string& text) {
   EXPECT_TRUE(Await([&] { return absl::StrContains(Notes(), text); })) << text;
+}
+
+absl::Status ShardOperationsTest::CanStop(const std::string& id) {
+  testing::SimHost* tool = sim_.FindHost("tool");
+  if (tool == nullptr) tool = &sim_.AddHost("tool");
+  const auto result = std::make_shared<std::optional<absl::Status>>();
+  router.CanStop(id, tool->executor(), 4 * options.poll,
+                 [result](const absl::Status& status) { *result = status; });
+  Await([&] { return result->has_value(); });
+  return result->value_or(absl::UnknownError("no result"));
 }
 
 Process* ShardOperationsTest::Serving(const std::string& id) {

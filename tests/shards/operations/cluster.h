@@ -40,6 +40,7 @@ struct Registers : VersionedStore {
   std::map<std::string, VersionedValue> values;
   absl::Status write_error;
   bool hangs = false;
+  std::function<bool(const std::string& key)> is_denied;
 };
 
 using Rows = std::map<std::string, int>;
@@ -62,6 +63,7 @@ struct Machine {
   std::function<void(ShardOptions*)> configure;
   Volume volume;
   bool is_full = false;  // Refuses data from other nodes.
+  bool is_slow = false;  // Its writes time out, but it takes whole shards.
   Process* process = nullptr;
 };
 
@@ -90,9 +92,11 @@ class ShardOperationsTest : public ::testing::Test {
   void ExpectHealth(char name, const std::string& text);
   ShardReport Report();
   ShardReport::Member Member(char name);
-  // The notes of Diagnose, each as a line "NODE KIND: TEXT".
+  // The notes of Diagnose, each as a line "NODE KIND: TEXT". Most tests leave
+  // min_copies at 1, so its warning is left out.
   std::string Notes();
   void ExpectNote(const std::string& text);
+  absl::Status CanStop(const std::string& id);
 
   // These count keys. The first two make one attempt for each.
   size_t Write(int value);
@@ -102,6 +106,7 @@ class ShardOperationsTest : public ::testing::Test {
   void ExpectAllCopies(std::string_view names, int value);
 
   ShardOptions options;
+  bool notes_writes = false;
   std::map<char, Machine> machines;
   std::map<std::string, Registers> stores;  // By URL.
   ShardRouter router{&stores["store"], "shards"};

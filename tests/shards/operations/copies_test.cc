@@ -19,7 +19,6 @@ namespace trivet {
 namespace operations {
 namespace {
 
-using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
@@ -77,7 +76,7 @@ TEST_F(ShardCopiesTest, ADamagedRegisterOfZonesStopsNothing) {
   stores["store"].values[internal::ZonesKey("shards")].value = "damage";
   ExpectNote("no_zone: cannot publish or read zones");
   EXPECT_THAT(node('a').SafetyWarnings(),
-              ElementsAre(HasSubstr("shards/zones")));
+              ::testing::Contains(HasSubstr("shards/zones")));
   Start("d");
   ExpectAllCopies("acde", 1);
 }

@@ -138,7 +138,8 @@ TEST_F(ShardOperationsTest, ATypingErrorInTheUrlDeletesNothing) {
   for (auto& [name, machine] : machines) machine.url = "typo";
   Start("abcdef");
   Wait(absl::Minutes(1));
-  ExpectHealth('f', "belongs to a cluster in another store; check the store's");
+  ExpectHealth('f', "no trace of this cluster");
+  ExpectHealth('f', "check the store's URL");
   EXPECT_EQ(stores["typo"].values["shards"].version, 0U);
   Kill("abcdef");
   for (auto& [name, machine] : machines) machine.url = "store";
@@ -186,8 +187,7 @@ TEST_F(ShardOperationsTest, ADeletedTableIsNotCreatedAgain) {
   stores["store"].values.erase("shards");
   volume('c') = {};
   Start("abc");
-  for (const char name : {'a', 'b', 'c'})
-    ExpectHealth(name, "went back from version");
+  for (const char name : {'a', 'b', 'c'}) ExpectHealth(name, "it is missing");
   EXPECT_EQ(stores["store"].values["shards"].version, 0U);
 }
 
@@ -199,6 +199,7 @@ TEST_F(ShardOperationsTest, AFailingLocalStoreStopsTheNode) {
   Kill("a");
   Start("a");  // It gets its lease, but must not block the others.
   Await([&] { return Write(2) == kKeys; });
+  Settle("bc");
   volume('b').mark.write_error = absl::ResourceExhaustedError("disk full");
   ExpectHealth('b', "DATA_LOSS");
   EXPECT_THAT(node('b').Health().ToString(), HasSubstr("disk full"));
@@ -307,6 +308,7 @@ TEST_F(ShardOperationsTest, OnlyANodeThatKeepsDataWithoutLocalIsWarned) {
   machines['b'].has_local = machines['c'].has_local = false;
   machines['c'].configure = [](ShardOptions* o) { o->kept_data = false; };
   machines['d'].is_old = true;
+  options.min_copies = 2;
   Begin("abcd", 2);
   EXPECT_THAT(node('a').SafetyWarnings(), ::testing::IsEmpty());
   EXPECT_THAT(node('b').SafetyWarnings(),

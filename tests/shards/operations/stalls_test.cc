@@ -148,7 +148,7 @@ TEST_F(ShardStallTest, AnUnreadableStatusStopsNothingAndIsKept) {
   stores["store"].values["shards/status/a"] = {"junk", 1};
   Begin("ab", 2);
   EXPECT_THAT(node('a').SafetyWarnings(),
-              ::testing::ElementsAre(::testing::HasSubstr("is damaged")));
+              ::testing::Contains(::testing::HasSubstr("is damaged")));
   ExpectNote(R"(a no_status: register "shards/status/a": it is damaged)");
   EXPECT_EQ(stores["store"].values["shards/status/a"].value, "junk");
 }

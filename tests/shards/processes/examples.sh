@@ -14,6 +14,7 @@ grep '^gateways\|^killing' examples/11_iot_gateways/README.md | diff - "$to/iot"
 
 # A gateway that cannot read a shard stops, instead of serving it as empty.
 for shard in $(seq 0 31); do mkdir -p "$to/g/a.disk/$shard"; done
+"$programs/iot" "sqlite://$to/g/db" "$to/g/" create
 timeout 60 "$programs/iot" "sqlite://$to/g/db" "$to/g/" a a 2>"$to/error" || :
 grep -q "cannot read $to/g/a" "$to/error"
 

@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -44,9 +45,18 @@ struct Gateways {
   void Start(const std::string& id) {
     running.erase(id);
     const std::string program = TRIVET_PROGRAMS "/iot";
+    if (!std::exchange(has_table, true)) {
+      Process creator({program, url, folder, "create", absl::StrCat(copies)});
+      EXPECT_EQ(creator.Status(), 0) << creator.said();
+    }
     running.try_emplace(
         id, Process::InThisSession(),
         Words{program, url, folder, id, id.substr(0, 1), absl::StrCat(copies)});
+  }
+  void ChangeStore(const std::string& other) {
+    url = other;
+    const auto old = std::exchange(store, OpenVersionedStore(url).value());
+    router = ShardRouter(store.get(), folder);
   }
   void AwaitHealthy(const std::string& id) const {
     Eventually([&] { return Rpc(folder + id, "health 0") == "OK"; });
@@ -141,10 +151,11 @@ struct Gateways {
 
   const TempDir temp{WhereSyncsAreCheap()};
   const std::string folder = temp.path() + "/";  // Also the table's name.
-  const std::string url;
+  std::string url;
   const size_t copies;
-  const std::unique_ptr<VersionedStore> store = OpenVersionedStore(url).value();
+  std::unique_ptr<VersionedStore> store = OpenVersionedStore(url).value();
   ShardRouter router{store.get(), folder};
+  bool has_table = false;
   std::map<std::string, Process> running;
   std::array<int, kDevices> acknowledged = {};
 };

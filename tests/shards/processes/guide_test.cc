@@ -2,6 +2,7 @@
 //
 // An operator follows src/shards/README.md, with the tool and real processes.
 
+#include <csignal>
 #include <cstddef>
 #include <fstream>
 #include <map>
@@ -89,7 +90,7 @@ TEST_F(ShardGuideTest, RestoresTheLastCopy) {
   EXPECT_THAT(steps[1], HasSubstr("If one of them still has its latest disk"));
   EXPECT_THAT(steps[2], HasSubstr("restore the backup"));
   CopyDisk("backup", "a");
-  EXPECT_THAT(steps[3], HasSubstr("Start that node"));
+  EXPECT_THAT(steps[3], HasSubstr("Start all nodes"));
   Start("a");
   AwaitOutput(steps[3], "a: has an empty or outdated disk (a backup");
   Tool(steps[4], "a");
@@ -108,6 +109,38 @@ TEST_F(ShardGuideTest, RemovesANodeAndTakesItBack) {
   AwaitHealthy("c");
   EXPECT_EQ(Report().nodes.at(2).weight, 0U);
   Tool("`trivet shards undrain URL ID`", "c");
+  Audit();
+}
+
+TEST_F(ShardGuideTest, RecoversOnAnEmptyStore) {
+  for (const char* const id : {"a", "b", "c"}) Start(id);
+  Settle();
+  WriteAll();
+  for (auto& [id, gateway] : running) {
+    gateway.Send(SIGTERM);
+    EXPECT_EQ(gateway.Status(), 0) << gateway.said();
+  }
+  ChangeStore("sqlite://" + folder + "other");
+  const std::vector<std::string> steps =
+      StepsOf("### When the table is lost or restored");
+  ASSERT_EQ(steps.size(), 3U);
+  for (const char* const id : {"a", "b", "c"}) Start(id);
+  Eventually([&] { return !Report().alarm.empty(); });
+  EXPECT_THAT(Tool(steps[0]), HasSubstr("ALARM: "));
+  EXPECT_THAT(Tool(steps[2]), HasSubstr("recovered"));
+  Audit();
+}
+
+TEST_F(ShardGuideTest, ReplacesAllDisksInTurn) {
+  for (const char* const id : {"a", "b", "c"}) Start(id);
+  Settle();
+  WriteAll();
+  for (const char* const id : {"a", "b", "c"}) {
+    Tool("`trivet shards can-stop URL ID --wait`", id);
+    running.erase(id);
+    CopyDisk("none", id);
+    Start(id);
+  }
   Audit();
 }
 

@@ -27,6 +27,8 @@ using Disk = std::map<ShardId, Rows>;
 class ShardAudit {
  public:
   static constexpr char kDatabase[] = "database";
+  static constexpr char kOperator[] = "operator";
+  enum class Store { kTrue, kFalse, kForeign };
 
   // The register. Checks each change against the rules S2, S3, S6, S9 and S12.
   // `writer_runs` is false for a write that arrives after its process's death.
@@ -34,6 +36,8 @@ class ShardAudit {
                                          uint64_t expected,
                                          const std::string& value,
                                          bool writer_runs);
+
+  void CheckHeadWrite(const std::string& writer);
 
   // A client has seen `value`, so every copy must keep at least that.
   void Acknowledge(ShardId shard, const std::string& key, uint64_t value);
@@ -56,6 +60,8 @@ class ShardAudit {
 
   bool in_database = false;  // The rows are in disks[kDatabase].
   bool has_marks = false;    // Nodes must notice a changed disk themselves.
+  // Unless it is kTrue, `table` is the last true one, and `stored` another.
+  Store store = Store::kTrue;
   VersionedValue stored;
   std::map<std::string, VersionedValue> registers;  // All but the table.
   internal::ShardTable table;
@@ -68,6 +74,7 @@ class ShardAudit {
   testing::Violations violations;
 
  private:
+  void OnRecovered(internal::ShardTable next);
   void OnEnter(const std::string& id, const internal::ShardTable& before,
                bool process_runs);
   void CheckChange(const std::string& writer,
@@ -75,6 +82,7 @@ class ShardAudit {
                    bool enters);
 
   Disk acknowledged_;
+  uint64_t highest_opened_ = 0;
   std::map<std::string, uint64_t> entered_with_;  // Serial numbers of disks.
   std::map<std::pair<ShardId, uint64_t>, std::vector<std::string>> epochs_;
 };

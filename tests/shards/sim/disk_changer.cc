@@ -23,7 +23,7 @@ void DiskChanger::Run() {
     const uint64_t action = sim_.Draw("action", step) % 32;
     const uint64_t pick = sim_.Draw("image", step);
     if (action < 4) {
-      shelf.push_back({Current(id).data, Current(id).mark, ++serials_, true});
+      shelf.push_back({Current(id).data, Current(id).local, ++serials_, true});
     } else if (action == 4) {
       Accept(id);
     } else if (action < 9) {
@@ -44,7 +44,8 @@ void DiskChanger::Run() {
 
 void DiskChanger::Repair() {
   for (const std::string& id : ids_) {
-    if (internal::DecodeMark(Current(id).mark)->id != id)
+    if (internal::DecodeMark(Current(id).local[internal::kLocalMarkKey])->id !=
+        id)
       Mount(id, {{}, {}, ++serials_});
   }
   RestartAll();
@@ -55,12 +56,13 @@ void DiskChanger::Repair() {
 }
 
 DiskChanger::Image DiskChanger::Current(const std::string& id) {
-  return {audit_.disks[id], cluster_.local_marks[id], audit_.mounted[id]};
+  return {audit_.disks[id], cluster_.locals[id], audit_.mounted[id]};
 }
 
 void DiskChanger::Mount(const std::string& id, Image next) {
   // The documented limit: a backup from the latest round cannot be noticed.
-  const internal::DiskMark mark = *internal::DecodeMark(next.mark);
+  const internal::DiskMark mark =
+      *internal::DecodeMark(next.local[internal::kLocalMarkKey]);
   if (next.is_backup && mark.id == id &&
       mark.count >= internal::DecodeMark(audit_.MarkOf(id))->count)
     return;
@@ -70,7 +72,7 @@ void DiskChanger::Mount(const std::string& id, Image next) {
     at = at->serial == next.serial ? shelf.erase(at) : at + 1;
   shelf.push_back(Current(id));
   audit_.disks[id] = std::move(next.data);
-  cluster_.local_marks[id] = next.mark;
+  cluster_.locals[id] = next.local;
   audit_.Mount(id, next.serial);
 }
 

@@ -34,7 +34,7 @@ class DiskChanger {
  private:
   struct Image {
     Disk data;
-    VersionedValue mark;
+    LocalValues local;
     uint64_t serial = 0;
     bool is_backup = false;
   };

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/acceptance.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/internal/quoted.h"
+#include "src/shards/cluster_format.h"
+#include "src/shards/cluster_view.h"
+#include "src/shards/message_text.h"
+#include "src/shards/shard_table.h"
+#include "trivet/shards/shard_report.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+// What the nodes have said about their disks.
+class Remains {
+ public:
+  explicit Remains(const ClusterView& view) : table_(*view.table) {
+    const uint64_t loss = table_.LossDigest();
+    for (const ShardMember& member : table_.members) {
+      const NodeView& node = view.Node(member.id);
+      const NodeAnswer* answer = view.AnswerOf(member);
+      if (member.session == 0 && node.answer.is_behind) answer = &node.answer;
+      // Only a node that keeps a record has a floor, and will answer.
+      const bool is_late = member.session != 0 && node.floor > 0 &&
+                           node.mark.table_version == 0 &&
+                           (answer == nullptr || answer->loss != loss);
+      if (is_late) late_.push_back(member.id);
+      answers_.push_back(is_late ? nullptr : answer);
+    }
+  }
+
+  const std::vector<std::string>& late() const { return late_; }
+
+  // The epoch in which the node last opened the shard, if it has a copy.
+  std::optional<uint64_t> Held(MemberIndex node, size_t shard) const {
+    const NodeAnswer* const answer = answers_[node];
+    if (answer == nullptr) return std::nullopt;
+    // A backup from before the records may have any shard that lists it.
+    if (answer->record.held.empty() && answer->mark.count > 1 &&
+        table_.rows[shard].Has(node))
+      return 0;
+    return answer->record.HeldEpoch(shard);
+  }
+
+  // `preferred` wins a tie, also if no node has the shard.
+  MemberIndex Best(size_t shard, MemberIndex preferred) const {
+    const auto rank = [&](MemberIndex node) {
+      const std::optional<uint64_t> held = Held(node, shard);
+      return std::tuple(held, held > 0U && table_.IsLive(node),  // S48
+                        table_.rows[shard].Has(node));
+    };
+    MemberIndex best = preferred;
+    for (size_t i = 0; i < answers_.size(); ++i) {
+      const auto node = static_cast<MemberIndex>(i);
+      if (rank(node) > rank(best)) best = node;
+    }
+    return best;
+  }
+
+ private:
+  const ShardTable& table_;
+  std::vector<const NodeAnswer*> answers_;  // By member.
+  std::vector<std::string> late_;
+};
+
+absl::Status BetterCopyError(const std::string& id, const std::string& better,
+                             size_t shards) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      Quoted(better), " has a newer copy than ", Quoted(id), " of ",
+      CountText(shards, "lost shard"),
+      ", so nothing was changed; accept that node instead. If its disk is gone "
+      "too, start it with an empty one first"));
+}
+
+}  // namespace
+
+absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
+                                          const std::string& id) {
+  const ShardTable& table = *view.table;
+  const MemberIndex node = table.Find(id);
+  if (node == kNoMember) return UnknownNodeError(table, id);
+  const Remains remains(view);
+  if (table.LossDigest() != 0 && !remains.late().empty()) {
+    return absl::UnavailableError(
+        absl::StrCat("the copies on ", NodesText(remains.late()),
+                     " are not known yet, so nothing was changed; try again in "
+                     "a few seconds"));
+  }
+  ShardTable next = table;
+  bool is_changed = false;
+  size_t own = 0;
+  std::map<std::string, size_t> better;
+  for (size_t shard = 0; shard < table.rows.size(); ++shard) {
+    ShardRow& row = next.rows[shard];
+    if (!table.IsLost(row)) continue;
+    const MemberIndex best = remains.Best(shard, node);
+    if (best != node && !row.Has(node)) continue;
+    ++(best == node ? own : better[table.members[best].id]);
+    // A listed node takes its shards as it enters, unless a live copy is back.
+    if (best == node && row.Has(node)) continue;
+    is_changed = true;
+    next.NewEpoch(&row);
+    row.to = row.instead = kNoMember;
+    if (row.Has(best)) {
+      row.copies.erase(std::find(row.copies.begin(), row.copies.end(), node));
+    } else {
+      row.copies = {best};
+    }
+  }
+  if (own > 0) {
+    return Acceptance{
+        is_changed ? std::optional(std::move(next)) : std::nullopt,
+        !table.IsLive(node)};
+  }
+  if (!better.empty())
+    return BetterCopyError(id, better.begin()->first, better.begin()->second);
+  return absl::FailedPreconditionError(absl::StrCat(
+      "no shard waits for ", Quoted(id),
+      ", so nothing was changed; accept a disk only once `trivet shards "
+      "status` says that shards wait for its node"));
+}
+
+void AddBestCopyNotes(const ClusterView& view,
+                      std::vector<ShardReport::Note>* notes) {
+  const ShardTable& table = *view.table;
+  const Remains remains(view);
+  std::map<std::string, size_t> counts;
+  for (size_t shard = 0; shard < table.rows.size(); ++shard) {
+    if (!table.IsLost(table.rows[shard])) continue;
+    const MemberIndex best = remains.Best(shard, table.rows[shard].leader());
+    if (remains.Held(best, shard).has_value()) ++counts[table.members[best].id];
+  }
+  for (const auto& [id, count] : counts) {
+    notes->push_back(
+        {id, "best_copy",
+         absl::StrCat("has the newest copy that is at hand of ",
+                      CountText(count, "waiting shard"),
+                      "; if their latest disks are lost, accept this node")});
+  }
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/record_machine.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/shards/cluster_format.h"
+#include "src/shards/mark_machine.h"
+#include "src/shards/node_format.h"
+#include "src/shards/shard_effects.h"
+#include "src/shards/shard_table.h"
+#include "src/shards/step_context.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+// What the disk holds once a CopyMachine has acted on the row.
+std::optional<uint64_t> HeldAfter(const ShardOptions& options,
+                                  const ShardTable& table, const ShardRow& row,
+                                  MemberIndex me,
+                                  std::optional<uint64_t> held) {
+  if (row.Has(me)) return row.is_offered() ? held : row.epoch;
+  if (row.to == me)
+    return ReusesLeftovers(options, table) ? held.value_or(0) : 0;
+  return table.NeedsLeftovers(row) ? held : std::nullopt;
+}
+
+}  // namespace
+
+RecordMachine::RecordMachine(const ShardOptions& options, std::string id)
+    : table_(options.table),
+      id_(std::move(id)),
+      is_unsaved_(options.shards, true) {}
+
+void RecordMachine::Follow(const ClusterHead& head) {
+  if (head.cluster == cluster_ && head.era == era_) return;
+  cluster_ = head.cluster;
+  era_ = head.era;
+  floor_.reset();
+  floor_error_ = absl::OkStatus();
+  is_outdated_ = !IsLocalStep();
+}
+
+void RecordMachine::Observe(const ShardOptions& options,
+                            const ShardTable& table) {
+  const MemberIndex me = table.Find(id_);
+  is_unsaved_.assign(table.rows.size(), true);
+  is_any_unsaved_ = false;
+  if (me == kNoMember) return;
+  wanted_.resize(table.rows.size());
+  for (ShardId shard = 0; shard < table.rows.size(); ++shard) {
+    const ShardRow& row = table.rows[shard];
+    const std::optional<uint64_t> held = saved_.HeldEpoch(shard);
+    wanted_[shard] = HeldAfter(options, table, row, me, held);
+    // Taking an offer needs no record, and the shard's writes wait for it.
+    const bool matters =
+        held.has_value() && (row.to != me || !row.is_offered());
+    is_unsaved_[shard] =
+        saved_.table.rows.size() != table.rows.size() ||
+        wanted_[shard] != held ||
+        (matters && saved_.table.rows[shard].age() != row.age());
+    is_any_unsaved_ = is_any_unsaved_ || is_unsaved_[shard];
+  }
+}
+
+void RecordMachine::Advance(const StepContext& context) {
+  if (calling_since_.has_value()) return;
+  if (is_idle()) ChooseStep(context);
+  if (is_idle()) return;
+  calling_since_ = context.now;
+  context.effects->registers.push_back(NextCall());
+}
+
+void RecordMachine::ChooseStep(const StepContext& context) {
+  if (cluster_ == 0 || !context.IsDue(retry_at_)) return;
+  if (!floor_.has_value()) {
+    step_ = Step::kReadFloor;
+  } else if (is_any_unsaved_ && context.me != kNoMember &&
+             !is_ahead_of_floor()) {
+    next_ = {cluster_, context.table, wanted_};
+    step_ = *floor_ < next_.table.clock ? Step::kWriteFloor  // S33
+                                        : Step::kWriteRecord;
+  }
+}
+
+ShardEffects::RegisterCall RecordMachine::NextCall() const {
+  ShardEffects::RegisterCall call = {Register::kRecord, kLocalRecordKey};
+  call.is_local = IsLocalStep();
+  if (step_ == Step::kReadMark) call.key = kLocalMarkKey;
+  if (!call.is_local) call.key = FloorKey(table_, era_, id_);
+  if (step_ == Step::kWriteFloor)
+    call.write = {floor_version_, EncodeFloor(next_.table.clock)};
+  if (step_ == Step::kForget || step_ == Step::kWriteRecord)
+    call.write = {saved_version_, EncodeRecord(next_)};
+  return call;
+}
+
+absl::Status RecordMachine::OnDone(
+    const StepContext& context, const absl::StatusOr<VersionedValue>& result) {
+  calling_since_.reset();
+  if (!IsLocalStep()) {
+    OnFloor(context.now, result);
+    return absl::OkStatus();
+  }
+  if (!result.ok()) return LocalStoreError(result.status());
+  if (!is_loaded() && step_ != Step::kForget) return OnLoaded(*result);
+  saved_ = std::exchange(next_, {});
+  saved_version_ = result->version;
+  step_ = Step::kIdle;
+  return absl::OkStatus();
+}
+
+absl::Status RecordMachine::OnLoaded(const VersionedValue& stored) {
+  if (step_ == Step::kReadMark) {
+    const absl::StatusOr<DiskMark> mark = DecodeMark(stored);
+    if (!mark.ok()) return OfRegister(kLocalMarkKey, mark.status());
+    owner_ = CheckOwner(*mark, table_, id_);
+    is_of_old_release_ = mark->table_version != 0;
+    step_ = owner_.ok() ? Step::kReadRecord : Step::kIdle;
+    return absl::OkStatus();
+  }
+  absl::StatusOr<NodeRecord> record = DecodeRecord(stored);
+  if (!record.ok()) return OfRegister(kLocalRecordKey, record.status());
+  saved_version_ = stored.version;
+  if (is_of_old_release_ && record->has_table()) {
+    next_ = {record->cluster};
+    step_ = Step::kForget;
+  } else {
+    saved_ = *std::move(record);
+    step_ = Step::kIdle;
+  }
+  return absl::OkStatus();
+}
+
+void RecordMachine::OnFloor(MonotonicTime now,
+                            const absl::StatusOr<VersionedValue>& result) {
+  const bool was_writing =
+      std::exchange(step_, Step::kIdle) == Step::kWriteFloor;
+  if (std::exchange(is_outdated_, false)) return;
+  absl::StatusOr<uint64_t> floor = next_.table.clock;
+  if (!result.ok()) floor = result.status();
+  if (result.ok() && !was_writing) floor = DecodeFloor(*result);
+  if (result.ok() && absl::IsDataLoss(floor.status()))
+    floor = 0;  // As if lost.
+  floor_error_ = absl::IsAborted(floor.status())
+                     ? absl::OkStatus()
+                     : OfRegister(FloorKey(table_, era_, id_), floor.status());
+  if (!floor.ok()) {
+    floor_.reset();
+    if (!floor_error_.ok()) retry_at_ = now + kStoreRetry;
+    return;
+  }
+  floor_ = *floor;
+  floor_version_ = result->version;
+  if (was_writing) step_ = Step::kWriteRecord;
+}
+
+absl::Status RecordMachine::Health(const ShardOptions& options,
+                                   MonotonicTime now) const {
+  const absl::Duration age = now - calling_since_.value_or(now);
+  return IsLocalStep() && age > options.ttl ? SilentDiskError(age)
+                                            : floor_error_;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

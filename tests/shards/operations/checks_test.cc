@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The operator's checks and warnings, a change of the copies, and a slow node.
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/shards/operations/cluster.h"
+#include "trivet/host/completion.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+namespace operations {
+namespace {
+
+using ::testing::Contains;
+using ::testing::HasSubstr;
+
+struct ShardChecksTest : ShardOperationsTest {
+  absl::Status Accept(const std::string& id) {
+    return router.AcceptDisk(id, kFuture).get();
+  }
+  absl::Status SetCopies(uint32_t copies) {
+    return router.SetCopies(copies, kFuture).get();
+  }
+  void Restart(const std::string& name) {
+    Kill(name);
+    Start(name);
+    ExpectHealth(name[0], "OK");
+  }
+};
+
+TEST_F(ShardChecksTest, DisksAreReplacedInTurn) {
+  options.min_copies = 2;
+  Begin("abc", 3);
+  EXPECT_TRUE(absl::IsNotFound(CanStop("typo")));
+  for (const std::string name : {"a", "b", "c"}) {
+    Await([&] { return CanStop(name).ok(); });
+    Kill(name);
+    volume(name[0]) = {};
+    Start(name);
+  }
+  ExpectAllCopies("abc", 1);
+}
+
+TEST_F(ShardChecksTest, ADeadPeerThatIsStillListedGivesNoProof) {
+  options.give_up_after = absl::Hours(1);
+  Begin("ab", 2);
+  EXPECT_EQ(CanStop("b"), absl::OkStatus());
+  Kill("a");
+  EXPECT_THAT(CanStop("b").ToString(), HasSubstr(R"("a" gave no proof)"));
+}
+
+TEST_F(ShardChecksTest, TheOnlyCopyMustBeDrainedFirst) {
+  Begin("ab", 1);
+  EXPECT_THAT(CanStop("a").ToString(), HasSubstr("drain it first"));
+  node('a').SetWeight(0);
+  Await([&] { return CanStop("a").ok(); });
+  EXPECT_EQ(Stored('b', 1), kKeys);
+}
+
+TEST_F(ShardChecksTest, AnEmptyDiskDoesNotReplaceAStruckCopy) {
+  options.min_copies = 2;
+  Begin("abc", 3);
+  Kill("c");
+  Fill(2);
+  Kill("b");
+  Await([&] { return Member('b').copies == 0; });
+  Kill("a");
+  volume('a') = {};
+  Start("abc");
+  ExpectNote("b best_copy: has the newest copy that is at hand of 24");
+  EXPECT_THAT(Accept("a").ToString(), HasSubstr(R"("b" has a newer copy)"));
+  EXPECT_FALSE(Accept("c").ok());
+  EXPECT_EQ(Accept("b"), absl::OkStatus());
+  ExpectAllCopies("abc", 2);
+}
+
+TEST_F(ShardChecksTest, AnEmptyDiskDoesNotReplaceABackup) {
+  Begin("ab", 2);
+  const Volume backup = volume('b');
+  Wait(options.poll * 1.1);
+  Kill("ab");
+  volume('a') = {};
+  volume('b') = backup;
+  Start("ab");
+  ExpectNote("b best_copy");
+  EXPECT_THAT(Accept("a").ToString(), HasSubstr(R"("b" has a newer copy)"));
+  EXPECT_EQ(Accept("b"), absl::OkStatus());
+  ExpectAllCopies("ab", 1);
+}
+
+TEST_F(ShardChecksTest, OneCopyBecomesThree) {
+  Begin("abc", 1);
+  EXPECT_THAT(SetCopies(3).ToString(), HasSubstr("first restart each node"));
+  options.replicas = 3;
+  for (const char* const name : {"a", "b", "c"}) Restart(name);
+  ExpectNote("a fewer_copies: has replicas=3, but the table has 1");
+  Await([&] { return SetCopies(3).ok(); });
+  ExpectAllCopies("abc", 1);
+  machines['a'].configure = [](ShardOptions* o) { o->replicas = 2; };
+  Kill("a");
+  Start("a");
+  ExpectNote("a not_joined: has stopped: it has replicas=3");
+}
+
+TEST_F(ShardChecksTest, AcknowledgingOneOfSeveralCopiesIsAWarning) {
+  machines['b'].configure = [](ShardOptions* o) { o->min_copies = 2; };
+  Begin("ab", 2);
+  EXPECT_THAT(node('a').SafetyWarnings(), Contains(HasSubstr("min_copies=1")));
+  EXPECT_THAT(node('b').SafetyWarnings(), ::testing::IsEmpty());
+  EXPECT_EQ(router.Diagnose(kFuture).get().value().notes.at(0).kind,
+            "one_copy");
+}
+
+TEST_F(ShardChecksTest, MistypedAndTooFewZonesAreWarnings) {
+  options.spread_over_zones = true;
+  machines['a'].zone = machines['b'].zone = "eu-1a";
+  machines['c'].zone = "eu-1A";
+  Begin("ab", 2);
+  ExpectNote("a few_zones");
+  Start("c");
+  ExpectNote("c zone_typo");
+  EXPECT_THAT(Notes(), ::testing::Not(HasSubstr("few_zones")));
+}
+
+TEST_F(ShardChecksTest, ASlowNodeLosesItsCopiesDownToMinCopies) {
+  notes_writes = true;
+  options.min_copies = 2;
+  Begin("abc", 3);
+  machines['c'].is_slow = machines['c'].is_full = true;
+  Await([&] { return Write(2) < kKeys && !Notes().empty(); });
+  EXPECT_THAT(Notes(), HasSubstr(R"(writes on "c" have failed)"));
+  Fill(2);
+  machines['b'].is_slow = machines['b'].is_full = true;
+  for (int second = 0; second < 60; ++second) {
+    Write(3);
+    Wait(absl::Seconds(1));
+  }
+  for (const auto& [shard, live] : Report().short_of_copies)
+    EXPECT_GE(live, 2U);
+  for (auto& [name, machine] : machines)
+    machine.is_slow = machine.is_full = false;
+  Fill(4);
+  ExpectAllCopies("abc", 4);
+}
+
+TEST_F(ShardChecksTest, ANodeWithoutAShardToGetIsNotToldToWait) {
+  options.shards = 2;
+  Start("abc");
+  Await([&] { return Write(1) == kKeys; });
+  Wait(absl::Minutes(1));
+  EXPECT_THAT(Notes(), HasSubstr("used up"));
+}
+
+}  // namespace
+}  // namespace operations
+}  // namespace trivet

@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tables that are lost, put back or created anew, and their recovery.
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/shards/operations/cluster.h"
+#include "trivet/host/completion.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_options.h"
+#include "trivet/shards/shard_router.h"
+
+namespace trivet {
+namespace operations {
+namespace {
+
+using ::testing::HasSubstr;
+
+struct ShardTableLossTest : ShardOperationsTest {
+  void Found(const char* names, uint32_t replicas) {
+    options = ShardOptions::Durable(nullptr, replicas);
+    options.shards = 24;
+    ASSERT_EQ(router.Create(options, kFuture).get(), absl::OkStatus());
+    Begin(names, replicas);
+  }
+  // Returns the first result that no further answer can change.
+  absl::Status Recover(const ShardRouter::RecoverOptions& choices = {}) {
+    Wait(3 * options.poll + options.ttl);
+    return ShardRouter(&stores[url], "shards")
+        .Recover(choices, kFuture)
+        .get()
+        .status();
+  }
+  void ExpectAlarm(const std::string& names) {
+    for (const char name : names) ExpectHealth(name, "DATA_LOSS");
+    EXPECT_THAT(node(names[0]).Health().ToString(),
+                HasSubstr("trivet shards recover"));
+  }
+  void ExpectRecovery(const char* names, int value) {
+    ASSERT_EQ(Recover(), absl::OkStatus());
+    ExpectAllCopies(names, value);
+    Fill(value + 1);
+  }
+  Registers& store() { return stores[url]; }
+
+  std::string url = "store";
+};
+
+TEST_F(ShardTableLossTest, AnOldTableWithAHigherVersionErasesNothing) {
+  Found("abc", 2);
+  const std::string old = store().values["shards"].value;
+  Start("de");
+  Settle("abcde");
+  Fill(2);
+  VersionedValue& table = store().values["shards"];
+  table = {old, table.version + 1};
+  ExpectAlarm("abcde");
+  EXPECT_THAT(Report().alarm, HasSubstr("went back"));
+  EXPECT_EQ(router.Find("key").node, "");
+  ExpectRecovery("abcde", 2);
+}
+
+TEST_F(ShardTableLossTest, ARouterGivesNoRouteDuringAnAlarm) {
+  Found("ab", 2);
+  const Registers backup = store();
+  Wait(options.poll * 3);
+  store() = backup;
+  ExpectAlarm("ab");
+  router.Refresh(kFuture).wait();
+  EXPECT_TRUE(absl::IsDataLoss(router.Health()));
+  EXPECT_EQ(router.Find("key").node, "");
+  EXPECT_EQ(router.Diagnose(kFuture).get().value().answered,
+            (std::vector<std::string>{"a", "b"}));
+  ExpectRecovery("ab", 1);
+}
+
+TEST_F(ShardTableLossTest, ADeletedTableIsRebuilt) {
+  Found("abcd", 3);
+  EXPECT_THAT(Recover().ToString(), HasSubstr("no node has raised the alarm"));
+  store().values.erase("shards");
+  EXPECT_TRUE(absl::IsAlreadyExists(router.Create(options, kFuture).get()));
+  ExpectAlarm("abcd");
+  ExpectRecovery("abcd", 1);
+}
+
+TEST_F(ShardTableLossTest, ALostStoreNeedsEveryNodeWithACopy) {
+  Found("abc", 1);
+  Kill("abc");
+  store() = {};
+  Start("ab");
+  EXPECT_THAT(Recover().ToString(), HasSubstr(R"(no answer yet from "c")"));
+  EXPECT_TRUE(absl::IsNotFound(Recover({{"typo"}})));
+  Start("c");
+  ExpectRecovery("abc", 1);
+}
+
+TEST_F(ShardTableLossTest, ANewNodeServesNothingFromAnEmptyStore) {
+  Found("abc", 2);
+  Kill("abc");
+  store() = {};
+  Start("n");
+  Wait(absl::Minutes(1));
+  EXPECT_TRUE(absl::IsNotFound(node('n').Health()));
+  EXPECT_EQ(Write(2), 0U);
+  Start("abc");
+  ExpectRecovery("abcn", 1);
+}
+
+TEST_F(ShardTableLossTest, ATableThatWasCreatedAnewIsTakenBack) {
+  Found("abc", 2);
+  const std::string cluster = Report().cluster;
+  Kill("abc");
+  store() = {};
+  ASSERT_EQ(router.Create(options, kFuture).get(), absl::OkStatus());
+  Start("abc");
+  ExpectHealth('a', "--cluster " + cluster);
+  EXPECT_TRUE(absl::IsUnavailable(Recover({{}, {}, cluster})));
+  EXPECT_THAT(Recover().ToString(), HasSubstr("no node has answered"));
+  Kill("abc");
+  Start("abc");
+  ExpectRecovery("abc", 1);
+}
+
+TEST_F(ShardTableLossTest, TheClusterMovesToAnotherStore) {
+  Found("abc", 2);
+  Kill("abc");
+  for (const bool copies_registers : {false, true}) {
+    const Registers before = store();
+    url += "+";
+    for (const auto& [key, stored] : before.values) {
+      if (copies_registers && stored.version != 0)
+        store().values[key] = {stored.value, 1};
+    }
+    for (auto& [name, machine] : machines) machine.url = url;
+    router = ShardRouter(&store(), "shards");
+    Start("abc");
+    if (!copies_registers) {
+      ASSERT_EQ(Recover(), absl::OkStatus());
+    }
+    ExpectAllCopies("abc", 1);
+    Kill("abc");
+  }
+}
+
+TEST_F(ShardTableLossTest, ABackupOfADiskDoesNotCountInARecovery) {
+  Found("ab", 2);
+  const Volume backup = volume('a');
+  Fill(2);
+  Wait(options.poll * 1.1);
+  Kill("ab");
+  volume('a') = backup;
+  store().values.erase("shards");
+  Start("ab");
+  EXPECT_THAT(Recover().ToString(), HasSubstr("empty or outdated disk"));
+  ASSERT_EQ(Recover({{"a"}}), absl::OkStatus());
+  ExpectAllCopies("ab", 2);
+}
+
+TEST_F(ShardTableLossTest, AGoneNodeThatReturnsKeepsItsData) {
+  Found("ab", 1);
+  const size_t own = Stored('b', 1);
+  Kill("ab");
+  store().values.erase("shards");
+  Start("a");
+  ASSERT_EQ(Recover({{"b"}}), absl::OkStatus());
+  Await([&] { return Readable(1) == kKeys - own; });
+  Start("b");
+  ExpectAlarm("ba");
+  EXPECT_EQ(Stored('b', 1), own);
+}
+
+TEST_F(ShardTableLossTest, AnEmptyDiskOfAGoneNodeMustBeAccepted) {
+  Found("ab", 1);
+  const size_t own = Stored('b', 1);
+  Kill("ab");
+  store() = {};
+  volume('b') = {};
+  Start("a");
+  ASSERT_EQ(Recover({{"b"}}), absl::OkStatus());
+  Start("b");
+  Wait(absl::Minutes(1));
+  EXPECT_EQ(Write(2), kKeys - own);
+  EXPECT_EQ(router.AcceptDisk("b", kFuture).get(), absl::OkStatus());
+  Fill(3);
+}
+
+TEST_F(ShardTableLossTest, AnOutdatedCopyDoesNotReplaceTheNewestInSilence) {
+  Found("abc", 2);
+  Kill("c");
+  Settle("ab");
+  Fill(2);
+  Kill("b");
+  Await([&] { return Member('b').copies == 0; });
+  Wait(options.poll * 2);
+  // The disk of a is lost. Only its record shows that b is outdated, so a
+  // witness has joined.
+  Start("w");
+  machines['w'].is_full = true;
+  Wait(absl::Minutes(1));
+  Kill("aw");
+  store() = {};
+  Start("bcw");
+  ASSERT_EQ(Recover({{"a"}}), absl::OkStatus());
+  Wait(absl::Minutes(1));
+  EXPECT_EQ(Readable(1) + Readable(2), 0U);
+  EXPECT_EQ((Report().waiting_for[{"a"}]), 24U);
+}
+
+TEST_F(ShardTableLossTest, TwoHistoriesNeedAChoice) {
+  options.replicas = 2;
+  Begin("ab", 2);
+  const Registers backup = store();
+  Kill("b");
+  Fill(2);
+  Wait(options.poll * 2.1);
+  Kill("a");
+  store() = backup;
+  Start("b");
+  Fill(3);
+  Start("a");
+  ExpectAlarm("ab");
+  EXPECT_THAT(Recover().ToString(), HasSubstr("written in two places"));
+  EXPECT_EQ(Stored('a', 2) + Stored('b', 3), 2 * kKeys);
+  ASSERT_EQ(Recover({{}, {"a"}}), absl::OkStatus());
+  ExpectAllCopies("ab", 2);
+}
+
+TEST_F(ShardTableLossTest, RightsFromAnEarlierReleaseStillWork) {
+  store().is_denied = [](const std::string& key) {
+    return key != "shards" && !absl::StartsWith(key, "shards/disk/") &&
+           !absl::StartsWith(key, "shards/status/") && key != "shards/zones";
+  };
+  Begin("abc", 2);
+  ExpectNote(R"(a no_rights: may not read the register "shards/head")");
+  Kill("a");
+  volume('a') = {};
+  Start("a");
+  ExpectAllCopies("abc", 1);
+  store().is_denied = nullptr;
+  Await([&] { return Notes().empty() && !Report().cluster.empty(); });
+  Wait(options.poll * 3);
+  Fill(2);
+  store().values.erase("shards");
+  ExpectAlarm("abc");
+  ExpectRecovery("abc", 2);
+}
+
+}  // namespace
+}  // namespace operations
+}  // namespace trivet
