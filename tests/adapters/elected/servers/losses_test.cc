@@ -219,13 +219,16 @@ struct Service : ::testing::Test {
     return TxnTool(command, "retire");
   }
 
-  static std::string Save(const Words& tables,
-                          const std::string& rows = "true") {
-    std::string sql;
+  // A backup is one snapshot of all its tables.
+  std::string Save(const Words& tables,
+                   const std::string& rows = "true") const {
+    std::string sql = is_sqlite && tables != log_tables
+                          ? "BEGIN IMMEDIATE;"
+                          : "BEGIN ISOLATION LEVEL REPEATABLE READ;";
     for (const std::string& table : tables)
       absl::StrAppend(&sql, "CREATE TABLE saved_", table, " AS SELECT * FROM ",
                       table, " WHERE ", rows, ";");
-    return sql;
+    return sql + "COMMIT;";
   }
   static std::string Restore(const Words& tables,
                              const std::string& rows = "true") {
@@ -436,9 +439,8 @@ TEST_P(ServiceLossTest, LogsThatArePutBackNeedOneAcceptance) {
   ASSERT_EQ(Pay("a"), absl::OkStatus());
   AwaitQuiet();
   stop();
-  ASSERT_EQ(InLogs("CREATE SCHEMA newer; SET search_path = newer, public;" +
-                   Save(log_tables)),
-            "");
+  ASSERT_EQ(InLogs("CREATE SCHEMA newer"), "");
+  ASSERT_EQ(InLogs("SET search_path = newer, public;" + Save(log_tables)), "");
   ASSERT_EQ(InLogs(Restore(log_tables)), "");
   StartBank();
   EXPECT_THAT(LossOf(Start("east")), HasSubstr("lacks 1 of the commits"));
