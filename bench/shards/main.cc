@@ -18,6 +18,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
@@ -252,12 +253,15 @@ class Cluster final : public ShardHost, public VersionedStore {
 // NOLINTNEXTLINE(bugprone-exception-escape): an exception ends the run.
 int main(int argc, char** argv) {
   using trivet::bench::Cluster;
-  Cluster(1024).ShowOutage(100);
-  Cluster(1024).ShowOutage(300);
-  if (argc > 1 && std::string(argv[1]) == "outage") return 0;
+  if (size_t nodes = 0; argc > 1 && absl::SimpleAtoi(argv[1], &nodes)) {
+    Cluster(1024).ShowOutage(nodes);
+    return 0;
+  }
   trivet::bench::ShowPlan(100, 4096, 1);
   trivet::bench::ShowPlan(1000, 16384, 3);
   Cluster(4096).ShowWrite();
   Cluster(256).ShowDoubling(1);
   Cluster(4096).ShowDoubling(50);
+  Cluster(1024).ShowOutage(100);
+  Cluster(1024).ShowOutage(300);
 }

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -51,6 +52,26 @@ bool HaveNoCommonNode(const ShardTable& a, const ShardTable& b) {
                       [&](const ShardMember& member) {
                         return b.Find(member.id) != kNoMember;
                       });
+}
+
+// The members whose floors a node reads. In a large cluster, reading all would
+// take a number of requests that grows with its square. Those that share a
+// shard with the node come first, because it acts only on such shards.
+std::set<std::string> Witnesses(const ShardTable& table,
+                                const std::string& id) {
+  constexpr size_t kWitnessesMax = 32;
+  const MemberIndex me = table.Find(id);
+  std::set<std::string> ids;
+  const auto add = [&](size_t member) {
+    if (member != me && ids.size() < kWitnessesMax)
+      ids.insert(table.members[member].id);
+  };
+  for (const ShardRow& row : table.rows) {
+    if (!row.Has(me)) continue;
+    for (const MemberIndex copy : row.copies) add(copy);
+  }
+  for (size_t member = 0; member < table.members.size(); ++member) add(member);
+  return ids;
 }
 
 }  // namespace
@@ -142,10 +163,8 @@ bool GuardMachine::AwaitsFloors(const StepContext& context, const Read& read) {
     return record_.is_loaded() && !has_own_floor_;
   }
   std::vector<std::string> keys = {FloorKey(table_, head_.era, id_)};
-  for (const ShardMember& member : read.table->members) {
-    if (member.id != id_)
-      keys.push_back(FloorKey(table_, head_.era, member.id));
-  }
+  for (const std::string& id : Witnesses(*read.table, id_))
+    keys.push_back(FloorKey(table_, head_.era, id));
   floors_.Begin(std::move(keys));
   return true;
 }

@@ -14,6 +14,7 @@
 #include "src/internal/quoted.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node_format.h"
+#include "src/shards/record_machine.h"
 #include "src/shards/shard_effects.h"
 #include "src/shards/shard_table.h"
 #include "src/shards/step_context.h"
@@ -135,7 +136,10 @@ absl::Status MarkMachine::Judge(const StepContext& context) {
     is_ahead_ = foreign.ok();
     return is_ahead_ ? OtherStoreError() : foreign;
   }
-  is_behind_ = !kept_data_ || local_.count < shared_.count;
+  // The floor shows that a missing mark was deleted, and is no first start.
+  const bool has_lost_both = local_.count == 0 && context.record != nullptr &&
+                             context.record->has_served();
+  is_behind_ = !kept_data_ || local_.count < shared_.count || has_lost_both;
   if (is_behind_ && is_proven()) {
     return absl::DataLossError(
         "the disk was replaced while the node ran, or another process has its "

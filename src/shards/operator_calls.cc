@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
@@ -22,7 +23,9 @@
 #include "src/shards/node_format.h"
 #include "src/shards/report.h"
 #include "src/shards/shard_table.h"
+#include "src/shards/stop_check.h"
 #include "src/shards/table_format.h"
+#include "trivet/host/executor.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/shards/shard_options.h"
 #include "trivet/shards/shard_report.h"
@@ -174,11 +177,29 @@ void OperatorCalls::SetDrained(const std::string& id, bool is_drained,
   });
 }
 
-void OperatorCalls::SetCopies(uint32_t copies, Done done) const {
+void OperatorCalls::SetCopies(uint32_t copies, Executor* executor,
+                              absl::Duration timeout, Done done) const {
   if (absl::Status valid =
           CheckLimit("the number of copies", copies, 1, kReplicasMax);
       !valid.ok())
     return std::move(done)(std::move(valid));
+  ReadTable([calls = *this, copies, executor, timeout, done = std::move(done)](
+                const absl::StatusOr<ClusterView>& view) mutable {
+    if (!view.ok()) return std::move(done)(view.status());
+    if (!view->table.ok() || view->table->begin_anew ||
+        copies >= view->table->replicas)
+      return calls.WriteCopies(copies, std::move(done));
+    // The copy that remains may be on a node that has just died.
+    CheckAllCopiesExist(
+        calls, executor, timeout,
+        [calls, copies, done = std::move(done)](absl::Status proof) mutable {
+          if (!proof.ok()) return std::move(done)(std::move(proof));
+          calls.WriteCopies(copies, std::move(done));
+        });
+  });
+}
+
+void OperatorCalls::WriteCopies(uint32_t copies, Done done) const {
   ReadTrusted(MembersOf, [calls = *this, copies, done = std::move(done)](
                              const absl::StatusOr<ClusterView>& view) mutable {
     if (!view.ok() || view->table->replicas == copies)

@@ -11,8 +11,10 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/shards/cluster_view.h"
 #include "trivet/config.h"
+#include "trivet/host/executor.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/shards/shard_options.h"
 #include "trivet/shards/shard_report.h"
@@ -30,12 +32,14 @@ struct OperatorCalls : ClusterStore {
   void Diagnose(VersionedStore::Done<ShardReport> done) const;
   void AcceptDisk(const std::string& id, Done done) const;
   void SetDrained(const std::string& id, bool is_drained, Done done) const;
-  void SetCopies(uint32_t copies, Done done) const;
+  void SetCopies(uint32_t copies, Executor* executor, absl::Duration timeout,
+                 Done done) const;
   void Create(const ShardOptions& options, Done done) const;
   void Recover(const ShardRouter::RecoverOptions& options,
                VersionedStore::Done<ShardReport> done) const;
 
   // Reads, changes and writes a register. Starts over after a conflict.
+  void WriteCopies(uint32_t copies, Done done) const;
   void Modify(const std::string& key, int attempts, Change change,
               Done done) const;
 };

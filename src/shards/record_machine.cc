@@ -55,7 +55,7 @@ void RecordMachine::Follow(const ClusterHead& head) {
 }
 
 void RecordMachine::Observe(const ShardOptions& options,
-                            const ShardTable& table) {
+                            const ShardTable& table, bool keeps_leftovers) {
   const MemberIndex me = table.Find(id_);
   is_unsaved_.assign(table.rows.size(), true);
   is_any_unsaved_ = false;
@@ -65,6 +65,7 @@ void RecordMachine::Observe(const ShardOptions& options,
     const ShardRow& row = table.rows[shard];
     const std::optional<uint64_t> held = saved_.HeldEpoch(shard);
     wanted_[shard] = HeldAfter(options, table, row, me, held);
+    if (keeps_leftovers && !wanted_[shard].has_value()) wanted_[shard] = held;
     // Taking an offer needs no record, and the shard's writes wait for it.
     const bool matters =
         held.has_value() && (row.to != me || !row.is_offered());

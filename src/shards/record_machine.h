@@ -46,8 +46,9 @@ class TRIVET_EXPORT RecordMachine {
 
   // A head without a cluster stops all calls of the store.
   void Follow(const ClusterHead& head);
-  // Call it with each new table.
-  void Observe(const ShardOptions& options, const ShardTable& table);
+  // Call it with each new table. See StepContext::keeps_leftovers.
+  void Observe(const ShardOptions& options, const ShardTable& table,
+               bool keeps_leftovers);
   void Advance(const StepContext& context);
   // An error stops the node.
   absl::Status OnDone(const StepContext& context,
@@ -62,6 +63,8 @@ class TRIVET_EXPORT RecordMachine {
   const NodeRecord& saved() const { return saved_; }
   const absl::Status& owner() const { return owner_; }
   bool has_floor() const { return floor_.has_value(); }
+  // Whether a process with this id has saved a table, on whatever disk.
+  bool has_served() const { return floor_.value_or(0) > 0; }
   bool is_ahead_of_floor() const {
     return floor_.value_or(UINT64_MAX) < saved_.table.clock;
   }

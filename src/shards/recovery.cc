@@ -115,7 +115,8 @@ class RecoveryPlanner {
     if (newest_ != nullptr) return absl::OkStatus();
     return absl::UnavailableError(
         "no node has answered with a saved table; start the nodes with their "
-        "disks and this store's URL, and try again");
+        "disks and this store's URL, and try again. A node that last ran an "
+        "earlier release has none; first run it once on its old store");
   }
 
   std::optional<uint64_t> Held(const std::string& id, size_t shard) const {

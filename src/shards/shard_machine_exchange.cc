@@ -190,6 +190,8 @@ void ShardMachine::Adopt(ShardTable table) {
     return status_.Hurry();
   }
   table_ = std::move(table);
+  // The wait for a recovery must not count against the time to enter.
+  if (!has_table_ && guard_.has_recovered()) waiting_since_ = now_;
   has_table_ = true;
   loss_ = table_.LossDigest();
   write_.reset();
@@ -218,7 +220,7 @@ void ShardMachine::Adopt(ShardTable table) {
                            leases_.is_keeper ? &table_ : nullptr);
   zones_.Observe(table_);
   failing_.Observe(table_);
-  if (options_.local != nullptr) guard_.record().Observe(options_, table_);
+  ObserveForRecord();
 }
 
 // Starts the read and the write that are due.

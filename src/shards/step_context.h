@@ -45,6 +45,8 @@ struct StepContext {
   MonotonicTime* wakeup;
   ShardEffects* effects;
   const RecordMachine* record = nullptr;  // Null without ShardOptions::local.
+  // The table may still show nodes as live that died while this one was away.
+  bool keeps_leftovers = false;
 };
 
 }  // namespace internal

@@ -32,14 +32,18 @@ namespace {
 
 constexpr absl::Duration kStopCheckPoll = absl::Milliseconds(250);
 
+bool Concerns(const ShardTable& table, const ShardRow& row,
+              const std::string& id) {
+  return id.empty() || row.Has(table.Find(id));
+}
+
 // The other nodes with a copy of one of the node's shards, each with the
 // highest epoch of those.
 std::map<std::string, uint64_t> PeersOf(const ShardTable& table,
                                         const std::string& id) {
-  const MemberIndex node = table.Find(id);
   std::map<std::string, uint64_t> peers;
   for (const ShardRow& row : table.rows) {
-    if (!row.Has(node)) continue;
+    if (!Concerns(table, row, id)) continue;
     for (const std::string& peer : table.IdsOf(row))
       peers[peer] = std::max(peers[peer], row.epoch);
   }
@@ -49,6 +53,7 @@ std::map<std::string, uint64_t> PeersOf(const ShardTable& table,
 
 absl::Status CheckCopies(const ClusterView& view, const std::string& id) {
   const ShardTable& table = *view.table;
+  if (id.empty()) return absl::OkStatus();
   const MemberIndex node = table.Find(id);
   // A dead node without shards is no longer in the table.
   if (node == kNoMember && view.Node(id).answer.process == 0)
@@ -87,7 +92,8 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
 
   void Read() {
     const auto choose = [id = id_](const ShardTable& table) {
-      ClusterStore::Ids ids = {id};
+      ClusterStore::Ids ids;
+      if (!id.empty()) ids.insert(id);
       for (const auto& [peer, epoch] : PeersOf(table, id)) ids.insert(peer);
       return ids;
     };
@@ -108,7 +114,7 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
     if (executor_->Now() >= deadline_) {
       return Finish(absl::DeadlineExceededError(absl::StrCat(
           NodesText(unproven),
-          " gave no proof of having the other copies. That takes up to twice "
+          " gave no proof of having the listed copies. That takes up to twice "
           "`poll`, and needs ShardOptions::local; check those nodes")));
     }
     executor_->PostAt(executor_->Now() + kStopCheckPoll,
@@ -122,9 +128,8 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
         before.rows.size() != table.rows.size() ||
         first_->nodes.size() != view.nodes.size())
       return true;
-    const MemberIndex node = table.Find(id_);
     for (size_t shard = 0; shard < table.rows.size(); ++shard) {
-      if (table.rows[shard].Has(node) &&
+      if (Concerns(table, table.rows[shard], id_) &&
           table.rows[shard].epoch != before.rows[shard].epoch)
         return true;
     }
@@ -147,13 +152,13 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
 
   void Finish(const absl::Status& status) {
     std::move(done_)(
-        absl::IsNotFound(status)
+        absl::IsNotFound(status) || id_.empty()
             ? status
             : WithContext(Quoted(id_) + " must not stop yet", status));
   }
 
   const ClusterStore store_;
-  const std::string id_;
+  const std::string id_;  // Empty to check the copies on all nodes.
   Executor* const executor_;
   const MonotonicTime deadline_;
   ClusterStore::Done done_;
@@ -165,7 +170,15 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
 void CheckCanStop(const ClusterStore& store, const std::string& id,
                   Executor* executor, absl::Duration timeout,
                   ClusterStore::Done done) {
+  if (id.empty())
+    return std::move(done)(absl::NotFoundError("the node's id is empty"));
   std::make_shared<StopCheck>(store, id, executor, timeout, std::move(done))
+      ->Read();
+}
+
+void CheckAllCopiesExist(const ClusterStore& store, Executor* executor,
+                         absl::Duration timeout, ClusterStore::Done done) {
+  std::make_shared<StopCheck>(store, "", executor, timeout, std::move(done))
       ->Read();
 }
 

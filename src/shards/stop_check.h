@@ -23,6 +23,10 @@ void CheckCanStop(const ClusterStore& store, const std::string& id,
                   Executor* executor, absl::Duration timeout,
                   ClusterStore::Done done);
 
+// Asks every node with a copy for the same proof.
+void CheckAllCopiesExist(const ClusterStore& store, Executor* executor,
+                         absl::Duration timeout, ClusterStore::Done done);
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -5,6 +5,7 @@
 #include <sys/poll.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <ostream>
 #include <string>
 #include <utility>
@@ -93,8 +94,16 @@ absl::Status Create(const ShardRouter& router, const ShardsCommand& command,
   return status;
 }
 
-absl::Status Recover(const ShardRouter& router, const ShardsCommand& command,
+absl::Status Recover(ShardRouter router, const ShardsCommand& command,
                      std::ostream& out) {
+  // Nodes that have just started need a moment to raise the alarm.
+  constexpr int kPollsForAlarm = 20;
+  for (int i = 0; command.wait && i < kPollsForAlarm;
+       ++i, poll(nullptr, 0, kPollMs)) {
+    router.Refresh(kFuture).wait();
+    if (!router.Report().alarm.empty() || !command.recovery.cluster.empty())
+      break;
+  }
   absl::StatusOr<ShardReport> report;
   int conflicts = 0;
   absl::Status status = Repeat(
@@ -144,6 +153,16 @@ absl::Status Announce(absl::Status order, const std::string& change,
   return order;
 }
 
+absl::Status SetCopies(const ShardRouter& router, uint32_t copies,
+                       std::ostream& out) {
+  const auto executor = ThreadExecutor::Create({1});
+  if (!executor.ok()) return executor.status();
+  return Announce(
+      router.SetCopies(copies, executor->get(), absl::Minutes(1), kFuture)
+          .get(),
+      absl::StrCat("the number of copies is now ", copies), out);
+}
+
 absl::Status Drain(const ShardRouter& router, const ShardsCommand& command,
                    std::ostream& out) {
   absl::Status status =
@@ -185,10 +204,7 @@ absl::Status RunShards(ShardsVerb verb, const ShardsCommand& command,
                            "running and waiting now, and serve the lost shards",
                       out);
     case ShardsVerb::kSetCopies:
-      return Announce(
-          router.SetCopies(command.layout.replicas, kFuture).get(),
-          absl::StrCat("the number of copies is now ", command.layout.replicas),
-          out);
+      return SetCopies(router, command.layout.replicas, out);
     case ShardsVerb::kStatus:
       break;
   }

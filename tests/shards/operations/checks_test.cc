@@ -3,7 +3,6 @@
 // The operator's checks and warnings, a change of the copies, and a slow node.
 
 #include <cstddef>
-#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -25,9 +24,6 @@ using ::testing::HasSubstr;
 struct ShardChecksTest : ShardOperationsTest {
   absl::Status Accept(const std::string& id) {
     return router.AcceptDisk(id, kFuture).get();
-  }
-  absl::Status SetCopies(uint32_t copies) {
-    return router.SetCopies(copies, kFuture).get();
   }
   void Restart(const std::string& name) {
     Kill(name);
@@ -157,6 +153,45 @@ TEST_F(ShardChecksTest, ANodeWithoutAShardToGetIsNotToldToWait) {
   Await([&] { return Write(1) == kKeys; });
   Wait(absl::Minutes(1));
   EXPECT_THAT(Notes(), HasSubstr("used up"));
+}
+
+TEST_F(ShardChecksTest, FewerCopiesNeedProofOfThoseThatRemain) {
+  Begin("abc", 2);
+  Kill("a");
+  volume('a') = {};
+  Await([&] { return SetCopies(1).ok(); });
+  options.replicas = 1;
+  ExpectAllCopies("bc", 1);
+}
+
+TEST_F(ShardChecksTest, ANodeThatReturnsKeepsTheLastCopies) {
+  options.rebuild_after = absl::Seconds(1);  // A receiver keeps its old copy.
+  Begin("abc", 2);
+  const size_t own = Stored('c', 1);
+  Kill("c");
+  Settle("ab");
+  Kill("ab");
+  volume('a') = volume('b') = {};
+  Start("c");
+  ExpectNote("c best_copy");
+  EXPECT_EQ(Accept("c"), absl::OkStatus());
+  Wait(absl::Minutes(1));
+  EXPECT_EQ(Stored('c', 1), own);
+  EXPECT_EQ(Readable(1), own);
+}
+
+TEST_F(ShardChecksTest, AnEmptyDiskIsNoticedAlthoughItsMarkWasDeleted) {
+  Begin("ab", 2);
+  for (const bool is_last : {false, true}) {
+    Kill(is_last ? "ab" : "a");
+    volume('a') = {};
+    stores["store"].values.erase("shards/disk/a");
+    Start("a");
+    if (!is_last) ExpectAllCopies("ab", 1);
+  }
+  ExpectNote("a not_joined: has an empty or outdated disk");
+  Await([&] { return Accept("a").ok(); });
+  ExpectHealth('a', "OK");
 }
 
 }  // namespace

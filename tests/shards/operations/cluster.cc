@@ -20,6 +20,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "trivet/host/completion.h"
+#include "trivet/host/executor.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/lock/cas_lock_backend.h"
 #include "trivet/shards/shard_host.h"
@@ -286,11 +287,24 @@ void ShardOperationsTest::ExpectNote(const std::string& text) {
 }
 
 absl::Status ShardOperationsTest::CanStop(const std::string& id) {
+  return RunTool([&](Executor* executor, ShardRouter::Done done) {
+    router.CanStop(id, executor, 4 * options.poll, std::move(done));
+  });
+}
+
+absl::Status ShardOperationsTest::SetCopies(uint32_t copies) {
+  return RunTool([&](Executor* executor, ShardRouter::Done done) {
+    router.SetCopies(copies, executor, 4 * options.poll, std::move(done));
+  });
+}
+
+absl::Status ShardOperationsTest::RunTool(
+    absl::FunctionRef<void(Executor*, ShardRouter::Done)> start) {
   testing::SimHost* tool = sim_.FindHost("tool");
   if (tool == nullptr) tool = &sim_.AddHost("tool");
   const auto result = std::make_shared<std::optional<absl::Status>>();
-  router.CanStop(id, tool->executor(), 4 * options.poll,
-                 [result](const absl::Status& status) { *result = status; });
+  start(tool->executor(),
+        [result](const absl::Status& status) { *result = status; });
   Await([&] { return result->has_value(); });
   return result->value_or(absl::UnknownError("no result"));
 }

@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "trivet/host/executor.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/shards/shard_host.h"
 #include "trivet/shards/shard_node.h"
@@ -97,6 +98,7 @@ class ShardOperationsTest : public ::testing::Test {
   std::string Notes();
   void ExpectNote(const std::string& text);
   absl::Status CanStop(const std::string& id);
+  absl::Status SetCopies(uint32_t copies);
 
   // These count keys. The first two make one attempt for each.
   size_t Write(int value);
@@ -115,6 +117,9 @@ class ShardOperationsTest : public ::testing::Test {
   std::function<absl::Status(char name, std::string_view call, ShardId)> fault;
 
  private:
+  absl::Status RunTool(
+      absl::FunctionRef<void(Executor*, ShardRouter::Done)> start);
+
   testing::Simulation sim_{1};
 };
 

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,7 +14,9 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/shards/cluster_format.h"
 #include "tests/shards/operations/cluster.h"
+#include "tests/shards/table_text.h"
 #include "trivet/host/completion.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/shards/shard_options.h"
@@ -90,6 +93,18 @@ TEST_F(ShardTableLossTest, ADeletedTableIsRebuilt) {
   EXPECT_TRUE(absl::IsAlreadyExists(router.Create(options, kFuture).get()));
   ExpectAlarm("abcd");
   ExpectRecovery("abcd", 1);
+}
+
+TEST_F(ShardTableLossTest, RunningNodesKeepTheirCopiesThroughARecovery) {
+  Found("abc", 3);
+  store().values.erase("shards");
+  ExpectAlarm("abc");
+  ASSERT_EQ(Recover(), absl::OkStatus());
+  for (int step = 0; step < 300; ++step) {
+    ASSERT_THAT(Report().short_of_copies, ::testing::IsEmpty());
+    Wait(absl::Milliseconds(100));
+  }
+  EXPECT_EQ(Write(2), kKeys);
 }
 
 TEST_F(ShardTableLossTest, ALostStoreNeedsEveryNodeWithACopy) {
@@ -176,6 +191,7 @@ TEST_F(ShardTableLossTest, AGoneNodeThatReturnsKeepsItsData) {
   Start("b");
   ExpectAlarm("ba");
   EXPECT_EQ(Stored('b', 1), own);
+  EXPECT_THAT(node('a').LedShards(), ::testing::IsEmpty());
 }
 
 TEST_F(ShardTableLossTest, AnEmptyDiskOfAGoneNodeMustBeAccepted) {
@@ -252,6 +268,36 @@ TEST_F(ShardTableLossTest, RightsFromAnEarlierReleaseStillWork) {
   store().values.erase("shards");
   ExpectAlarm("abc");
   ExpectRecovery("abc", 2);
+}
+
+// The node c has saved that the shard was on d and a, and a that it was on b
+// and a before that. Since then b has become its only copy, and d is gone.
+TEST_F(ShardTableLossTest, ACopyThatWasOpenedEarlierIsNotListed) {
+  const auto answer = [&](const std::string& id, const char* row,
+                          uint64_t epoch, std::optional<uint64_t> held) {
+    internal::NodeAnswer said = {1,
+                                 2,
+                                 1,
+                                 true,
+                                 false,
+                                 3,
+                                 0,
+                                 {"shards", id, 1, 5},
+                                 {1, TableOf({row}), {held}}};
+    said.record.table.members.push_back({"d", 1, 4});
+    said.record.table.rows[0].epoch = epoch;
+    store().values[internal::AnswerKey("shards", id)] = {
+        internal::EncodeAnswer(said), 1};
+  };
+  answer("a", "ba", 5, 5);
+  answer("c", "da", 10, std::nullopt);
+  answer("b", "b", 20, 20);
+  store().values[internal::HeadKey("shards")] = {
+      internal::EncodeHead({1, 1, 3, "", {"a", "b", "c"}}), 1};
+  ASSERT_EQ(Recover({{"d"}}), absl::OkStatus());
+  router.Refresh(kFuture).wait();
+  ASSERT_EQ(router.CopiesOf(0).size(), 1U);
+  EXPECT_EQ(router.CopiesOf(0)[0].node, "b");
 }
 
 }  // namespace

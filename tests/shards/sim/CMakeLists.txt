@@ -23,7 +23,7 @@ if(TARGET trivet_mutants)
   trivet_shards_sim(shards_sim_mutants trivet_mutants)
   add_dependencies(mutants shards_sim_mutants)
   foreach(rule 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 24 25 26 27
-               28 29 30 31 32 33 34 35 36 37 43 45 46)
+               28 29 30 31 32 33 34 35 37 45 46)
     set(bug shards_s${rule})
     add_test(NAME Mutant.${bug} COMMAND shards_sim_mutants --bug ${bug})
     set_tests_properties(Mutant.${bug} PROPERTIES LABELS mutant TIMEOUT 1200)
