@@ -36,7 +36,9 @@ class Remains {
     for (const ShardMember& member : table_.members) {
       const NodeView& node = view.Node(member.id);
       const NodeAnswer* answer = view.AnswerOf(member);
-      if (member.session == 0 && node.answer.is_behind) answer = &node.answer;
+      if (member.session == 0 &&
+          (node.answer.is_behind || node.answer.alarm != 0))
+        answer = &node.answer;
       // Only a node that keeps a record has a floor, and will answer.
       const bool is_late = member.session != 0 && node.floor > 0 &&
                            node.mark.table_version == 0 &&
@@ -86,7 +88,8 @@ absl::Status BetterCopyError(const std::string& id, const std::string& better,
       Quoted(better), " has a newer copy than ", Quoted(id), " of ",
       CountText(shards, "lost shard"),
       ", so nothing was changed; accept that node instead. If its disk is gone "
-      "too, start it with an empty one first"));
+      "too, start it with an empty one first. A disk without its mark counts "
+      "as empty"));
 }
 
 }  // namespace
@@ -102,6 +105,12 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
         absl::StrCat("the copies on ", NodesText(remains.late()),
                      " are not known yet, so nothing was changed; try again in "
                      "a few seconds"));
+  }
+  if (!table.IsLive(node) && view.Node(id).answer.alarm != 0) {
+    return absl::UnavailableError(
+        absl::StrCat(Quoted(id),
+                     " has not reported since the recovery, so nothing was "
+                     "changed; start it, and try again in a few seconds"));
   }
   ShardTable next = table;
   bool is_changed = false;

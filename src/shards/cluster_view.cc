@@ -153,18 +153,20 @@ void ClusterStore::ReadNodes(ClusterView view, const Ids& ids,
   for (const std::string& id : ids) {
     if (view.nodes.count(id) > 0) continue;
     missing.push_back(id);
-    keys.insert(keys.end(), {MarkKey(name, id), AnswerKey(name, id),
-                             FloorKey(name, view.head.era, id)});
+    keys.insert(keys.end(),
+                {MarkKey(name, id), AnswerKey(name, id),
+                 FloorKey(name, view.head.era, id), StatusKey(name, id)});
   }
   ReadAll(keys, [view = std::move(view), missing,
                  done = std::move(done)](const Values& values) mutable {
     for (size_t i = 0; i < missing.size(); ++i) {
       absl::Status error;
       view.nodes[missing[i]] = {
-          ValueOrDefault(values[3 * i], DecodeMark, &error),
-          values[3 * i].value_or(VersionedValue()).version,
-          ValueOrDefault(values[3 * i + 1], DecodeAnswer, &error),
-          ValueOrDefault(values[3 * i + 2], DecodeFloor, &error)};
+          ValueOrDefault(values[4 * i], DecodeMark, &error),
+          values[4 * i].value_or(VersionedValue()).version,
+          ValueOrDefault(values[4 * i + 1], DecodeAnswer, &error),
+          ValueOrDefault(values[4 * i + 2], DecodeFloor, &error),
+          !values[4 * i + 3].ok() || values[4 * i + 3]->version != 0};
       if (!error.ok()) {
         return std::move(done)(WithContext(
             "a register of " + Quoted(missing[i]), Unmarked(error)));

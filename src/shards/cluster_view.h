@@ -33,6 +33,7 @@ struct NodeView {
   uint64_t mark_version = 0;
   NodeAnswer answer;
   uint64_t floor = 0;
+  bool has_status = false;
 };
 
 struct TRIVET_EXPORT ClusterView {

@@ -35,7 +35,8 @@ struct OperatorCalls : ClusterStore {
   void SetCopies(uint32_t copies, Executor* executor, absl::Duration timeout,
                  Done done) const;
   void Create(const ShardOptions& options, Done done) const;
-  void Recover(const ShardRouter::RecoverOptions& options,
+  void Recover(const ShardRouter::RecoverOptions& options, Executor* executor,
+               absl::Duration timeout,
                VersionedStore::Done<ShardReport> done) const;
 
   // Reads, changes and writes a register. Starts over after a conflict.

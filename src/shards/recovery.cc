@@ -75,10 +75,10 @@ class RecoveryPlanner {
       const NodeAnswer& answer = node.answer;
       if (answer.alarm != view.head.alarm) continue;
       answered_.insert(id);
-      if (answer.record.has_table() && gone_.count(id) == 0 &&
-          HasLatestMark(node) && !answer.is_behind &&
-          !answer.mark.must_yield)  // S40
-        records_[id] = &answer.record;
+      if (!answer.record.has_table()) continue;
+      const bool counts = gone_.count(id) == 0 && HasLatestMark(node) &&
+                          !answer.is_behind && !answer.mark.must_yield;  // S40
+      (counts ? records_ : backups_)[id] = &answer.record;
     }
   }
 
@@ -106,6 +106,11 @@ class RecoveryPlanner {
             "; pass --gone for the wrong one"));
       }
       if (newest_ == nullptr || record->table.clock > newest_->clock)
+        newest_ = &record->table;
+    }
+    for (const auto& [id, record] : backups_) {
+      if (records_.empty() &&
+          (newest_ == nullptr || record->table.clock > newest_->clock))
         newest_ = &record->table;
     }
     // Without an era, the store's table is not known to be this cluster's.
@@ -138,6 +143,14 @@ class RecoveryPlanner {
       };
       if (!row.copies.empty() &&
           std::none_of(row.copies.begin(), row.copies.end(), has_gone_on))
+        rows.emplace(record->table, shard);
+    }
+    // A backup has no copy that counts, but it proves that its row existed.
+    for (const auto& [id, record] : backups_) {
+      const std::vector<ShardRow>& saved = record->table.rows;
+      if (saved.size() == newest_->rows.size() &&
+          !saved[shard].copies.empty() &&
+          (rows.empty() || saved[shard].epoch > rows.rbegin()->epoch))
         rows.emplace(record->table, shard);
     }
     if (rows.empty() && view_.table.ok() && shard < view_.table->rows.size() &&
@@ -306,6 +319,11 @@ class RecoveryPlanner {
         writes.push_back({FloorKey(name, era, id), 0,
                           EncodeFloor(node.answer.record.table.clock)});
       }
+      const MemberIndex member = table.Find(id);
+      if (!node.has_status && member != kNoMember &&
+          table.members[member].weight == 0)
+        writes.push_back({StatusKey(name, id), 0,
+                          EncodeStatus({NodeStatus::Drain::kLasting})});
       const bool is_latest = has_answered && HasLatestMark(node);
       DiskMark mark = is_latest ? node.answer.mark : node.mark;
       if (IsDemoted(id) && (is_latest || mark.count == 0)) {  // S47
@@ -327,6 +345,7 @@ class RecoveryPlanner {
   SplitMix64 random_;
   Ids answered_;
   std::map<std::string, const NodeRecord*> records_;  // Those that count.
+  std::map<std::string, const NodeRecord*> backups_;  // The others.
   const ShardTable* newest_ = nullptr;
   Ids needed_;     // The copies and receivers of final rows.
   Ids witnesses_;  // They may know of copies that no record has.

@@ -99,6 +99,10 @@ class Diagnosis {
   }
 
   std::string DrainText(MemberIndex node, bool lasts) const {
+    if (table_.LossDigest() != 0) {
+      return "is to be drained; keep its disk, which may have what is left of "
+             "the shards without a live copy";
+    }
     const size_t left = table_.Listings(table_.members[node].id);
     if (left > 0) {
       return absl::StrCat("still has ", CountText(left, "shard"), "; ",

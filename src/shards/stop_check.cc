@@ -47,6 +47,8 @@ std::map<std::string, uint64_t> PeersOf(const ShardTable& table,
     for (const std::string& peer : table.IdsOf(row))
       peers[peer] = std::max(peers[peer], row.epoch);
   }
+  // Only running nodes can show that the table is right to list none on it.
+  if (peers.empty() && !id.empty()) peers = PeersOf(table, "");
   peers.erase(id);
   return peers;
 }

@@ -2,6 +2,9 @@
 
 #include "trivet/adapters/file/file_versioned_store.h"
 
+#include <dirent.h>
+#include <sys/stat.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -59,6 +62,9 @@ absl::Status StoreError(const absl::Status& error) {
 class FileVersionedStore::Impl {
  public:
   absl::Status Start(std::unique_ptr<FileLogStore> log);
+  void Watch(const std::string& directory) {
+    directory_.reset(opendir(directory.c_str()));
+  }
   void Get(std::string_view key, Done<VersionedValue> done);
   void CompareAndSet(std::string key, uint64_t expected_version,
                      std::string value, Done<uint64_t> done);
@@ -81,6 +87,7 @@ class FileVersionedStore::Impl {
   size_t live_bytes_ ABSL_GUARDED_BY(mu_) = 0;
   size_t logged_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // Since the last Compact.
   Epoch epoch_ = 0;
+  std::unique_ptr<DIR, int (*)(DIR*)> directory_{nullptr, closedir};
 
   // Declared last to be destroyed first, because its destructor runs the
   // pending callbacks.
@@ -149,6 +156,12 @@ void FileVersionedStore::Impl::CompareAndSet(std::string key,
                                              uint64_t expected_version,
                                              std::string value,
                                              Done<uint64_t> done) {
+  // Writes to its open file would still succeed.
+  if (struct stat info = {}; directory_ != nullptr &&
+                             fstat(dirfd(directory_.get()), &info) == 0 &&
+                             info.st_nlink == 0)
+    return std::move(done)(
+        absl::DataLossError("the store's folder was deleted"));
   const internal::MutexLock lock(&mu_);
   const auto found = registers_.find(key);
   const uint64_t version =
@@ -219,15 +232,19 @@ internal::FileVersionedFactory::Start(
 }
 
 absl::StatusOr<std::unique_ptr<FileVersionedStore>> FileVersionedStore::Create(
-    std::string directory) {
-  return internal::FileVersionedFactory::Create(internal::FileOps::Posix(),
-                                                std::move(directory));
+    std::string directory) {  // NOLINT(performance-unnecessary-value-param)
+  auto store = internal::FileVersionedFactory::Create(
+      internal::FileOps::Posix(), directory);
+  if (store.ok()) (*store)->impl_->Watch(directory);
+  return store;
 }
 
 absl::StatusOr<std::unique_ptr<FileVersionedStore>> FileVersionedStore::Open(
-    std::string directory) {
-  return internal::FileVersionedFactory::Open(internal::FileOps::Posix(),
-                                              std::move(directory));
+    std::string directory) {  // NOLINT(performance-unnecessary-value-param)
+  auto store = internal::FileVersionedFactory::Open(internal::FileOps::Posix(),
+                                                    directory);
+  if (store.ok()) (*store)->impl_->Watch(directory);
+  return store;
 }
 
 absl::StatusOr<std::unique_ptr<FileVersionedStore>>

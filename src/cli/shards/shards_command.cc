@@ -33,7 +33,8 @@ namespace {
 constexpr int kPollMs = 500;
 
 bool HasNoShards(const ShardReport& report, const std::string& id) {
-  return std::none_of(
+  return report.waiting_for.empty() &&
+         std::none_of(
              report.nodes.begin(), report.nodes.end(),
              [&](const ShardReport::Member& node) {
                return node.id == id &&
@@ -49,6 +50,7 @@ absl::Status AwaitDrain(const ShardRouter& router, const std::string& id,
   for (std::string shown; out; poll(nullptr, 0, kPollMs)) {
     const absl::StatusOr<ShardReport> report = router.Diagnose(kFuture).get();
     if (!report.ok()) return report.status();
+    if (!report->alarm.empty()) return absl::DataLossError(report->alarm);
     if (HasNoShards(*report, id)) break;
     std::string text;
     for (const ShardReport::Note& note : report->notes) {
@@ -105,15 +107,19 @@ absl::Status Recover(ShardRouter router, const ShardsCommand& command,
       break;
   }
   absl::StatusOr<ShardReport> report;
-  int conflicts = 0;
+  const auto executor = ThreadExecutor::Create({1});
+  if (!executor.ok()) return executor.status();
   absl::Status status = Repeat(
       [&] {
-        return (report = router.Recover(command.recovery, kFuture).get())
+        return (report = router
+                             .Recover(command.recovery, executor->get(),
+                                      absl::Seconds(10), kFuture)
+                             .get())
             .status();
       },
       [&](const absl::Status& error) {
-        if (absl::IsAborted(error)) return command.wait || ++conflicts < 10;
-        return command.wait && absl::IsUnavailable(error);
+        return command.wait &&
+               (absl::IsUnavailable(error) || absl::IsAborted(error));
       },
       out);
   if (!status.ok()) return status;

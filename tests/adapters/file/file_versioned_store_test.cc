@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 #include <vector>
+#include <filesystem>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -276,6 +277,14 @@ TEST(FileVersionedStorePosix, OpenOrCreateCreatesOnlyAMissingStore) {
   store = nullptr;
   store = FileVersionedStore::OpenOrCreate(path).value();
   EXPECT_EQ(Get(store.get(), "a")->value, "one");
+}
+
+TEST(FileVersionedStorePosix, AWriteFailsOnceTheFolderIsDeleted) {
+  TempDir dir;
+  const auto store = FileVersionedStore::OpenOrCreate(dir.Sub("mark")).value();
+  EXPECT_EQ(*Set(store.get(), "a", 0, "one"), 1U);
+  std::filesystem::remove_all(dir.Sub("mark"));
+  EXPECT_TRUE(absl::IsDataLoss(Set(store.get(), "a", 1, "two").status()));
 }
 
 }  // namespace

@@ -174,6 +174,9 @@ TEST_F(ShardChecksTest, ANodeThatReturnsKeepsTheLastCopies) {
   volume('a') = volume('b') = {};
   Start("c");
   ExpectNote("c best_copy");
+  ASSERT_EQ(router.SetDrained("c", true, kFuture).get(), absl::OkStatus());
+  ExpectNote("keep its disk");
+  ASSERT_EQ(router.SetDrained("c", false, kFuture).get(), absl::OkStatus());
   EXPECT_EQ(Accept("c"), absl::OkStatus());
   Wait(absl::Minutes(1));
   EXPECT_EQ(Stored('c', 1), own);
@@ -192,6 +195,17 @@ TEST_F(ShardChecksTest, AnEmptyDiskIsNoticedAlthoughItsMarkWasDeleted) {
   ExpectNote("a not_joined: has an empty or outdated disk");
   Await([&] { return Accept("a").ok(); });
   ExpectHealth('a', "OK");
+}
+
+TEST_F(ShardChecksTest, AnOldTableWithoutTheNodeIsNoProof) {
+  Begin("ab", 1);
+  Start("d");
+  ExpectHealth('d', "OK");
+  const Registers backup = stores["store"];
+  Settle("abd");
+  Kill("abd");
+  stores["store"] = backup;
+  EXPECT_THAT(CanStop("d").ToString(), HasSubstr("gave no proof"));
 }
 
 }  // namespace

@@ -99,6 +99,9 @@ class ShardOperationsTest : public ::testing::Test {
   void ExpectNote(const std::string& text);
   absl::Status CanStop(const std::string& id);
   absl::Status SetCopies(uint32_t copies);
+  // Waits for the call that `start` makes.
+  absl::Status RunTool(
+      absl::FunctionRef<void(Executor*, ShardRouter::Done)> start);
 
   // These count keys. The first two make one attempt for each.
   size_t Write(int value);
@@ -117,9 +120,6 @@ class ShardOperationsTest : public ::testing::Test {
   std::function<absl::Status(char name, std::string_view call, ShardId)> fault;
 
  private:
-  absl::Status RunTool(
-      absl::FunctionRef<void(Executor*, ShardRouter::Done)> start);
-
   testing::Simulation sim_{1};
 };
 

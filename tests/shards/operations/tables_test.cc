@@ -10,16 +10,22 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/shards/cluster_format.h"
+#include "src/shards/cluster_view.h"
+#include "src/shards/recovery.h"
+#include "src/shards/shard_table.h"
 #include "tests/shards/operations/cluster.h"
 #include "tests/shards/table_text.h"
 #include "trivet/host/completion.h"
+#include "trivet/host/executor.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/shards/shard_options.h"
+#include "trivet/shards/shard_report.h"
 #include "trivet/shards/shard_router.h"
 
 namespace trivet {
@@ -38,10 +44,14 @@ struct ShardTableLossTest : ShardOperationsTest {
   // Returns the first result that no further answer can change.
   absl::Status Recover(const ShardRouter::RecoverOptions& choices = {}) {
     Wait(3 * options.poll + options.ttl);
-    return ShardRouter(&stores[url], "shards")
-        .Recover(choices, kFuture)
-        .get()
-        .status();
+    return RunTool([&](Executor* executor, ShardRouter::Done done) {
+      ShardRouter(&stores[url], "shards")
+          .Recover(choices, executor, absl::Seconds(10),
+                   [done = std::move(done)](
+                       const absl::StatusOr<ShardReport>& report) mutable {
+                     std::move(done)(report.status());
+                   });
+    });
   }
   void ExpectAlarm(const std::string& names) {
     for (const char name : names) ExpectHealth(name, "DATA_LOSS");
@@ -273,31 +283,93 @@ TEST_F(ShardTableLossTest, RightsFromAnEarlierReleaseStillWork) {
 // The node c has saved that the shard was on d and a, and a that it was on b
 // and a before that. Since then b has become its only copy, and d is gone.
 TEST_F(ShardTableLossTest, ACopyThatWasOpenedEarlierIsNotListed) {
+  internal::ClusterView view = {
+      {1, 1, 3, "", {"a", "b", "c"}}, 1, absl::NotFoundError(""), 0, {}};
   const auto answer = [&](const std::string& id, const char* row,
                           uint64_t epoch, std::optional<uint64_t> held) {
-    internal::NodeAnswer said = {1,
-                                 2,
-                                 1,
-                                 true,
-                                 false,
-                                 3,
-                                 0,
-                                 {"shards", id, 1, 5},
-                                 {1, TableOf({row}), {held}}};
+    internal::NodeAnswer& said = view.nodes[id].answer;
+    said = {1,
+            2,
+            1,
+            true,
+            false,
+            3,
+            0,
+            {"shards", id, 1, 5},
+            {1, TableOf({row}), {held}}};
     said.record.table.members.push_back({"d", 1, 4});
     said.record.table.rows[0].epoch = epoch;
-    store().values[internal::AnswerKey("shards", id)] = {
-        internal::EncodeAnswer(said), 1};
   };
   answer("a", "ba", 5, 5);
   answer("c", "da", 10, std::nullopt);
   answer("b", "b", 20, 20);
-  store().values[internal::HeadKey("shards")] = {
-      internal::EncodeHead({1, 1, 3, "", {"a", "b", "c"}}), 1};
-  ASSERT_EQ(Recover({{"d"}}), absl::OkStatus());
-  router.Refresh(kFuture).wait();
-  ASSERT_EQ(router.CopiesOf(0).size(), 1U);
-  EXPECT_EQ(router.CopiesOf(0)[0].node, "b");
+  const internal::ShardTable table =
+      internal::PlanRecovery("shards", view, {{"d"}}, 1).value().table;
+  EXPECT_EQ(table.IdsOf(table.rows[0]), std::vector<std::string>{"b"});
+}
+
+TEST_F(ShardTableLossTest, AnswersFromAMoveThatWasCalledOffDoNotCount) {
+  Found("abc", 2);
+  const auto restart = [&](const char* stopped, const char* started,
+                           const char* to) {
+    Kill(stopped);
+    for (auto& [name, machine] : machines) machine.url = url = to;
+    router = ShardRouter(&store(), "shards");
+    Start(started);
+  };
+  restart("abc", "abc", "new");
+  ExpectAlarm("abc");
+  restart("abc", "bc", "store");
+  Settle("bc");
+  Fill(2);
+  restart("bc", "a", "new");
+  EXPECT_THAT(Recover().ToString(), HasSubstr("no answer yet"));
+  Start("bc");
+  ExpectRecovery("abc", 2);
+}
+
+TEST_F(ShardTableLossTest, BackupsOfGoneNodesBeatAnOlderCopy) {
+  Found("abc", 2);
+  Kill("c");
+  Settle("ab");
+  Fill(2);
+  Kill("ab");
+  store() = {};
+  Start("abc");
+  ASSERT_EQ(Recover({{"a", "b"}}), absl::OkStatus());
+  Wait(absl::Minutes(1));
+  EXPECT_EQ(Readable(1), 0U);
+  EXPECT_EQ(router.AcceptDisk("a", kFuture).get(), absl::OkStatus());
+  ExpectAllCopies("abc", 2);
+}
+
+TEST_F(ShardTableLossTest, AllDisksMayBeBackups) {
+  Found("ab", 2);
+  Kill("ab");
+  store() = {};
+  Start("ab");
+  ASSERT_EQ(Recover({{"a", "b"}}), absl::OkStatus());
+  Await([&] { return router.AcceptDisk("a", kFuture).get().ok(); });
+  ExpectAllCopies("ab", 1);
+}
+
+TEST_F(ShardTableLossTest, AClusterWithDataIsNotTakenOverByMistake) {
+  Found("ab", 2);
+  EXPECT_THAT(Recover({{}, {}, "00000000000000ff"}).ToString(),
+              HasSubstr(R"(has shards on "a", "b")"));
+  EXPECT_EQ(Write(2), kKeys);
+}
+
+TEST_F(ShardTableLossTest, ADrainOutlastsTheStore) {
+  Found("abc", 2);
+  node('c').SetWeight(0);
+  Await([&] { return node('c').HasLeft(); });
+  Wait(absl::Minutes(1));
+  Kill("abc");
+  store() = {};
+  Start("abc");
+  ASSERT_EQ(Recover(), absl::OkStatus());
+  Await([&] { return node('c').HasLeft(); });
 }
 
 }  // namespace

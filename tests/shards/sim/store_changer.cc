@@ -116,12 +116,12 @@ void StoreChanger::Recover() {
   ShardRouter::RecoverOptions options;
   options.cluster = cluster_id_;
   absl::Status last;
-  for (int attempt = 0; attempt < 1000 && audit_.violations.empty();
-       ++attempt) {
+  for (int attempt = 0; attempt < 100 && audit_.violations.empty(); ++attempt) {
     if (audit_.store == ShardAudit::Store::kTrue && Head().alarm == 0) return;
     RestartAll();
     const auto result = std::make_shared<std::optional<absl::Status>>();
-    router_.Recover(options,
+    router_.Recover(options, sim_.FindHost(ShardAudit::kOperator)->executor(),
+                    absl::Seconds(20),
                     [result](const absl::StatusOr<ShardReport>& report) {
                       *result = report.status();
                     });
