@@ -61,6 +61,14 @@ class Remains {
     return answer->record.HeldEpoch(shard);
   }
 
+  // Whether a listed node besides `except` has not shown its disk.
+  bool HasSilentCopy(const ShardRow& row, MemberIndex except) const {
+    return std::any_of(row.copies.begin(), row.copies.end(),
+                       [&](MemberIndex copy) {
+                         return copy != except && answers_[copy] == nullptr;
+                       });
+  }
+
   // `preferred` wins a tie, also if no node has the shard.
   MemberIndex Best(size_t shard, MemberIndex preferred) const {
     const auto rank = [&](MemberIndex node) {
@@ -112,6 +120,18 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
                      " has not reported since the recovery, so nothing was "
                      "changed; start it, and try again in a few seconds"));
   }
+  if (view.Node(id).has_twin) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("a second process has the id ", Quoted(id),
+                     " and may have the latest disk, so nothing was changed; "
+                     "stop the process with the outdated one"));
+  }
+  // The operator may know nothing yet about the disks of silent nodes.
+  const bool spares_silent = std::any_of(
+      table.rows.begin(), table.rows.end(), [&](const ShardRow& row) {
+        return table.IsLost(row) && row.Has(node) &&
+               !remains.HasSilentCopy(row, node);
+      });
   ShardTable next = table;
   bool is_changed = false;
   size_t own = 0;
@@ -119,15 +139,16 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
   for (size_t shard = 0; shard < table.rows.size(); ++shard) {
     ShardRow& row = next.rows[shard];
     if (!table.IsLost(row)) continue;
-    const MemberIndex best = remains.Best(shard, node);
+    const bool waits = spares_silent && remains.HasSilentCopy(row, node);
+    const MemberIndex best = waits ? kNoMember : remains.Best(shard, node);
     if (best != node && !row.Has(node)) continue;
-    ++(best == node ? own : better[table.members[best].id]);
+    if (!waits) ++(best == node ? own : better[table.members[best].id]);
     // A listed node takes its shards as it enters, unless a live copy is back.
     if (best == node && row.Has(node)) continue;
     is_changed = true;
     next.NewEpoch(&row);
     row.to = row.instead = kNoMember;
-    if (row.Has(best)) {
+    if (waits || row.Has(best)) {
       row.copies.erase(std::find(row.copies.begin(), row.copies.end(), node));
     } else {
       row.copies = {best};

@@ -34,6 +34,7 @@ struct NodeView {
   NodeAnswer answer;
   uint64_t floor = 0;
   bool has_status = false;
+  bool has_twin = false;  // A second process waits for its lease.
 };
 
 struct TRIVET_EXPORT ClusterView {

@@ -56,7 +56,7 @@ class Diagnosis {
             "without ShardOptions::local; if it keeps data, a start with an "
             "empty disk can erase the good copies");
       }
-      if (is_live && status->twin_beats > 0) {
+      if (status->twin_beats > 0) {
         add("duplicate_id",
             "two processes have this id, and the second waits to take over; "
             "stop the one without the latest disk, or give it its own id");

@@ -233,8 +233,9 @@ absl::Status AddFindings(const TxnSources& sources, const Named& participant,
 std::map<std::string, Named> ByName(const TxnSources& sources) {
   std::map<std::string, Named> participants;
   for (const auto& source : sources) {
-    if (StoredLog* const log = source->log()) {
-      participants[OwnerOf(*log).participant].logs.push_back(log);
+    if (source->log() != nullptr) {
+      participants[OwnerOf(*source->log()).participant].logs.push_back(
+          source->log());
     } else if (ResourceData* const data = source->data()) {
       participants[data->participant()].data.push_back(data);
     }

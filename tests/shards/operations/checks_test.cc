@@ -208,6 +208,36 @@ TEST_F(ShardChecksTest, AnOldTableWithoutTheNodeIsNoProof) {
   EXPECT_THAT(CanStop("d").ToString(), HasSubstr("gave no proof"));
 }
 
+TEST_F(ShardChecksTest, AcceptSparesTheShardsOfANodeThatIsStillDown) {
+  Begin("abc", 2);
+  const size_t on_c = Stored('c', 1);
+  Kill("abc");
+  volume('a') = volume('b') = {};
+  Start("ab");
+  Wait(absl::Minutes(1));
+  EXPECT_EQ(Accept("a"), absl::OkStatus());
+  Wait(absl::Minutes(1));
+  Start("c");
+  Settle("abc");
+  EXPECT_EQ(Readable(1), on_c);
+}
+
+TEST_F(ShardChecksTest, ACloneIsNotAcceptedWhileItsOriginalWaits) {
+  Begin("ab", 1);
+  machines['t'].id = "a";
+  volume('t') = volume('a');
+  Start("t");
+  Fill(2);
+  Wait(options.poll * 1.1);
+  Kill("a");
+  ExpectNote("a not_joined: has an empty or outdated disk");
+  Start("a");
+  ExpectNote("a duplicate_id");
+  EXPECT_THAT(Accept("a").ToString(), HasSubstr("a second process"));
+  Kill("t");
+  ExpectAllCopies("ab", 2);
+}
+
 }  // namespace
 }  // namespace operations
 }  // namespace trivet
