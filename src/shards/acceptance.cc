@@ -14,11 +14,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/quoted.h"
 #include "src/shards/cluster_format.h"
 #include "src/shards/cluster_view.h"
 #include "src/shards/message_text.h"
+#include "src/shards/node_format.h"
 #include "src/shards/shard_table.h"
 #include "trivet/shards/shard_report.h"
 
@@ -28,10 +30,21 @@ namespace internal {
 
 namespace {
 
+// A node of 0.7 writes no answer, and says this only in its status.
+bool WaitsWithBackup(const NodeStatus& status) {
+  return std::any_of(status.notes.begin(), status.notes.end(),
+                     [](const NodeStatus::Note& note) {
+                       return note.kind == "not_joined" &&
+                              absl::StrContains(note.text,
+                                                "(a backup with mark ");
+                     });
+}
+
 // What the nodes have said about their disks.
 class Remains {
  public:
   explicit Remains(const ClusterView& view) : table_(*view.table) {
+    old_backup_.mark.count = 2;
     const uint64_t loss = table_.LossDigest();
     for (const ShardMember& member : table_.members) {
       const NodeView& node = view.Node(member.id);
@@ -44,6 +57,9 @@ class Remains {
                            node.mark.table_version == 0 &&
                            (answer == nullptr || answer->loss != loss);
       if (is_late) late_.push_back(member.id);
+      if (answer == nullptr && member.session == 0 &&
+          WaitsWithBackup(node.status))
+        answer = &old_backup_;
       answers_.push_back(is_late ? nullptr : answer);
     }
   }
@@ -86,6 +102,7 @@ class Remains {
 
  private:
   const ShardTable& table_;
+  NodeAnswer old_backup_;  // Stands for the answer of such a node.
   std::vector<const NodeAnswer*> answers_;  // By member.
   std::vector<std::string> late_;
 };
@@ -120,7 +137,7 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
                      " has not reported since the recovery, so nothing was "
                      "changed; start it, and try again in a few seconds"));
   }
-  if (view.Node(id).has_twin) {
+  if (view.Node(id).status.twin_beats > 0) {
     return absl::FailedPreconditionError(
         absl::StrCat("a second process has the id ", Quoted(id),
                      " and may have the latest disk, so nothing was changed; "

@@ -166,10 +166,9 @@ void ClusterStore::ReadNodes(ClusterView view, const Ids& ids,
           values[4 * i].value_or(VersionedValue()).version,
           ValueOrDefault(values[4 * i + 1], DecodeAnswer, &error),
           ValueOrDefault(values[4 * i + 2], DecodeFloor, &error),
-          !values[4 * i + 3].ok() || values[4 * i + 3]->version != 0,
           DecodeStatus(values[4 * i + 3].value_or(VersionedValue()))
-                  .value_or(NodeStatus())
-                  .twin_beats > 0};
+              .value_or(NodeStatus()),
+          values[4 * i + 3].value_or(VersionedValue()).version};
       if (!error.ok()) {
         return std::move(done)(WithContext(
             "a register of " + Quoted(missing[i]), Unmarked(error)));

@@ -33,8 +33,8 @@ struct NodeView {
   uint64_t mark_version = 0;
   NodeAnswer answer;
   uint64_t floor = 0;
-  bool has_status = false;
-  bool has_twin = false;  // A second process waits for its lease.
+  NodeStatus status;
+  uint64_t status_version = 0;
 };
 
 struct TRIVET_EXPORT ClusterView {

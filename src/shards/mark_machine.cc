@@ -134,7 +134,8 @@ absl::Status MarkMachine::Judge(const StepContext& context) {
   if (local_.series != shared_.series || local_.count > shared_.count + 1) {
     absl::Status foreign = CheckOwner(local_, next_.table, next_.id);  // S17
     is_ahead_ = foreign.ok();
-    return is_ahead_ ? OtherStoreError() : foreign;
+    if (is_ahead_) return OtherStoreError();
+    return foreign;
   }
   // The floor shows that a missing mark was deleted, and is no first start.
   const bool has_lost_both = local_.count == 0 && context.record != nullptr &&

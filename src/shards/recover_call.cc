@@ -89,7 +89,7 @@ class RecoverCall : public std::enable_shared_from_this<RecoverCall> {
 
   void OnTable(ClusterView&& view) {
     if (cluster_ != 0 && cluster_ != view.head.cluster) {
-      if (absl::Status spare = CheckOthersAreGone(view); !spare.ok())
+      if (const absl::Status spare = CheckOthersAreGone(view); !spare.ok())
         return Fail(spare);
       const ClusterHead head = {
           cluster_, 0, RandomSeed() | 1U,

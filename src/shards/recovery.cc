@@ -88,7 +88,7 @@ class RecoveryPlanner {
     for (size_t shard = 0; shard < copies.size(); ++shard)
       copies[shard] = ChooseCopies(shard);
     if (absl::Status status = CheckComplete(); !status.ok()) return status;
-    ClusterHead head = {view_.head.cluster, random_.Next()};  // S41
+    const ClusterHead head = {view_.head.cluster, random_.Next()};  // S41
     Recovery recovery = {NewTable(copies), {}, {}};
     recovery.repairs = Repairs(name, recovery.table, head.era);
     recovery.head = {HeadKey(name), view_.head_version, EncodeHead(head)};
@@ -320,10 +320,13 @@ class RecoveryPlanner {
                           EncodeFloor(node.answer.record.table.clock)});
       }
       const MemberIndex member = table.Find(id);
-      if (!node.has_status && member != kNoMember &&
-          table.members[member].weight == 0)
-        writes.push_back({StatusKey(name, id), 0,
-                          EncodeStatus({NodeStatus::Drain::kLasting})});
+      if (member != kNoMember && table.members[member].weight == 0 &&
+          node.status.drain == NodeStatus::Drain::kNone) {
+        NodeStatus status = node.status;
+        status.drain = NodeStatus::Drain::kLasting;
+        writes.push_back(
+            {StatusKey(name, id), node.status_version, EncodeStatus(status)});
+      }
       const bool is_latest = has_answered && HasLatestMark(node);
       DiskMark mark = is_latest ? node.answer.mark : node.mark;
       if (IsDemoted(id) && (is_latest || mark.count == 0)) {  // S47

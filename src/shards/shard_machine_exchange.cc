@@ -18,6 +18,7 @@
 #include "src/internal/quoted.h"
 #include "src/shards/cluster_format.h"
 #include "src/shards/guard_machine.h"
+#include "src/shards/node_format.h"
 #include "src/shards/shard_effects.h"
 #include "src/shards/shard_machine.h"
 #include "src/shards/shard_table.h"
@@ -147,12 +148,13 @@ void ShardMachine::On(const WriteDone& event) {
     return Adopt(std::move(table));
   }
   wants_read_ = true;
-  write_->send_at = now_ + kStoreRetry;  // S4
+  MonotonicTime& send_at = write_->send_at;
+  send_at = now_ + kStoreRetry;  // S4
   if (!absl::IsAborted(event.version.status())) {
     write_error_ = event.version.status();
   } else if (!IsMember() || !own_move_) {  // A paused shard must not wait.
     ReadAfterConflict(table_.members.size());
-    write_->send_at = read_at_ + kStoreRetry;
+    send_at = read_at_ + kStoreRetry;
   }
 }
 

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -110,7 +109,7 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
     if (!view.ok()) return std::move(done_)(view.status());
     if (const absl::Status status = CheckCopies(*view, id_); !status.ok())
       return Finish(status);
-    if (!first_.has_value() || HasChanged(*view)) first_ = *view;
+    if (!first_.table.ok() || HasChanged(*view)) first_ = *view;
     const std::vector<std::string> unproven = UnprovenPeers(*view);
     if (unproven.empty()) return Finish(absl::OkStatus());
     if (executor_->Now() >= deadline_) {
@@ -124,11 +123,11 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
   }
 
   bool HasChanged(const ClusterView& view) const {
-    const ShardTable& before = *first_->table;
+    const ShardTable& before = *first_.table;
     const ShardTable& table = *view.table;
-    if (first_->head.era != view.head.era ||
+    if (first_.head.era != view.head.era ||
         before.rows.size() != table.rows.size() ||
-        first_->nodes.size() != view.nodes.size())
+        first_.nodes.size() != view.nodes.size())
       return true;
     for (size_t shard = 0; shard < table.rows.size(); ++shard) {
       if (Concerns(table, table.rows[shard], id_) &&
@@ -144,8 +143,8 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
       const NodeView& node = view.Node(peer);
       // One rise may be the last write of a process that is gone.
       const bool has_risen =
-          first_->nodes.count(peer) > 0 &&
-          node.mark.count >= first_->Node(peer).mark.count + 2;  // S49
+          first_.nodes.count(peer) > 0 &&
+          node.mark.count >= first_.Node(peer).mark.count + 2;  // S49
       if (!has_risen || std::max(node.floor, node.mark.table_version) < epoch)
         unproven.push_back(peer);
     }
@@ -164,7 +163,7 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
   Executor* const executor_;
   const MonotonicTime deadline_;
   ClusterStore::Done done_;
-  std::optional<ClusterView> first_;  // Since the node's rows last changed.
+  ClusterView first_;  // Since the node's rows last changed.
 };
 
 }  // namespace

@@ -238,6 +238,19 @@ TEST_F(ShardChecksTest, ACloneIsNotAcceptedWhileItsOriginalWaits) {
   ExpectAllCopies("ab", 2);
 }
 
+TEST_F(ShardChecksTest, ABackupCountsOnANodeThatWritesNoAnswer) {
+  Begin("ab", 2);
+  const Volume backup = volume('b');
+  Wait(options.poll * 1.1);
+  Kill("ab");
+  volume('a') = {};
+  volume('b') = backup;
+  Start("ab");
+  ExpectNote("b best_copy");
+  stores["store"].values.erase("shards/answer/b");
+  EXPECT_THAT(Accept("a").ToString(), HasSubstr(R"("b" has a newer copy)"));
+}
+
 }  // namespace
 }  // namespace operations
 }  // namespace trivet

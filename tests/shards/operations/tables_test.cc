@@ -372,6 +372,19 @@ TEST_F(ShardTableLossTest, ADrainOutlastsTheStore) {
   Await([&] { return node('c').HasLeft(); });
 }
 
+TEST_F(ShardTableLossTest, ADrainOutlastsARestoreFromBeforeIt) {
+  Found("abc", 2);
+  const auto backup = store().values;
+  ASSERT_EQ(router.SetDrained("c", true, kFuture).get(), absl::OkStatus());
+  Await([&] { return node('c').HasLeft(); });
+  Wait(absl::Minutes(1));
+  store().values = backup;
+  ASSERT_EQ(Recover(), absl::OkStatus());
+  Wait(absl::Minutes(5));
+  EXPECT_TRUE(node('c').HasLeft());
+  ExpectAllCopies("ab", 1);
+}
+
 }  // namespace
 }  // namespace operations
 }  // namespace trivet
