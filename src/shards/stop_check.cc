@@ -13,12 +13,15 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/shards/cluster_view.h"
 #include "src/shards/message_text.h"
+#include "src/shards/node_format.h"
+#include "src/shards/report.h"
 #include "src/shards/shard_table.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -81,6 +84,30 @@ absl::Status CheckCopies(const ClusterView& view, const std::string& id) {
                    "are rebuilt"));
 }
 
+// A mark shows that a disk is there, and not that its copies can be read.
+absl::Status CheckPeers(const ClusterView& view, const std::string& id) {
+  const ShardTable& table = *view.table;
+  for (const auto& [peer, epoch] : PeersOf(table, id)) {
+    const NodeView& node = view.Node(peer);
+    if (node.mark.count == 0 && !node.answer.has_local) {
+      return absl::UnimplementedError(Quoted(peer) +
+                                      " cannot prove that it has its copies; "
+                                      "that needs ShardOptions::local");
+    }
+    for (const NodeStatus::Note& note : node.status.notes) {
+      // A note without a shard stands for any.
+      const bool matters = !note.shard.has_value() ||
+                           (absl::StartsWith(note.text, "Open ") &&
+                            *note.shard < table.rows.size() &&
+                            Concerns(table, table.rows[*note.shard], id));
+      if (note.kind == kHostErrorNote && matters)
+        return absl::FailedPreconditionError(absl::StrCat(
+            "the copies on ", Quoted(peer), " may be damaged: ", note.text));
+    }
+  }
+  return absl::OkStatus();
+}
+
 class StopCheck : public std::enable_shared_from_this<StopCheck> {
  public:
   StopCheck(ClusterStore store, std::string id, Executor* executor,
@@ -107,8 +134,9 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
  private:
   void OnRead(absl::StatusOr<ClusterView> view) {
     if (!view.ok()) return std::move(done_)(view.status());
-    if (const absl::Status status = CheckCopies(*view, id_); !status.ok())
-      return Finish(status);
+    absl::Status status = CheckCopies(*view, id_);
+    if (status.ok()) status = CheckPeers(*view, id_);
+    if (!status.ok()) return Finish(status);
     if (!first_.table.ok() || HasChanged(*view)) first_ = *view;
     const std::vector<std::string> unproven = UnprovenPeers(*view);
     if (unproven.empty()) return Finish(absl::OkStatus());
@@ -116,7 +144,7 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
       return Finish(absl::DeadlineExceededError(absl::StrCat(
           NodesText(unproven),
           " gave no proof of having the listed copies. That takes up to twice "
-          "`poll`, and needs ShardOptions::local; check those nodes")));
+          "`poll`; check those nodes")));
     }
     executor_->PostAt(executor_->Now() + kStopCheckPoll,
                       [self = shared_from_this()] { self->Read(); });

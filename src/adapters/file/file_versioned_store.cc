@@ -5,14 +5,17 @@
 #include <dirent.h>
 #include <sys/stat.h>
 
+#include <cerrno>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -63,7 +66,9 @@ class FileVersionedStore::Impl {
  public:
   absl::Status Start(std::unique_ptr<FileLogStore> log);
   void Watch(const std::string& directory) {
-    directory_.reset(opendir(directory.c_str()));
+    std::error_code unknown;
+    path_ = std::filesystem::absolute(directory, unknown).string();
+    if (!unknown) directory_.reset(opendir(directory.c_str()));
   }
   void Get(std::string_view key, Done<VersionedValue> done);
   void CompareAndSet(std::string key, uint64_t expected_version,
@@ -71,6 +76,7 @@ class FileVersionedStore::Impl {
 
  private:
   absl::Status Replay(LogIndex index, std::string_view record);
+  absl::Status CheckFolder() const;
 
   // Calls `done` with `result` once everything issued so far is durable.
   template <typename T>
@@ -87,6 +93,7 @@ class FileVersionedStore::Impl {
   size_t live_bytes_ ABSL_GUARDED_BY(mu_) = 0;
   size_t logged_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // Since the last Compact.
   Epoch epoch_ = 0;
+  std::string path_;
   std::unique_ptr<DIR, int (*)(DIR*)> directory_{nullptr, closedir};
 
   // Declared last to be destroyed first, because its destructor runs the
@@ -143,8 +150,25 @@ void FileVersionedStore::Impl::CompleteWhenDurable(
                });
 }
 
+// Its open file would go on working, as if nothing had happened to the volume.
+absl::Status FileVersionedStore::Impl::CheckFolder() const {
+  struct stat opened = {};
+  struct stat now = {};
+  if (directory_ == nullptr || fstat(dirfd(directory_.get()), &opened) != 0)
+    return absl::OkStatus();
+  const bool is_gone =
+      stat(path_.c_str(), &now) == 0
+          ? now.st_dev != opened.st_dev || now.st_ino != opened.st_ino
+          : errno == ENOENT;
+  if (!is_gone) return absl::OkStatus();
+  return absl::DataLossError(
+      "the store's folder was deleted, moved or mounted over: " + path_);
+}
+
 void FileVersionedStore::Impl::Get(std::string_view key,
                                    Done<VersionedValue> done) {
+  if (absl::Status there = CheckFolder(); !there.ok())
+    return std::move(done)(std::move(there));
   const internal::MutexLock lock(&mu_);
   const auto found = registers_.find(key);
   VersionedValue value;
@@ -156,12 +180,8 @@ void FileVersionedStore::Impl::CompareAndSet(std::string key,
                                              uint64_t expected_version,
                                              std::string value,
                                              Done<uint64_t> done) {
-  // Writes to its open file would still succeed.
-  if (struct stat info = {}; directory_ != nullptr &&
-                             fstat(dirfd(directory_.get()), &info) == 0 &&
-                             info.st_nlink == 0)
-    return std::move(done)(
-        absl::DataLossError("the store's folder was deleted"));
+  if (absl::Status there = CheckFolder(); !there.ok())
+    return std::move(done)(std::move(there));
   const internal::MutexLock lock(&mu_);
   const auto found = registers_.find(key);
   const uint64_t version =

@@ -61,7 +61,6 @@ absl::Status AwaitDrain(const ShardRouter& router, const std::string& id,
       return absl::AbortedError("the drain of " + Shown(id) + " was lifted");
     if (text != shown) out << (shown = text) << std::flush;
   }
-  out << Shown(id) << " has no shards left, and can be stopped.\n";
   return absl::OkStatus();
 }
 
@@ -128,13 +127,13 @@ absl::Status Recover(ShardRouter router, const ShardsCommand& command,
   return status;
 }
 
-absl::Status CanStop(const ShardRouter& router, const ShardsCommand& command,
-                     std::ostream& out) {
+absl::Status ProveCopies(const ShardRouter& router,
+                         const ShardsCommand& command, std::ostream& out) {
   const auto executor = ThreadExecutor::Create({1});
   if (!executor.ok()) return executor.status();
   // The proof takes twice the nodes' `poll`, which the tool does not know.
   absl::Duration timeout = 4 * ShardOptions().poll;
-  absl::Status status = Repeat(
+  return Repeat(
       [&] {
         return router.CanStop(command.id, executor->get(), timeout, kFuture)
             .get();
@@ -146,6 +145,11 @@ absl::Status CanStop(const ShardRouter& router, const ShardsCommand& command,
                                 absl::IsUnavailable(error));
       },
       out);
+}
+
+absl::Status CanStop(const ShardRouter& router, const ShardsCommand& command,
+                     std::ostream& out) {
+  absl::Status status = ProveCopies(router, command, out);
   if (status.ok())
     out << Shown(command.id) << " can be stopped, and its disk replaced.\n";
   return status;
@@ -173,9 +177,18 @@ absl::Status Drain(const ShardRouter& router, const ShardsCommand& command,
                    std::ostream& out) {
   absl::Status status =
       router.SetDrained(command.id, /*is_drained=*/true, kFuture).get();
-  if (status.ok() && command.wait) return AwaitDrain(router, command.id, out);
-  return Announce(std::move(status),
-                  Shown(command.id) + " will hand over its shards", out);
+  if (!command.wait)
+    return Announce(std::move(status),
+                    Shown(command.id) + " will hand over its shards", out);
+  if (status.ok()) status = AwaitDrain(router, command.id, out);
+  if (!status.ok()) return status;
+  // The nodes that the table lists instead may have died unnoticed.
+  status = ProveCopies(router, command, out);
+  if (absl::IsUnimplemented(status) || absl::IsNotFound(status))
+    status = absl::OkStatus();  // Such nodes give no proof.
+  if (status.ok())
+    out << Shown(command.id) << " has no shards left, and can be stopped.\n";
+  return status;
 }
 
 }  // namespace

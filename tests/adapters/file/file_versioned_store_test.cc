@@ -285,6 +285,8 @@ TEST(FileVersionedStorePosix, AWriteFailsOnceTheFolderIsDeleted) {
   EXPECT_EQ(*Set(store.get(), "a", 0, "one"), 1U);
   std::filesystem::remove_all(dir.Sub("mark"));
   EXPECT_TRUE(absl::IsDataLoss(Set(store.get(), "a", 1, "two").status()));
+  std::filesystem::create_directory(dir.Sub("mark"));  // As by a late mount.
+  EXPECT_TRUE(absl::IsDataLoss(Get(store.get(), "a").status()));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -12,6 +13,7 @@
 #include "gtest/gtest.h"
 #include "tests/shards/operations/cluster.h"
 #include "trivet/host/completion.h"
+#include "trivet/shards/shard_host.h"
 #include "trivet/shards/shard_options.h"
 
 namespace trivet {
@@ -249,6 +251,19 @@ TEST_F(ShardChecksTest, ABackupCountsOnANodeThatWritesNoAnswer) {
   ExpectNote("b best_copy");
   stores["store"].values.erase("shards/answer/b");
   EXPECT_THAT(Accept("a").ToString(), HasSubstr(R"("b" has a newer copy)"));
+}
+
+TEST_F(ShardChecksTest, ACopyThatCannotBeOpenedDoesNotCount) {
+  Begin("ab", 2);
+  fault = [](char name, std::string_view call, ShardId) {
+    return name == 'b' && call == "Open" ? absl::DataLossError("bad block")
+                                         : absl::OkStatus();
+  };
+  Kill("b");
+  Start("b");
+  ExpectNote("b host_error");
+  EXPECT_THAT(CanStop("a").ToString(), HasSubstr(R"("b" may be damaged)"));
+  EXPECT_THAT(SetCopies(1).ToString(), HasSubstr(R"("b" may be damaged)"));
 }
 
 }  // namespace
