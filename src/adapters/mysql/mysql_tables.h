@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // trivet's tables. They are stored formats; see
-// tests/golden/mysql_tables_v1.sql. Times are microseconds since 1970 on the
+// tests/golden/mysql_tables_v*.sql. Times are microseconds since 1970 on the
 // server's clock.
 
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_TABLES_H_
@@ -26,7 +26,8 @@ struct MysqlTable {
   const char* other_columns;
 };
 
-// A free lock keeps its row, with an empty lease_id.
+// A free lock keeps its row, with an empty lease_id. The row without a name has
+// a floor for the tokens of rows that were deleted.
 inline constexpr MysqlTable kLeaseTable = {
     "trivet_lease", "name", 512,
     "token BIGINT NOT NULL, lease_id VARBINARY(512) NOT NULL, "
@@ -43,6 +44,11 @@ inline constexpr MysqlTable kSyncTable = {"trivet_sync", "name", 8,
 inline constexpr char kMysqlSync[] =
     "INSERT INTO trivet_sync VALUES ('sync', 0) "
     "ON DUPLICATE KEY UPDATE writes = writes + 1";
+
+// One row, "primary". See mysql_primary.h.
+inline constexpr MysqlTable kPrimaryTable = {
+    "trivet_primary", "name", 8,
+    "generation BIGINT NOT NULL, server_id BIGINT NOT NULL"};
 
 // One row, "id", with 32 random hexadecimal digits.
 inline constexpr MysqlTable kIdentityTable = {"trivet_identity", "name", 8,
