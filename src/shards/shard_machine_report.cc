@@ -119,8 +119,14 @@ std::string ShardMachine::WhatTheDiskWaitsFor() const {
 }
 
 bool ShardMachine::HasLeft() const {
-  return IsMember() && Weight() == 0 && table_.members[me_].weight == 0 &&
-         table_.Listings(self_.id) == 0 && !status_.is_drain_unsaved();
+  // A copy that the table does not list may be the last one.
+  const NodeRecord::Held& held = guard_.record().saved().held;
+  const bool keeps_copies =
+      std::any_of(held.begin(), held.end(),
+                  [](const auto& epoch) { return epoch.has_value(); });
+  return !keeps_copies && IsMember() && Weight() == 0 &&
+         table_.members[me_].weight == 0 && table_.Listings(self_.id) == 0 &&
+         !status_.is_drain_unsaved();
 }
 
 std::vector<ShardId> ShardMachine::LedShards() const {

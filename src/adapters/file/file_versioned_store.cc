@@ -4,6 +4,7 @@
 
 #include <dirent.h>
 #include <sys/stat.h>
+#include <sys/types.h>
 
 #include <cerrno>
 #include <cstddef>
@@ -22,6 +23,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/synchronization/mutex.h"
 #include "src/adapters/file/file_log_factory.h"
 #include "src/adapters/file/file_ops.h"
@@ -76,7 +78,8 @@ class FileVersionedStore::Impl {
 
  private:
   absl::Status Replay(LogIndex index, std::string_view record);
-  absl::Status CheckFolder() const;
+  absl::Status CheckFolder();
+  bool HasReplacedFile();
 
   // Calls `done` with `result` once everything issued so far is durable.
   template <typename T>
@@ -94,6 +97,7 @@ class FileVersionedStore::Impl {
   size_t logged_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // Since the last Compact.
   Epoch epoch_ = 0;
   std::string path_;
+  std::map<std::string, ino_t> files_ ABSL_GUARDED_BY(mu_);
   std::unique_ptr<DIR, int (*)(DIR*)> directory_{nullptr, closedir};
 
   // Declared last to be destroyed first, because its destructor runs the
@@ -150,8 +154,27 @@ void FileVersionedStore::Impl::CompleteWhenDurable(
                });
 }
 
+// The log never gives one name to two files.
+bool FileVersionedStore::Impl::HasReplacedFile() {
+  const internal::MutexLock lock(&mu_);
+  std::map<std::string, ino_t> files;
+  rewinddir(directory_.get());
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): `mu_` guards this stream.
+  while (const dirent* const entry = readdir(directory_.get())) {
+    if (!absl::EndsWith(entry->d_name, ".log")) continue;
+    struct stat info = {};
+    if (fstatat(dirfd(directory_.get()), entry->d_name, &info, 0) != 0)
+      continue;
+    const auto before = files_.find(entry->d_name);
+    if (before != files_.end() && before->second != info.st_ino) return true;
+    files[entry->d_name] = info.st_ino;
+  }
+  files_ = std::move(files);
+  return false;
+}
+
 // Its open file would go on working, as if nothing had happened to the volume.
-absl::Status FileVersionedStore::Impl::CheckFolder() const {
+absl::Status FileVersionedStore::Impl::CheckFolder() {
   struct stat opened = {};
   struct stat now = {};
   if (directory_ == nullptr || fstat(dirfd(directory_.get()), &opened) != 0)
@@ -160,9 +183,10 @@ absl::Status FileVersionedStore::Impl::CheckFolder() const {
       stat(path_.c_str(), &now) == 0
           ? now.st_dev != opened.st_dev || now.st_ino != opened.st_ino
           : errno == ENOENT;
-  if (!is_gone) return absl::OkStatus();
+  if (!is_gone && !HasReplacedFile()) return absl::OkStatus();
   return absl::DataLossError(
-      "the store's folder was deleted, moved or mounted over: " + path_);
+      "the store's folder was deleted, moved, restored or mounted over: " +
+      path_);
 }
 
 void FileVersionedStore::Impl::Get(std::string_view key,

@@ -289,5 +289,15 @@ TEST(FileVersionedStorePosix, AWriteFailsOnceTheFolderIsDeleted) {
   EXPECT_TRUE(absl::IsDataLoss(Get(store.get(), "a").status()));
 }
 
+TEST(FileVersionedStoreFolderTest, FailsOnceABackupHasReplacedItsFiles) {
+  TempDir dir;
+  const auto store = FileVersionedStore::OpenOrCreate(dir.Sub("mark")).value();
+  EXPECT_EQ(*Set(store.get(), "a", 0, "one"), 1U);
+  std::filesystem::copy(dir.Sub("mark"), dir.Sub("backup"));
+  for (const auto& file : std::filesystem::directory_iterator(dir.Sub("backup")))
+    std::filesystem::rename(file, dir.Sub("mark") / file.path().filename());
+  EXPECT_TRUE(absl::IsDataLoss(Set(store.get(), "a", 1, "two").status()));
+}
+
 }  // namespace
 }  // namespace trivet

@@ -266,6 +266,20 @@ TEST_F(ShardChecksTest, ACopyThatCannotBeOpenedDoesNotCount) {
   EXPECT_THAT(SetCopies(1).ToString(), HasSubstr(R"("b" may be damaged)"));
 }
 
+TEST_F(ShardChecksTest, ANodeWithTheLastUnlistedCopiesHasNotLeft) {
+  Begin("ab", 2);
+  Kill("a");
+  Wait(absl::Minutes(1));
+  Kill("b");
+  Start("a");
+  Wait(absl::Seconds(1));
+  node('a').SetWeight(0);
+  for (int second = 0; second < 60; ++second) {
+    Wait(absl::Seconds(1));
+    EXPECT_FALSE(node('a').HasLeft());
+  }
+}
+
 }  // namespace
 }  // namespace operations
 }  // namespace trivet
