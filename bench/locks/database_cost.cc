@@ -3,19 +3,18 @@
 // DatabaseTransaction beside bare libpq two-phase commit, on two servers that
 // sync. The bare form stores no decision, so it cannot recover from a crash.
 // With N clients, latency is N times the printed time per transaction.
+//
+//   database_cost [postgres|mysql]
 
 #include <libpq-fe.h>
 
-#include <cstddef>
-#include <functional>
 #include <memory>
 #include <string>
-#include <thread>
-#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "bench/locks/client_threads.h"
 #include "bench/locks/contest.h"
 #include "tests/servers/postgres_server.h"
 #include "trivet/adapters/databases/databases.h"
@@ -58,21 +57,6 @@ struct Client {
   Connection east;
   Connection west;
 };
-
-Contest::Side Threads(const std::vector<Client>* clients,
-                      std::function<void(const Client&)> commit) {
-  return [clients, commit = std::move(commit)](int in_flight, int times) {
-    return TimeOf([&] {
-      std::vector<std::thread> threads(static_cast<size_t>(in_flight));
-      for (size_t i = 0; i < threads.size(); ++i) {
-        threads[i] = std::thread([&, i] {
-          for (int n = 0; n < times / in_flight; ++n) commit((*clients)[i]);
-        });
-      }
-      for (std::thread& thread : threads) thread.join();
-    });
-  };
-}
 
 void Compare() {
   std::vector<std::string> settings = {"max_prepared_transactions=32",
@@ -123,4 +107,10 @@ void Compare() {
 }  // namespace trivet
 
 // NOLINTNEXTLINE(bugprone-exception-escape): an exception ends the run.
-int main() { trivet::bench::Compare(); }
+int main(int argc, char** argv) {
+  const std::string only = argc > 1 ? argv[1] : "";
+  if (only != "mysql") trivet::bench::Compare();
+#ifdef TRIVET_BENCH_MYSQL
+  if (only != "postgres") trivet::bench::CompareOnMysql();
+#endif
+}
