@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -16,6 +17,7 @@
 #include "absl/time/time.h"
 #include "src/databases/database_set.h"
 #include "src/databases/decision_format.h"
+#include "src/databases/retry_cause.h"
 #include "src/internal/quoted.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
@@ -66,8 +68,12 @@ void DatabaseRecovery::Scan() {
 absl::Status DatabaseRecovery::ScanOne(Database* database) {
   const absl::Status admitted = databases_.Admit(database);
   const auto prepared = admitted.ok() ? database->ListPrepared() : admitted;
-  if (!prepared.ok()) return unreachable_[database] = prepared.status();
-  for (const Database::PreparedBranch& branch : *prepared) {
+  // If only the list is locked, the receipts in the decisions still work.
+  if (!prepared.ok() &&
+      RetryCauseOf(prepared.status()) != RetryCause::kLockTimeout)
+    return unreachable_[database] = prepared.status();
+  for (const Database::PreparedBranch& branch :
+       prepared.value_or(std::vector<Database::PreparedBranch>())) {
     if (CommitPointOf(branch.id).empty()) continue;  // Not of this protocol.
     // A negative age means that the server's clock was set back.
     if (absl::AbsDuration(branch.age.value_or(patience_)) < patience_) continue;
@@ -86,7 +92,7 @@ absl::Status DatabaseRecovery::ScanOne(Database* database) {
     if (before != previous_.end() && !before->second.row_in.empty())
       sighting.is_due = true;
   }
-  return absl::OkStatus();
+  return prepared.status();
 }
 
 DatabaseRecovery::Sighting& DatabaseRecovery::See(const TxnId& id) {

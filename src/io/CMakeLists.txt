@@ -15,7 +15,7 @@ set(tls_deps ${tls_deps} PARENT_SCOPE)
 
 trivet_private_library(
   io SOURCES background_log.cc credentials.cc dialer.cc endpoint.cc
-             name_lookup.cc poll_loop.cc socket.cc
+             name_lookup.cc poll_loop.cc primary_watch.cc socket.cc
   DEPS ${tls_deps})
 # For the stores whose sockets are trivet's own.
 trivet_private_library(stream SOURCES stream.cc ${tls} DEPS trivet::io ${tls_deps})

@@ -176,6 +176,7 @@ void Dialer::BeginRound(MonotonicTime now, absl::Duration timeout) {
   }
   failures_before_round_ = failures_;
   status_ = error_ = absl::OkStatus();
+  keeps_error_ = false;
   for (Host& host : hosts_) {
     host.is_unfit = false;
     if (!host.is_name || host.lookup != nullptr) continue;
@@ -345,10 +346,15 @@ void Dialer::Rejected(const absl::Status& why, MonotonicTime now) {
   PassOver(hosts_.size() == 1 ? why : WithContext(NameOf(winner), why), now);
 }
 
+void Dialer::Refused(const absl::Status& why, MonotonicTime now) {
+  if (!std::exchange(keeps_error_, true)) error_ = why;
+  Rejected(why, now);
+}
+
 void Dialer::PassOver(const absl::Status& why, MonotonicTime now) {
   AvoidWinner();
   if (IsPermanent(why)) hosts_[candidates_[winner_].host].is_unfit = true;
-  if (!IsPermanent(error_)) error_ = why;
+  if (!IsPermanent(error_) && !keeps_error_) error_ = why;
   if (Untried() == 0 && !AwaitsFirstAddresses()) return FailAllAddresses(now);
   wake_at_ = now;
 }

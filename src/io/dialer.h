@@ -108,6 +108,9 @@ class TRIVET_EXPORT Dialer {
   // goes on with the other addresses.
   void Rejected(const absl::Status& why, MonotonicTime now);
 
+  // Like Rejected, and `why` stays the round's error.
+  void Refused(const absl::Status& why, MonotonicTime now);
+
   // Like Rejected, but not logged, because nothing is wrong with the winner.
   void PassOver(const absl::Status& why, MonotonicTime now);
 
@@ -208,6 +211,7 @@ class TRIVET_EXPORT Dialer {
   bool in_round_ = false;
   uint64_t failures_before_round_ = 0;
   absl::Status error_;  // The round's most telling one.
+  bool keeps_error_ = false;
 
   int epoll_ = -1;  // Of the sockets and look-ups, while a race runs.
   MonotonicTime next_start_;

@@ -114,6 +114,13 @@ void MysqlServer::Start() {
   EXPECT_TRUE(process_->Start("ready for connections")) << process_->said();
 }
 
+void MysqlServer::CopyDataFrom(const MysqlServer& other) {
+  fs::remove_all(folder_.Sub("data"));
+  fs::copy(other.folder_.Sub("data"), folder_.Sub("data"),
+           fs::copy_options::recursive);
+  fs::remove(folder_.Sub("data/auto.cnf"));
+}
+
 void MysqlServer::LoseData() {
   fs::remove_all(folder_.Sub("data"));
   fs::copy(MysqlTemplate(product_), folder_.Sub("data"),

@@ -42,6 +42,9 @@ class MysqlServer {
   // REQUIRES: it does not run. Forgets all that was written since the start.
   void LoseData();
 
+  // REQUIRES: neither runs.
+  void CopyDataFrom(const MysqlServer& other);
+
  private:
   const Product product_;
   const TempDir folder_;

@@ -1,16 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME mysql
-  SOURCES mysql_connection.cc
+  SOURCES libmariadb.cc
+          mysql_connection.cc
           mysql_fence.cc
           mysql_lease_sql.cc
           mysql_lock_backend.cc
+          mysql_primary.cc
           mysql_query.cc
           mysql_tables.cc
+          mysql_target.cc
           mysql_versioned_store.cc
   TXN_SOURCES mysql_branch.cc mysql_database.cc mysql_own_connection.cc
               mysql_prepared.cc
   PRIVATE_LIBRARIES io
   HEADERS adapters/mysql
   PUBLIC_DEPS trivet::lock
-  PRIVATE_DEPS absl::cord absl::strings libmariadb::libmariadb ${tls_deps})
+  PRIVATE_DEPS absl::cord absl::strings libmariadb::libmariadb ${tls_deps}
+               ${CMAKE_DL_LIBS})

@@ -8,15 +8,19 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/substitute.h"
 #include "absl/time/time.h"
+#include "src/adapters/mysql/libmariadb.h"
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_own_connection.h"
 #include "src/adapters/mysql/mysql_prepared.h"
+#include "src/adapters/mysql/mysql_primary.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/random.h"
@@ -48,28 +52,55 @@ absl::Status TryAgainLater(const char* why) {
   return WithRetryCause(absl::AbortedError(why), RetryCause::kUnavailable);
 }
 
-// Begin sets the variables @trivet_xid, @trivet_began and @trivet_wait. They
-// are gone if the caller has reset the connection, which ends the transaction.
+// With jitter, one side of a deadlock gives up first and the other succeeds.
+// wait_timeout ends the connection of a client that is frozen or cut off.
+constexpr char kLimitWaits[] =
+    "@trivet_wait = @@innodb_lock_wait_timeout, @trivet_table_wait = "
+    "@@lock_wait_timeout, @trivet_idle = @@wait_timeout, "
+    "innodb_lock_wait_timeout = CAST(LEAST(@@innodb_lock_wait_timeout, $0) AS "
+    "UNSIGNED), "
+    "lock_wait_timeout = CAST(LEAST(@@lock_wait_timeout, $0) AS UNSIGNED), "
+    "wait_timeout = CAST(LEAST(@@wait_timeout, 60) AS UNSIGNED)";
+constexpr char kRestoreWaits[] =
+    "SET innodb_lock_wait_timeout = CAST(IFNULL(@trivet_wait, "
+    "@@innodb_lock_wait_timeout) AS UNSIGNED), "
+    "lock_wait_timeout = CAST(IFNULL(@trivet_table_wait, @@lock_wait_timeout) "
+    "AS UNSIGNED), "
+    "wait_timeout = CAST(IFNULL(@trivet_idle, @@wait_timeout) AS UNSIGNED), "
+    "@trivet_xid = NULL";
+
+// A write after a commit of MariaDB. It returns when that commit is on disk and
+// on the required replicas. If its wait is killed, the next statement fails,
+// but only if the write has committed by autocommit.
+constexpr char kConfirm[] = "BEGIN NOT ATOMIC UPDATE $0; DO 0; END";
+
+// Begin sets variables whose names start with @trivet_. They are gone if the
+// caller has reset the connection, which ends the transaction.
 class MysqlBranch final : public DatabaseBranch {
  public:
-  MysqlBranch(MYSQL* connection, const MysqlOwnConnection& own)
-      : database_(own.identity()),
+  MysqlBranch(MYSQL* connection, MysqlOwnConnection& own)
+      : own_(own),
+        database_(own.identity()),
         tables_("`" + own.target().options.database + "`."),
         query_(connection, own.target().options.answer_timeout) {}
 
   ~MysqlBranch() override {
     // In MariaDB, no other connection can finish it while this one lives.
     if (state_ == State::kPrepared) query_.HangUp();
-    if (state_ == State::kNew || state_ == State::kPrepared) return;
+    if (state_ == State::kPrepared) return;
     RollBack().IgnoreError();  // Commit has asked for it, if it was called.
-    // If this fails, the connection is broken or keeps the shorter time-out.
-    query_.Run(
-        "SET innodb_lock_wait_timeout = CAST(IFNULL(@trivet_wait, "
-        "@@innodb_lock_wait_timeout) AS UNSIGNED), @trivet_xid = NULL");
+    // If this fails, the connection is broken or keeps the shorter time-outs.
+    if (has_limits_) query_.Run(kRestoreWaits);
   }
 
   absl::Status Begin() {
-    const MysqlReply started = query_.Run(Xa("XA START"));
+    // The variables of an open transaction must stay, so XA START fails first.
+    const bool seems_busy = IsInTransaction(query_.connection());
+    query_.Send(Xa("XA START"));
+    if (!seems_busy) SendLimits();
+    const MysqlReply started = query_.Await();
+    if (seems_busy && started.status.ok()) SendLimits();
+    const MysqlReply limited = query_.Await();
     if (started.error == ER_XAER_OUTSIDE || started.error == ER_XAER_RMFAIL ||
         started.error == CR_COMMANDS_OUT_OF_SYNC) {
       return absl::FailedPreconditionError(
@@ -78,16 +109,7 @@ class MysqlBranch final : public DatabaseBranch {
     }
     if (!started.status.ok()) return started.status;
     state_ = State::kOpen;
-    // With jitter, one side of a deadlock gives up first and the other
-    // succeeds.
-    return query_
-        .Run(absl::StrCat("SET @trivet_xid = ", MysqlBytes(word_),
-                          ", @trivet_began = ", kMysqlNow,
-                          ", @trivet_wait = @@innodb_lock_wait_timeout, "
-                          "innodb_lock_wait_timeout = "
-                          "CAST(LEAST(@@innodb_lock_wait_timeout, ",
-                          4 + RandomSeed() % 3, ") AS UNSIGNED)"))
-        .status;
+    return limited.status;
   }
 
   // Even a branch without changes writes its row. MariaDB would forget it.
@@ -112,11 +134,17 @@ class MysqlBranch final : public DatabaseBranch {
 
   void StartFinish(Decision decision) override {
     commits_ = decision == Decision::kCommit;
-    commits_ ? SendStep(Xa("XA COMMIT")) : query_.Send(Xa("XA ROLLBACK"));
+    if (!commits_) return query_.Send(Xa("XA ROLLBACK"));
+    // MariaDB does not show that XA COMMIT's wait for a replica was killed.
+    SendCommit(Xa("XA COMMIT"),
+               awaits_replicas_
+                   ? "trivet_branch SET prepared = prepared + 1 WHERE xid = " +
+                         MysqlBytes(word_)
+                   : "");
   }
 
   absl::Status AwaitFinish() override {
-    absl::Status status = (commits_ ? AwaitStep() : AwaitRollBack()).status;
+    absl::Status status = (commits_ ? AwaitCommit() : AwaitRollBack()).status;
     if (status.ok()) {
       state_ = State::kEnded;
       return status;
@@ -135,17 +163,18 @@ class MysqlBranch final : public DatabaseBranch {
                      MysqlBytes(id.ToString()), ", ", MysqlBytes(parts)));
     if (!inserted.ok()) return inserted.status();
     query_.Send(Xa("XA END"));
-    SendStep(Xa("XA COMMIT") + " ONE PHASE");
+    // With a binary log, MariaDB answers before InnoDB has this commit on disk,
+    // and a crash leaves it prepared.
+    SendCommit(Xa("XA COMMIT") + " ONE PHASE",
+               database_.is_mariadb && has_binary_log_
+                   ? "trivet_decision SET settled = settled + 1 WHERE txn = " +
+                         MysqlBytes(id.ToString())
+                   : "");
     query_.Await();  // If this failed, the commit fails too.
-    const MysqlReply committed = AwaitStep();
+    const MysqlReply committed = AwaitCommit();
     if (committed.status.ok()) {
       state_ = State::kEnded;
-      // With a binary log, MariaDB answers before InnoDB has this commit on
-      // disk, and a crash leaves it prepared. kUnavailable makes the caller
-      // settle the row, and that write syncs the commit.
-      return database_.is_mariadb
-                 ? absl::UnavailableError("the commit is not yet confirmed")
-                 : absl::OkStatus();
+      return absl::OkStatus();
     }
     // Any error may follow the commit. The row decides, once it is unlocked.
     RollBack().IgnoreError();
@@ -170,13 +199,23 @@ class MysqlBranch final : public DatabaseBranch {
     return XaSql(command, word_, database_);
   }
 
+  void SendLimits() {
+    has_limits_ = true;
+    query_.Send(absl::StrCat(
+        "SET @trivet_xid = ", MysqlBytes(word_), ", @trivet_began = ",
+        kMysqlNow, ", ", absl::Substitute(kLimitWaits, 4 + RandomSeed() % 3)));
+  }
+
   // Adds a row to one of trivet's tables, and returns the branch's receipt. A
   // failed statement does not doom the transaction, so the replies must be read
   // before the branch is prepared or committed.
   absl::StatusOr<std::string> Insert(const std::string& table_and_values) {
-    query_.Send(absl::StrCat("SELECT id, ", kMysqlNow, ", ", kMysqlIsWritable,
-                             ", ", kMysqlIsDurable, " FROM ", tables_,
-                             "trivet_identity WHERE name = 'id'"));
+    // It reads no table, because a prepared branch keeps its tables locked.
+    query_.Send(absl::StrCat(
+        "SELECT ", kMysqlInstance, ", ", kMysqlNow, ", ", kMysqlIsWritable,
+        ", ", kMysqlIsDurable, ", @@log_bin, ",
+        database_.is_mariadb ? "@@rpl_semi_sync_master_enabled" : "0",
+        ", @@autocommit LIMIT 1"));
     // An older transaction could overturn an abort whose row has expired.
     query_.Send(absl::StrCat(
         "INSERT INTO ", tables_, table_and_values,
@@ -184,16 +223,15 @@ class MysqlBranch final : public DatabaseBranch {
         kMysqlNow, " < @trivet_began + ", kMysqlRetention / 2));
     const MysqlReply server = query_.Await();
     const MysqlReply row = query_.Await();
-    if (!server.status.ok() && server.error != ER_NO_SUCH_TABLE &&
-        server.error != ER_BAD_DB_ERROR)
-      return AbortOf(server);
-    if (server.Text(0) != database_.stored) {
-      return absl::AbortedError(
-          "the connection leads to another server than that of "
-          "MysqlDatabase::Open, so the branch could not be recovered");
-    }
+    if (!server.status.ok()) return AbortOf(server);
     if (server.Number(2) == 0)
       return TryAgainLater("the connection's server is read-only; reconnect");
+    if (const absl::Status same = own_.CheckPeer(server.Ascii(0)); !same.ok())
+      return WithRetryCause(absl::AbortedError(same.message()),
+                            RetryCauseOf(same));
+    has_binary_log_ = server.Number(4) == 1;
+    awaits_replicas_ = server.Number(5) == 1;
+    has_autocommit_ = server.Number(6) == 1;
     if (server.Number(3) == 0) return absl::AbortedError(kMysqlNotDurable);
     if (row.error == ER_DUP_ENTRY)
       return TryAgainLater("the commit took so long that recovery aborted it");
@@ -211,7 +249,7 @@ class MysqlBranch final : public DatabaseBranch {
   // writable after it.
   void SendStep(const std::string& sql) {
     query_.Send(sql);
-    query_.Send(absl::StrCat("SELECT ", kMysqlIsWritable));
+    query_.Send(absl::StrCat("SELECT ", kMysqlIsWritable, " LIMIT 1"));
   }
   MysqlReply AwaitStep() {
     MysqlReply step = query_.Await();
@@ -222,9 +260,33 @@ class MysqlBranch final : public DatabaseBranch {
             ER_OPTION_PREVENTS_STATEMENT};
   }
 
+  // `update` is the rest of an UPDATE that confirms the commit, or empty.
+  void SendCommit(const std::string& sql, const std::string& update) {
+    SendStep(sql);
+    const bool lends_autocommit = !update.empty() && !has_autocommit_;
+    const auto confirm = [this](const std::string& statement) {
+      query_.Send(statement);
+      ++confirmations_;
+    };
+    if (lends_autocommit) confirm("SET autocommit = 1");
+    if (!update.empty()) confirm(absl::Substitute(kConfirm, tables_ + update));
+    query_.Send(absl::StrCat(kRestoreWaits,
+                             lends_autocommit ? ", autocommit = 0" : ""));
+    has_limits_ = false;
+  }
+  MysqlReply AwaitCommit() {
+    MysqlReply step = AwaitStep();
+    for (; confirmations_ > 0; --confirmations_) {
+      MysqlReply confirmed = query_.Await();
+      if (step.status.ok()) step = std::move(confirmed);
+    }
+    query_.Await();
+    return step;
+  }
+
   MysqlReply AwaitRollBack() {
     MysqlReply reply = query_.Await();
-    if (!reply.status.ok() || mysql_warning_count(query_.connection()) == 0)
+    if (!reply.status.ok() || Mariadb().warning_count(query_.connection()) == 0)
       return reply;
     const MysqlReply warnings = query_.Run("SHOW WARNINGS");
     if (warnings.Number(1) == ER_WARNING_NOT_COMPLETE_ROLLBACK) {
@@ -235,12 +297,18 @@ class MysqlBranch final : public DatabaseBranch {
     return reply;
   }
 
+  MysqlOwnConnection& own_;
   const MysqlIdentity& database_;
   const std::string tables_;  // The connection may have another default.
   const std::string word_ = UniqueId();
   MysqlQuery query_;
   State state_ = State::kNew;
+  bool has_limits_ = false;  // On the caller's waits.
+  bool has_binary_log_ = false;
+  bool awaits_replicas_ = false;
+  bool has_autocommit_ = true;
   bool commits_ = false;
+  int confirmations_ = 0;  // Statements in flight.
   absl::StatusOr<std::string> receipt_;
   absl::Status remains_;
 };
@@ -248,9 +316,9 @@ class MysqlBranch final : public DatabaseBranch {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginMysqlBranch(
-    MYSQL* connection, const MysqlOwnConnection& own) {
+    MYSQL* connection, MysqlOwnConnection& own) {
   auto branch = std::make_unique<MysqlBranch>(connection, own);
-  absl::Status status = CheckNoReconnect(connection);
+  absl::Status status = CheckCallersConnection(connection);
   if (status.ok()) status = branch->Begin();
   if (!status.ok()) return WithContext(own.target().name, Unmarked(status));
   return branch;

@@ -27,7 +27,7 @@ namespace internal {
 
 // `own` must outlive the branch. REQUIRES: own.Identify() has succeeded.
 absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginMysqlBranch(
-    MYSQL* connection, const MysqlOwnConnection& own);
+    MYSQL* connection, MysqlOwnConnection& own);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

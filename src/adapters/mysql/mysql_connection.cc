@@ -5,33 +5,28 @@
 #include <errmsg.h>
 #include <mysql.h>
 #include <mysqld_error.h>
-#include <signal.h>
 #include <sys/poll.h>
 
 #include <algorithm>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "src/adapters/mysql/libmariadb.h"
+#include "src/adapters/mysql/mysql_primary.h"
 #include "src/adapters/mysql/mysql_query.h"
-#include "src/internal/argument_checks.h"
-#include "src/internal/quoted.h"
+#include "src/adapters/mysql/mysql_target.h"
 #include "src/internal/status.h"
-#include "src/io/background_log.h"
 #include "src/io/credentials.h"
 #include "src/io/dialer.h"
-#include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
-#include "trivet/adapters/mysql/mysql_options.h"
+#include "src/io/primary_watch.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
@@ -42,78 +37,33 @@ namespace {
 // Proxies forget idle connections, so an older one is replaced before its use.
 constexpr absl::Duration kIdleMax = absl::Seconds(20);
 
-// The server's defaults could cut a name short, replace an engine, hide rows or
-// leave a write uncommitted.
+// No default of the server, and no init_connect, may keep a transaction open,
+// stop the clock, cut a name short, replace an engine, hide rows, or end a
+// statement early. A frozen client keeps nothing for longer than wait_timeout.
 constexpr char kSessionSettings[] =
-    "SET autocommit = 1, "
+    "ROLLBACK AND NO CHAIN NO RELEASE; SET NAMES utf8mb4; "
+    "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED, READ WRITE; "
+    "SET autocommit = 1, completion_type = 0, timestamp = DEFAULT, "
     "sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION', "
     "sql_select_limit = 18446744073709551615, sql_safe_updates = 0, "
-    "innodb_lock_wait_timeout = 1, lock_wait_timeout = 1; "
-    "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED, READ WRITE; ";
+    "sql_big_selects = 1, sql_auto_is_null = 0, unique_checks = 1, "
+    "foreign_key_checks = 1, group_concat_max_len = 1024, "
+    "innodb_lock_wait_timeout = 1, lock_wait_timeout = 1, wait_timeout = 60, ";
+constexpr char kMariadbSettings[] = "max_statement_time = 0";
+constexpr char kMysqlSettings[] = "max_execution_time = 0";
+
+bool SaysReadOnly(const MysqlReply& reply) {
+  return reply.error == ER_WRONG_VALUE_FOR_VAR ||  // See IfWritable.
+         reply.error == ER_OPTION_PREVENTS_STATEMENT ||
+         reply.error == ER_READ_ONLY_MODE || reply.error == ER_OPEN_AS_READONLY;
+}
 
 absl::Status ReadOnlyError() {
   return absl::UnavailableError(
       "the server is read-only, like a replica; a listed primary must be up");
 }
 
-// libmariadb starts by ignoring SIGPIPE, even if the host has a handler.
-void StartLibmariadb() {
-  struct sigaction before {};
-  sigaction(SIGPIPE, nullptr, &before);
-  mysql_library_init(0, nullptr, nullptr);
-  if (before.sa_handler != SIG_DFL) sigaction(SIGPIPE, &before, nullptr);
-}
-
-absl::Status CheckMysqlOptions(const MysqlOptions& options) {
-  const auto is_of_name = [](unsigned char c) {
-    return absl::ascii_isalnum(c) || c == '_' || c == '$' || c == '-';
-  };
-  const std::string& database = options.database;
-  absl::Status status;
-  if (database.empty() || database.size() > 64 ||
-      !std::all_of(database.begin(), database.end(), is_of_name)) {
-    status = InvalidValue("database", Quoted(database),
-                          "1 to 64 letters, digits, '_', '$' and '-'");
-  }
-  if (options.endpoints.empty())
-    status.Update(absl::InvalidArgumentError("endpoints is empty"));
-  for (const std::string& endpoint : options.endpoints) {
-    if (absl::StartsWith(endpoint, "/") || Endpoint::IsValid(endpoint))
-      continue;
-    status.Update(InvalidValue("endpoints",
-                               Quoted(WithoutCredentials(endpoint)),
-                               "HOST:PORT or an absolute path"));
-  }
-  status = CheckFields(
-      "MysqlOptions", {status, PemFiles::Of(options).Read().status(),
-                       CheckDuration("answer_timeout", options.answer_timeout,
-                                     absl::Milliseconds(1), absl::Minutes(1))});
-  status.Update(CredentialSource::Of(options).Check("MysqlOptions"));
-  status.Update(PemFiles::Of(options).Check("MysqlOptions", options.tls));
-  return status;
-}
-
 }  // namespace
-
-absl::StatusOr<std::shared_ptr<const MysqlTarget>> MysqlTarget::Of(
-    const MysqlOptions& options) {
-  if (absl::Status valid = CheckMysqlOptions(options); !valid.ok())
-    return valid;
-  static std::once_flag started;
-  std::call_once(started, StartLibmariadb);
-  auto target = std::make_shared<MysqlTarget>();
-  target->options = options;
-  for (const std::string& text : options.endpoints) {
-    target->endpoints.push_back(text[0] == '/' ? Endpoint{text, 0, true}
-                                               : Endpoint::Parse(text));
-  }
-  target->name = absl::StrCat(options.database, " (MySQL at ",
-                              absl::StrJoin(options.endpoints, ","), ")");
-  target->is_address_trusted = options.wait_for_server;
-  if (absl::Status s = MoveToBackground(&target->options.log); !s.ok())
-    return s;
-  return target;
-}
 
 MysqlConnection::MysqlConnection(std::shared_ptr<const MysqlTarget> target,
                                  SetUp set_up)
@@ -121,35 +71,57 @@ MysqlConnection::MysqlConnection(std::shared_ptr<const MysqlTarget> target,
       set_up_(std::move(set_up)),
       dialer_(target_->name, target_->endpoints, Dialer::Goal::kAddress,
               CredentialSource::Of(target_->options), target_->options.log),
-      timeout_(target_->options.answer_timeout),
-      mysql_(nullptr, &mysql_close) {}
+      timeout_(target_->options.answer_timeout) {}
 
-MysqlReply MysqlConnection::Run(const std::string& sql) {
-  const std::string guarded = IfWritable(sql);
+MysqlReply MysqlConnection::Read(const std::string& sql) {
+  return target_->use == MysqlTarget::Use::kReplica ? Exchange(sql) : Run(sql);
+}
+
+MysqlReply MysqlConnection::Exchange(const std::string& sql) {
   DropIfStale();
   for (int attempt = 0;; ++attempt) {
     if (const absl::Status connected = Connect(); !connected.ok())
       return {connected, 0, true};
     MysqlReply reply =
-        MysqlQuery(mysql_.get(), timeout_.At(PollLoop::Now())).Run(guarded);
+        MysqlQuery(mysql_.get(), timeout_.At(PollLoop::Now())).RunToEnd(sql);
     used_at_ = PollLoop::Now();
-    const bool is_read_only = reply.error == ER_WRONG_VALUE_FOR_VAR;
-    if (is_read_only) reply.status = ReadOnlyError();
+    const bool has_not_run = reply.error == ER_WRONG_VALUE_FOR_VAR;
+    if (has_not_run) reply.status = ReadOnlyError();
     // The set-up of the next connection deals with a missing table.
-    if (reply.is_lost || is_read_only || reply.error == ER_NO_SUCH_TABLE) {
+    if (reply.is_lost || SaysReadOnly(reply) ||
+        reply.error == ER_NO_SUCH_TABLE) {
       mysql_ = nullptr;
       timeout_.OnConnectionLost(used_at_);
       dialer_.AvoidWinner();
       dialer_.Lost(reply.status, used_at_);
-    }
-    if (!reply.status.ok() && mysql_ != nullptr &&
-        absl::StartsWith(sql, "START TRANSACTION")) {
-      mysql_ = nullptr;  // This rolls it back.
-      dialer_.Restart();
+    } else if (IsInTransaction(mysql_.get()) ||
+               (!reply.status.ok() && absl::StrContains(sql, " TRANSACTION"))) {
+      EndTransaction();
     }
     reply.status = dialer_.Named(reply.status);
-    if (!is_read_only || attempt > 0) return reply;
+    if (!has_not_run || attempt > 0) return reply;
   }
+}
+
+// It also ends a SET TRANSACTION whose statement has failed.
+void MysqlConnection::EndTransaction() {
+  MysqlQuery query(mysql_.get(), timeout_.At(PollLoop::Now()));
+  if (!query.Run("ROLLBACK").status.ok()) Close();
+}
+
+void MysqlConnection::Close() {
+  mysql_ = nullptr;
+  dialer_.Restart();
+}
+
+void MysqlConnection::FollowAddress(bool is_urgent) {
+  if (mysql_ == nullptr ||
+      (!is_urgent && PollLoop::Now() < followed_at_ + absl::Seconds(1)))
+    return;
+  const PrimaryWatch::Probes all =
+      MysqlProbes(*target_, CredentialSource::Of(target_->options));
+  if (!target_->watch->RecheckAddress(view_, all[endpoint_]).ok()) Close();
+  followed_at_ = PollLoop::Now();
 }
 
 void MysqlConnection::ShortenTimeout(absl::Duration limit) {
@@ -159,15 +131,17 @@ void MysqlConnection::ShortenTimeout(absl::Duration limit) {
 // Input between requests means that the server has closed the connection.
 void MysqlConnection::DropIfStale() {
   if (mysql_ == nullptr) return;
-  pollfd input = {mysql_get_socket(mysql_.get()), POLLIN, 0};
+  pollfd input = {Mariadb().get_socket(mysql_.get()), POLLIN, 0};
   const MonotonicTime now = PollLoop::Now();
-  if (poll(&input, 1, 0) != 0) {
-    dialer_.Lost(absl::UnavailableError("the server has closed it"), now);
-  } else if (now - used_at_ < kIdleMax) {
-    return;
-  }
-  mysql_ = nullptr;
-  dialer_.Restart();
+  const absl::Status fit =
+      poll(&input, 1, 0) != 0
+          ? absl::UnavailableError("the server has closed it")
+          : target_->watch->Recheck(view_, now, [this] {
+              return MysqlProbes(*target_,
+                                 CredentialSource::Of(target_->options));
+            });
+  if (!fit.ok()) dialer_.Lost(fit, now);
+  if (!fit.ok() || now - used_at_ >= kIdleMax) Close();
 }
 
 absl::Status MysqlConnection::Connect() {
@@ -192,13 +166,15 @@ absl::Status MysqlConnection::Connect() {
 // Leaves `mysql_` null unless the server is fit.
 void MysqlConnection::Try(const Dialer::Winner& server) {
   const absl::Duration timeout = target_->options.answer_timeout;
-  mysql_.reset(mysql_init(nullptr));
+  mysql_ = NewMysqlHandle();
   MysqlReply login;
   bool is_slow = false;
   {
     const MysqlDeadline deadline(mysql_.get(),
                                  std::min(timeout, dialer_.patience()));
-    if (!LogIn(server)) login = deadline.Failure();
+    if (!target_->LogIn(mysql_.get(), target_->endpoints[server.endpoint],
+                        server))
+      login = deadline.Failure();
     is_slow = deadline.has_passed();
   }
   if (login.error == CR_CONNECTION_ERROR) {  // Its text has a useless errno.
@@ -209,72 +185,49 @@ void MysqlConnection::Try(const Dialer::Winner& server) {
     if (is_first && login.error == CR_SSL_CONNECTION_ERROR)
       login.status = Permanent(login.status);
   }
-  const absl::Status status = login.status.ok() ? Prepare() : login.status;
+  bool is_refused = false;
+  const absl::Status status =
+      login.status.ok() ? Prepare(server, &is_refused) : login.status;
   if (status.ok()) {
     dialer_.Established();
     return dialer_.Confirm();
   }
   mysql_ = nullptr;
+  if (is_refused) return dialer_.Refused(status, PollLoop::Now());
   if (is_slow && dialer_.patience() < timeout)
     return dialer_.Postpone(PollLoop::Now());
   dialer_.Rejected(status, PollLoop::Now());
 }
 
-bool MysqlConnection::LogIn(const Dialer::Winner& server) {
-  const MysqlOptions& options = target_->options;
-  const Endpoint& endpoint = target_->endpoints[server.endpoint];
-  const auto set = [this](mysql_option option, auto value) {
-    mysql_options(mysql_.get(), option, &value);
-  };
-  const auto set_text = [this](mysql_option option, const std::string& text) {
-    if (!text.empty()) mysql_options(mysql_.get(), option, text.c_str());
-  };
-  set(MYSQL_OPT_PROTOCOL,
-      endpoint.is_path ? MYSQL_PROTOCOL_SOCKET : MYSQL_PROTOCOL_TCP);
-  set(MYSQL_OPT_LOCAL_INFILE, 0U);
-  set(MYSQL_OPT_MAX_ALLOWED_PACKET, MysqlReply::kSizeMax);
-  set_text(MYSQL_SET_CHARSET_NAME, "utf8mb4");
-  // The TLS handshake blocks in the socket. These return it to the deadline.
-  for (const mysql_option wait :
-       {MYSQL_OPT_CONNECT_TIMEOUT, MYSQL_OPT_READ_TIMEOUT,
-        MYSQL_OPT_WRITE_TIMEOUT})
-    set(wait, 1U);
-  // Without the verification, libmariadb would fall back to plain text.
-  set(MYSQL_OPT_SSL_ENFORCE, static_cast<my_bool>(options.tls));
-  set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, static_cast<my_bool>(options.tls));
-  set_text(MYSQL_OPT_SSL_CA, options.ca_file);
-  set_text(MYSQL_OPT_SSL_CERT, options.cert_file);
-  set_text(MYSQL_OPT_SSL_KEY, options.key_file);
-  if (!options.tls && !endpoint.is_path) {  // The others send the password.
-    set_text(MARIADB_OPT_RESTRICTED_AUTH,
-             "mysql_native_password,caching_sha2_password,sha256_password,"
-             "client_ed25519,parsec");
-  }
-  // libmariadb verifies the certificate against the host that it connects to.
-  const std::string& host = options.tls ? endpoint.host : server.address;
-  return mysql_real_connect(
-             mysql_.get(), endpoint.is_path ? nullptr : host.c_str(),
-             options.username.c_str(), server.credentials.password.c_str(),
-             options.database.c_str(), static_cast<unsigned>(endpoint.port),
-             endpoint.is_path ? endpoint.host.c_str() : nullptr,
-             CLIENT_FOUND_ROWS | CLIENT_MULTI_STATEMENTS |
-                 CLIENT_REMEMBER_OPTIONS) != nullptr;
-}
-
-absl::Status MysqlConnection::Prepare() {
+absl::Status MysqlConnection::Prepare(const Dialer::Winner& server,
+                                      bool* is_refused) {
   // Older servers lose prepared branches, or lack NOWAIT.
   const bool is_mariadb = mariadb_connection(mysql_.get()) != 0;
-  if (mysql_get_server_version(mysql_.get()) < (is_mariadb ? 100502 : 80000)) {
+  if (Mariadb().get_server_version(mysql_.get()) <
+      (is_mariadb ? 100502 : 80000)) {
     return absl::UnimplementedError(absl::StrCat(
-        "the server has the version ", mysql_get_server_info(mysql_.get()),
+        "the server has the version ", Mariadb().get_server_info(mysql_.get()),
         "; trivet needs MySQL 8 or MariaDB 10.5.2"));
   }
   MysqlQuery query(mysql_.get(), target_->options.answer_timeout);
   const MysqlReply reply = query.Run(absl::StrCat(
-      kSessionSettings, "SELECT ", kMysqlIsWritable, ", ", kMysqlIsDurable));
+      kSessionSettings, is_mariadb ? kMariadbSettings : kMysqlSettings,
+      "; SELECT ", kMysqlIsDurable));
   if (!reply.status.ok()) return reply.status;
-  if (reply.Number(0) == 0) return ReadOnlyError();
-  return set_up_(query, reply.Number(1) == 1);
+  absl::StatusOr<ServerView> view =
+      ViewMysqlServer(query, target_->endpoints[server.endpoint]);
+  if (!view.ok()) return view.status();
+  if (view->is_writable) {
+    absl::Status admitted =
+        AdmitMysqlPrimary(*target_, server.credentials.password, query, &*view);
+    *is_refused = !admitted.ok();
+    if (*is_refused) return admitted;
+  } else if (target_->use != MysqlTarget::Use::kReplica) {
+    return ReadOnlyError();
+  }
+  endpoint_ = server.endpoint;
+  view_ = *std::move(view);
+  return set_up_(query, reply.Number(0) == 1);
 }
 
 }  // namespace internal

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // MysqlConnection: one of trivet's own connections, which blocks. It connects
-// when it is used, to the first listed server that is writable.
+// when it is used, to the listed server that is the primary.
 //
 // Thread safety: thread-compatible. Use it in a lane, whose thread blocks the
 // SIGPIPE that a write with TLS can raise.
@@ -9,26 +9,23 @@
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_CONNECTION_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_CONNECTION_H_
 
-#include <mysql.h>
-
-#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/mysql/libmariadb.h"
+#include "src/adapters/mysql/mysql_primary.h"
 #include "src/adapters/mysql/mysql_query.h"
+#include "src/adapters/mysql/mysql_target.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/answer_timeout.h"
 #include "src/io/dialer.h"
-#include "src/io/endpoint.h"
+#include "src/io/primary_watch.h"
 #include "src/store/lanes.h"
-#include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -45,10 +42,6 @@ inline constexpr char kMysqlNotDurable[] =
     "the server can lose reported commits in a crash; set "
     "innodb_flush_log_at_trx_commit = 1, and with a binary log sync_binlog = 1";
 
-// MariaDB spells the value "OFF", and MySQL "0".
-inline constexpr char kMysqlIsWritable[] =
-    "CONCAT(@@read_only) IN ('0', 'OFF')";
-
 // A read-only server answers reads, and lets an administrator write. On one,
 // this first statement fails with ER_WRONG_VALUE_FOR_VAR, and `sql` does not
 // run.
@@ -56,21 +49,6 @@ inline std::string IfWritable(const std::string& sql) {
   return absl::StrCat("SET autocommit = IF(", kMysqlIsWritable, ", 1, 2); ",
                       sql);
 }
-
-// What all connections of one store share.
-struct MysqlTarget {
-  // kInvalidArgument: an option is invalid.
-  static absl::StatusOr<std::shared_ptr<const MysqlTarget>> Of(
-      const MysqlOptions& options);
-
-  MysqlOptions options;
-  std::vector<Endpoint> endpoints;
-  std::string name;  // Such as "shop (MySQL at HOST:PORT)".
-
-  // Until a server has accepted a connection, closed ports or unknown names are
-  // a permanent error: the address is probably wrong.
-  mutable std::atomic<bool> is_address_trusted{false};
-};
 
 class MysqlConnection {
  public:
@@ -83,23 +61,39 @@ class MysqlConnection {
   // own, unless the first is START TRANSACTION and the last COMMIT. They run at
   // READ COMMITTED, and wait for a row for at most 1 s. `changed`
   // counts the rows that an UPDATE matched. Errors name the server.
-  MysqlReply Run(const std::string& sql);
+  MysqlReply Run(const std::string& sql) { return Exchange(IfWritable(sql)); }
+
+  // The same for statements that MysqlTarget::Use::kReplica may run anywhere.
+  MysqlReply Read(const std::string& sql);
+
+  // Both make the next request reconnect. The second does so only if the
+  // address now leads to another server, and unless `is_urgent`, it looks at
+  // most once a second.
+  void Close();
+  void FollowAddress(bool is_urgent);
+
+  // Of the latest server that was admitted.
+  const std::string& instance() const { return view_.instance; }
 
   // See AnswerTimeout::Shorten.
   void ShortenTimeout(absl::Duration limit);
 
  private:
+  MysqlReply Exchange(const std::string& sql);
+  void EndTransaction();
   absl::Status Connect();
   void Try(const Dialer::Winner& server);
-  bool LogIn(const Dialer::Winner& server);
-  absl::Status Prepare();
+  absl::Status Prepare(const Dialer::Winner& server, bool* is_refused);
   void DropIfStale();
 
   const std::shared_ptr<const MysqlTarget> target_;
   const SetUp set_up_;
   Dialer dialer_;
   AnswerTimeout timeout_;
-  std::unique_ptr<MYSQL, void (*)(MYSQL*)> mysql_;
+  MysqlHandle mysql_{nullptr, nullptr};
+  size_t endpoint_ = 0;
+  ServerView view_;
+  MonotonicTime followed_at_ = MonotonicTime::InfinitePast();
   MonotonicTime used_at_;
 };
 

@@ -13,14 +13,15 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/adapters/mysql/mysql_branch.h"
-#include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_inventory.h"
 #include "src/adapters/mysql/mysql_own_connection.h"
 #include "src/adapters/mysql/mysql_prepared.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
+#include "src/adapters/mysql/mysql_target.h"
 #include "src/databases/inventory.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_options.h"
@@ -45,12 +46,16 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
 
   absl::Status EnsureId() override { return own_.Identify(); }
   const std::string& id() const override { return own_.identity().id; }
-  std::string display_name() const override { return own_.target().name; }
+  std::string display_name() const override {
+    const bool is_replica = own_.target().use == MysqlTarget::Use::kReplica;
+    return own_.target().name + (is_replica ? ", a replica" : "");
+  }
   bool can_prepare() const override { return true; }
   bool can_decide() const override { return true; }
 
   absl::StatusOr<std::vector<PreparedBranch>> ListPrepared() override {
     if (absl::Status known = EnsureId(); !known.ok()) return known;
+    if (absl::Status same = own_.CheckIdentity(); !same.ok()) return same;
     return ListMysqlBranches(own_);
   }
 
@@ -61,11 +66,12 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
   }
 
   // The first row decides. The upsert waits for one that is not yet committed.
+  // A server that has lost the address would lack that row.
   absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
-    const auto rows = RowsOf(absl::StrCat(
+    const auto rows = RowsOf(own_.RunAtCurrentAddress(absl::StrCat(
         "INSERT INTO trivet_decision (txn, finished) VALUES (", KeyOf(txn),
         ", ", kMysqlNow, ") ON DUPLICATE KEY UPDATE settled = settled + 1; ",
-        kSelectDecisions, "txn = ", KeyOf(txn)));
+        kSelectDecisions, "txn = ", KeyOf(txn))));
     if (!rows.ok()) return rows.status();
     if (!rows->empty()) return rows->front();
     return absl::UnavailableError(display_name() +
@@ -74,9 +80,9 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
 
   absl::StatusOr<std::vector<DecisionRow>> ReadDecisions(
       const TxnId* only) override {
-    return RowsOf(kSelectDecisions + (only == nullptr
-                                          ? "finished IS NULL"
-                                          : "txn = " + KeyOf(*only)));
+    return RowsOf(own_.Read(
+        kSelectDecisions +
+        (only == nullptr ? "finished IS NULL" : "txn = " + KeyOf(*only))));
   }
 
   absl::Status MarkFinished(const TxnId& txn) override {
@@ -114,8 +120,8 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
         .status;
   }
 
-  absl::StatusOr<std::vector<DecisionRow>> RowsOf(const std::string& sql) {
-    const MysqlReply reply = own_.Run(sql);
+  static absl::StatusOr<std::vector<DecisionRow>> RowsOf(
+      const MysqlReply& reply) {
     if (!reply.status.ok()) return reply.status;
     std::vector<DecisionRow> rows;
     for (const std::vector<std::string>& row : reply.rows) {
@@ -131,11 +137,11 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
 };
 
 absl::StatusOr<std::unique_ptr<MysqlDatabaseImpl>> NewMysqlDatabase(
-    const MysqlOptions& options, bool create, bool connect) {
-  auto target = MysqlTarget::Of(options);
+    const MysqlOptions& options, MysqlTarget::Use use, bool connect) {
+  auto target = MysqlTarget::Of(options, use);
   if (!target.ok()) return target.status();
-  auto database =
-      std::make_unique<MysqlDatabaseImpl>(*std::move(target), create);
+  auto database = std::make_unique<MysqlDatabaseImpl>(
+      *std::move(target), use == MysqlTarget::Use::kStore);
   absl::Status known = connect ? database->EnsureId() : absl::OkStatus();
   if (!known.ok()) return known;
   return database;
@@ -144,7 +150,10 @@ absl::StatusOr<std::unique_ptr<MysqlDatabaseImpl>> NewMysqlDatabase(
 }  // namespace
 
 absl::StatusOr<Inventory> TakeMysqlInventory(const MysqlOptions& options) {
-  auto database = NewMysqlDatabase(options, /*create=*/false, /*connect=*/true);
+  using Use = MysqlTarget::Use;
+  auto database = NewMysqlDatabase(options, Use::kInspection, /*connect=*/true);
+  if (absl::StrContains(database.status().message(), "the server is read-only"))
+    database = NewMysqlDatabase(options, Use::kReplica, /*connect=*/true);
   if (!database.ok()) return database.status();
   auto neighbors = (*database)->ListNeighbors();
   if (!neighbors.ok()) return neighbors.status();
@@ -158,12 +167,13 @@ absl::StatusOr<Inventory> TakeMysqlInventory(const MysqlOptions& options) {
 
 absl::StatusOr<std::unique_ptr<MysqlDatabase>> MysqlDatabase::Open(
     const MysqlOptions& options) {
-  return internal::NewMysqlDatabase(options, /*create=*/true, /*connect=*/true);
+  return internal::NewMysqlDatabase(options, internal::MysqlTarget::Use::kStore,
+                                    /*connect=*/true);
 }
 
 absl::StatusOr<std::unique_ptr<MysqlDatabase>> MysqlDatabase::OpenLazily(
     const MysqlOptions& options) {
-  return internal::NewMysqlDatabase(options, /*create=*/true,
+  return internal::NewMysqlDatabase(options, internal::MysqlTarget::Use::kStore,
                                     /*connect=*/false);
 }
 

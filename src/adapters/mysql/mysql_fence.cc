@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/substitute.h"
 #include "absl/time/time.h"
+#include "src/adapters/mysql/libmariadb.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/status.h"
@@ -27,12 +28,11 @@ constexpr char kRaiseFence[] = R"sql(
 INSERT INTO trivet_fence (resource, generation, token) VALUES ($0, $1, $2)
 ON DUPLICATE KEY UPDATE token = IF(generation = $1 AND token < $2, $2, token))sql";
 constexpr char kReadFence[] =
-    "SELECT generation, token FROM trivet_fence WHERE resource = $0 FOR UPDATE";
+    "SELECT generation, token FROM trivet_fence WHERE resource = $0 LIMIT 1 "
+    "FOR UPDATE";
 
 absl::Status CheckInTransaction(MYSQL* connection) {
-  unsigned flags = 0;
-  mariadb_get_info(connection, MARIADB_CONNECTION_SERVER_STATUS, &flags);
-  if ((flags & SERVER_STATUS_IN_TRANS) != 0) return absl::OkStatus();
+  if (internal::IsInTransaction(connection)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "no transaction is open; run START TRANSACTION first, and write the data "
       "in the same transaction");
@@ -43,8 +43,10 @@ absl::Status Admit(MYSQL* connection, std::string_view resource,
   absl::Status status =
       internal::CheckSize("the resource's name", resource, 0, 2048);
   status.Update(CheckFence(std::nullopt, token));
-  status.Update(internal::CheckNoReconnect(connection));
-  status.Update(CheckInTransaction(connection));
+  status.Update(internal::CheckCallersConnection(connection));
+  // Without autocommit, the first statement opens a transaction.
+  if (status.ok() && internal::HasAutocommit(connection))
+    status = CheckInTransaction(connection);
   if (!status.ok()) return status;
   internal::MysqlQuery query(connection, absl::InfiniteDuration());
   const std::string name = internal::MysqlBytes(resource);

@@ -2,12 +2,14 @@
 
 #include "src/adapters/mysql/mysql_lease_sql.h"
 
+#include <algorithm>
 #include <string>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/substitute.h"
 #include "absl/time/time.h"
 #include "src/adapters/mysql/mysql_query.h"
+#include "src/adapters/mysql/mysql_tables.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -49,8 +51,11 @@ constexpr char kBreakLease[] =
     "UPDATE trivet_lease SET lease_id = $2 "
     "WHERE name = $1 AND expires > $0 AND token = ";
 
+// The new row is not old enough to be deleted before its first grant.
 constexpr char kAddLock[] = R"sql(
-INSERT INTO trivet_lease VALUES ($1, 0, '', '', 0)
+INSERT INTO trivet_lease
+SELECT $1, GREATEST(IFNULL(lowest, 0), $0 - 1), '', '', 0
+FROM (SELECT MAX(token) AS lowest FROM trivet_lease WHERE name = '') AS f
 ON DUPLICATE KEY UPDATE token = token)sql";
 
 std::string LeaseSql(const std::string& text, const LeaseKey& key,
@@ -76,10 +81,12 @@ std::string MysqlInspectSql(const LeaseKey& key) {
   return LeaseSql(absl::StrCat(kSelectLease, "name = $1"), key);
 }
 std::string MysqlListSql(const std::string& prefix) {
-  return LeaseSql(
-      absl::StrCat(kSelectLease, "expires > $0 AND name >= $1 AND LEFT(name, ",
-                   prefix.size(), ") = $1 LIMIT ", LockBackend::kListedMax + 1),
-      {prefix, "", ""});
+  std::string last = prefix;
+  last.resize(std::max(last.size(), kLeaseTable.key_size), '\xff');
+  return LeaseSql(absl::StrCat(kSelectLease,
+                               "expires > $0 AND name BETWEEN $1 AND $2 LIMIT ",
+                               LockBackend::kListedMax + 1),
+                  {prefix, last, ""});
 }
 std::string MysqlBreakSql(const std::string& lock, FencingToken token) {
   return LeaseSql(absl::StrCat(kBreakLease, token.value),

@@ -20,6 +20,7 @@
 #include "src/adapters/mysql/mysql_lease_sql.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
+#include "src/adapters/mysql/mysql_target.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/lease_timing.h"
 #include "trivet/adapters/mysql/mysql_options.h"

@@ -13,17 +13,24 @@
 #include <vector>
 
 #include "absl/functional/bind_front.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/adapters/mysql/libmariadb.h"
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
+#include "src/adapters/mysql/mysql_target.h"
 #include "src/internal/crc32c.h"
+#include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/io/poll_loop.h"
+#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -31,6 +38,41 @@ namespace internal {
 namespace {
 
 constexpr size_t kBatch = 500;  // Rows that one transaction deletes.
+
+constexpr char kReadIdentity[] =
+    "SELECT id, DATABASE() FROM trivet_identity WHERE name = 'id'";
+
+absl::Status CheckCanPrepare(MysqlQuery& query) {
+  MYSQL* const mysql = query.connection();
+  // Before that version, a crash can leave XA at odds with the binary log.
+  if (mariadb_connection(mysql) == 0 &&
+      Mariadb().get_server_version(mysql) < 80030) {
+    return absl::UnimplementedError(absl::StrCat(
+        "the server has the version ", Mariadb().get_server_info(mysql),
+        "; transactions need MySQL 8.0.30"));
+  }
+  const MysqlReply galera = query.Run("SHOW GLOBAL VARIABLES LIKE 'wsrep_on'");
+  if (galera.Text(1) != "ON") return galera.status;
+  return absl::UnimplementedError(
+      "the server is a node of Galera, which has no XA; transactions need a "
+      "primary with ordinary replicas");
+}
+
+// A missing right must show now, and not first after a crash.
+absl::Status CheckRights(MysqlQuery& query) {
+  for (const char* const sql :
+       {"INSERT INTO trivet_decision (txn) SELECT '' FROM DUAL WHERE 0",
+        "UPDATE trivet_decision SET settled = settled WHERE 0",
+        "DELETE FROM trivet_decision WHERE 0",
+        "INSERT INTO trivet_branch SELECT '', '', 0 FROM DUAL WHERE 0",
+        "DELETE FROM trivet_branch WHERE 0", kMysqlSync}) {
+    const MysqlReply reply = query.Run(sql);
+    // The server checks the right before it waits for a locked table.
+    if (!reply.status.ok() && reply.error != ER_LOCK_WAIT_TIMEOUT)
+      return reply.status;
+  }
+  return absl::OkStatus();
+}
 
 }  // namespace
 
@@ -46,7 +88,7 @@ MysqlOwnConnection::MysqlOwnConnection(
           1, target_, absl::bind_front(&MysqlOwnConnection::SetUp, this))) {}
 
 absl::Status MysqlOwnConnection::Identify() {
-  return is_identified_ ? absl::OkStatus() : Run("DO 0").status;
+  return is_identified_ ? absl::OkStatus() : Read("DO 0").status;
 }
 
 const MysqlIdentity& MysqlOwnConnection::identity() const {
@@ -55,10 +97,56 @@ const MysqlIdentity& MysqlOwnConnection::identity() const {
 }
 
 MysqlReply MysqlOwnConnection::Run(const std::string& sql) {
+  return InLane([&](MysqlConnection& mysql) { return mysql.Run(sql); });
+}
+
+MysqlReply MysqlOwnConnection::Read(const std::string& sql) {
+  return InLane([&](MysqlConnection& mysql) { return mysql.Read(sql); });
+}
+
+MysqlReply MysqlOwnConnection::RunAtCurrentAddress(const std::string& sql) {
+  return InLane([&](MysqlConnection& mysql) {
+    mysql.FollowAddress(/*is_urgent=*/false);
+    return mysql.Run(sql);
+  });
+}
+
+absl::Status MysqlOwnConnection::CheckIdentity() {
+  const auto check = [&](MysqlConnection& mysql) {
+    MysqlReply row = mysql.Read(kReadIdentity);
+    if (!row.status.ok() || row.Text(0) == identity().stored) return row;
+    mysql.Close();
+    return mysql.Read("DO 0");  // SetUpIdentity has the error.
+  };
+  return InLane(check).status;
+}
+
+bool MysqlOwnConnection::IsAt(const std::string& instance) {
+  const PlainLock lock(&mu_);
+  return !is_replaced_ && instance == instance_;
+}
+
+absl::Status MysqlOwnConnection::CheckPeer(const std::string& instance) {
+  if (IsAt(instance)) return absl::OkStatus();
+  const MysqlReply reply = InLane([](MysqlConnection& mysql) {
+    mysql.FollowAddress(/*is_urgent=*/true);
+    return mysql.Run("DO 0");
+  });
+  if (!reply.status.ok() || IsAt(instance)) return reply.status;
+  return absl::FailedPreconditionError(
+      "the connection leads to another server than the address of "
+      "MysqlDatabase::Open, perhaps to a copy or a former primary, so the "
+      "branch could not be recovered; reconnect it to that address");
+}
+
+MysqlReply MysqlOwnConnection::InLane(
+    absl::FunctionRef<MysqlReply(MysqlConnection&)> call) {
   using Result = absl::StatusOr<MysqlReply>;
-  const auto run = [&sql](MysqlConnection& mysql) -> Result {
-    MysqlReply reply = mysql.Run(sql);
+  const auto run = [this, call](MysqlConnection& mysql) -> Result {
+    MysqlReply reply = call(mysql);
     if (reply.is_lost) return reply.status;
+    const PlainLock lock(&mu_);
+    instance_ = mysql.instance();
     return reply;
   };
   Result result =
@@ -86,24 +174,37 @@ absl::Status MysqlOwnConnection::Delete(const MysqlTable& table,
 
 absl::Status MysqlOwnConnection::DeleteOld(const MysqlTable& table,
                                            const char* time_column) {
-  constexpr int kBatchesMax = 200;  // Recovery must get to its other work.
-  for (int batch = 0; batch < kBatchesMax; ++batch) {
-    const MysqlReply old = Run(absl::StrCat(
-        "SELECT ", table.key, " FROM ", table.name, " WHERE ", time_column,
-        " < ", kMysqlNow, " - ", kMysqlRetention, " LIMIT ", kBatch));
+  const MonotonicTime end = PollLoop::Now() + absl::Milliseconds(250);
+  const std::string select = absl::StrCat(
+      "SELECT ", table.key, " FROM ", table.name, " WHERE ", time_column, " < ",
+      kMysqlNow, " - ", kMysqlRetention, " LIMIT ", kBatch);
+  MysqlReply old = Run(select);
+  if (old.rows.empty()) return old.status;
+  const std::string turn = absl::StrCat(
+      "CONVERT(", MysqlBytes("trivet." + identity().id), " USING utf8mb4)");
+  const MysqlReply taken = Run(absl::StrCat("SELECT GET_LOCK(", turn, ", 0)"));
+  if (taken.Number(0) == 0) return taken.status;
+  absl::Status status;
+  while (status.ok() && !old.rows.empty()) {
     std::vector<std::string> keys;
     keys.reserve(old.rows.size());
     for (const auto& row : old.rows) keys.push_back(row[0]);
-    absl::Status status = old.status.ok() ? Delete(table, keys) : old.status;
-    if (!status.ok() || keys.size() < kBatch) return status;
+    status = Delete(table, keys);
+    if (PollLoop::Now() >= end) break;
+    old = Run(select);
+    status.Update(old.status);
   }
-  return absl::OkStatus();
+  status.Update(Run(absl::StrCat("DO RELEASE_LOCK(", turn, ")")).status);
+  return status;
 }
 
 absl::Status MysqlOwnConnection::SetUp(MysqlQuery& query, bool is_durable) {
   // The tool must be able to look at such a server.
   if (!is_durable && create_)
     return Permanent(absl::FailedPreconditionError(kMysqlNotDurable));
+  if (absl::Status fit = create_ ? CheckCanPrepare(query) : absl::OkStatus();
+      !fit.ok())
+    return fit;
   const MysqlReply listed = query.Run("XA RECOVER");
   if (listed.error == ER_XAER_RMERR) {  // MySQL's text does not name the cause.
     return absl::PermissionDeniedError(
@@ -117,30 +218,17 @@ absl::Status MysqlOwnConnection::SetUp(MysqlQuery& query, bool is_durable) {
        {&kIdentityTable, &kDecisionTable, &kBranchTable, &kSyncTable}) {
     if (status.ok()) status = EnsureMysqlTable(query, *table, creates);
   }
-  if (status.ok() && creates) {
-    // A missing right must show now, and not first after a crash.
-    status = query
-                 .Run(
-                     "INSERT INTO trivet_decision (txn) SELECT '' FROM DUAL "
-                     "WHERE 0; UPDATE trivet_decision SET settled = settled "
-                     "WHERE 0; DELETE FROM trivet_decision WHERE 0; "
-                     "INSERT INTO trivet_branch SELECT '', '', 0 FROM DUAL "
-                     "WHERE 0; DELETE FROM trivet_branch WHERE 0; " +
-                     std::string(kMysqlSync))
-                 .status;
-  }
+  if (status.ok() && creates) status = CheckRights(query);
   return status.ok() ? SetUpIdentity(query) : status;
 }
 
 absl::Status MysqlOwnConnection::SetUpIdentity(MysqlQuery& query) {
-  constexpr char kRead[] =
-      "SELECT id, DATABASE() FROM trivet_identity WHERE name = 'id'";
-  MysqlReply row = query.Run(kRead);
+  MysqlReply row = query.Run(kReadIdentity);
   if (row.status.ok() && row.rows.empty() && create_ && !is_identified_) {
     row =
         query.Run(absl::StrCat("INSERT IGNORE INTO trivet_identity VALUES "
                                "('id', '",
-                               UniqueId(), "'); ", kRead));
+                               UniqueId(), "'); ", kReadIdentity));
   }
   if (!row.status.ok()) return row.status;
   if (!is_identified_ && !row.rows.empty()) {
@@ -148,8 +236,8 @@ absl::Status MysqlOwnConnection::SetUpIdentity(MysqlQuery& query) {
                  mariadb_connection(query.connection()) != 0};
     is_identified_ = true;
   }
-  if (is_identified_ && row.Text(0) == identity_.stored)
-    return absl::OkStatus();
+  is_replaced_ = !is_identified_ || row.Text(0) != identity_.stored;
+  if (!is_replaced_) return absl::OkStatus();
   return Permanent(absl::FailedPreconditionError(absl::StrCat(
       "trivet_identity has the id ", Quoted(row.Text(0)), " in place of ",
       Quoted(identity_.stored),

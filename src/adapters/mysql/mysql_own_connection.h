@@ -14,10 +14,14 @@
 #include <string>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
+#include "src/adapters/mysql/mysql_target.h"
+#include "src/internal/plain_mutex.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -49,16 +53,28 @@ class MysqlOwnConnection {
   const MysqlIdentity& identity() const;
   const MysqlTarget& target() const { return *target_; }
 
-  // See MysqlConnection::Run.
+  // See MysqlConnection.
   MysqlReply Run(const std::string& sql);
+  MysqlReply Read(const std::string& sql);
+  MysqlReply RunAtCurrentAddress(const std::string& sql);
+
+  // Fails if trivet_identity has changed.
+  absl::Status CheckIdentity();
+
+  // Fails unless this connection leads to the server with that kMysqlInstance,
+  // and has found the known identity there.
+  absl::Status CheckPeer(const std::string& instance);
 
   // Both delete each row with a statement of its own. Even for a list of keys,
   // the server may scan, and then waits for the rows of prepared branches.
+  // DeleteOld works for about 0.25 s, in one process at a time.
   absl::Status Delete(const MysqlTable& table,
                       const std::vector<std::string>& keys);
   absl::Status DeleteOld(const MysqlTable& table, const char* time_column);
 
  private:
+  MysqlReply InLane(absl::FunctionRef<MysqlReply(MysqlConnection&)> call);
+  bool IsAt(const std::string& instance);
   absl::Status SetUp(MysqlQuery& query, bool is_durable);
   absl::Status SetUpIdentity(MysqlQuery& query);
 
@@ -66,6 +82,9 @@ class MysqlOwnConnection {
   const bool create_;
   MysqlIdentity identity_;  // Written once, before `is_identified_`.
   std::atomic<bool> is_identified_{false};
+  std::atomic<bool> is_replaced_{false};  // The server has another identity.
+  PlainMutex mu_;
+  std::string instance_ ABSL_GUARDED_BY(mu_);  // Of the last answer.
   const std::shared_ptr<MysqlLanes> lane_;
 };
 

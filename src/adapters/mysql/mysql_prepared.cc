@@ -23,6 +23,7 @@
 #include "src/adapters/mysql/mysql_own_connection.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
+#include "src/databases/retry_cause.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 
@@ -46,17 +47,27 @@ std::string ReminderOf(const std::string& word) { return "!" + word; }
 // By their words. A branch without a row has no value.
 using Branches = std::map<std::string, std::optional<Database::PreparedBranch>>;
 
+absl::Status ErrorOfList(const MysqlReply& reply) {
+  if (reply.error != ER_LOCK_WAIT_TIMEOUT) return reply.status;
+  return WithRetryCause(absl::UnavailableError(absl::StrCat(
+                            reply.status.message(),
+                            "; a statement such as OPTIMIZE or ALTER has "
+                            "locked trivet_branch. If this lasts, it waits for "
+                            "a prepared branch: KILL that statement")),
+                        RetryCause::kLockTimeout);
+}
+
 absl::StatusOr<Branches> FindBranches(MysqlOwnConnection& own) {
   Branches branches;
   // Its columns are the format, the sizes of the two halves, and both halves.
-  MysqlReply reply = own.Run("XA RECOVER");
-  if (!reply.status.ok()) return reply.status;
+  MysqlReply reply = own.Read("XA RECOVER");
+  if (!reply.status.ok()) return ErrorOfList(reply);
   for (const std::vector<std::string>& xid : reply.rows) {
     const std::string word = xid.back().substr(0, kWordSize);
     if (xid.back() == word + own.identity().id) branches[word];
   }
-  reply = own.Run("SELECT xid FROM trivet_branch WHERE xid LIKE '!%'");
-  if (!reply.status.ok()) return reply.status;
+  reply = own.Read("SELECT xid FROM trivet_branch WHERE xid LIKE '!%'");
+  if (!reply.status.ok()) return ErrorOfList(reply);
   for (const auto& row : reply.rows) branches[row[0].substr(1)];
   if (branches.empty()) return branches;
 
@@ -66,8 +77,8 @@ absl::StatusOr<Branches> FindBranches(MysqlOwnConnection& own) {
   for (const auto& [word, none] : branches)
     absl::StrAppend(&sql, MysqlBytes(word), ",");
   sql.back() = ')';
-  reply = own.Run(sql);
-  if (!reply.status.ok()) return reply.status;
+  reply = own.Read(sql);
+  if (!reply.status.ok()) return ErrorOfList(reply);
   for (const std::vector<std::string>& row : reply.rows) {
     const auto txn = TxnId::Parse(row.size() == 3 ? row[1] : "");
     int64_t age = 0;
@@ -124,9 +135,9 @@ absl::StatusOr<std::vector<Database::PreparedBranch>> ListMysqlBranches(
 
 absl::StatusOr<std::vector<std::string>> ListMysqlNeighbors(
     MysqlOwnConnection& own) {
-  const MysqlReply xids = own.Run("XA RECOVER");
+  const MysqlReply xids = own.Read("XA RECOVER");
   if (!xids.status.ok()) return xids.status;
-  const MysqlReply databases = own.Run("SHOW DATABASES");
+  const MysqlReply databases = own.Read("SHOW DATABASES");
   if (!databases.status.ok()) return databases.status;
   std::vector<std::string> neighbors;
   for (const std::vector<std::string>& xid : xids.rows) {

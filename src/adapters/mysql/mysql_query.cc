@@ -8,6 +8,7 @@
 #include <mysqld_error.h>
 #include <sys/poll.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -21,6 +22,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/mysql/libmariadb.h"
 #include "src/internal/status.h"
 #include "src/internal/strings.h"
 #include "src/io/poll_loop.h"
@@ -32,6 +34,12 @@ namespace {
 
 // libmariadb passes no argument of ours to its wait function.
 thread_local MysqlDeadline* current_deadline = nullptr;
+
+unsigned StatusFlags(MYSQL* connection) {
+  unsigned flags = 0;
+  mariadb_get_info(connection, MARIADB_CONNECTION_SERVER_STATUS, &flags);
+  return flags;
+}
 
 absl::Status MysqlError(unsigned error, const std::string& text) {
   constexpr unsigned kNeedsTls = 3159;
@@ -76,6 +84,12 @@ absl::Status MysqlError(unsigned error, const std::string& text) {
       return Permanent(absl::UnavailableError(
           text + "; the reply is not from MySQL; check the address"));
     case CR_SSL_CONNECTION_ERROR:
+      if (absl::StrContains(text, "Validation of SSL server certificate")) {
+        return Permanent(absl::UnavailableError(
+            text +
+            "; it is not for this host name. For one that MySQL has "
+            "made itself, use ssl-mode=VERIFY_CA"));
+      }
       if (absl::StrContains(text, "certificate") ||
           absl::StrContains(text, "SSL is required"))
         return Permanent(absl::UnavailableError(text));
@@ -91,21 +105,20 @@ std::string MysqlBytes(std::string_view bytes) {
   return absl::StrCat("X'", absl::BytesToHexString(Sv(bytes)), "'");
 }
 
-absl::Status CheckNoReconnect(MYSQL* connection) {
-  my_bool reconnects = 0;
-  mysql_get_option(connection, MYSQL_OPT_RECONNECT, &reconnects);
-  if (reconnects == 0) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      "the connection has MYSQL_OPT_RECONNECT, so statements after a reconnect "
-      "would commit alone; switch it off");
+bool IsInTransaction(MYSQL* connection) {
+  return (StatusFlags(connection) & SERVER_STATUS_IN_TRANS) != 0;
+}
+
+bool HasAutocommit(MYSQL* connection) {
+  return (StatusFlags(connection) & SERVER_STATUS_AUTOCOMMIT) != 0;
 }
 
 MysqlReply MysqlReply::FailureOf(MYSQL* connection) {
-  const unsigned error = mysql_errno(connection);
-  return {MysqlError(error, absl::StrCat(mysql_error(connection), " (error ",
-                                         error, ")")),
+  const unsigned error = Mariadb().error_number(connection);
+  return {MysqlError(error, absl::StrCat(Mariadb().error(connection),
+                                         " (error ", error, ")")),
           error,
-          mysql_get_socket(connection) < 0 || error == CR_SERVER_LOST ||
+          Mariadb().get_socket(connection) < 0 || error == CR_SERVER_LOST ||
               error == CR_SERVER_GONE_ERROR};
 }
 
@@ -113,9 +126,15 @@ std::string MysqlReply::Text(size_t column) const {
   return rows.empty() || column >= rows[0].size() ? "" : rows[0][column];
 }
 
+std::string MysqlReply::Ascii(size_t column) const {
+  std::string text = Text(column);
+  text.erase(std::remove(text.begin(), text.end(), '\0'), text.end());
+  return text;
+}
+
 uint64_t MysqlReply::Number(size_t column) const {
   uint64_t number = 0;
-  return absl::SimpleAtoi(Text(column), &number) ? number : 0;
+  return absl::SimpleAtoi(Ascii(column), &number) ? number : 0;
 }
 
 MysqlDeadline::MysqlDeadline(MYSQL* connection, absl::Duration timeout)
@@ -127,14 +146,14 @@ MysqlDeadline::MysqlDeadline(MYSQL* connection, absl::Duration timeout)
                     static_cast<void*>(&users_wait_));
   mysql_optionsv(connection, MARIADB_OPT_IO_WAIT, &Wait);
   // With TLS, libmariadb would block in the socket instead of calling Wait.
-  if (mysql_get_ssl_cipher(connection) == nullptr) return;
-  socket_flags_ = fcntl(mysql_get_socket(connection), F_GETFL);
-  fcntl(mysql_get_socket(connection), F_SETFL, socket_flags_ | O_NONBLOCK);
+  if (Mariadb().get_ssl_cipher(connection) == nullptr) return;
+  socket_flags_ = fcntl(Mariadb().get_socket(connection), F_GETFL);
+  fcntl(Mariadb().get_socket(connection), F_SETFL, socket_flags_ | O_NONBLOCK);
 }
 
 MysqlDeadline::~MysqlDeadline() {
   if (socket_flags_ >= 0)
-    fcntl(mysql_get_socket(connection_), F_SETFL, socket_flags_);
+    fcntl(Mariadb().get_socket(connection_), F_SETFL, socket_flags_);
   mysql_optionsv(connection_, MARIADB_OPT_IO_WAIT, users_wait_);
   current_deadline = nullptr;
 }
@@ -156,7 +175,7 @@ MysqlReply MysqlDeadline::Failure() const {
 
 void MysqlQuery::Send(const std::string& sql) {
   const MysqlDeadline deadline(connection_, timeout_);
-  if (mysql_send_query(connection_, sql.data(), sql.size()) == 0) {
+  if (Mariadb().send_query(connection_, sql.data(), sql.size()) == 0) {
     ++in_flight_;
   } else {
     unsent_ = deadline.Failure();
@@ -169,29 +188,39 @@ MysqlReply MysqlQuery::Await() {
   const MysqlDeadline deadline(connection_, timeout_);
   MysqlReply reply;
   size_t size = 0;
-  bool is_ok =
-      mysql_read_query_result(connection_) == 0 && ReadResult(&reply, &size);
-  while (is_ok && mysql_more_results(connection_) != 0)
-    is_ok = mysql_next_result(connection_) == 0 && ReadResult(&reply, &size);
+  bool is_ok = Mariadb().read_query_result(connection_) == 0 &&
+               ReadResult(&reply, &size);
+  while (is_ok && Mariadb().more_results(connection_) != 0)
+    is_ok =
+        Mariadb().next_result(connection_) == 0 && ReadResult(&reply, &size);
   if (size <= MysqlReply::kSizeMax) return is_ok ? reply : deadline.Failure();
   return {absl::DataLossError("the reply has more than 16 MiB, the limit"), 0,
           true};
 }
 
+MysqlReply MysqlQuery::RunToEnd(const std::string& sql) {
+  if (mariadb_connection(connection_) == 0) return Run(sql);
+  skips_last_ = true;
+  MysqlReply reply = Run(sql + "; DO 0");
+  skips_last_ = false;
+  return reply;
+}
+
 bool MysqlQuery::ReadResult(MysqlReply* reply, size_t* size) {
-  if (mysql_field_count(connection_) == 0) {
-    reply->changed = mysql_affected_rows(connection_);
-    reply->insert_id = mysql_insert_id(connection_);
+  if (Mariadb().field_count(connection_) == 0) {
+    if (skips_last_ && Mariadb().more_results(connection_) == 0) return true;
+    reply->changed = Mariadb().affected_rows(connection_);
+    reply->insert_id = Mariadb().insert_id(connection_);
     return true;
   }
   const std::unique_ptr<MYSQL_RES, void (*)(MYSQL_RES*)> result(
-      mysql_use_result(connection_), &mysql_free_result);
+      Mariadb().use_result(connection_), Mariadb().free_result);
   if (result == nullptr) return false;
   reply->rows.clear();
-  while (MYSQL_ROW values = mysql_fetch_row(result.get())) {
-    const auto* const sizes = mysql_fetch_lengths(result.get());
+  while (MYSQL_ROW values = Mariadb().fetch_row(result.get())) {
+    const auto* const sizes = Mariadb().fetch_lengths(result.get());
     std::vector<std::string>& row = reply->rows.emplace_back();
-    for (size_t i = 0; i < mysql_num_fields(result.get()); ++i) {
+    for (size_t i = 0; i < Mariadb().num_fields(result.get()); ++i) {
       row.emplace_back(values[i] == nullptr ? "" : values[i], sizes[i]);
       *size += sizeof(std::string) + sizes[i];
     }
@@ -199,12 +228,13 @@ bool MysqlQuery::ReadResult(MysqlReply* reply, size_t* size) {
     mariadb_cancel(connection_);  // Or freeing the result would read the rest.
     return false;
   }
-  return mysql_errno(connection_) == 0;
+  return Mariadb().error_number(connection_) == 0;
 }
 
 // The read makes libmariadb notice, so that it does not write to the socket.
 void MysqlQuery::HangUp() {
-  if (mariadb_cancel(connection_) == 0) mysql_read_query_result(connection_);
+  if (mariadb_cancel(connection_) == 0)
+    Mariadb().read_query_result(connection_);
 }
 
 }  // namespace internal

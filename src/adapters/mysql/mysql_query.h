@@ -32,8 +32,9 @@ inline constexpr char kMysqlNow[] =
 // A literal that means `bytes` under every character set and sql_mode.
 TRIVET_EXPORT std::string MysqlBytes(std::string_view bytes);
 
-// kFailedPrecondition: statements after a reconnect would commit on their own.
-absl::Status CheckNoReconnect(MYSQL* connection);
+// Whether the last reply says that a transaction is open.
+bool IsInTransaction(MYSQL* connection);
+bool HasAutocommit(MYSQL* connection);
 
 struct MysqlReply {
   static constexpr size_t kSizeMax = size_t{16} << 20;
@@ -44,6 +45,8 @@ struct MysqlReply {
   // Of the first row; "" or 0 for NULL, and if there is none.
   std::string Text(size_t column) const;
   uint64_t Number(size_t column) const;
+  // Like Text for ASCII, even if the connection's results are UTF-16 or UTF-32.
+  std::string Ascii(size_t column) const;
 
   absl::Status status;
   unsigned error = 0;    // The number of the server's or the library's error.
@@ -93,6 +96,11 @@ class MysqlQuery {
     return Await();
   }
 
+  // Like Run, on a connection with CLIENT_MULTI_STATEMENTS. MariaDB reports a
+  // commit whose wait for a replica was killed as done, but it does not run the
+  // next statement. So this adds one, and fails if that is not answered.
+  MysqlReply RunToEnd(const std::string& sql);
+
   // Closes the socket. The server keeps a prepared branch, and ends any other.
   void HangUp();
 
@@ -104,6 +112,7 @@ class MysqlQuery {
   MYSQL* const connection_;
   const absl::Duration timeout_;
   int in_flight_ = 0;
+  bool skips_last_ = false;
   MysqlReply unsent_;  // Why the last Send failed.
 };
 

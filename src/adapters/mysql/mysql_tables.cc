@@ -2,6 +2,8 @@
 
 #include "src/adapters/mysql/mysql_tables.h"
 
+#include <mysqld_error.h>
+
 #include <string>
 
 #include "absl/status/status.h"
@@ -46,6 +48,13 @@ absl::Status EnsureMysqlTable(MysqlQuery& query, const MysqlTable& table,
   }
   if (found.Text(0) == "InnoDB" && found.Text(1) == key)
     return absl::OkStatus();
+  // MariaDB describes no table that an ALTER has locked.
+  if (found.Text(0).empty() || found.Text(1).empty()) {
+    const MysqlReply read =
+        query.Run(absl::StrCat("SELECT 1 FROM ", table.name, " LIMIT 0"));
+    if (read.error == ER_LOCK_WAIT_TIMEOUT) return absl::OkStatus();
+    if (read.is_lost) return read.status;
+  }
   return absl::UnimplementedError(absl::StrCat(
       table.name, " has the engine \"", found.Text(0), "\" and the key \"",
       found.Text(1), "\"; it must be: ", definition));

@@ -17,6 +17,7 @@
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
+#include "src/adapters/mysql/mysql_target.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/status.h"
 #include "src/store/lane_registers.h"

@@ -3,6 +3,7 @@ trivet_library(
   NAME postgres
   SOURCES postgres_blocking_connection.cc
           locks/postgres_client.cc
+          postgres_connect.cc
           locks/postgres_connection.cc
           locks/postgres_fence.cc
           locks/postgres_lock_backend.cc

@@ -5,14 +5,12 @@
 #include <arpa/inet.h>
 #include <libpq-fe.h>
 #include <netinet/in.h>
-#include <sys/poll.h>
 #include <sys/socket.h>
 
 #include <algorithm>
 #include <cstddef>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,14 +23,13 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_keywords.h"
-#include "src/adapters/postgres/postgres_result.h"
 #include "src/internal/argument_checks.h"
+#include "src/internal/fork_generation.h"
 #include "src/internal/url_blanks.h"
 #include "src/io/background_log.h"
 #include "src/io/dialer.h"
-#include "src/io/poll_loop.h"
+#include "src/io/primary_watch.h"
 #include "trivet/adapters/postgres/postgres_options.h"
-#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -145,30 +142,6 @@ std::vector<std::string> GetParameterList(const Parameters& parameters,
   return absl::StrSplit(list, ',');
 }
 
-// Returns nullopt if the server is silent for `patience`.
-std::optional<absl::Status> FinishConnecting(PGconn* connection,
-                                             absl::Duration timeout,
-                                             absl::Duration patience) {
-  PQsetErrorVerbosity(connection, PQERRORS_VERBOSE);
-  PQsetNoticeProcessor(
-      connection, [](void*, const char*) {}, nullptr);
-  const MonotonicTime end = PollLoop::Now() + timeout;
-  PollLoop::Wait wait{-1, POLLOUT};
-  while (PQstatus(connection) != CONNECTION_BAD) {
-    wait.fd = PQsocket(connection);
-    wait.until = std::min(end, PollLoop::Now() + patience);
-    if (!PollLoop::Block(wait)) {
-      if (wait.until < end) return std::nullopt;
-      return absl::UnavailableError("no answer for " +
-                                    absl::FormatDuration(timeout));
-    }
-    const PostgresPollingStatusType next = PQconnectPoll(connection);
-    if (next == PGRES_POLLING_OK) return absl::OkStatus();
-    wait.events = next == PGRES_POLLING_READING ? POLLIN : POLLOUT;
-  }
-  return ConnectError(connection);
-}
-
 }  // namespace
 
 bool IsPostgresKeyword(const std::string& word) {
@@ -213,31 +186,6 @@ PGconn* PostgresTarget::Connect(const Hosts& hosts,
     chosen["password"] = winner.credentials.password;
   }
   return StartConnection(chosen);
-}
-
-absl::StatusOr<PostgresTarget::Connection> PostgresTarget::ConnectAndWait()
-    const {
-  const Hosts hosts = ListHosts();
-  Dialer dialer(name, hosts.endpoints, Dialer::Goal::kAddress, credentials,
-                log);
-  while (dialer.status().ok()) {
-    PollLoop::Block(dialer.Next());
-    const auto winner = dialer.Advance(PollLoop::Now(), connect_timeout);
-    if (!winner.has_value()) continue;
-    Connection connection(Connect(hosts, *winner), PQfinish);
-    const std::optional<absl::Status> status =
-        FinishConnecting(connection.get(), connect_timeout, dialer.patience());
-    if (!status.has_value()) {
-      dialer.Postpone(PollLoop::Now());
-    } else if (!status->ok()) {
-      dialer.Rejected(*status, PollLoop::Now());
-    } else {
-      dialer.Established();
-      PQsetnonblocking(connection.get(), 1);  // So that sending can time out.
-      return connection;
-    }
-  }
-  return dialer.status();
 }
 
 std::string PostgresTarget::PlaceSql(const char* table) const {
@@ -312,6 +260,10 @@ absl::StatusOr<PostgresTarget> PostgresTargetOf(
   target.parameters["target_session_attrs"] = "primary";
   target.parameters["client_encoding"] = "UTF8";
   target.parameters.emplace("fallback_application_name", "trivet");
+  target.watch =
+      MakeForkSafe<PrimaryWatch>(options.answer_timeout,
+                                 "To go back to it on purpose, stop the later "
+                                 "servers, and restart this process");
   target.name = NameOfServers(each, absl::StrSplit(port, ','));
   return target;
 }

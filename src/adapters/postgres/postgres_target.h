@@ -13,14 +13,17 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/io/credentials.h"
 #include "src/io/dialer.h"
 #include "src/io/endpoint.h"
+#include "src/io/primary_watch.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
 #include "trivet/host/connection_log.h"
+#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -34,6 +37,7 @@ struct PostgresTarget {
   absl::Duration connect_timeout;
   CredentialSource credentials;
   ConnectionLog log;  // Does not block.
+  std::shared_ptr<PrimaryWatch> watch;
 
   // The hosts that libpq would try now, whether they come from `parameters`,
   // the environment or a service file. Looks up no name.
@@ -48,7 +52,12 @@ struct PostgresTarget {
 
   // Connects to the primary, and blocks meanwhile.
   using Connection = std::unique_ptr<PGconn, void (*)(PGconn*)>;
-  absl::StatusOr<Connection> ConnectAndWait() const;
+  absl::StatusOr<Connection> ConnectAndWait(ServerView* view = nullptr) const;
+
+  // The calls of `watch`, with probes of the listed hosts.
+  absl::Status Admit(const ServerView& own, const Credentials& loaded) const;
+  absl::Status Recheck(const ServerView& own, MonotonicTime now) const;
+  absl::Status RecheckAddress(const ServerView& own) const;
 
   // An SQL expression for where `table` is. Its value is the same on a standby,
   // and differs after a dump has been restored.

@@ -289,9 +289,14 @@ absl::StatusOr<MysqlOptions> MysqlOptionsOf(const StoreUrl& url) {
   in.FailIf(options.database.empty(), "names no database; use ", url.scheme,
             "://USER:PASSWORD@HOST/DATABASE");
   for (const char* const name : {"ssl-mode", "sslmode", "sslMode", "tls"}) {
-    in.Tolerate(name, {options.tls ? "verify_identity" : "disabled"},
-                "the scheme decides: mysqls has TLS and verifies the "
-                "certificate, and mysql has no TLS");
+    if (options.tls && absl::AsciiStrToLower(in.Take(name)) == "verify_ca") {
+      options.verify_host_name = false;
+      continue;
+    }
+    in.Tolerate(
+        name, {options.tls ? "verify_identity" : "disabled"},
+        "the scheme decides: mysqls has TLS and verifies the "
+        "certificate, with VERIFY_CA only its authority, and mysql has no TLS");
   }
   in.Tolerate("charset", {"utf8mb4"}, "trivet's connections use utf8mb4");
   in.Read("answer_timeout", &options.answer_timeout);

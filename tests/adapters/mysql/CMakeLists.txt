@@ -6,18 +6,20 @@ trivet_test(NAME mysql_conformance_test SOURCES mysql_conformance_test.cc DEPS $
                      MysqlVersionedStore_*)
 trivet_test(NAME mysql_nemesis_test SOURCES mysql_nemesis_test.cc DEPS ${deps}
             LABELS servers TIMEOUT 300)
+trivet_test(NAME mysql_rival_test SOURCES mysql_rival_test.cc DEPS ${deps} LABELS servers)
 
 if(NOT (TARGET trivet_cli_txn AND TARGET trivet_postgres AND TARGET trivet_sqlite))
   return()
 endif()
 trivet_test(NAME mysql_servers_test
-            SOURCES mysql_and_postgres.cc mysql_crash_test.cc mysql_database_test.cc
+            SOURCES mysql_administration_test.cc
+                    mysql_and_postgres.cc mysql_crash_test.cc mysql_database_test.cc
                     mysql_guide_test.cc mysql_store_test.cc mysql_tool_test.cc
                     ../databases/servers/two_servers.cc
             DEPS ${deps} trivet_cli_txn PostgreSQL::PostgreSQL SQLite3::SQLite3
                  ${CMAKE_DL_LIBS}
             LABELS servers TIMEOUT 900
-            LONG */MysqlCrashTest.* MysqlGuideTest.*
+            LONG */MysqlCrashTest.* MysqlGuideTest.* */MysqlAdministrationTest.*/Mysql
                  *.APlannedFailOverDuringACommitLosesNothing/Mysql
                  *.APromotedReplicaFinishesItsBranchOrReportsItLost/Mysql)
 target_compile_definitions(mysql_servers_test

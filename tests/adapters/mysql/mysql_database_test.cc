@@ -427,7 +427,8 @@ TEST_P(MysqlDatabaseTest, OldRowsExpireWhileABranchIsPrepared) {
       Root("INSERT INTO trivet_decision (txn, finished) VALUES ('old', 1)"),
       "");
   BeforeMysql("XA COMMIT", [&](auto...) {
-    EXPECT_EQ(bank.my_db->Expire(), absl::OkStatus());
+    for (int batch = 0; batch < 3; ++batch)
+      EXPECT_EQ(bank.my_db->Expire(), absl::OkStatus());
   });
   const TxnId id = bank.Move().value().id;
   EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch"), "1");

@@ -248,7 +248,23 @@ TEST_P(MysqlStoreTest, TlsVerifiesTheServerAndKeepsItsDeadline) {
                                        "&key=", files.File("client.key"));
   EXPECT_TRUE(absl::IsUnauthenticated(ErrorOfWait(at(kTestHost))));
   EXPECT_TRUE(Says(ErrorOfWait(at("127.0.0.1") + own), Code::kUnavailable,
+                   {"certificate", "VERIFY_CA"}));
+  const std::string only_ca = "&ssl-mode=VERIFY_CA";
+  EXPECT_EQ(StoreClient(at("127.0.0.1") + own + only_ca).Get("key").status(),
+            absl::OkStatus());
+  const Certificates strangers;
+  const auto with_ca = [&](int port) {
+    return absl::StrCat("mysqls://app:secret@127.0.0.1:", port,
+                        "/shop?ca=", strangers.File("ca.pem"), own, only_ca);
+  };
+  EXPECT_TRUE(Says(ErrorOfWait(with_ca(secure.port())), Code::kUnavailable,
                    {"certificate"}));
+  // No fall-back to plain text.
+  EXPECT_TRUE(
+      Says(ErrorOfWait(with_ca(server.port())), Code::kUnavailable, {"SSL"}));
+  EXPECT_TRUE(
+      Says(ErrorOfWait("mysqls://app@127.0.0.1/shop?ssl-mode=VERIFY_CA"),
+           Code::kInvalidArgument, {"ca=FILE"}));
   EXPECT_TRUE(Says(ErrorOfWait(absl::StrCat(at(kTestHost),
                                             "&cert=", files.File("client.pem"),
                                             "&key=", files.File("server.key"))),

@@ -71,6 +71,21 @@ TEST_P(MysqlToolTest, TheToolsCommandGetsTheDefaultSigpipe) {
   EXPECT_EQ(tool.Status(), 128 + 13) << tool.said();
 }
 
+TEST_P(MysqlToolTest, TheToolListsAReplicaAndChangesNothingThere) {
+  CrashBefore("XA COMMIT");
+  EXPECT_EQ(Root("SET GLOBAL read_only = 1"), "");
+  const std::vector<std::string> both = {
+      mysql.Url(), absl::StrCat("postgres://postgres@127.0.0.1:",
+                                postgres.port(), "/postgres?sslmode=disable")};
+  const std::string list = TxnTool({both});
+  EXPECT_THAT(list, HasSubstr("a replica"));
+  EXPECT_THAT(
+      TxnTool({both, list.substr(0, list.find('\n')), Decision::kCommit},
+              "commit"),
+      HasSubstr("read-only"));
+  EXPECT_EQ(Root("XA RECOVER"), "1");
+}
+
 }  // namespace
 }  // namespace mysql_tool_test
 }  // namespace trivet

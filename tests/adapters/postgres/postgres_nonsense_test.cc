@@ -101,7 +101,7 @@ const std::vector<std::string>& Words() {
 // To what it has heard the `heard`-th time, from 0 on.
 std::string Say(internal::SplitMix64* random, int heard) {
   if (heard == 0 && random->Next() % 8 != 0) return Welcome();
-  if (heard == 1 && random->Next() % 4 != 0) {
+  if ((heard == 1 || heard == 2) && random->Next() % 8 != 0) {
     const std::string row =
         random->Next() % 8 == 0
             ? Message('T', Int(0, 2)) + Message('D', Int(0, 2))

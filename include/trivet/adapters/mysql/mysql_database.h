@@ -37,6 +37,7 @@ class TRIVET_EXPORT MysqlDatabase : public Database {
   // connection for recovery. Fails like the first request of a
   // MysqlLockBackend, and with:
   //   kFailedPrecondition  The server does not sync each commit.
+  //   kUnimplemented       The server is a node of Galera, or is too old.
   //   kPermissionDenied    On MySQL, also without XA_RECOVER_ADMIN.
   static absl::StatusOr<std::unique_ptr<MysqlDatabase>> Open(
       const MysqlOptions& options);
@@ -49,10 +50,11 @@ class TRIVET_EXPORT MysqlDatabase : public Database {
   // Begins an XA transaction on your `connection` and adds it to `txn`. The
   // connection must come from libmariadb and lead to the same server as Open's.
   // Set an isolation level before this call. Until the transaction ends,
-  // innodb_lock_wait_timeout is at most 4 to 6 s, which ends deadlocks across
-  // databases. Fails like DatabaseTransaction::Join, and with:
+  // waits for rows and tables last at most 4 to 6 s, which ends deadlocks
+  // across databases, and wait_timeout is at most 60 s. Fails like
+  // DatabaseTransaction::Join, and with:
   //   kFailedPrecondition  A transaction is open, a result is unread, or the
-  //                        connection has MYSQL_OPT_RECONNECT.
+  //                        connection has MYSQL_OPT_RECONNECT or is Oracle's.
   //   kUnavailable         The connection is broken.
   virtual absl::Status Begin(st_mysql* connection,
                              DatabaseTransaction* txn) = 0;

@@ -21,8 +21,8 @@
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.
-//   kUnavailable         The server is unreachable, did not reply or is
-//                        read-only.
+//   kUnavailable         The server is unreachable, did not reply, is
+//                        read-only, or may not be the current primary.
 //   kUnauthenticated     The server rejects the user or the password.
 //   kPermissionDenied    The user lacks a privilege; the message names it.
 //   kNotFound            The database does not exist.

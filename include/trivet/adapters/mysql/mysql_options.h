@@ -19,8 +19,8 @@ TRIVET_NAMESPACE_BEGIN
 
 struct MysqlOptions {
   // A primary and its replicas, as "HOST:PORT" or "[ADDRESS]:PORT"; or the
-  // absolute path of a Unix socket. The client uses the first one whose
-  // read_only is off, so set read_only on all others.
+  // absolute path of a Unix socket. The client uses the one that accepts
+  // writes, so set read_only on all others.
   std::vector<std::string> endpoints = {"127.0.0.1:3306"};
 
   // Holds trivet's tables, and must exist. 1 to 64 letters, digits, '_', '$'
@@ -58,6 +58,11 @@ struct MysqlOptions {
 
   // Optional. Receives reconnects, fail-overs and skipped servers.
   ConnectionLog log = nullptr;
+
+  // With `tls` and `ca_file`, clear this to accept any certificate of that
+  // authority, such as the one that MySQL makes for itself. It needs
+  // libmariadb 3.3, and fails with kUnimplemented on a later one.
+  bool verify_host_name = true;
 };
 
 TRIVET_NAMESPACE_END

@@ -99,6 +99,7 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
   absl::Status CheckDecisionTable() override { return table_.Check(); }
   absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
     if (absl::Status known = EnsureId(); !known.ok()) return known;
+    own_->FollowAddress(/*is_urgent=*/false);  // A copy would lack the row.
     return table_.Settle(txn);
   }
   absl::StatusOr<std::vector<DecisionRow>> ReadDecisions(
@@ -136,12 +137,12 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
           adopt ? "Adopt: no transaction is open, or it has failed; use Begin"
                 : "Begin: a transaction is already open; end it, or use Adopt");
     }
-    // Each session is identified once.
+    // Each session is identified once for each server of our own connection.
     constexpr size_t kSessionsMax = 4096;
-    const std::string session =
-        absl::StrCat(PQhost(connection), "\n", PQhostaddr(connection), "\n",
-                     PQport(connection), "\n", PQdb(connection), "\n",
-                     PQuser(connection), "\n", PQbackendPID(connection));
+    const std::string session = absl::StrCat(
+        PQhost(connection), "\n", PQhostaddr(connection), "\n",
+        PQport(connection), "\n", PQdb(connection), "\n", PQuser(connection),
+        "\n", PQbackendPID(connection), "\n", own_->moves());
     {
       const MutexLock lock(&sessions_mu_);
       if (sessions_.count(session) > 0) return absl::OkStatus();

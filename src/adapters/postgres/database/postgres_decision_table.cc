@@ -29,10 +29,13 @@ INSERT INTO $0 (txn, finished) VALUES ($1, now())
 ON CONFLICT (txn) DO UPDATE SET txn = excluded.txn
 RETURNING txn, parts IS NOT NULL, parts)sql";
 
-// An abort must outlive the transaction that it stopped.
+// An abort must outlive the transaction that it stopped. Recovery waits for
+// this statement, so it is short and waits for no other process.
 constexpr char kExpire[] = R"sql(
-DELETE FROM $0 WHERE finished < least(now() - interval '1 day',
-  (SELECT min(xact_start) FROM pg_stat_activity)))sql";
+DELETE FROM $0 WHERE txn = ANY (ARRAY(
+  SELECT txn FROM $0 WHERE finished < least(now() - interval '1 day',
+    (SELECT min(xact_start) FROM pg_stat_activity))
+  LIMIT 10000 FOR UPDATE SKIP LOCKED)))sql";
 
 // What running the statements cannot show.
 constexpr char kTableFault[] = R"sql(

@@ -25,6 +25,8 @@
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
+#include "src/io/poll_loop.h"
+#include "src/io/primary_watch.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -41,7 +43,8 @@ SELECT concat_ws('.', 'pg', system_identifier, d.oid,
                      FROM 'trivet[.]name *= *([^[:space:]]+)')), ''),
            'UTF8')), 'hex'), 16)),
        current_user, d.oid, datname,
-       current_setting('max_prepared_transactions') <> '0', pg_backend_pid()
+       current_setting('max_prepared_transactions') <> '0', pg_backend_pid(),
+       extract(epoch FROM pg_postmaster_start_time())
 FROM pg_control_system(), pg_database d WHERE datname = current_database())sql";
 
 constexpr char kSchemasWith[] = R"sql(
@@ -77,13 +80,40 @@ absl::Status PostgresOwnConnection::Identify() {
   return is_identified_ ? absl::OkStatus() : Run("SELECT", false).status;
 }
 
-absl::Status PostgresOwnConnection::CheckPeer(PGconn* other) const {
+absl::Status PostgresOwnConnection::CheckPeer(PGconn* other) {
   const QueryReply reply =
       PostgresQuery(other, target_.answer_timeout)
           .Run(CheckStandbysSql(target_.answer_timeout) + ";" + kIdentify);
-  return reply.status.ok()
-             ? CheckSame(IdentityIn(reply, other, ServerOf(other)))
-             : WithContext(identity().name, reply.status);
+  if (!reply.status.ok()) return WithContext(identity().name, reply.status);
+  absl::Status status = CheckSame(IdentityIn(reply, other, ServerOf(other)));
+  const auto is_same_server = [&] {
+    const std::string own = view().instance;
+    return own.empty() || own == reply.Value(6);
+  };
+  if (!status.ok() || is_same_server()) return status;
+  FollowAddress(/*is_urgent=*/true);
+  status = Run("SELECT", false).status;
+  if (!status.ok() || is_same_server()) return status;
+  return absl::FailedPreconditionError(
+      absl::StrCat("the connection leads to ", ServerOf(other),
+                   ", which is a copy or a former primary of ", identity().name,
+                   ", so its branches could not be recovered; reconnect it to "
+                   "the address of PostgresDatabase::Open"));
+}
+
+ServerView PostgresOwnConnection::view() {
+  const MutexLock lock(&view_mu_);
+  return view_;
+}
+
+void PostgresOwnConnection::FollowAddress(bool is_urgent) {
+  if (IsForked()) return;
+  const MutexLock lock(&mu_);
+  if (connection_->handle() == nullptr ||
+      (!is_urgent && PollLoop::Now() < followed_at_ + absl::Seconds(1)))
+    return;
+  if (!target_.RecheckAddress(view()).ok()) connection_->Close();
+  followed_at_ = PollLoop::Now();
 }
 
 absl::Status PostgresOwnConnection::CheckSame(
@@ -148,6 +178,9 @@ QueryReply PostgresOwnConnection::Run(const std::string& sql, bool is_durable) {
   reply.status = CheckNotForked();
   if (!reply.status.ok()) return reply;
   const MutexLock lock(&mu_);
+  if (connection_->handle() != nullptr &&
+      !target_.Recheck(view(), PollLoop::Now()).ok())
+    connection_->Close();
   return connection_->Run(
       is_durable, [&](PostgresQuery* query, bool check_standbys) {
         QueryReply answer;
@@ -160,7 +193,8 @@ QueryReply PostgresOwnConnection::Run(const std::string& sql, bool is_durable) {
 }
 
 absl::StatusOr<PostgresTarget::Connection> PostgresOwnConnection::Connect() {
-  auto connection = target_.ConnectAndWait();
+  ServerView reached;
+  auto connection = target_.ConnectAndWait(&reached);
   if (!connection.ok()) return Named(Unmarked(connection.status()));
   const QueryReply reply =
       PostgresQuery(connection->get(), target_.answer_timeout).Run(kIdentify);
@@ -182,6 +216,9 @@ absl::StatusOr<PostgresTarget::Connection> PostgresOwnConnection::Connect() {
   // Another database at this address has none of the decisions.
   absl::Status same = CheckSame(found);
   if (!same.ok()) return same;
+  const MutexLock lock(&view_mu_);
+  if (view_.instance != reached.instance) ++moves_;
+  view_ = std::move(reached);
   return connection;
 }
 

@@ -14,6 +14,7 @@
 #include <libpq-fe.h>
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -26,7 +27,9 @@
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/fork_generation.h"
+#include "src/io/primary_watch.h"
 #include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -56,8 +59,15 @@ class PostgresOwnConnection : ForkGuard {
   }
 
   // Fails unless `other` has this database and user, and may write without
-  // waiting for a missing standby.
-  absl::Status CheckPeer(PGconn* other) const;
+  // waiting for a missing standby. A copy on another server does not count.
+  absl::Status CheckPeer(PGconn* other);
+
+  // Changes whenever this connection reaches another running server.
+  uint64_t moves() const { return moves_; }
+
+  // Reconnects if the address now leads to another server. Unless `is_urgent`,
+  // it looks at most once a second.
+  void FollowAddress(bool is_urgent);
 
   QueryReply Read(const std::string& sql);
 
@@ -81,6 +91,7 @@ class PostgresOwnConnection : ForkGuard {
 
  private:
   std::string Begin() const;
+  ServerView view();
   QueryReply Run(const std::string& sql, bool is_durable);
   absl::StatusOr<PostgresTarget::Connection> Connect();
   absl::Status CheckSame(const PostgresIdentity& other) const;
@@ -92,7 +103,13 @@ class PostgresOwnConnection : ForkGuard {
   PostgresIdentity identity_;  // Constant once `is_identified_` is set.
   std::atomic<bool> is_identified_{false};
 
+  std::atomic<uint64_t> moves_{0};
+  absl::Mutex view_mu_;  // Never held while a call blocks.
+  ServerView view_ ABSL_GUARDED_BY(view_mu_);
+
   absl::Mutex mu_;
+  MonotonicTime followed_at_ ABSL_GUARDED_BY(mu_) =
+      MonotonicTime::InfinitePast();
   const std::shared_ptr<PostgresBlockingConnection> connection_
       ABSL_GUARDED_BY(mu_);
 };

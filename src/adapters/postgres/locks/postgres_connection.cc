@@ -6,21 +6,26 @@
 #include <sys/poll.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
+#include "src/adapters/postgres/postgres_primary.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/internal/random.h"
+#include "src/io/background_call.h"
 #include "src/io/dialer.h"
 #include "src/io/poll_loop.h"
 #include "trivet/host/monotonic_time.h"
@@ -34,7 +39,7 @@ namespace {
 // an upsert sees the row that it waited for; at stricter levels it fails.
 constexpr char kBegin[] = "BEGIN ISOLATION LEVEL READ COMMITTED, READ WRITE";
 
-constexpr char kCommit[] = "COMMIT";
+constexpr char kCommitSql[] = "COMMIT";
 constexpr char kAsyncCommit[] = "SET LOCAL synchronous_commit TO off";
 
 // Applies the settings and returns the session's process id. They last for the
@@ -96,6 +101,7 @@ PostgresConnection::PostgresConnection(const PostgresTarget* target,
 
 void PostgresConnection::Close() {
   PQfinish(std::exchange(connection_, nullptr));
+  survey_ = nullptr;
   state_ = State::kDown;
   send_error_ = absl::OkStatus();
   syncs_due_ = 0;
@@ -110,6 +116,8 @@ absl::Status PostgresConnection::Disconnect(const absl::Status& why,
   if (is_up()) {
     dialer_.Lost(why, now);
     answer_timeout_.OnConnectionLost(now);
+  } else if (state_ == State::kSurveying) {
+    dialer_.Refused(why, now);
   } else if (now >= PostponeAt()) {
     dialer_.Postpone(now);
   } else {
@@ -133,6 +141,8 @@ void PostgresConnection::RefreshHosts() {
 }
 
 absl::Status PostgresConnection::Dial(const Dialer::Winner& winner) {
+  credentials_ = winner.credentials;
+  endpoint_ = winner.endpoint;
   connection_ = target_.Connect(hosts_, winner);
   if (connection_ == nullptr) {
     return absl::ResourceExhaustedError("out of memory");
@@ -148,7 +158,7 @@ absl::Status PostgresConnection::Dial(const Dialer::Winner& winner) {
 absl::Status PostgresConnection::PollDial() {
   switch (PQconnectPoll(connection_)) {
     case PGRES_POLLING_OK:
-      return StartHandshake();
+      return StartViewing();
     case PGRES_POLLING_READING:
       events_ = POLLIN;
       return absl::OkStatus();
@@ -160,16 +170,57 @@ absl::Status PostgresConnection::PollDial() {
   }
 }
 
+absl::Status PostgresConnection::StartViewing() {
+  state_ = State::kViewing;
+  view_ = PostgresViewOf(hosts_.endpoints[endpoint_], {});
+  if (PQsetnonblocking(connection_, 1) != 0 ||
+      PQsendQuery(connection_, kPostgresViewSql) != 1) {
+    return LastError("cannot send");
+  }
+  return Flush();
+}
+
+absl::Status PostgresConnection::ReadView() {
+  while (true) {
+    if (PQisBusy(connection_) != 0) return absl::OkStatus();
+    const PostgresResult result(PQgetResult(connection_));
+    if (result.get() == nullptr) break;
+    const ExecStatusType kind = PQresultStatus(result.get());
+    if (kind != PGRES_TUPLES_OK && kind != PGRES_FATAL_ERROR)
+      return LastError("unexpected reply");
+    if (PQntuples(result.get()) != 1) continue;
+    std::vector<std::string> row(static_cast<size_t>(PQnfields(result.get())));
+    for (size_t i = 0; i < row.size(); ++i)
+      row[i] = PQgetvalue(result.get(), 0, static_cast<int>(i));
+    view_ = PostgresViewOf(hosts_.endpoints[endpoint_], row);
+  }
+  state_ = State::kSurveying;
+  if (hosts_.endpoints.size() == 1)
+    return EndSurvey(target_.watch->Admit(view_, {}));
+  using Survey = BackgroundCall<bool>;
+  survey_ = std::make_unique<Survey>(
+      "cannot look at the other servers", Survey::OnDestroy::kWait,
+      [this]() -> Survey::Result {
+        absl::Status verdict = target_.Admit(view_, credentials_);
+        if (!verdict.ok()) return verdict;
+        return true;
+      });
+  return absl::OkStatus();
+}
+
+absl::Status PostgresConnection::EndSurvey(const absl::Status& verdict) {
+  survey_ = nullptr;
+  return verdict.ok() ? StartHandshake() : verdict;
+}
+
 absl::Status PostgresConnection::StartHandshake() {
   state_ = State::kHandshake;
   const int own_session = is_pooled_ ? 0 : PQbackendPID(connection_);
   const std::string setup_sql =
       absl::StrCat(LimitLockWaitsSql(target_.answer_timeout), setup_sql_,
                    Settings(own_session, target_.answer_timeout));
-  if (PQsetnonblocking(connection_, 1) != 0 ||
-      PQsendQuery(connection_, setup_sql.c_str()) != 1) {
+  if (PQsendQuery(connection_, setup_sql.c_str()) != 1)
     return LastError("cannot send");
-  }
   return Flush();
 }
 
@@ -222,7 +273,7 @@ void PostgresConnection::Run(
     sent = sent && Send(*statement, /*is_internal=*/false);
   }
   sent = sent && PQpipelineSync(connection_) == 1 &&
-         Send({kCommit, {}}, /*is_internal=*/true) &&
+         Send({kCommitSql, {}}, /*is_internal=*/true) &&
          PQpipelineSync(connection_) == 1;
   statements_ = statements.size();
   syncs_due_ = 2;
@@ -352,6 +403,11 @@ void PostgresConnection::ReadNotifications(Progress* progress) {
 
 PollLoop::Wait PostgresConnection::Next() const {
   if (state_ == State::kDown) return dialer_.Next();
+  if (survey_ != nullptr) {
+    return {survey_->fd(), POLLIN,
+            survey_->result().has_value() ? MonotonicTime::InfinitePast()
+                                          : MonotonicTime::InfiniteFuture()};
+  }
   PollLoop::Wait wait;
   wait.fd = PQsocket(connection_);
   wait.events = static_cast<short>(events_);  // NOLINT(google-runtime-int)
@@ -361,6 +417,17 @@ PollLoop::Wait PostgresConnection::Next() const {
                                   : Timeout(PollLoop::Now())));
   if (!send_error_.ok()) wait.until = MonotonicTime::InfinitePast();
   return wait;
+}
+
+absl::Status PostgresConnection::ReadInput(Progress* progress) {
+  if (PQconsumeInput(connection_) != 1) return LastError("connection lost");
+  absl::Status status = Flush();
+  if (!status.ok()) return status;
+  if (state_ == State::kViewing) return ReadView();
+  if (state_ == State::kHandshake) return ReadHandshake();
+  status = ReadResults(progress);
+  ReadNotifications(progress);
+  return status;
 }
 
 PostgresConnection::Progress PostgresConnection::Advance(int events,
@@ -375,22 +442,16 @@ PostgresConnection::Progress PostgresConnection::Advance(int events,
     if (!winner.has_value()) return progress;
     last_activity_ = now;
     status = Dial(*winner);
+  } else if (survey_ != nullptr) {
+    const std::optional<absl::StatusOr<bool>> verdict = survey_->result();
+    if (!verdict.has_value()) return progress;
+    last_activity_ = now;
+    status = EndSurvey(verdict->status());
   } else if (events != 0) {
     last_activity_ = now;
-    if (state_ == State::kDialing) {
-      status = PollDial();
-    } else {
-      if (PQconsumeInput(connection_) != 1)
-        status = LastError("connection lost");
-      if (status.ok()) status = Flush();
-      if (status.ok() && state_ == State::kHandshake) {
-        status = ReadHandshake();
-      } else if (status.ok()) {
-        status = ReadResults(&progress);
-        ReadNotifications(&progress);
-      }
-    }
+    status = state_ == State::kDialing ? PollDial() : ReadInput(&progress);
   }
+  if (status.ok() && is_idle()) status = target_.Recheck(view_, now);
   if (status.ok() && state_ != State::kDown && !is_idle() &&
       now >= std::min(last_activity_ + Timeout(now), PostponeAt())) {
     status = absl::UnavailableError(

@@ -3,10 +3,11 @@
 // PostgresConnection: a connection to PostgreSQL that reconnects automatically
 // and runs one transaction at a time.
 //
-//            Dial               connected                done
-//   kDown ----------> kDialing ----------> kHandshake --------> kUp
-//     ^                  |                    |                  |
-//     +--- after a pause +--------------------+------------------+
+//   kDown --> kDialing --> kViewing --> kSurveying --> kHandshake --> kUp
+//     ^          |            |             |              |           |
+//     +----------+------------+-------------+--------------+-----------+
+//
+// The two steps after kDialing ask the PrimaryWatch about the server.
 //
 //   BEGIN, statements, Sync, COMMIT, Sync  ------> pipelined
 //   results                                <------ one round trip
@@ -29,6 +30,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -38,8 +40,11 @@
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/io/answer_timeout.h"
+#include "src/io/background_call.h"
+#include "src/io/credentials.h"
 #include "src/io/dialer.h"
 #include "src/io/poll_loop.h"
+#include "src/io/primary_watch.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -95,7 +100,7 @@ class PostgresConnection {
   Progress Advance(int events, MonotonicTime now);
 
  private:
-  enum class State { kDown, kDialing, kHandshake, kUp };
+  enum class State { kDown, kDialing, kViewing, kSurveying, kHandshake, kUp };
   struct PendingResult {
     bool is_internal;      // Not one of the caller's statements.
     const char* prepares;  // The SQL being prepared, or null.
@@ -113,6 +118,10 @@ class PostgresConnection {
   void RefreshHosts();
   absl::Status Dial(const Dialer::Winner& winner);
   absl::Status PollDial();
+  absl::Status StartViewing();
+  absl::Status ReadView();
+  absl::Status EndSurvey(const absl::Status& verdict);
+  absl::Status ReadInput(Progress* progress);
   absl::Status StartHandshake();
   absl::Status ReadHandshake();
   absl::Status ReadResults(Progress* progress);
@@ -134,6 +143,11 @@ class PostgresConnection {
   PostgresTarget::Hosts hosts_;
   Dialer dialer_;
   AnswerTimeout answer_timeout_;
+
+  Credentials credentials_;  // Of this connection.
+  size_t endpoint_ = 0;
+  ServerView view_;
+  std::unique_ptr<BackgroundCall<bool>> survey_;
 
   PGconn* connection_ = nullptr;
   MonotonicTime last_activity_;  // Timeouts count from here.

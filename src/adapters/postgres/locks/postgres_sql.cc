@@ -61,16 +61,17 @@ WHERE lock = $1 AND lease_id <> ''
 // lost its last grants. If such a server's clock is behind, the token jumps by
 // 2^32.
 //
-// excluded.token is the time of the request.
+// The row without a name has a floor for the tokens of rows that were deleted.
 constexpr char kAcquire[] = R"sql(
 WITH asked AS MATERIALIZED (SELECT {now} AS at)
 INSERT INTO {lease} AS l (lock, token, lease_id, owner, ttl, until, clock)
-SELECT $1, at, $2, $3, $4, at + $4, {clock} FROM asked
+SELECT $1, greatest(at, (SELECT token + 1 FROM {lease} WHERE lock = '')),
+  $2, $3, $4, at + $4, {clock} FROM asked
 WHERE NOT EXISTS (SELECT FROM {lease} h
   WHERE h.lock = $1 AND h.lease_id NOT IN ('', $2) AND h.until > at)
 ON CONFLICT (lock) DO UPDATE SET
   token = CASE
-    WHEN l.lease_id = excluded.lease_id AND l.until > excluded.token
+    WHEN l.lease_id = excluded.lease_id AND l.until > {asked}
       THEN l.token
     WHEN l.token < excluded.token THEN excluded.token
     WHEN l.clock = excluded.clock THEN l.token + 1
@@ -78,12 +79,12 @@ ON CONFLICT (lock) DO UPDATE SET
   lease_id = excluded.lease_id,
   owner = excluded.owner,
   ttl = CASE
-    WHEN l.lease_id = excluded.lease_id AND l.until > excluded.token
+    WHEN l.lease_id = excluded.lease_id AND l.until > {asked}
       THEN greatest(l.ttl, excluded.ttl)
     ELSE excluded.ttl END,
   until = greatest(l.until, excluded.until),
   clock = excluded.clock
-WHERE l.lease_id IN ('', excluded.lease_id) OR l.until <= excluded.token
+WHERE l.lease_id IN ('', excluded.lease_id) OR l.until <= {asked}
 RETURNING token)sql";
 
 // Never shortens a lease.
@@ -140,6 +141,7 @@ PostgresSql::PostgresSql(std::string_view schema) {
         text,
         {{"{lease}", lease},
          {"{register}", registers},
+         {"{asked}", "excluded.until - excluded.ttl"},
          {"{now}", "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint"},
          {"{clock}",
           "(extract(epoch FROM pg_postmaster_start_time()) * "
@@ -157,7 +159,9 @@ PostgresSql::PostgresSql(std::string_view schema) {
   renew = sql(kRenew);
   release = sql(kRelease);
   inspect = sql(kSelectHeld) + " AND lock = $1";
-  list = sql(kSelectHeld) + " AND position($1 IN lock) = 1 LIMIT $2";
+  list = sql(kSelectHeld) +
+         " AND lock BETWEEN $1 AND $1 || decode(repeat('ff', 512), 'hex') "
+         "LIMIT $2";
   break_lease = sql(kBreak);
   poll = sql(kPollLease);
   read = sql(kRead);

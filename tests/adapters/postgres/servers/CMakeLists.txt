@@ -5,3 +5,8 @@ foreach(subject access fence hints lock_backend pooler waits conformance nemesis
                    PostgreSQL::PostgreSQL trivet_test_servers
               LABELS servers TIMEOUT 300)
 endforeach()
+if(TARGET trivet_databases)
+  trivet_test(NAME postgres_primary_test SOURCES postgres_primary_test.cc
+              DEPS trivet::postgres trivet::databases PostgreSQL::PostgreSQL trivet_test_servers
+              LABELS servers TIMEOUT 300)
+endif()

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Libmariadb: the functions of libmariadb whose names Oracle's libmysqlclient
+// has too. In a program that links both, the linker may bind these names to
+// Oracle's, whose connections have another layout. Call them only through
+// Mariadb().
+
+#ifndef TRIVET_SRC_ADAPTERS_MYSQL_LIBMARIADB_H_
+#define TRIVET_SRC_ADAPTERS_MYSQL_LIBMARIADB_H_
+
+#include <mysql.h>
+
+#include <memory>
+
+#include "absl/status/status.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+struct Libmariadb {
+  decltype(&mysql_affected_rows) affected_rows = &mysql_affected_rows;
+  decltype(&mysql_close) close = &mysql_close;
+  decltype(&mysql_errno) error_number = &mysql_errno;
+  decltype(&mysql_error) error = &mysql_error;
+  decltype(&mysql_fetch_lengths) fetch_lengths = &mysql_fetch_lengths;
+  decltype(&mysql_fetch_row) fetch_row = &mysql_fetch_row;
+  decltype(&mysql_field_count) field_count = &mysql_field_count;
+  decltype(&mysql_free_result) free_result = &mysql_free_result;
+  decltype(&mysql_get_client_version) get_client_version =
+      &mysql_get_client_version;
+  decltype(&mysql_get_server_info) get_server_info = &mysql_get_server_info;
+  decltype(&mysql_get_server_version) get_server_version =
+      &mysql_get_server_version;
+  decltype(&mysql_get_socket) get_socket = &mysql_get_socket;
+  decltype(&mysql_get_ssl_cipher) get_ssl_cipher = &mysql_get_ssl_cipher;
+  decltype(&mysql_init) init = &mysql_init;
+  decltype(&mysql_insert_id) insert_id = &mysql_insert_id;
+  decltype(&mysql_more_results) more_results = &mysql_more_results;
+  decltype(&mysql_next_result) next_result = &mysql_next_result;
+  decltype(&mysql_num_fields) num_fields = &mysql_num_fields;
+  decltype(&mysql_read_query_result) read_query_result =
+      &mysql_read_query_result;
+  decltype(&mysql_real_connect) real_connect = &mysql_real_connect;
+  decltype(&mysql_send_query) send_query = &mysql_send_query;
+  decltype(&mysql_server_init) server_init = &mysql_server_init;
+  decltype(&mysql_use_result) use_result = &mysql_use_result;
+  decltype(&mysql_warning_count) warning_count = &mysql_warning_count;
+
+  absl::Status status;  // If they cannot be found.
+  // The program's own connections are those of another library.
+  bool has_rival = false;
+};
+
+// The first call starts the library.
+const Libmariadb& Mariadb();
+
+using MysqlHandle = std::unique_ptr<MYSQL, void (*)(MYSQL*)>;
+inline MysqlHandle NewMysqlHandle() {
+  return {Mariadb().init(nullptr), Mariadb().close};
+}
+
+// kFailedPrecondition: the caller's connection is not libmariadb's, or its
+// statements after a reconnect would commit on their own.
+absl::Status CheckCallersConnection(MYSQL* connection);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_MYSQL_LIBMARIADB_H_

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/mysql/mysql_primary.h"
+
+#include <mysqld_error.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/substitute.h"
+#include "absl/time/time.h"
+#include "src/adapters/mysql/libmariadb.h"
+#include "src/adapters/mysql/mysql_query.h"
+#include "src/adapters/mysql/mysql_tables.h"
+#include "src/adapters/mysql/mysql_target.h"
+#include "src/io/credentials.h"
+#include "src/io/dialer.h"
+#include "src/io/endpoint.h"
+#include "src/io/poll_loop.h"
+#include "src/io/primary_watch.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+// $0 is the lowest generation. They follow the clock, so they rise after a
+// restore too.
+constexpr char kBeginGeneration[] = R"sql(
+INSERT INTO trivet_primary VALUES ('primary', $0, @@server_id)
+ON DUPLICATE KEY UPDATE generation = GREATEST(generation + 1, $0), server_id = @@server_id)sql";
+
+absl::StatusOr<ServerView> LookAt(const MysqlTarget& target,
+                                  const Endpoint& endpoint,
+                                  const CredentialSource& credentials,
+                                  absl::Duration timeout) {
+  const MonotonicTime end = PollLoop::Now() + timeout;
+  Dialer dialer(target.name, {endpoint}, Dialer::Goal::kAddress, credentials);
+  std::optional<Dialer::Winner> server;
+  while (!server.has_value()) {
+    if (!dialer.status().ok()) return dialer.status();
+    PollLoop::Block(dialer.Next());
+    server = dialer.Advance(PollLoop::Now(), timeout);
+  }
+  const MysqlHandle mysql = NewMysqlHandle();
+  {
+    const MysqlDeadline deadline(mysql.get(), end - PollLoop::Now());
+    if (!target.LogIn(mysql.get(), endpoint, *server))
+      return deadline.Failure().status;
+  }
+  MysqlQuery query(mysql.get(), end - PollLoop::Now());
+  return ViewMysqlServer(query, endpoint);
+}
+
+}  // namespace
+
+absl::StatusOr<ServerView> ViewMysqlServer(MysqlQuery& query,
+                                           const Endpoint& endpoint) {
+  const MysqlReply server =
+      query.Run(absl::StrCat("SELECT ", kMysqlInstance, ", ", kMysqlIsWritable,
+                             ", @@server_id LIMIT 1"));
+  if (!server.status.ok()) return server.status;
+  const MysqlReply row =
+      query.Run("SELECT generation, server_id FROM trivet_primary LIMIT 1");
+  if (!row.status.ok() && row.error != ER_NO_SUCH_TABLE &&
+      !absl::IsPermissionDenied(row.status))
+    return row.status;
+  return ServerView{
+      endpoint.ToString(), server.Ascii(0), server.Number(1) == 1, "",
+      row.Number(0),       row.Ascii(1),    server.Ascii(2)};
+}
+
+PrimaryWatch::Probes MysqlProbes(const MysqlTarget& target,
+                                 const CredentialSource& credentials) {
+  PrimaryWatch::Probes probes;
+  for (const Endpoint& endpoint : target.endpoints) {
+    probes.push_back({endpoint.ToString(), [&target, &endpoint, credentials](
+                                               absl::Duration timeout) {
+                        return LookAt(target, endpoint, credentials, timeout);
+                      }});
+  }
+  return probes;
+}
+
+absl::Status AdmitMysqlPrimary(const MysqlTarget& target,
+                               const std::string& password, MysqlQuery& query,
+                               ServerView* view) {
+  PrimaryWatch::Probes others;
+  for (PrimaryWatch::Probe& probe : MysqlProbes(target, {password})) {
+    if (probe.name != view->name) others.push_back(std::move(probe));
+  }
+  absl::Status status = target.watch->Admit(*view, others);
+  const uint64_t latest = target.watch->LatestGeneration(view->family);
+  if (!status.ok() || target.use != MysqlTarget::Use::kStore ||
+      (view->primary == view->self && view->generation >= latest))
+    return status;
+  status = EnsureMysqlTable(query, kPrimaryTable);
+  if (absl::IsPermissionDenied(status)) return absl::OkStatus();
+  if (!status.ok()) return status;
+  const MysqlReply begun = query.RunToEnd(absl::StrCat(
+      absl::Substitute(kBeginGeneration, absl::StrCat("GREATEST(", kMysqlNow,
+                                                      ", ", latest + 1, ")")),
+      "; SELECT generation FROM trivet_primary"));
+  if (absl::IsPermissionDenied(begun.status)) return absl::OkStatus();
+  if (!begun.status.ok()) return begun.status;
+  view->generation = begun.Number(0);
+  view->primary = view->self;
+  target.watch->Note(*view);
+  return absl::OkStatus();
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

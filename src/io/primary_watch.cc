@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/io/primary_watch.h"
+
+#include <sys/poll.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/plain_mutex.h"
+#include "src/io/dialer.h"
+#include "src/io/poll_loop.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+PrimaryWatch::PrimaryWatch(absl::Duration answer_timeout, std::string way_back)
+    : timeout_(std::min(answer_timeout / 2, absl::Seconds(2))),
+      way_back_(std::move(way_back)) {}
+
+absl::Status PrimaryWatch::Admit(const ServerView& own, const Probes& others) {
+  Looks looks;
+  {
+    const PlainLock lock(&mu_);
+    looks = Start(others);
+  }
+  for (const auto& [name, look] : looks) {
+    while (!look->result().has_value())
+      PollLoop::Block({look->fd(), POLLIN, MonotonicTime::InfiniteFuture()});
+  }
+  const PlainLock lock(&mu_);
+  recheck_at_ = PollLoop::Now() + kRecheckEvery;
+  Collect(looks);
+  See(own);
+  return Judge(own);
+}
+
+void PrimaryWatch::Note(const ServerView& own) {
+  const PlainLock lock(&mu_);
+  See(own);
+}
+
+uint64_t PrimaryWatch::LatestGeneration(const std::string& family) {
+  const PlainLock lock(&mu_);
+  return latest_[family].generation;
+}
+
+absl::Status PrimaryWatch::Recheck(const ServerView& own, MonotonicTime now,
+                                   absl::FunctionRef<Probes()> all) {
+  const PlainLock lock(&mu_);
+  if (rechecks_.empty() && now >= recheck_at_) {
+    recheck_at_ = now + kRecheckEvery;
+    silent_.clear();
+    rechecks_ = Start(all());
+  }
+  const auto has_ended = [](const auto& look) {
+    return look.second->result().has_value();
+  };
+  if (!rechecks_.empty() &&
+      std::all_of(rechecks_.begin(), rechecks_.end(), has_ended))
+    Collect(std::exchange(rechecks_, {}));
+  return Judge(own);
+}
+
+absl::Status PrimaryWatch::RecheckAddress(const ServerView& own,
+                                          const Probe& address) {
+  absl::StatusOr<ServerView> view = address.look(timeout_);
+  const PlainLock lock(&mu_);
+  if (view.ok()) See(*view);
+  return Judge(own);
+}
+
+PrimaryWatch::Looks PrimaryWatch::Start(const Probes& probes) const {
+  Looks looks;
+  for (const Probe& probe : probes) {
+    if (looks.count(probe.name) > 0) continue;
+    const absl::Duration timeout =
+        silent_.count(probe.name) > 0 ? std::min(timeout_, kStagger) : timeout_;
+    // kWait: a password function may use objects that die with the store.
+    looks[probe.name] = std::make_unique<Look>(
+        "cannot look at " + probe.name, Look::OnDestroy::kWait,
+        [look = probe.look, timeout]() -> Look::Result {
+          const MonotonicTime end = PollLoop::Now() + timeout;
+          Look::Result view = look(timeout);
+          if (view.ok() || PollLoop::Now() < end) return view;
+          return absl::DeadlineExceededError("it is silent");
+        });
+  }
+  return looks;
+}
+
+void PrimaryWatch::Collect(const Looks& looks) {
+  seen_.clear();
+  for (const auto& [name, look] : looks) {
+    const std::optional<Look::Result> view = look->result();
+    if (!view.has_value()) continue;
+    silent_.erase(name);
+    if (absl::IsDeadlineExceeded(view->status())) silent_.insert(name);
+    if (view->ok()) See(**view);
+  }
+}
+
+void PrimaryWatch::See(const ServerView& view) {
+  seen_[view.name] = view;
+  ServerView& latest = latest_[view.family];
+  if (view.generation > latest.generation) latest = view;
+}
+
+// A replica may lag within the reign of one primary, and that primary may be
+// restored from a backup.
+bool PrimaryWatch::IsLeftBehind(const ServerView& view) {
+  const ServerView& latest = latest_[view.family];
+  return view.generation > 0 && view.generation < latest.generation &&
+         view.primary != latest.primary && view.self != latest.primary;
+}
+
+absl::Status PrimaryWatch::Judge(const ServerView& own) {
+  if (own.instance.empty()) return absl::OkStatus();
+  if (IsLeftBehind(own)) {
+    return absl::UnavailableError(
+        absl::StrCat(own.name, " was left behind by a fail-over, as ",
+                     latest_[own.family].name,
+                     " has shown; rebuild it as a replica. ", way_back_));
+  }
+  for (const auto& [name, other] : seen_) {
+    if (!other.is_writable || other.instance == own.instance ||
+        IsLeftBehind(other))
+      continue;
+    if (name == own.name)
+      return absl::UnavailableError(name + " now leads to another server");
+    return absl::UnavailableError(absl::StrCat(
+        "both ", own.name, " and ", name,
+        " accept writes, and either may be the current primary; stop the "
+        "other one, make it a read-only replica, or list only one"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// PrimaryWatch: keeps the connections of one store on the current primary.
+//
+// A server that accepts writes proves little: a former primary forgets its
+// demotion when it restarts, and a copy may take over an address. So each new
+// connection also looks at the other listed servers, and once a minute all
+// addresses are looked at again, in the background. A server that does not
+// answer within 2 s is left out.
+//
+// Each fail-over begins a generation, which the servers replicate. A server is
+// refused if it lacks the latest generation that this process has seen, or if
+// another server accepts writes and does not lack it either.
+//
+// Thread safety: thread-safe. The destructor waits for the running probes.
+
+#ifndef TRIVET_SRC_IO_PRIMARY_WATCH_H_
+#define TRIVET_SRC_IO_PRIMARY_WATCH_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/internal/plain_mutex.h"
+#include "src/io/background_call.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+struct ServerView {
+  std::string name = {};      // For people.
+  std::string instance = {};  // Of the running server. Empty: nothing is known.
+  bool is_writable = false;
+  std::string family = {};   // Only servers of one family share generations.
+  uint64_t generation = 0;   // 0: unknown.
+  std::string primary = {};  // The server that began the generation.
+  std::string self = {};     // What `primary` is if this server began it.
+};
+
+class TRIVET_EXPORT PrimaryWatch {
+ public:
+  // Connects to one address, and looks at the server.
+  struct Probe {
+    std::string name;
+    std::function<absl::StatusOr<ServerView>(absl::Duration timeout)> look;
+  };
+  using Probes = std::vector<Probe>;
+
+  static constexpr absl::Duration kRecheckEvery = absl::Minutes(1);
+
+  // `way_back` says how to use a former primary on purpose.
+  PrimaryWatch(absl::Duration answer_timeout, std::string way_back);
+
+  // For a new connection to `own`. Blocks while it looks at the others.
+  // kUnavailable: the connection must not be used.
+  absl::Status Admit(const ServerView& own, const Probes& others);
+
+  // Records the generation that an admitted server has just begun.
+  void Note(const ServerView& own);
+  uint64_t LatestGeneration(const std::string& family);
+
+  // The same between the requests of a connection. It does not block.
+  absl::Status Recheck(const ServerView& own, MonotonicTime now,
+                       absl::FunctionRef<Probes()> all);
+
+  // The same after a look at where the connection's address leads now.
+  absl::Status RecheckAddress(const ServerView& own, const Probe& address);
+
+ private:
+  using Look = BackgroundCall<ServerView>;
+  using Looks = std::map<std::string, std::unique_ptr<Look>>;
+
+  Looks Start(const Probes& probes) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Collect(const Looks& looks) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void See(const ServerView& view) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool IsLeftBehind(const ServerView& view) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  absl::Status Judge(const ServerView& own) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  const absl::Duration timeout_;
+  const std::string way_back_;
+  PlainMutex mu_;
+  std::map<std::string, ServerView> latest_ ABSL_GUARDED_BY(mu_);  // By family.
+  std::map<std::string, ServerView> seen_ ABSL_GUARDED_BY(mu_);    // By name.
+  // Servers that were silent get less time, until their next recheck.
+  std::set<std::string> silent_ ABSL_GUARDED_BY(mu_);
+  MonotonicTime recheck_at_ ABSL_GUARDED_BY(mu_) =
+      MonotonicTime::InfiniteFuture();
+  Looks rechecks_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_IO_PRIMARY_WATCH_H_

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a long-lived connection learns from the looks in the background.
+
+#include "src/io/primary_watch.h"
+
+#include <atomic>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/support/real_time.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+namespace primary_watch_test {
+namespace {
+
+using internal::PrimaryWatch;
+using internal::ServerView;
+
+TEST(PrimaryWatchTest, AConnectionThatNeverBreaksLeavesItsFormerPrimary) {
+  const ServerView old = {"a", "a1", true, "", 1, "a", "a"};
+  const ServerView next = {"b", "b1", true, "", 2, "b", "b"};
+  std::atomic<int> looks{0};
+  const auto all = [&]() -> PrimaryWatch::Probes {
+    return {{"b", [&](absl::Duration) -> absl::StatusOr<ServerView> {
+               ++looks;
+               return next;
+             }}};
+  };
+  PrimaryWatch watch(absl::Seconds(5), "");
+  ASSERT_EQ(watch.Admit(old, {}), absl::OkStatus());
+  EXPECT_EQ(watch.Recheck(old, MonotonicTime::InfinitePast(), all),
+            absl::OkStatus());
+  const MonotonicTime later = MonotonicTime() + absl::Hours(1000000);
+  Eventually([&] { return !watch.Recheck(old, later, all).ok(); });
+  EXPECT_THAT(watch.Recheck(old, later, all).ToString(),
+              ::testing::HasSubstr("a was left behind"));
+  EXPECT_EQ(watch.Recheck(next, later, all), absl::OkStatus());
+  EXPECT_EQ(looks, 1);
+}
+
+TEST(PrimaryWatchTest, ALaggingReplicaAndARestoredPrimaryAreNotLeftBehind) {
+  PrimaryWatch watch(absl::Seconds(5), "");
+  ASSERT_EQ(watch.Admit({"b", "b1", true, "", 9, "b", "b"}, {}),
+            absl::OkStatus());
+  EXPECT_EQ(watch.Admit({"c", "c1", true, "", 8, "b", "c"}, {}),
+            absl::OkStatus());
+  EXPECT_EQ(watch.Admit({"b", "b2", true, "", 1, "a", "b"}, {}),
+            absl::OkStatus());
+  EXPECT_FALSE(watch.Admit({"d", "d1", true, "", 1, "a", "d"}, {}).ok());
+}
+
+}  // namespace
+}  // namespace primary_watch_test
+}  // namespace trivet

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Former primaries, copies at the same address, and old lock rows.
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/postgres/servers/postgres_test_support.h"
+#include "tests/servers/postgres_server.h"
+#include "tests/support/lease_calls.h"
+#include "tests/support/manual_sql.h"
+#include "tests/support/real_time.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/postgres/postgres_database.h"
+#include "trivet/adapters/postgres/postgres_options.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+namespace postgres_primary_test {
+namespace {
+
+using ::testing::HasSubstr;
+
+constexpr absl::Duration kTtl = absl::Minutes(5);
+
+PostgresOptions AtBoth(const PostgresServer& a, const PostgresServer& b) {
+  return {absl::StrCat("host=127.0.0.1,127.0.0.1 user=postgres port=", a.port(),
+                       ",", b.port())};
+}
+
+TEST(PostgresPrimaryTest, TheOldPrimaryDoesNotComeBack) {
+  PostgresServer old;
+  PostgresServer next;
+  next.Follow(&old);
+  old.Stop();
+  ASSERT_EQ(Session(next).Run("SELECT pg_promote()"), "t");
+  const auto holder = Open(AtBoth(old, next));
+  ASSERT_GT(TokenOf(AcquireWhenUp(holder.get(), {"job", "1", "host"}, kTtl)),
+            0U);
+  old.Start();
+  EXPECT_EQ(TokenOf(Acquire(Open(AtBoth(old, next)).get(), {"job", "2", "host"},
+                            kTtl)),
+            0U);
+  const auto database = PostgresDatabase::Open(AtBoth(old, next)).value();
+  next.Kill();
+  Eventually([&] {
+    const absl::Status status =
+        Acquire(holder.get(), {"other", "1", "host"}, kTtl).status();
+    EXPECT_FALSE(status.ok());
+    return status.ok() || absl::StrContains(status.message(), "left behind");
+  });
+  EXPECT_THAT(database->ListPrepared().status().ToString(),
+              HasSubstr("left behind"));
+}
+
+TEST(PostgresPrimaryTest, TwoPrimariesOfOneTimelineStopTheClients) {
+  const PostgresServer one;
+  const PostgresServer two;
+  EXPECT_THAT(Acquire(Open(AtBoth(one, two)).get(), {"job", "1", "host"}, kTtl)
+                  .status()
+                  .ToString(),
+              HasSubstr("accept writes"));
+  EXPECT_THAT(PostgresDatabase::Open(AtBoth(one, two)).status().ToString(),
+              HasSubstr("accept writes"));
+  EXPECT_EQ(PostgresDatabase::Open(AtBoth(one, one)).status(),
+            absl::OkStatus());
+}
+
+// Both servers copy one data directory. A link stands for a name in the DNS.
+TEST(PostgresPrimaryTest, ACopyThatTakesOverTheAddressIsAnotherServer) {
+  const PostgresServer old;
+  const PostgresServer copy;
+  const TempDir folder;
+  const auto point_to = [&](const PostgresServer& server) {
+    std::filesystem::remove(folder.Sub(".s.PGSQL.5432"));
+    std::filesystem::create_symlink(
+        absl::StrCat(server.folder(), "/.s.PGSQL.", server.port()),
+        folder.Sub(".s.PGSQL.5432"));
+  };
+  point_to(old);
+  const auto database =
+      PostgresDatabase::Open({"user=postgres port=5432 host=" + folder.path()})
+          .value();
+  Databases all({database.get()}, {absl::InfiniteDuration(), {}});
+  const auto begin = [&](const Session& session) {
+    DatabaseTransaction txn(&all);
+    return database->Begin(session.get(), &txn).ToString();
+  };
+  const Session on_old(old);
+  const Session on_copy(copy);
+  EXPECT_EQ(begin(on_old), "OK");
+  EXPECT_THAT(begin(on_copy), HasSubstr("a copy or a former primary"));
+  point_to(copy);
+  EXPECT_EQ(begin(on_copy), "OK");
+  EXPECT_THAT(begin(on_old), HasSubstr("a copy or a former primary"));
+}
+
+TEST(PostgresPrimaryTest, OldFreeRowsGoAndTokensStayAboveTheGoldenFloor) {
+  const PostgresServer server;
+  const auto backend = Open(At(server));
+  for (const char* const name : {"held", "held\xff", "hele", "new", "old"})
+    ASSERT_GT(TokenOf(Acquire(backend.get(), {name, "1", "host"}, kTtl)), 0U);
+  Awaiter<absl::StatusOr<std::vector<HeldLease>>> held;
+  backend->ListHeld("held", MonotonicTime::InfiniteFuture(), held.Done());
+  EXPECT_EQ(held.Wait().value().size(), 2U);
+  for (const char* const name : {"new", "old"})
+    ASSERT_TRUE(Release(backend.get(), {name, "1", "host"}).ok());
+  Session admin(server);
+  EXPECT_EQ(
+      admin.Run(
+          "UPDATE trivet_lease SET token = 1 WHERE lock IN ('held', 'old');" +
+          SqlAfter("src/adapters/postgres/README.md", "### Remove old rows")),
+      "");
+  EXPECT_EQ(
+      admin.Run(
+          "SELECT count(*) FROM trivet_lease WHERE token > 1 OR lock = 'held'"),
+      "5");
+  EXPECT_EQ(admin.Run("SELECT token FROM trivet_lease WHERE lock = 'old'"), "");
+  // The golden floor is in 2100, as if the server's clock had been set back.
+  EXPECT_EQ(admin.Run("DELETE FROM trivet_lease WHERE lock = '';" +
+                      TextOfSource("tests/golden/postgres_lease_floor_v1.sql")),
+            "");
+  EXPECT_EQ(TokenOf(Acquire(backend.get(), {"old", "2", "host"}, kTtl)),
+            4102444800000001U);
+  EXPECT_EQ(TokenOf(Acquire(backend.get(), {"held", "2", "host"}, kTtl)), 0U);
+}
+
+}  // namespace
+}  // namespace postgres_primary_test
+}  // namespace trivet
