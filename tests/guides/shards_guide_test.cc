@@ -243,7 +243,8 @@ class Cluster : public Network {
   void WithNode(const std::string& id,
                 const std::function<void(ShardNode&)>& body) {
     const auto tune = [](ShardOptions& options) {
-      options.ttl = options.patience = kPatience;
+      options.patience = kPatience;
+      options.ttl = absl::Seconds(3);  // No node leaves in its first 3 ttls.
       options.steady = options.poll = absl::Milliseconds(20);
       options.moves_per_node = kShards;
     };

@@ -58,7 +58,7 @@ TEST(ShardMetricsTest, ExportsCopiesMovesAndErrors) {
        {"# TYPE trivet_shards_host_failures_total counter",
         R"(trivet_shards_host_failures_total{name="kv",call="Drop"} 0)",
         R"(trivet_shards_healthy{name="kv"} 1)",
-        R"(trivet_shards_safety_warnings{name="kv"} 1)",
+        R"(trivet_shards_safety_warnings{name="kv"} 2)",
         R"(trivet_shards_leads{name="kv"} 3)",
         R"(trivet_shards_host_errors{name="kv"} 1)",
         R"(trivet_shards_cluster_moves{name="kv"} 0)",
