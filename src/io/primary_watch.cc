@@ -26,7 +26,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 PrimaryWatch::PrimaryWatch(absl::Duration answer_timeout, std::string way_back)
-    : timeout_(std::min(answer_timeout / 2, absl::Seconds(2))),
+    : timeout_(std::min(answer_timeout / 2, absl::Seconds(1))),
       way_back_(std::move(way_back)) {}
 
 absl::Status PrimaryWatch::Admit(const ServerView& own, const Probes& others) {

@@ -5,8 +5,8 @@
 // A server that accepts writes proves little: a former primary forgets its
 // demotion when it restarts, and a copy may take over an address. So each new
 // connection also looks at the other listed servers, and once a minute all
-// addresses are looked at again, in the background. A server that does not
-// answer within 2 s is left out.
+// addresses are looked at again, in the background. A server that is silent for
+// 1 s is left out.
 //
 // Each fail-over begins a generation, which the servers replicate. A server is
 // refused if it lacks the latest generation that this process has seen, or if

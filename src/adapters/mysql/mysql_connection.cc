@@ -170,8 +170,8 @@ void MysqlConnection::Try(const Dialer::Winner& server) {
   MysqlReply login;
   bool is_slow = false;
   {
-    const MysqlDeadline deadline(mysql_.get(),
-                                 std::min(timeout, dialer_.patience()));
+    MysqlDeadline deadline(mysql_.get(), std::min(timeout, dialer_.patience()));
+    deadline.ApplyToEachReply();
     if (!target_->LogIn(mysql_.get(), target_->endpoints[server.endpoint],
                         server))
       login = deadline.Failure();

@@ -23,7 +23,6 @@
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
 #include "src/io/primary_watch.h"
-#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -41,7 +40,6 @@ absl::StatusOr<ServerView> LookAt(const MysqlTarget& target,
                                   const Endpoint& endpoint,
                                   const CredentialSource& credentials,
                                   absl::Duration timeout) {
-  const MonotonicTime end = PollLoop::Now() + timeout;
   Dialer dialer(target.name, {endpoint}, Dialer::Goal::kAddress, credentials);
   std::optional<Dialer::Winner> server;
   while (!server.has_value()) {
@@ -51,11 +49,12 @@ absl::StatusOr<ServerView> LookAt(const MysqlTarget& target,
   }
   const MysqlHandle mysql = NewMysqlHandle();
   {
-    const MysqlDeadline deadline(mysql.get(), end - PollLoop::Now());
+    MysqlDeadline deadline(mysql.get(), timeout);
+    deadline.ApplyToEachReply();
     if (!target.LogIn(mysql.get(), endpoint, *server))
       return deadline.Failure().status;
   }
-  MysqlQuery query(mysql.get(), end - PollLoop::Now());
+  MysqlQuery query(mysql.get(), timeout);
   return ViewMysqlServer(query, endpoint);
 }
 

@@ -161,7 +161,9 @@ MysqlDeadline::~MysqlDeadline() {
 int MysqlDeadline::Wait(my_socket socket, my_bool is_read, int) {
   const PollLoop::Wait wait = {
       socket, static_cast<int16_t>(is_read != 0 ? POLLIN : POLLOUT),
-      current_deadline->until_};
+      current_deadline->is_for_each_reply_
+          ? PollLoop::Now() + current_deadline->timeout_
+          : current_deadline->until_};
   current_deadline->has_passed_ = !PollLoop::Block(wait);
   return current_deadline->has_passed_ ? 0 : 1;
 }

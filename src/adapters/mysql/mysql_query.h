@@ -67,6 +67,9 @@ class MysqlDeadline {
   MysqlDeadline(const MysqlDeadline&) = delete;
   MysqlDeadline& operator=(const MysqlDeadline&) = delete;
 
+  // For a login, which is a series of requests: each gets the whole time-out.
+  void ApplyToEachReply() { is_for_each_reply_ = true; }
+
   // Like MysqlReply::FailureOf, but names a time-out.
   MysqlReply Failure() const;
   bool has_passed() const { return has_passed_; }
@@ -80,6 +83,7 @@ class MysqlDeadline {
   void* users_wait_ = nullptr;
   int socket_flags_ = -1;  // To restore, if any.
   bool has_passed_ = false;
+  bool is_for_each_reply_ = false;
 };
 
 class MysqlQuery {

@@ -15,11 +15,13 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_primary.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/internal/status.h"
 #include "src/io/credentials.h"
 #include "src/io/dialer.h"
 #include "src/io/poll_loop.h"
@@ -41,13 +43,12 @@ std::optional<absl::Status> FinishConnecting(PGconn* connection,
   PQsetErrorVerbosity(connection, PQERRORS_VERBOSE);
   PQsetNoticeProcessor(
       connection, [](void*, const char*) {}, nullptr);
-  const MonotonicTime end = PollLoop::Now() + timeout;
   PollLoop::Wait wait{-1, POLLOUT};
   while (PQstatus(connection) != CONNECTION_BAD) {
     wait.fd = PQsocket(connection);
-    wait.until = std::min(end, PollLoop::Now() + patience);
+    wait.until = PollLoop::Now() + std::min(timeout, patience);
     if (!PollLoop::Block(wait)) {
-      if (wait.until < end) return std::nullopt;
+      if (patience < timeout) return std::nullopt;
       return absl::UnavailableError("no answer for " +
                                     absl::FormatDuration(timeout));
     }
@@ -86,6 +87,15 @@ absl::StatusOr<PostgresTarget::Connection> ConnectToOneOf(
     QueryReply reply =
         PostgresQuery(connection.get(), timeout).Run(kPostgresViewSql);
     if (reply.lost) {
+      // A pooler accepts the login itself, and then queues the query.
+      if (reply.timed_out) {
+        reply.status = WithMessage(
+            reply.status,
+            absl::StrCat(reply.status.message(),
+                         " after the login; a pooler may be full of clients "
+                         "that wait for a prepared row; give trivet a direct "
+                         "connection or a pool of its own"));
+      }
       dialer.Rejected(reply.status, PollLoop::Now());
       continue;
     }
