@@ -32,8 +32,14 @@ FailingCopies::FailingCopies(const ShardOptions& options)
 void FailingCopies::OnWrite(MonotonicTime now, ShardId shard,
                             const std::string& node,
                             const absl::Status& result) {
+  constexpr int kSuccessesPerFailure = 3;
+  constexpr int kSuccessesMax = 64;
   if (result.ok()) {
-    streaks_.erase(node);
+    const auto found = streaks_.find(node);
+    if (found != streaks_.end() &&
+        (--found->second.successes_needed <= 0 ||
+         now > found->second.last + evict_after_ / 4))
+      streaks_.erase(found);
     return;
   }
   const auto [entry, is_new] = streaks_.try_emplace(node);
@@ -42,6 +48,8 @@ void FailingCopies::OnWrite(MonotonicTime now, ShardId shard,
   streak.shard = shard;
   streak.last = now;
   streak.error = result;
+  streak.successes_needed =
+      std::min(streak.successes_needed + kSuccessesPerFailure, kSuccessesMax);
 }
 
 void FailingCopies::Observe(const ShardTable& table) {

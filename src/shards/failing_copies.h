@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // FailingCopies: the nodes on which this leader's writes keep failing, as its
-// host reports them. One success clears a node.
+// host reports them. A node that fails more than a quarter of its writes counts
+// as failing, because a slow disk still answers the retries of some.
 
 #ifndef TRIVET_SRC_SHARDS_FAILING_COPIES_H_
 #define TRIVET_SRC_SHARDS_FAILING_COPIES_H_
@@ -51,6 +52,7 @@ class TRIVET_EXPORT FailingCopies {
     MonotonicTime last;
     absl::Status error;
     uint64_t session = 0;
+    int successes_needed = 0;  // To end the streak.
   };
 
   // Longer than it takes to declare a dead node dead.

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/quoted.h"
+#include "src/internal/status.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node_format.h"
 #include "src/shards/record_machine.h"
@@ -100,6 +101,8 @@ absl::Status MarkMachine::OnDone(const StepContext& context,
   if (!result.ok() && is_local) return LocalStoreError(result.status());
   if (!result.ok()) {
     if (!absl::IsAborted(result.status())) shared_error_ = result.status();
+    if (step_ == Step::kWriteShared && IsPermanent(result.status()))
+      refused_since_ = std::min(refused_since_, context.now);
     step_ = Step::kReadLocal;
     next_round_ = context.now + kStoreRetry;
   } else if (step_ == Step::kWriteLocal) {
@@ -107,7 +110,9 @@ absl::Status MarkMachine::OnDone(const StepContext& context,
     step_ = Step::kWriteShared;
   } else if (step_ == Step::kWriteShared) {
     shared_error_ = absl::OkStatus();
+    refused_since_ = MonotonicTime::InfiniteFuture();
     is_behind_ = false;
+    has_risen_ = true;
     ++rounds_;
     step_ = Step::kReadLocal;
     if (!is_proven()) next_round_ = context.now;
@@ -191,7 +196,8 @@ absl::Status MarkMachine::OtherStoreError() const {
     return absl::FailedPreconditionError(absl::StrCat(
         "the disk of ", Quoted(next_.id),
         " belongs to a cluster in another store; check the store's URL, and "
-        "whether the store was restored from a backup"));
+        "whether the store was restored from a backup. If the node has no "
+        "shards that you need, start it with an empty disk"));
   }
   return absl::DataLossError(
       AheadText() +
@@ -209,7 +215,10 @@ absl::Status MarkMachine::Health(const ShardOptions& options,
                                  MonotonicTime now) const {
   if (IsLocalStep() && now > calling_since_.value_or(now) + options.ttl)
     return SilentDiskError(now - calling_since_.value_or(now));
-  return shared_error_;
+  if (now < ServesUntil(options)) return shared_error_;
+  return WithContext(
+      "it has stopped serving, because the store refuses its mark",
+      shared_error_);
 }
 
 }  // namespace internal

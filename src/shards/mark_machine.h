@@ -67,6 +67,13 @@ class TRIVET_EXPORT MarkMachine {
 
   // After two rounds, no other disk can match the register.
   bool is_proven() const { return rounds_ >= 2; }  // S16
+  // Whether the register has ever taken this process's mark.
+  bool has_risen() const { return has_risen_; }
+  // A backup looks current while the store refuses the mark, so writes must not
+  // be acknowledged for long.
+  MonotonicTime ServesUntil(const ShardOptions& options) const {
+    return refused_since_ + options.poll;
+  }
   bool is_behind() const { return is_behind_; }
   // The error of OnDone was that the register is older than the disk.
   bool is_ahead() const { return is_ahead_; }
@@ -121,6 +128,8 @@ class TRIVET_EXPORT MarkMachine {
   bool must_yield_ = false;    // It was accepted, and the node has not entered.
   bool has_entered_ = false;   // The table, under this lease.
   absl::Status shared_error_;  // The register's latest, until a round ends.
+  MonotonicTime refused_since_ = MonotonicTime::InfiniteFuture();
+  bool has_risen_ = false;
 };
 
 }  // namespace internal

@@ -149,6 +149,38 @@ TEST_F(ShardChecksTest, ASlowNodeLosesItsCopiesDownToMinCopies) {
   ExpectAllCopies("abc", 4);
 }
 
+TEST_F(ShardChecksTest, ANodeThatFailsHalfOfItsWritesLosesItsCopies) {
+  notes_writes = true;
+  options.min_copies = 2;
+  Begin("abc", 3);
+  machines['c'].is_slow = true;
+  machines['c'].slow_every = 2;
+  EXPECT_TRUE(Await([&] { return Write(2) == kKeys; }));
+}
+
+TEST_F(ShardChecksTest, RareFailuresCostNoCopy) {
+  notes_writes = true;
+  Begin("abc", 3);
+  machines['c'].is_slow = true;
+  machines['c'].slow_every = 20;
+  for (int second = 0; second < 60; ++second) {
+    EXPECT_LT(Write(2), kKeys);
+    Wait(absl::Seconds(1));
+  }
+  EXPECT_TRUE(Report().short_of_copies.empty());
+}
+
+TEST_F(ShardChecksTest, NodesStopServingWhileTheStoreRefusesTheirMarks) {
+  Begin("ab", 2);
+  stores["store"].write_error = absl::PermissionDeniedError("no UPDATE");
+  ExpectHealth('a', "the store refuses its mark");
+  ExpectHealth('b', "the store refuses its mark");
+  EXPECT_EQ(Write(2), 0U);
+  stores["store"].write_error = absl::OkStatus();
+  Fill(3);
+  ExpectAllCopies("ab", 3);
+}
+
 TEST_F(ShardChecksTest, ANodeWithoutAShardToGetIsNotToldToWait) {
   options.shards = 2;
   Start("abc");

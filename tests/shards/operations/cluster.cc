@@ -135,9 +135,11 @@ class Process final : public ShardHost {
     rows[key] = value;
     const ShardStamp stamp = pass->NextStamp();
     for (const std::string& other : pass->others()) {
-      const absl::Status copied = test_.machines[other[0]].is_slow
-                                      ? absl::DeadlineExceededError("too slow")
-                                      : Copy(stamp, {other}, rows);
+      Machine& peer = test_.machines[other[0]];
+      const absl::Status copied =
+          peer.is_slow && ++peer.writes % peer.slow_every == 0
+              ? absl::DeadlineExceededError("too slow")
+              : Copy(stamp, {other}, rows);
       if (test_.notes_writes) node_->NoteWrite(*pass, other, copied);
       if (!copied.ok()) return false;
     }

@@ -65,6 +65,8 @@ struct Machine {
   Volume volume;
   bool is_full = false;  // Refuses data from other nodes.
   bool is_slow = false;  // Its writes time out, but it takes whole shards.
+  int slow_every = 1;    // With `is_slow`: only each nth write times out.
+  int writes = 0;
   Process* process = nullptr;
 };
 
