@@ -3,6 +3,7 @@
 #include "src/databases/database_set.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <string>
 
 #include "absl/status/status.h"
@@ -45,11 +46,22 @@ bool MayHoldDecision(const Database& database, const TxnId& id) {
 
 absl::StatusOr<Database::DecisionRow> SettleIn(Database* database,
                                                const TxnId& id) {
-  if (Decides(*database, id)) return database->Settle(id);
+  const absl::StatusOr<uint64_t> generation =
+      GenerationOf(id) == 0 ? uint64_t{0} : database->ReadGeneration();
+  if (!generation.ok()) return generation.status();
+  const bool is_former = *generation != 0 && *generation < GenerationOf(id);
+  if (Decides(*database, id) && !is_former) return database->Settle(id);
   // A row that has moved with its table is still the decision.
   const auto rows = database->ReadDecisions(&id);
   if (!rows.ok()) return rows.status();
   if (!rows->empty()) return database->Settle(id);
+  if (is_former) {
+    return absl::UnavailableError(
+        database->display_name() +
+        " is a former primary, and the transaction was decided on a later one; "
+        "make that reachable and this one read-only, or, if it is lost, use "
+        "trivet txn resolve");
+  }
   return absl::FailedPreconditionError(absl::StrCat(
       database->display_name(), " has the decision table ",
       database->decision_table_id(), ", but the transaction is decided in ",

@@ -33,7 +33,7 @@ TRIVET_EXPORT bool Decides(const Database& database, const TxnId& id);
 TRIVET_EXPORT bool MayHoldDecision(const Database& database, const TxnId& id);
 
 // Database::Settle, unless that would abort a transaction of another table.
-// REQUIRES: MayHoldDecision.
+// REQUIRES: MayHoldDecision, or the database has the row.
 absl::StatusOr<Database::DecisionRow> SettleIn(Database* database,
                                                const TxnId& id);
 

@@ -12,7 +12,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/databases/database_set.h"
@@ -77,8 +76,9 @@ bool Databases::Impl::HasUnfitTable(const Database* database) {
   return unfit_.count(database) > 0;
 }
 
-TxnId Databases::Impl::StartCommit(const Database& commit_point) {
-  std::string coordinator = commit_point.decision_table_id() + process_;
+TxnId Databases::Impl::StartCommit(Database& commit_point) {
+  std::string coordinator = internal::CoordinatorName(
+      commit_point.decision_table_id(), commit_point.generation(), process_);
   const internal::MutexLock lock(&mu_);
   return *committing_.insert({std::move(coordinator), {0, ++sequence_}}).first;
 }
@@ -98,7 +98,7 @@ void Databases::Impl::EndCommit(const Outcome& outcome, bool forget) {
 
 bool Databases::Impl::HasReported(const TxnId& id) {
   const internal::MutexLock lock(&mu_);
-  return absl::EndsWith(id.coordinator, process_) && unknown_.count(id) == 0;
+  return internal::IsOfProcess(id, process_) && unknown_.count(id) == 0;
 }
 
 void Databases::Impl::Run(absl::Duration interval) {

@@ -47,7 +47,7 @@ class Databases::Impl : public internal::ForkGuard {
 
   // Recovery skips a transaction between these calls. `forget` has its row
   // deleted in the background.
-  TxnId StartCommit(const Database& commit_point);
+  TxnId StartCommit(Database& commit_point);
   void EndCommit(const Outcome& outcome, bool forget);
 
   bool HasReported(const TxnId& id);
@@ -59,7 +59,7 @@ class Databases::Impl : public internal::ForkGuard {
   void Run(absl::Duration interval);
   void DeleteRows() ABSL_EXCLUSIVE_LOCKS_REQUIRED(recovery_mu_);
 
-  const std::string process_ = "#" + internal::UniqueId();
+  const std::string process_ = internal::UniqueId();
   internal::DatabaseSet databases_;
   absl::Status invalid_;
 

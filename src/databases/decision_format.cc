@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +12,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "src/internal/quoted.h"
@@ -19,6 +22,9 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+// So an id with a generation is no longer than one without.
+constexpr size_t kDroppedDigits = 14;
 
 bool IsDatabaseWord(std::string_view text) {
   return !text.empty() &&
@@ -32,6 +38,28 @@ std::string CommitPointOf(const TxnId& id) {
   const bool is_ours = id.number.epoch == 0 && words.size() == 2 &&
                        IsDatabaseWord(words[0]) && IsDatabaseWord(words[1]);
   return is_ours ? words[0] : "";
+}
+
+std::string CoordinatorName(const std::string& table, uint64_t generation,
+                            const std::string& process) {
+  if (generation == 0) return absl::StrCat(table, "#", process);
+  return absl::StrCat(table, "#", absl::Hex(generation), ".",
+                      process.substr(kDroppedDigits));
+}
+
+bool IsOfProcess(const TxnId& id, const std::string& process) {
+  return absl::EndsWith(id.coordinator, process.substr(kDroppedDigits));
+}
+
+uint64_t GenerationOf(const TxnId& id) {
+  const std::string process =
+      id.coordinator.substr(id.coordinator.find('#') + 1);
+  const size_t dot = process.find('.');
+  uint64_t generation = 0;
+  return dot != process.npos &&
+                 absl::SimpleHexAtoi(process.substr(0, dot), &generation)
+             ? generation
+             : 0;
 }
 
 std::string EncodeParts(const Receipts& receipts) {

@@ -9,11 +9,15 @@
 // it is its Database::id, and they are still recovered. Programs that write
 // version 1 take a TABLE of version 2 for an unknown database, and leave it be.
 //
+// PROCESS has 32 hexadecimal digits. In version 3 it is the commit point's
+// Database::generation in hexadecimal, a dot, and the last 18 of those digits.
+//
 // Epoch 0 tells these ids from those of a Coordinator.
 
 #ifndef TRIVET_SRC_DATABASES_DECISION_FORMAT_H_
 #define TRIVET_SRC_DATABASES_DECISION_FORMAT_H_
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -33,6 +37,13 @@ bool IsDatabaseWord(std::string_view text);
 
 // Returns the TABLE of `id`, or "" for a foreign id.
 TRIVET_EXPORT std::string CommitPointOf(const TxnId& id);
+
+// Returns TABLE#PROCESS. `process` has the 32 digits.
+TRIVET_EXPORT std::string CoordinatorName(const std::string& table,
+                                          uint64_t generation,
+                                          const std::string& process);
+TRIVET_EXPORT bool IsOfProcess(const TxnId& id, const std::string& process);
+TRIVET_EXPORT uint64_t GenerationOf(const TxnId& id);  // 0 if it has none.
 
 TRIVET_EXPORT std::string EncodeParts(const Receipts& receipts);
 

@@ -114,7 +114,9 @@ absl::Status DatabaseRecovery::Recover(const TxnId& id, Sighting* sighting) {
       Report(id, Unfinished::kUnapplied, sighting->row_in, error);
     return error;
   };
-  Database* const commit_point = databases_.FindCommitPoint(id);
+  Database* commit_point = databases_.FindCommitPoint(id);
+  // A dump gives a PostgreSQL database a new id, and takes its rows along.
+  if (commit_point == nullptr) commit_point = databases_.Find(sighting->row_in);
   absl::Status status = CheckReachable(commit_point, CommitPointOf(id));
   if (!status.ok()) return fail(status);
   const absl::StatusOr<Database::DecisionRow> row = SettleIn(commit_point, id);

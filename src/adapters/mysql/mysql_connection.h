@@ -10,6 +10,7 @@
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_CONNECTION_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -74,6 +75,7 @@ class MysqlConnection {
 
   // Of the latest server that was admitted.
   const std::string& instance() const { return view_.instance; }
+  uint64_t generation() const { return view_.generation; }
 
   // See AnswerTimeout::Shorten.
   void ShortenTimeout(absl::Duration limit);

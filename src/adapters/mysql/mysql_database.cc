@@ -85,6 +85,15 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
         (only == nullptr ? "finished IS NULL" : "txn = " + KeyOf(*only))));
   }
 
+  uint64_t generation() override { return own_.generation(); }
+
+  // Another client of this server may have raised it.
+  absl::StatusOr<uint64_t> ReadGeneration() override {
+    const MysqlReply row = own_.Read("SELECT generation FROM trivet_primary");
+    if (row.is_lost) return row.status;
+    return row.Number(0);
+  }
+
   absl::Status MarkFinished(const TxnId& txn) override {
     return SetFinished(txn, kMysqlNow);
   }

@@ -147,6 +147,7 @@ MysqlReply MysqlOwnConnection::InLane(
     if (reply.is_lost) return reply.status;
     const PlainLock lock(&mu_);
     instance_ = mysql.instance();
+    generation_ = mysql.generation();
     return reply;
   };
   Result result =

@@ -54,6 +54,7 @@ class MysqlOwnConnection {
   const MysqlTarget& target() const { return *target_; }
 
   // See MysqlConnection.
+  uint64_t generation() const { return generation_; }
   MysqlReply Run(const std::string& sql);
   MysqlReply Read(const std::string& sql);
   MysqlReply RunAtCurrentAddress(const std::string& sql);
@@ -83,6 +84,7 @@ class MysqlOwnConnection {
   MysqlIdentity identity_;  // Written once, before `is_identified_`.
   std::atomic<bool> is_identified_{false};
   std::atomic<bool> is_replaced_{false};  // The server has another identity.
+  std::atomic<uint64_t> generation_{0};
   PlainMutex mu_;
   std::string instance_ ABSL_GUARDED_BY(mu_);  // Of the last answer.
   const std::shared_ptr<MysqlLanes> lane_;

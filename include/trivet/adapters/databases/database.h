@@ -10,6 +10,7 @@
 #ifndef TRIVET_ADAPTERS_DATABASES_DATABASE_H_
 #define TRIVET_ADAPTERS_DATABASES_DATABASE_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -112,6 +113,12 @@ class TRIVET_EXPORT Database {
   // Like MarkFinished, but the row never expires, so a branch that was given up
   // still commits if its database returns.
   virtual absl::Status KeepDecision(const TxnId& txn);
+
+  // A number that rises with each fail-over, or 0 if it is unknown. Ids record
+  // it, so that a former primary cannot abort its successor's transactions. The
+  // first returns the latest known value at once, and the second asks.
+  virtual uint64_t generation() { return 0; }
+  virtual absl::StatusOr<uint64_t> ReadGeneration() { return generation(); }
 };
 
 TRIVET_NAMESPACE_END

@@ -5,6 +5,7 @@
 #include <libpq-fe.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <set>
 #include <string>
@@ -24,6 +25,7 @@
 #include "src/adapters/postgres/database/postgres_inventory.h"
 #include "src/adapters/postgres/database/postgres_own_connection.h"
 #include "src/adapters/postgres/database/postgres_receipt.h"
+#include "src/adapters/postgres/postgres_primary.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/mutex_lock.h"
@@ -116,6 +118,15 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
     return table_.Forget(txns);
   }
   absl::Status Expire() override { return table_.Expire(); }
+
+  uint64_t generation() override { return own_->view().generation; }
+  absl::StatusOr<uint64_t> ReadGeneration() override {
+    // Behind a pooler, the server can change while the connection stays.
+    QueryReply reply = own_->Read(kPostgresViewSql);
+    if (reply.lost || absl::IsUnavailable(reply.status)) return reply.status;
+    reply.rows.resize(1);
+    return PostgresViewOf({}, reply.rows[0]).generation;
+  }
 
  private:
   absl::Status Join(PGconn* connection, DatabaseTransaction* txn, bool adopt) {

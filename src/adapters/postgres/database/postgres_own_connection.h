@@ -62,6 +62,8 @@ class PostgresOwnConnection : ForkGuard {
   // waiting for a missing standby. A copy on another server does not count.
   absl::Status CheckPeer(PGconn* other);
 
+  ServerView view();  // Of the latest server.
+
   // Changes whenever this connection reaches another running server.
   uint64_t moves() const { return moves_; }
 
@@ -91,7 +93,6 @@ class PostgresOwnConnection : ForkGuard {
 
  private:
   std::string Begin() const;
-  ServerView view();
   QueryReply Run(const std::string& sql, bool is_durable);
   absl::StatusOr<PostgresTarget::Connection> Connect();
   absl::Status CheckSame(const PostgresIdentity& other) const;
