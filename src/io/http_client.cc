@@ -5,7 +5,9 @@
 #include <curl/curl.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <ctime>
 #include <memory>
 #include <string>
@@ -16,17 +18,20 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
+#include "src/internal/progress_counter.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/io/background_log.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
 #include "trivet/host/connection_log.h"
+#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -37,6 +42,14 @@ constexpr int kPreconditionFailed = 412;
 
 // Proxies forget idle connections, so an older one is replaced before its use.
 constexpr long kIdleSecondsMax = 20;
+
+// A longer Retry-After is cut to this.
+constexpr absl::Duration kRetryAfterMax = absl::Minutes(1);
+constexpr absl::Duration kPauseInLaneMax = absl::Seconds(2);
+
+int64_t NanosOf(MonotonicTime time) {
+  return absl::ToInt64Nanoseconds(time - MonotonicTime());
+}
 
 bool IsOnThisMachine(const std::string& base) {
   const std::string host = base.substr(base.find("//") + 2);
@@ -69,15 +82,22 @@ class Transfer {
     Set(CURLOPT_TIMEOUT_MS, static_cast<long>(absl::ToInt64Milliseconds(
                                 timeout + request_.body_delay)));
     const CURLcode code = curl_easy_perform(curl_);
+    if (code == CURLE_OK) ProgressCounter::AddForThisThread();
     if (sends_ > 0) target.is_address_trusted = true;
     long status = 0;
     curl_easy_getinfo(curl_, CURLINFO_RESPONSE_CODE, &status);
     // A server may answer 412 and hang up before it has read the whole body.
     if (code != CURLE_OK && status != kPreconditionFailed)
       return ErrorOf(code, target);
-    return HttpReply{static_cast<int>(status), std::move(body_),
-                     Header("ETag"),           TimeIn("Date"),
-                     TimeIn("Last-Modified"),  sends_ > 1};
+    return HttpReply{static_cast<int>(status),
+                     std::move(body_),
+                     Header("ETag"),
+                     TimeIn("Date"),
+                     TimeIn("Last-Modified"),
+                     sends_ > 1,
+                     RetryAfter(status),
+                     Header("Location"),
+                     Header("x-amz-bucket-region")};
   }
 
  private:
@@ -156,6 +176,18 @@ class Transfer {
     return seconds > 0 ? absl::FromTimeT(seconds) : absl::InfinitePast();
   }
 
+  absl::Duration RetryAfter(long status) const {
+    if (status != 429 && status != 503) return absl::ZeroDuration();
+    int64_t seconds = 0;
+    absl::Duration wait;
+    if (absl::SimpleAtoi(Header("Retry-After"), &seconds)) {
+      wait = absl::Seconds(seconds);
+    } else if (TimeIn("Date") != absl::InfinitePast()) {
+      wait = TimeIn("Retry-After") - TimeIn("Date");
+    }
+    return std::clamp(wait, absl::ZeroDuration(), kRetryAfterMax);
+  }
+
   absl::Status ErrorOf(CURLcode code, const HttpTarget& target) const {
     const std::string text =
         error_[0] != '\0' ? error_ : curl_easy_strerror(code);
@@ -229,10 +261,22 @@ absl::Status HttpError(int status, const std::string& detail) {
   if (status == 403) return absl::PermissionDeniedError(text);
   if (status == 404) return Permanent(absl::NotFoundError(text));
   if (status == 501) return absl::UnimplementedError(text);
-  const bool passes =
-      status >= 500 || status == 408 || status == 409 || status == 429;
+  const bool passes = status >= 500 || status == 307 || status == 408 ||
+                      status == 409 || status == 429;
   return passes ? absl::UnavailableError(text)
                 : absl::InvalidArgumentError(text);
+}
+
+absl::Status RedirectError(const HttpReply& reply) {
+  // A query can hold a signature.
+  const std::string target =
+      WithoutCredentials(reply.location.substr(0, reply.location.find('?')));
+  return HttpError(
+      reply.status,
+      absl::StrCat(
+          "the server redirects",
+          target.empty() ? "" : " to " + Quoted(target, 200),
+          ", and trivet follows no redirect; use the store's own address"));
 }
 
 std::string PercentEncoded(const std::string& text) {
@@ -254,10 +298,25 @@ HttpClient::HttpClient(std::shared_ptr<const HttpTarget> target)
 absl::StatusOr<HttpReply> HttpClient::Send(const HttpRequest& request) {
   if (curl_ == nullptr) curl_.reset(curl_easy_init());
   if (curl_ == nullptr) return absl::ResourceExhaustedError("libcurl failed");
+  std::atomic<int64_t>& paused_until =
+      is_urgent_ ? target_->urgent_paused_until : target_->paused_until;
+  const absl::Duration pause =
+      absl::Nanoseconds(paused_until - NanosOf(PollLoop::Now()));
+  if (pause > kPauseInLaneMax) {
+    return absl::UnavailableError(absl::StrCat(
+        "the server is overloaded, and its Retry-After ends in ",
+        absl::FormatDuration(absl::Ceil(pause, absl::Seconds(1)))));
+  }
+  if (pause > absl::ZeroDuration()) {
+    PollLoop::Pause(pause);
+    ProgressCounter::AddForThisThread();
+  }
   absl::StatusOr<HttpReply> reply =
       Transfer(curl_.get(), request)
           .Run(*target_, timeout_.At(PollLoop::Now()));
   Report(reply.status());
+  if (reply.ok() && reply->retry_after > absl::ZeroDuration())
+    paused_until = NanosOf(PollLoop::Now() + reply->retry_after);
   if (!reply.ok()) {
     timeout_.OnConnectionLost(PollLoop::Now());
   } else if (reply->status == kPreconditionFailed || reply->status == 401 ||
@@ -269,8 +328,10 @@ absl::StatusOr<HttpReply> HttpClient::Send(const HttpRequest& request) {
   return reply;
 }
 
-void HttpClient::ShortenTimeout(absl::Duration limit) {
-  timeout_.Shorten(limit, PollLoop::Now());
+HttpClient::Urgency::Urgency(HttpClient* client, absl::Duration limit)
+    : client_(client) {
+  client->is_urgent_ = true;
+  client->timeout_.Shorten(limit, PollLoop::Now());
 }
 
 // Logs the first reply, the first error after a reply, and so on.

@@ -10,6 +10,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -21,6 +22,7 @@
 #include "src/io/credentials.h"
 #include "trivet/config.h"
 #include "trivet/host/connection_log.h"
+#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -42,6 +44,14 @@ struct HttpTarget {
   // Until the server has accepted a connection, a closed port or an unknown
   // name is a permanent error: the address is probably wrong.
   mutable std::atomic<bool> is_address_trusted{false};
+
+  // The Date of replies has proved to be ahead of the store's own clock.
+  mutable std::atomic<bool> has_wrong_date{false};
+
+  // When the latest Retry-After ends, in nanoseconds of PollLoop::Now. Urgent
+  // requests have their own, so that no other request can cost a lease.
+  mutable std::atomic<int64_t> paused_until{0};
+  mutable std::atomic<int64_t> urgent_paused_until{0};
 };
 
 struct HttpRequest {
@@ -70,13 +80,21 @@ struct HttpReply {
   // libcurl sends a request again if a reused connection breaks. The server may
   // have applied the first one.
   bool was_repeated = false;
+
+  absl::Duration retry_after = {};
+  std::string location = {};
+  std::string region = {};  // S3 names the bucket's.
 };
 
 // kInvalidArgument: `url` is not "http[s]://HOST[:PORT]". `option` is its name.
 absl::Status CheckHttpOrigin(const char* option, const std::string& url);
 
-// The error for a reply that failed. Only 408, 409, 429 and 5xx are retried.
+// The error for a reply that failed. Only 307, 408, 409, 429 and 5xx are
+// retried.
 absl::Status HttpError(int status, const std::string& detail);
+
+// The same for a status of 3xx. It names the host to which the reply points.
+absl::Status RedirectError(const HttpReply& reply);
 
 // Escapes all but letters, digits and "-._~", for a value in a URL's query.
 std::string PercentEncoded(const std::string& text);
@@ -89,10 +107,20 @@ class HttpClient {
   explicit HttpClient(std::shared_ptr<const HttpTarget> target);
 
   // Returns any reply, whatever its status. Errors lack HttpTarget::name.
+  // After a Retry-After it waits for up to 2 s, or fails without a request.
   absl::StatusOr<HttpReply> Send(const HttpRequest& request);
 
-  // See AnswerTimeout::Shorten.
-  void ShortenTimeout(absl::Duration limit);
+  // While it exists, requests are urgent. See AnswerTimeout::Shorten.
+  class Urgency {
+   public:
+    Urgency(HttpClient* client, absl::Duration limit);
+    ~Urgency() { client_->is_urgent_ = false; }
+    Urgency(const Urgency&) = delete;
+    Urgency& operator=(const Urgency&) = delete;
+
+   private:
+    HttpClient* const client_;
+  };
 
   const std::shared_ptr<const HttpTarget>& target() const { return target_; }
 
@@ -101,6 +129,7 @@ class HttpClient {
 
   const std::shared_ptr<const HttpTarget> target_;
   AnswerTimeout timeout_;
+  bool is_urgent_ = false;
   std::unique_ptr<void, void (*)(void*)> curl_;  // It owns the connection.
   absl::Status logged_ = absl::UnknownError("");
 };

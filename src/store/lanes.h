@@ -4,6 +4,9 @@
 // with one Session, such as a connection. A key always uses the same lane, so
 // its calls keep their order, and a lane starts with its first call.
 //
+// An urgent call waits for no ordinary one: if its key's lane is busy, it uses
+// a spare lane, and so keeps no order.
+//
 // When a call returns kUnavailable, the calls that have queued up in its lane
 // fail with that error, so an outage builds no backlog. Nor does a slow server:
 // a call fails if it has waited in its lane for too long.
@@ -30,6 +33,7 @@
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
+#include "src/internal/progress_counter.h"
 #include "src/io/batch_thread.h"
 #include "trivet/config.h"
 
@@ -43,7 +47,10 @@ class Lanes : public ForkGuard {
   // Each lane calls `make` once, and destroys the result on its own thread.
   Lanes(size_t count, absl::Duration wait_max,
         std::function<std::unique_ptr<Session>()> make)
-      : wait_max_(wait_max), make_(std::move(make)), lanes_(count + 1) {}
+      : wait_max_(wait_max),
+        make_(std::move(make)),
+        count_(count),
+        lanes_(2 * count + 1) {}
 
   // Waits for the current calls, and fails the others with kUnavailable.
   ~Lanes() {
@@ -71,11 +78,20 @@ class Lanes : public ForkGuard {
     AddTo(LaneOf(key), std::move(call), std::move(done));
   }
 
+  template <typename Call, typename Done>
+  void AddUrgent(std::string_view key, Call call, Done done) {
+    const size_t index = IndexOf(key);
+    AddTo(lanes_[lanes_[index].pending == 0 ? index : count_ + index],
+          std::move(call), std::move(done));
+  }
+
   // The same in a lane that no key uses, so that it delays none.
   template <typename Call, typename Done>
   void AddSlow(Call call, Done done) {
     AddTo(lanes_.back(), std::move(call), std::move(done));
   }
+
+  uint64_t progress() const { return progress_.count(); }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -85,6 +101,7 @@ class Lanes : public ForkGuard {
     std::unique_ptr<Session> session;
     std::atomic<uint64_t> outages{0};  // Calls that returned kUnavailable.
     absl::Status outage;               // The last of them. Only for the thread.
+    std::atomic<size_t> pending{0};    // Calls that are queued or running.
     BatchThread<Task> thread;
   };
 
@@ -99,9 +116,10 @@ class Lanes : public ForkGuard {
         absl::FormatDuration(wait_max_) + " and was not sent");
   }
 
-  Lane& LaneOf(std::string_view key) {
-    return lanes_[std::hash<std::string_view>()(key) % (lanes_.size() - 1)];
+  size_t IndexOf(std::string_view key) const {
+    return std::hash<std::string_view>()(key) % count_;
   }
+  Lane& LaneOf(std::string_view key) { return lanes_[IndexOf(key)]; }
 
   template <typename Call, typename Done>
   void AddTo(Lane& lane, Call call, Done done) {
@@ -119,7 +137,8 @@ class Lanes : public ForkGuard {
   absl::Status StartLane(Lane* lane) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     if (is_closing_) return Closing();
     if (lane->session != nullptr) return absl::OkStatus();
-    absl::Status started = lane->thread.Start([](std::vector<Task>* batch) {
+    absl::Status started = lane->thread.Start([this](std::vector<Task>* batch) {
+      const ProgressCounter::Scope scope(progress_);
       for (Task& task : *batch) std::move(task)();
     });
     if (started.ok()) lane->session = make_();
@@ -128,23 +147,30 @@ class Lanes : public ForkGuard {
 
   template <typename Call, typename Done>
   Task Wrap(Lane* lane, Call call, Done done) {
+    ++lane->pending;
     return [this, lane, outages = lane->outages.load(), queued = Clock::now(),
             call = std::move(call), done = std::move(done)]() mutable {
-      if (is_closing_) return std::move(done)(Closing());
-      if (outages != lane->outages) return std::move(done)(lane->outage);
-      if (absl::FromChrono(Clock::now() - queued) > wait_max_)
-        return std::move(done)(TooSlow());
-      auto result = call(*lane->session);
-      if (absl::IsUnavailable(result.status())) {
-        lane->outage = result.status();
-        ++lane->outages;
-      }
+      auto result = [&]() -> decltype(call(*lane->session)) {
+        if (is_closing_) return Closing();
+        if (outages != lane->outages) return lane->outage;
+        if (absl::FromChrono(Clock::now() - queued) > wait_max_)
+          return TooSlow();
+        auto own = call(*lane->session);
+        if (absl::IsUnavailable(own.status())) {
+          lane->outage = own.status();
+          ++lane->outages;
+        }
+        return own;
+      }();
+      --lane->pending;  // First, so that `done` finds the lane free.
       std::move(done)(std::move(result));
     };
   }
 
   const absl::Duration wait_max_;
   const std::function<std::unique_ptr<Session>()> make_;
+  const size_t count_;  // Of the ordinary lanes, and of the spare ones.
+  ProgressCounter progress_;
   PlainMutex mu_;  // Orders each Push before the destructor's.
   std::atomic<bool> is_closing_{false};
   std::vector<Lane> lanes_;

@@ -8,6 +8,7 @@
 #define TRIVET_SRC_STORE_OBJECT_LOCKS_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,6 +24,7 @@
 #include "src/lock/lease_timing.h"
 #include "src/store/lane_registers.h"
 #include "src/store/lanes.h"
+#include "src/store/lease_registers.h"
 #include "src/store/object_session.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
@@ -48,8 +50,8 @@ std::shared_ptr<ObjectLanes> MakeObjectLanes(const Settings& settings) {
       [settings] { return std::make_unique<Session>(settings); });
 }
 
-// `Backend` derives from LockBackend. `Store` has the limits of a register.
-template <typename Backend, typename Store>
+// `Backend` derives from LockBackend.
+template <typename Backend>
 class ObjectLocks final : public Backend {
  public:
   using GrantDone = LockBackend::Done<std::optional<LeaseGrant>>;
@@ -61,6 +63,8 @@ class ObjectLocks final : public Backend {
 
   LockBackendTraits Traits() const override { return leases_.Traits(); }
 
+  uint64_t Progress() const override { return lanes_.progress(); }
+
   // In a forked child, the mutex of `leases_` may be locked for ever.
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                GrantDone done) override {
@@ -71,14 +75,14 @@ class ObjectLocks final : public Backend {
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
              GrantDone done) override {
     if (lanes_.IsForked()) return std::move(done)(lanes_.CheckNotForked());
-    lanes_.Add(
-        CasRegisterKey(key.lock),
-        [ttl](ObjectSession& session) -> absl::StatusOr<bool> {
-          session.http().ShortenTimeout(RenewalTimeoutFor(ttl));
-          return true;
-        },
-        [](const absl::StatusOr<bool>&) {});  // The renewal reports errors.
-    leases_.Renew(key, ttl, deadline, std::move(done));
+    std::string name = CasRegisterKey(key.lock);
+    registers_.BeginRenewal(name, RenewalTimeoutFor(ttl));
+    leases_.Renew(key, ttl, deadline,
+                  [this, name = std::move(name), done = std::move(done)](
+                      absl::StatusOr<std::optional<LeaseGrant>> reply) mutable {
+                    registers_.EndRenewal(name);
+                    std::move(done)(std::move(reply));
+                  });
   }
 
   void Release(const LeaseKey& key, MonotonicTime deadline,
@@ -121,7 +125,7 @@ class ObjectLocks final : public Backend {
   };
 
   ObjectLanes& lanes_;
-  ObjectRegisters<Store> registers_;
+  LeaseRegisters registers_;
   const std::shared_ptr<Leases> owner_;
   Leases& leases_ = *owner_;  // For callbacks during its destruction.
 };

@@ -111,10 +111,30 @@ absl::StatusOr<VersionedValue> ObjectSession::Get(const std::string& key) {
 // The server's times are rounded to seconds. Any age above 0 keeps
 // CasLockBackend from writing a second object for each lock.
 absl::Duration ObjectSession::SureAge(const VersionedValue& content) const {
-  if (clock_skew_ == absl::InfiniteDuration() || content.version == 0)
+  if (clock_skew_ == absl::InfiniteDuration() || content.version == 0 ||
+      http_.target()->has_wrong_date)
     return absl::ZeroDuration();
   return std::max(content.age - clock_skew_ - absl::Seconds(1),
                   absl::Nanoseconds(1));
+}
+
+bool ObjectSession::IsExpiredLease(const std::string& key,
+                                   const VersionedValue& content) const {
+  if (content.age <= clock_skew_ || !LockOfRegister(key).has_value())
+    return false;
+  const absl::StatusOr<CasRegister> lease = DecodeCasRegister(content);
+  return lease.ok() && !lease->IsFree() && SureAge(content) >= lease->ttl;
+}
+
+// A reverse proxy writes its own Date. If that is wrong, the caller must read
+// again, and then gets no age.
+absl::Status ObjectSession::CheckDate() {
+  const absl::StatusOr<absl::Duration> lead = MeasureDateLead();
+  if (!lead.ok()) return WithContext(http_.target()->name, lead.status());
+  // The measurement takes time, and both clocks are rounded.
+  if (*lead <= std::max(clock_skew_, absl::Seconds(3))) return absl::OkStatus();
+  http_.target()->has_wrong_date = true;
+  return Conflict({});
 }
 
 absl::StatusOr<std::vector<HeldLease>> ObjectSession::ListHeld(
@@ -152,6 +172,9 @@ absl::StatusOr<uint64_t> ObjectSession::CompareAndSet(
     return absl::UnimplementedError(http_.target()->name +
                                     ": the server's replies have no Date");
   }
+  if (known_[key].is_expired_lease) {
+    if (absl::Status right = CheckDate(); !right.ok()) return right;
+  }
   const absl::StatusOr<Object> after = Write(key, before, value);
   const Action action = expected_version == 0 ? kCreate : kUpdate;
   if (absl::Status status = Record(key, action, after); !status.ok())
@@ -185,6 +208,7 @@ absl::Status ObjectSession::Record(const std::string& key, Action action,
     known.latest.content.version = result->content.version;
     known.latest.handle = result->handle;
     known.latest.date = result->date;
+    known.is_expired_lease = IsExpiredLease(key, result->content);
     refused_since = MonotonicTime::InfiniteFuture();
     return status;
   }

@@ -92,6 +92,12 @@ class ObjectSession {
   virtual absl::Status VisitLocks(const std::string& prefix,
                                   LockVisitor visit) = 0;
 
+  // Returns how far the Date of a reply is ahead of the clock that stamps the
+  // objects. It is called only before a lease is taken because of its age.
+  virtual absl::StatusOr<absl::Duration> MeasureDateLead() {
+    return absl::ZeroDuration();
+  }
+
   static absl::Status Conflict(const HttpReply& reply);
 
  private:
@@ -100,11 +106,15 @@ class ObjectSession {
   struct Known {
     // Its version and handle, so that a write after a read is one request.
     Object latest;
+    bool is_expired_lease = false;  // By its age.
     // For each action that has worked: since when it is refused, or never.
     std::optional<MonotonicTime> refused_since[kActions];
   };
 
   absl::Duration SureAge(const VersionedValue& content) const;
+  bool IsExpiredLease(const std::string& key,
+                      const VersionedValue& content) const;
+  absl::Status CheckDate();
   absl::Status Record(const std::string& key, Action action,
                       const absl::StatusOr<Object>& result);
 

@@ -34,6 +34,7 @@
 #define TRIVET_LOCK_LOCK_BACKEND_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -72,6 +73,9 @@ struct LeaseHolder {
 
   // Until the lease expires without a renewal, if the backend knows that.
   std::optional<absl::Duration> remaining = std::nullopt;
+
+  // What a client other than trivet calls itself, if the backend knows that.
+  std::string foreign_name = {};
 };
 
 struct HeldLease {
@@ -157,6 +161,12 @@ class TRIVET_EXPORT LockBackend {
   // `key`. The default reports kUnimplemented.
   virtual void BreakLease(const LeaseKey& key, FencingToken token,
                           MonotonicTime deadline, Done<bool> done);
+
+  // Returns a number that changes whenever the backend hears from a server,
+  // also during a handshake. One Acquire may take a series of round trips, so a
+  // LockClient waits beyond `deadline` while the number changes. It must not
+  // block or call trivet. The default never changes.
+  virtual uint64_t Progress() const { return 0; }
 };
 
 TRIVET_NAMESPACE_END

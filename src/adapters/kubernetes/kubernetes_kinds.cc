@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/lock/cas/cas_register.h"
@@ -27,8 +28,13 @@ using Json = nlohmann::json;
 constexpr char kRegister[] = "trivet/lease";
 constexpr char kTransitions[] = "trivet/transitions";
 
-// The annotation of a ConfigMap: "0" and the version that the write replaced.
+// The annotations of both kinds: "0" and the version that the write replaced,
+// and what is added to the resourceVersion. The first also makes each write
+// change the object, which would otherwise keep its resourceVersion.
 constexpr char kReplaces[] = "trivet/replaces";
+constexpr char kOffset[] = "trivet/offset";
+
+constexpr int64_t kUsualSeconds = 15;  // Of client-go's leases and trivet's.
 
 int64_t SpecNumber(const Json& lease, const char* field, int64_t otherwise) {
   const Json& number = JsonAt(lease, {"spec", field});
@@ -38,6 +44,33 @@ int64_t SpecNumber(const Json& lease, const char* field, int64_t otherwise) {
 
 std::string Annotation(const Json& object, const char* name) {
   return TextAt(object, {"metadata", "annotations", name});
+}
+
+// 0 for other text. Sums of the results cannot overflow.
+uint64_t NumberIn(const std::string& text) {
+  uint64_t number = 0;
+  return absl::SimpleAtoi(text, &number) && number < uint64_t{1} << 62 ? number
+                                                                       : 0;
+}
+
+uint64_t ResourceVersion(const Json& object) {
+  return NumberIn(TextAt(object, {"metadata", "resourceVersion"}));
+}
+
+std::string StoredValue(const Json& lease) {
+  std::string value;
+  absl::Base64Unescape(Annotation(lease, kRegister), &value);
+  return value;
+}
+
+CasRegister StoredRegister(const Json& lease) {
+  return DecodeCasRegister({StoredValue(lease), 1}).value_or(CasRegister());
+}
+
+// trivet and client-go both release a Lease like this.
+bool IsReleased(const Json& lease) {
+  return TextAt(lease, {"spec", "holderIdentity"}).empty() &&
+         SpecNumber(lease, "leaseDurationSeconds", 0) == 1;
 }
 
 std::string HolderIdentity(const CasRegister& lease) {
@@ -81,9 +114,10 @@ absl::StatusOr<std::string> DecodeLease(const Json& object) {
         "election assigns it; use another name");
   }
   const std::string holder = TextAt(object, {"spec", "holderIdentity"});
-  if (HasCurrentRegister(object)) {
-    std::string value;
-    absl::Base64Unescape(Annotation(object, kRegister), &value);
+  // A manifest can reset any field of the spec, also the count.
+  if (HasCurrentRegister(object) ||
+      (!IsReleased(object) && !Annotation(object, kRegister).empty())) {
+    const std::string value = StoredValue(object);
     const absl::StatusOr<CasRegister> lease = DecodeCasRegister({value, 1});
     if (!lease.ok()) return lease.status();
     // A deposed client-go leader may empty the identity of its successor.
@@ -91,14 +125,12 @@ absl::StatusOr<std::string> DecodeLease(const Json& object) {
   }
   if (holder.empty()) return EncodeCasRegister({});
   return EncodeCasRegister(
-      {"a client other than trivet", "",
-       absl::Seconds(SpecNumber(object, "leaseDurationSeconds", 15))});
+      {std::string(kForeignLeaseId) + holder.substr(0, 256), "",
+       absl::Seconds(
+           SpecNumber(object, "leaseDurationSeconds", kUsualSeconds))});
 }
 
 void EncodeConfigMap(const std::string& value, absl::Time, Json* object) {
-  // An update that changes nothing would keep its resourceVersion.
-  const std::string replaced = TextAt(*object, {"metadata", "resourceVersion"});
-  (*object)["metadata"]["annotations"][kReplaces] = "0" + replaced;
   (*object)["binaryData"] = {{"value", absl::Base64Escape(value)}};
 }
 
@@ -128,11 +160,51 @@ const KubernetesKind& ConfigMapKind() {
   return kKind;
 }
 
-bool IsUnusedLease(const Json& object) {
+uint64_t VersionOf(const Json& object) {
+  const uint64_t own = ResourceVersion(object);
+  if (own == 0) return 0;
+  // Releases before 0.8 recorded only a held Lease's token.
+  const uint64_t replaced =
+      std::max(NumberIn(Annotation(object, kReplaces)),
+               std::max<uint64_t>(StoredRegister(object).token, 1) - 1);
+  const uint64_t version = own + NumberIn(Annotation(object, kOffset));
+  return version > replaced ? version : own + replaced;
+}
+
+void NoteReplacedVersion(Json* object) {
+  const uint64_t version = VersionOf(*object);
+  const uint64_t offset = version - ResourceVersion(*object);
+  Json& annotations = (*object)["metadata"]["annotations"];
+  annotations[kReplaces] = version == 0 ? "0" : absl::StrCat("0", version);
+  if (offset > 0) annotations[kOffset] = absl::StrCat(offset);
+}
+
+bool IsBlankLease(const Json& object) {
   return TextAt(object, {"kind"}) == LeaseKind().name &&
-         Annotation(object, kRegister).empty() &&
          TextAt(object, {"spec", "holderIdentity"}).empty() &&
-         TextAt(object, {"spec", "renewTime"}).empty();
+         !IsReleased(object) && StoredRegister(object).IsFree();
+}
+
+// A Lease that was replaced by its manifest looks like one that was never used.
+std::string HolderOfBlankLease(const Json& object, absl::Time now) {
+  const absl::Time created =
+      ParseTimestamp(TextAt(object, {"metadata", "creationTimestamp"}));
+  const bool is_new =
+      Annotation(object, kRegister).empty() &&
+      TextAt(object, {"spec", "renewTime"}).empty() &&
+      (created == absl::InfinitePast() || now < created + absl::Minutes(1));
+  if (is_new) return "";
+  return EncodeCasRegister(
+      {kDeletedLeaseId, "a holder whose Lease was reset",
+       absl::Seconds(std::max(SpecNumber(object, "leaseDurationSeconds", 0),
+                              kUsualSeconds))});
+}
+
+absl::Time ParseTimestamp(const std::string& text) {
+  absl::Time time;
+  return absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)
+             ? time
+             : absl::InfinitePast();
 }
 
 bool IsRenewedByTrivet(const Json& object) {

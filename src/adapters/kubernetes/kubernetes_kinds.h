@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Translates a register's value to and from a Kubernetes object. The objects
-// are stored formats; tests/golden/kubernetes_objects_v1.txt has examples.
+// are stored formats; tests/golden/kubernetes_objects_v*.txt have examples.
 
 #ifndef TRIVET_SRC_ADAPTERS_KUBERNETES_KUBERNETES_KINDS_H_
 #define TRIVET_SRC_ADAPTERS_KUBERNETES_KUBERNETES_KINDS_H_
 
+#include <cstdint>
 #include <initializer_list>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -33,8 +34,22 @@ struct KubernetesKind {
 const KubernetesKind& LeaseKind();  // Its values are those of CasLockBackend.
 const KubernetesKind& ConfigMapKind();
 
-// Whether `object` is a Lease as a manifest creates it: no client has used it.
-bool IsUnusedLease(const nlohmann::json& object);
+// The version of `object`: its resourceVersion, plus an offset if the object
+// was copied from a cluster with higher ones. 0 if it has none.
+uint64_t VersionOf(const nlohmann::json& object);
+
+// Records in `object` the version that the next write replaces.
+void NoteReplacedVersion(nlohmann::json* object);
+
+// Whether `object` is a Lease that shows neither a holder nor a release.
+bool IsBlankLease(const nlohmann::json& object);
+
+// Returns the register of a holder that a blank Lease may have had, or "" if
+// the Lease is new. `now` is the server's time.
+std::string HolderOfBlankLease(const nlohmann::json& object, absl::Time now);
+
+// Returns InfinitePast for any other text than RFC 3339.
+absl::Time ParseTimestamp(const std::string& text);
 
 // Whether `object` is a held Lease whose renewTime trivet has written.
 bool IsRenewedByTrivet(const nlohmann::json& object);

@@ -109,8 +109,7 @@ KubernetesLockBackend::Open(const KubernetesOptions& options,
                             Executor* executor) {
   const auto lanes = internal::OpenKubernetes(options, internal::LeaseKind());
   if (!lanes.ok()) return lanes.status();
-  return std::make_unique<
-      internal::ObjectLocks<KubernetesLockBackend, KubernetesVersionedStore>>(
+  return std::make_unique<internal::ObjectLocks<KubernetesLockBackend>>(
       executor, *lanes);
 }
 

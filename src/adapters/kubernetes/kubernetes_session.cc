@@ -11,7 +11,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
@@ -19,6 +18,8 @@
 #include "src/internal/status.h"
 #include "src/io/credentials.h"
 #include "src/io/http_client.h"
+#include "src/lock/cas/cas_register.h"
+#include "src/lock/once_mark.h"
 #include "src/store/object_session.h"
 #include "trivet/host/versioned_store.h"
 
@@ -47,13 +48,6 @@ bool HasUsualShape(const nlohmann::json& object) {
   };
   return fits(JsonAt(object, {"spec"})) &&
          fits(JsonAt(object, {"metadata", "annotations"}));
-}
-
-absl::Time ParseTimestamp(const std::string& text) {
-  absl::Time time;
-  return absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)
-             ? time
-             : absl::InfinitePast();
 }
 
 // The API server stamps managedFields, except in an object that was created
@@ -155,8 +149,19 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Write(
   if (name != FullName(key)) {
     object["metadata"]["annotations"][kName] = absl::CHexEscape(FullName(key));
   }
-  kind_.encode(value, before.date, &object);
-  return Call(creates ? "create" : "update", name, object.dump());
+  // A blank Lease has no time. Writing its possible holder starts the ttl for
+  // every process, also for those that try only once.
+  const std::string holder = !creates && IsBlankLease(object) &&
+                                     !IsMarkName(FullName(key)) &&
+                                     value == EncodeCasRegister({})
+                                 ? HolderOfBlankLease(object, before.date)
+                                 : "";
+  NoteReplacedVersion(&object);
+  kind_.encode(holder.empty() ? value : holder, before.date, &object);
+  absl::StatusOr<Object> after =
+      Call(creates ? "create" : "update", name, object.dump());
+  if (after.ok() && !holder.empty()) return Conflict({});
+  return after;
 }
 
 absl::StatusOr<HttpReply> KubernetesSession::Send(HttpRequest request) {
@@ -190,7 +195,16 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Call(
 absl::Status KubernetesSession::ErrorOf(const HttpReply& reply,
                                         const char* verbs) const {
   const nlohmann::json json = ParseReply(reply.body);
-  if (reply.status / 100 == 2 || TextAt(json, {"kind"}) != "Status") {
+  const bool is_status = TextAt(json, {"kind"}) == "Status";
+  if (reply.status == 429 && !is_status) {
+    return HttpError(429,
+                     "the API server is overloaded; a FlowSchema can give this "
+                     "account a higher priority");
+  }
+  if (reply.status / 100 == 5 && !is_status)
+    return HttpError(reply.status, "a proxy cannot reach the API server");
+  if (reply.status / 100 == 3) return RedirectError(reply);
+  if (reply.status / 100 == 2 || !is_status) {
     return HttpError(
         reply.status,
         absl::StrCat("the reply is not a ", kind_.name,
@@ -200,7 +214,9 @@ absl::Status KubernetesSession::ErrorOf(const HttpReply& reply,
       absl::CHexEscape(TextAt(json, {"message"}).substr(0, 500)),
       {{"\\\"", "\""}});
   if (reply.status == 401) detail += "; check token_file, or cert and key";
-  if (reply.status == 403) {
+  if (absl::StrContains(detail, "exceeded quota")) {
+    detail += "; raise that ResourceQuota, or delete free Leases";
+  } else if (reply.status == 403 && absl::StrContains(detail, " cannot ")) {
     absl::StrAppend(&detail, "; bind a Role with ", verbs, " on ",
                     kind_.resource);
   }
@@ -220,11 +236,9 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Interpret(
   if (verb == "get" && is_absent) return object;
   if (verb != "get" && (is_absent || reply.status == 409))
     return Conflict(reply);
+  object.content.version = VersionOf(json);
   if (reply.status / 100 != 2 || TextAt(json, {"kind"}) != kind_.name ||
-      !HasUsualShape(json) ||
-      !absl::SimpleAtoi(TextAt(json, {"metadata", "resourceVersion"}),
-                        &object.content.version) ||
-      object.content.version == 0) {
+      !HasUsualShape(json) || object.content.version == 0) {
     return ErrorOf(reply, "the verbs get, create and update");
   }
   absl::StatusOr<std::string> value = kind_.decode(json);
@@ -232,7 +246,7 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Interpret(
   object.content.value = *std::move(value);
   object.content.age = AgeOf(json, reply.date);
   // It may have replaced a held Lease, so it counts as deleted.
-  if (IsUnusedLease(json)) object.content = VersionedValue();
+  if (IsBlankLease(json)) object.content = VersionedValue();
   json["metadata"].erase("managedFields");  // The server keeps them.
   json.erase("binaryData");                 // Each write replaces it.
   object.handle = json.dump();

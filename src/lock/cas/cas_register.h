@@ -31,10 +31,20 @@ inline constexpr size_t kLockNameMax = 512;
 inline constexpr size_t kLeaseIdMax = 512;
 inline constexpr size_t kOwnerMax = 512;
 
+// Stand in for the holder of a register that was deleted.
+inline constexpr char kDeletedLeaseId[] = "deleted";
+inline constexpr char kDeletedOwner[] = "a holder whose register was deleted";
+
+// Starts the lease id of another client, whose name follows. It is not stored.
+inline constexpr std::string_view kForeignLeaseId = "not trivet: ";
+
 struct CasRegister {
   bool IsFree() const { return lease_id.empty(); }
   LeaseHolder Holder() const {
-    return {owner, {0, token}, lease_id == kBrokenLeaseId};
+    LeaseHolder holder = {owner, {0, token}, lease_id == kBrokenLeaseId};
+    if (token == 0 && lease_id.rfind(kForeignLeaseId, 0) == 0)
+      holder.foreign_name = lease_id.substr(kForeignLeaseId.size());
+    return holder;
   }
 
   std::string lease_id;

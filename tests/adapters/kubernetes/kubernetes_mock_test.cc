@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
@@ -32,14 +33,19 @@ namespace {
 
 using Code = absl::StatusCode;
 
-// Answers each GET with `object`, and each write with what was written.
+// Answers each GET with `object`, and each write with what was written. It
+// raises only the version 40.
 struct Mock {
   std::string Answer(const std::string& request) {
     std::string answer;
     state.Update([&] {
       path = request.substr(0, request.find(" HTTP/"));
       written = request.substr(request.find("\r\n\r\n") + 4);
-      answer = HttpAnswer(status, written.empty() ? object : written);
+      answer = HttpAnswer(
+          status, written.empty()
+                      ? object
+                      : absl::StrReplaceAll(written, {{R"(Version":"40")",
+                                                       R"(Version":"41")"}}));
     });
     return answer;
   }
@@ -74,8 +80,9 @@ struct Mock {
       absl::StrCat("kubernetes+http://127.0.0.1:", server.port(), "/shop");
 };
 
-std::string Golden(const std::string& label) {
-  std::ifstream file("tests/golden/kubernetes_objects_v1.txt");
+std::string Golden(const std::string& label, int format = 1) {
+  std::ifstream file(
+      absl::StrCat("tests/golden/kubernetes_objects_v", format, ".txt"));
   for (std::string line; std::getline(file, line);) {
     if (absl::StartsWith(line, label + " "))
       return line.substr(label.size() + 1);
@@ -88,19 +95,34 @@ std::string Golden(const std::string& label) {
 TEST(KubernetesFormatTest, WritesAndReadsTheGoldenObjects) {
   Mock mock;
   StoreClient client(mock.url);
-  mock.Serve(200, Golden("empty-lease"));
+  mock.Serve(
+      200, absl::StrReplaceAll(Golden("empty-lease"), {{"\"41\"", "\"40\""}}));
   const LeaseKey key = {"Job 1", "lease-1", "pod-\xff"};
   EXPECT_EQ(TokenOf(Acquire(client.locks(), key, absl::Milliseconds(2500))),
             42U);
-  EXPECT_EQ(mock.Written(), Golden("lease"));
-  mock.Serve(200, Golden("lease"));
-  EXPECT_EQ(TokenOf(client.Take("Job 1")), 0U);
-  EXPECT_EQ(TokenOf(Renew(client.locks(), key, absl::Seconds(1))), 42U);
+  EXPECT_EQ(mock.Written(), Golden("lease", 2));
+  for (const int format : {1, 2}) {
+    mock.Serve(200, Golden("lease", format));
+    EXPECT_EQ(TokenOf(client.Take("Job 1")), 0U);
+    EXPECT_EQ(TokenOf(Renew(client.locks(), key, absl::Seconds(1))), 42U);
+  }
 
-  mock.Serve(200, Golden("configmap"));
-  EXPECT_EQ(client.Get("key").value().value, std::string("a\0\xff", 3));
-  ASSERT_TRUE(client.Set("key", 7, std::string("a\0\xff", 3)).ok());
+  // The server would have raised the version of 7 that the write replaced.
+  const std::string value("a\0\xff", 3);
+  mock.Serve(200,
+             absl::StrReplaceAll(Golden("configmap"), {{"\"07\"", "\"06\""}}));
+  EXPECT_EQ(client.Get("key").value().value, value);
+  ASSERT_TRUE(client.Set("key", 7, value).ok());
   EXPECT_EQ(mock.Written(), Golden("configmap"));
+}
+
+TEST(KubernetesFormatTest, ACopyInAYoungerClusterGetsAnOffset) {
+  Mock mock;
+  StoreClient client(mock.url);
+  mock.Serve(200, Golden("copied-configmap", 2));
+  EXPECT_EQ(client.Get("key").value().version, 907U);
+  ASSERT_TRUE(client.Set("key", 907, "a").ok());
+  EXPECT_EQ(mock.Written(), Golden("rewritten-configmap", 2));
 }
 
 TEST(KubernetesFormatTest, NamesAreLegalAndGolden) {
@@ -146,15 +168,18 @@ TEST(KubernetesReplyTest, RefusesWhatItCannotUse) {
                    Code::kUnimplemented, {"spec.strategy"}));
   EXPECT_TRUE(Says(error_for(200, std::string((4 << 20) + 1, ' ')),
                    Code::kDataLoss, {"4 MiB"}));
+  EXPECT_TRUE(Says(error_for(429, "Too many requests"), Code::kUnavailable,
+                   {"429", "overloaded"}));
   EXPECT_TRUE(
-      Says(error_for(429, "Too many requests"), Code::kUnavailable, {"429"}));
+      Says(error_for(403, R"({"kind":"Status","message":"exceeded quota: q"})"),
+           Code::kPermissionDenied, {"ResourceQuota"}));
   for (const std::string& body :
        {lease + "7}", lease, std::string("[]"), std::string(),
         lease + "{\"a\":" + std::string(500'000, '[') +
             std::string(500'000, ']') + "}}"})
     EXPECT_TRUE(
         Says(error_for(200, body), Code::kInvalidArgument, {"not a Lease"}));
-  EXPECT_TRUE(absl::IsInvalidArgument(error_for(302, "")));
+  EXPECT_TRUE(Says(error_for(302, ""), Code::kInvalidArgument, {"redirect"}));
 }
 
 TEST(KubernetesOptionsTest, EachMistakeIsNamed) {
@@ -185,6 +210,16 @@ TEST(KubernetesOptionsTest, EachMistakeIsNamed) {
   const absl::Status retried =
       StoreClient(url + "wait_for_server=true").Take("job").status();
   EXPECT_TRUE(absl::IsUnavailable(retried) && !internal::IsPermanent(retried));
+}
+
+TEST(KubernetesReplyTest, AnOldLeaseThatIsBlankMayHaveBeenReplaced) {
+  Mock mock;
+  mock.Serve(
+      200,
+      R"({"kind":"Lease","metadata":{"resourceVersion":"9","creationTimestamp":"2026-12-01T00:00:00Z"}})");
+  EXPECT_FALSE(StoreClient(mock.url).Take("job").ok())
+      << "the mock stores nothing";
+  EXPECT_TRUE(absl::StrContains(mock.Written(), "whose Lease was reset"));
 }
 
 }  // namespace

@@ -105,6 +105,62 @@ TEST_F(KubernetesTest, AnEmptiedIdentityDoesNotFreeTheLease) {
   EXPECT_EQ(TokenOf(holder.Keep("job")), token);
 }
 
+// kubectl apply sends such patches.
+TEST_F(KubernetesTest, AResetOfTheSpecFreesNoLease) {
+  StoreClient holder(url);
+  const uint64_t token = TokenOf(holder.Take("job"));
+  for (const char* const spec :
+       {"null", R"({"holderIdentity":"","leaseTransitions":0})",
+        R"({"holderIdentity":null,"leaseTransitions":7})"}) {
+    ASSERT_EQ(server.Call("PATCH", job, absl::StrCat(R"({"spec":)", spec, "}"))
+                  .status,
+              200);
+    EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 0U) << spec;
+    EXPECT_EQ(TokenOf(holder.Keep("job")), token) << spec;
+  }
+}
+
+TEST_F(KubernetesTest, AnotherClientIsNamedAndKeepsAResetLease) {
+  ASSERT_EQ(server
+                .Call("POST", leases,
+                      "metadata: {name: job}\nspec: {holderIdentity: pod-7, "
+                      "leaseDurationSeconds: 300, renewTime: "
+                      "'2001-01-01T00:00:00.000000Z'}")
+                .status,
+            201);
+  const auto holder = [&] {
+    return HolderOf(StoreClient(url).locks(), "job").value().value();
+  };
+  EXPECT_EQ(holder().foreign_name, "pod-7");
+  EXPECT_EQ(holder().owner, "");
+  ASSERT_EQ(
+      server.Call("PATCH", job, R"({"spec":{"holderIdentity":""}})").status,
+      200);
+  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 0U);
+  EXPECT_EQ(holder().owner, "a holder whose Lease was reset");
+}
+
+// The annotation is as a cluster with far more writes has left it.
+TEST_F(KubernetesTest, TokensRiseAfterACopyFromAnOlderCluster) {
+  StoreClient client(url);
+  ASSERT_GT(TokenOf(client.Take("job")), 0U);
+  ASSERT_EQ(client.Free("job"), absl::OkStatus());
+  ASSERT_EQ(
+      server
+          .Call(
+              "PATCH", job,
+              R"({"metadata":{"annotations":{"trivet/replaces":"09000000"}}})")
+          .status,
+      200);
+  uint64_t last = 9'000'001;
+  for (int round = 0; round < 3; ++round) {
+    const uint64_t token = TokenOf(client.Take("job"));
+    EXPECT_GT(token, last);
+    last = token;
+    ASSERT_EQ(client.Free("job"), absl::OkStatus());
+  }
+}
+
 TEST_F(KubernetesTest, AHolderWithASlowClockKeepsItsLease) {
   ASSERT_EQ(server
                 .Call("POST", leases,

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// LeaseRegisters: the registers below the locks of a store over HTTP. Requests
+// for a lock that is being renewed are urgent, and have a shorter time-out.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_STORE_LEASE_REGISTERS_H_
+#define TRIVET_SRC_STORE_LEASE_REGISTERS_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/time/time.h"
+#include "src/internal/plain_mutex.h"
+#include "src/io/http_client.h"
+#include "src/store/lanes.h"
+#include "src/store/object_session.h"
+#include "trivet/config.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class LeaseRegisters final : public VersionedStore {
+ public:
+  explicit LeaseRegisters(std::shared_ptr<Lanes<ObjectSession>> lanes)
+      : owner_(std::move(lanes)) {}
+
+  void BeginRenewal(const std::string& key, absl::Duration timeout) {
+    const PlainLock lock(&mu_);
+    renewals_.emplace(key, timeout);
+  }
+  void EndRenewal(const std::string& key) {
+    const PlainLock lock(&mu_);
+    renewals_.erase(renewals_.find(key));
+  }
+
+  void Get(std::string key, Done<VersionedValue> done) override {
+    Add(
+        key, [key](ObjectSession& session) { return session.Get(key); },
+        std::move(done));
+  }
+
+  void CompareAndSet(std::string key, uint64_t expected_version,
+                     std::string value, Done<uint64_t> done) override {
+    Add(
+        key,
+        [key, expected_version,
+         value = std::move(value)](ObjectSession& session) {
+          return session.CompareAndSet(key, expected_version, value);
+        },
+        std::move(done));
+  }
+
+ private:
+  std::optional<absl::Duration> RenewalOf(const std::string& key) {
+    const PlainLock lock(&mu_);
+    const auto found = renewals_.find(key);
+    if (found == renewals_.end()) return std::nullopt;
+    return found->second;
+  }
+
+  template <typename Call, typename Callback>
+  void Add(const std::string& key, Call call, Callback done) {
+    const std::optional<absl::Duration> timeout = RenewalOf(key);
+    if (!timeout.has_value())
+      return lanes_.Add(key, std::move(call), std::move(done));
+    lanes_.AddUrgent(
+        key,
+        [call = std::move(call), limit = *timeout](ObjectSession& session) {
+          const HttpClient::Urgency urgency(&session.http(), limit);
+          return call(session);
+        },
+        std::move(done));
+  }
+
+  PlainMutex mu_;
+  std::multimap<std::string, absl::Duration> renewals_ ABSL_GUARDED_BY(mu_);
+  const std::shared_ptr<Lanes<ObjectSession>> owner_;
+  Lanes<ObjectSession>& lanes_ = *owner_;  // For callbacks at its end.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_STORE_LEASE_REGISTERS_H_
