@@ -210,8 +210,9 @@ Violations CheckForbiddenWords(const Source& source) {
       R"(\bCLOCK_REALTIME\b)",
       R"(\bgettimeofday\b)",
       R"(\b(std::)?time\((nullptr|NULL|0|&\w+)\))"};
-  // A job's period is a time of day, and its caller reads that.
-  if (source.path != "include/trivet/lock/once_options.h") {
+  // A job's period is a time of day, and its caller reads that. So is the
+  // expiry that a credential_process prints.
+  if (source.path != "include/trivet/lock/once_options.h" && source.path != "src/adapters/s3/aws_credentials.cc") {
     words.push_back(R"(\babsl::Now\b)");
   }
   if (!source.IsBelow("src/cli")) {

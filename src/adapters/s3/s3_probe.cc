@@ -3,11 +3,11 @@
 #include "src/adapters/s3/s3_probe.h"
 
 #include <string>
-#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "src/adapters/s3/s3_requests.h"
 #include "src/internal/mutex_lock.h"
@@ -23,17 +23,27 @@ namespace {
 
 constexpr char kProbeName[] = "_probe";
 
-// Returns whether the server accepted the write.
+// Returns whether the server accepted the write. Only 412 is a refusal.
 absl::StatusOr<bool> TryWrite(HttpClient& http, const S3Options& options,
-                              const std::string& etag,
+                              const std::string& name, const std::string& etag,
                               absl::Duration body_delay = {}) {
-  HttpRequest request = ConditionalPut(kProbeName, etag, UniqueId());
-  request.body_delay = body_delay;
-  const auto reply = SendToS3(http, options, std::move(request));
+  const auto reply = PutIf(http, options, name, etag, UniqueId(), body_delay);
   if (!reply.ok()) return reply.status();
-  if (reply->status != 200 && reply->status != 409 && reply->status != 412)
-    return S3Error(*reply);
+  if (reply->status != 200 && reply->status != 412) return S3Error(*reply);
   return reply->status == 200;
+}
+
+// Creates the object if it is missing.
+absl::StatusOr<HttpReply> ReadProbe(HttpClient& http, const S3Options& options,
+                                    const std::string& name) {
+  absl::StatusOr<HttpReply> read = SendToS3(http, options, {"GET", name});
+  if (read.ok() && IsNoSuchKey(*read)) {
+    const absl::StatusOr<bool> created = TryWrite(http, options, name, "");
+    if (!created.ok()) return created.status();
+    read = SendToS3(http, options, {"GET", name});
+  }
+  if (read.ok() && read->status != 200) return S3Error(*read);
+  return read;
 }
 
 absl::Status Unfit(const char* fault) {
@@ -43,39 +53,85 @@ absl::Status Unfit(const char* fault) {
       "writes, such as MinIO"));
 }
 
-// Other processes probe the same object, so a race may have no winner.
-absl::Status Race(HttpClient& http, const S3Options& options,
-                  const std::string& etag) {
+// Returns whether a write has won.
+absl::StatusOr<bool> Race(HttpClient& http, const S3Options& options,
+                          const std::string& name, const std::string& etag) {
   absl::StatusOr<bool> second;
   BackgroundThread thread;
   absl::Status started = thread.Start([&] {
     HttpClient other(http.target());
-    second = TryWrite(other, options, etag, absl::Milliseconds(300));
+    second = TryWrite(other, options, name, etag, absl::Milliseconds(300));
   });
   if (!started.ok()) return started;
-  const auto first = TryWrite(http, options, etag, absl::Milliseconds(150));
+  const auto first =
+      TryWrite(http, options, name, etag, absl::Milliseconds(150));
   thread.Join();
   if (!first.ok()) return first.status();
   if (!second.ok()) return second.status();
-  return *first && *second ? Unfit("lets two racing conditional writes win")
-                           : absl::OkStatus();
+  if (*first && *second) return Unfit("lets two racing conditional writes win");
+  return *first || *second;
 }
 
-absl::Status Probe(HttpClient& http, const S3Options& options) {
-  absl::StatusOr<bool> written = TryWrite(http, options, "");
-  if (!written.ok()) return written.status();
-  written = TryWrite(http, options, "");
-  if (!written.ok()) return written.status();
-  if (*written) return Unfit("ignores If-None-Match");
-  written = TryWrite(http, options, "\"" + UniqueId() + "\"");
-  if (!written.ok()) return written.status();
-  if (*written) return Unfit("ignores If-Match");
-  const auto read = SendToS3(http, options, {"GET", kProbeName});
-  if (!read.ok()) return read.status();
-  return read->status == 200 ? Race(http, options, read->etag) : S3Error(*read);
+// Returns `fault` if the server accepts the write.
+absl::Status ExpectRefusal(HttpClient& http, const S3Options& options,
+                           const std::string& etag, const char* fault) {
+  const absl::StatusOr<bool> written =
+      TryWrite(http, options, kProbeName, etag);
+  return written.value_or(false) ? Unfit(fault) : written.status();
 }
 
 }  // namespace
+
+absl::Status S3Probe::Probe(HttpClient& http, const S3Options& options) {
+  constexpr int kRoundsMax = 6;
+  constexpr unsigned kSpareNames = 64;
+  drops_quotes_ = false;
+  std::string name = kProbeName;
+  absl::StatusOr<HttpReply> read = ReadProbe(http, options, name);
+  if (!read.ok()) return read.status();
+  absl::Status status =
+      ExpectRefusal(http, options, "", "ignores If-None-Match");
+  for (int round = 0; status.ok() && round < kRoundsMax; ++round) {
+    status = ExpectRefusal(http, options, Condition("\"" + UniqueId() + "\""),
+                           "ignores If-Match");
+    if (!status.ok()) return status;
+    const std::string etag = read->etag;
+    const absl::StatusOr<bool> has_won =
+        Race(http, options, name, Condition(etag));
+    if (!has_won.ok() || *has_won) return has_won.status();
+    read = ReadProbe(http, options, name);
+    if (read.ok() && read->etag != etag) {  // Another process probes too.
+      name = absl::StrCat(kProbeName, ".", RandomSeed() % kSpareNames);
+      read = ReadProbe(http, options, name);
+    } else if (read.ok() && drops_quotes_.exchange(true)) {
+      return absl::UnimplementedError(
+          "the server refuses each If-Match, with or without quotes, so it can "
+          "never grant a lock; use a server with conditional writes, such as "
+          "MinIO");
+    }
+    status = read.status();
+  }
+  status.Update(absl::UnavailableError(
+      "other processes keep writing the objects of the probe; retry"));
+  return status;
+}
+
+std::string S3Probe::Condition(const std::string& etag) const {
+  return drops_quotes_ ? absl::StrReplaceAll(etag, {{"\"", ""}}) : etag;
+}
+
+// If the write loses, another process has just written.
+absl::StatusOr<absl::Duration> S3Probe::MeasureDateLead(
+    HttpClient& http, const S3Options& options) const {
+  absl::StatusOr<HttpReply> read = ReadProbe(http, options, kProbeName);
+  if (!read.ok()) return read.status();
+  const absl::StatusOr<bool> written =
+      TryWrite(http, options, kProbeName, Condition(read->etag));
+  if (!written.ok()) return written.status();
+  read = ReadProbe(http, options, kProbeName);
+  if (!read.ok()) return read.status();
+  return read->date - read->last_modified;
+}
 
 absl::Status S3Probe::Check(HttpClient& http, const S3Options& options) {
   const MutexLock lock(&mu_);

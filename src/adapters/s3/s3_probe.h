@@ -9,11 +9,15 @@
 #ifndef TRIVET_SRC_ADAPTERS_S3_S3_PROBE_H_
 #define TRIVET_SRC_ADAPTERS_S3_S3_PROBE_H_
 
+#include <atomic>
 #include <optional>
+#include <string>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
 #include "src/io/http_client.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/config.h"
@@ -28,9 +32,20 @@ class S3Probe {
   // the verdict that the server is unfit. After other errors it probes again.
   absl::Status Check(HttpClient& http, const S3Options& options);
 
+  // Returns `etag` as the server wants it in If-Match. REQUIRES: Check was OK.
+  std::string Condition(const std::string& etag) const;
+
+  // Writes the object, and returns how far the Date of a reply is ahead of its
+  // Last-Modified. REQUIRES: Check was OK.
+  absl::StatusOr<absl::Duration> MeasureDateLead(
+      HttpClient& http, const S3Options& options) const;
+
  private:
+  absl::Status Probe(HttpClient& http, const S3Options& options);
+
   absl::Mutex mu_;
   std::optional<absl::Status> verdict_ ABSL_GUARDED_BY(mu_);
+  std::atomic<bool> drops_quotes_{false};
 };
 
 }  // namespace internal

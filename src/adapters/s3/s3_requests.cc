@@ -2,7 +2,11 @@
 
 #include "src/adapters/s3/s3_requests.h"
 
+#include <openssl/evp.h>
+
+#include <array>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,9 +16,15 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/time.h"
 #include "src/adapters/s3/s3_settings.h"
+#include "src/internal/backoff.h"
+#include "src/internal/quoted.h"
+#include "src/internal/random.h"
 #include "src/io/http_client.h"
+#include "src/io/poll_loop.h"
 #include "src/store/object_session.h"
 #include "trivet/adapters/s3/s3_options.h"
 
@@ -52,20 +62,60 @@ absl::StatusOr<HttpReply> SendSigned(HttpClient& http, const S3Options& options,
   return http.Send(request);
 }
 
+// A bucket with Object Lock demands a checksum. Every provider knows MD5, but
+// OpenSSL lacks it in FIPS mode.
+std::string ChecksumHeader(const std::string& body) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest = {};
+  unsigned size = 0;
+  const auto hash = [&](const EVP_MD* kind) {
+    return EVP_Digest(body.data(), body.size(), digest.data(), &size, kind,
+                      nullptr) == 1;
+  };
+  const bool has_md5 = hash(EVP_md5());
+  if (!has_md5) hash(EVP_sha256());
+  return (has_md5 ? "Content-MD5: " : "x-amz-checksum-sha256: ") +
+         absl::Base64Escape(std::string(digest.begin(), digest.begin() + size));
+}
+
 }  // namespace
 
-HttpRequest ConditionalPut(const std::string& name, const std::string& etag,
-                           std::string body) {
-  return {"PUT",
-          name,
-          std::move(body),
-          {etag.empty() ? "If-None-Match: *" : "If-Match: " + etag,
-           "Content-Type: application/octet-stream"}};
+absl::StatusOr<HttpReply> PutIf(HttpClient& http, const S3Options& options,
+                                const std::string& name,
+                                const std::string& etag, std::string body,
+                                absl::Duration body_delay) {
+  HttpRequest request = {"PUT", name, std::move(body)};
+  request.body_delay = body_delay;
+  request.headers = {etag.empty() ? "If-None-Match: *" : "If-Match: " + etag,
+                     "Content-Type: application/octet-stream",
+                     ChecksumHeader(request.body)};
+  const std::string encryption = "x-amz-server-side-encryption";
+  if (!options.server_side_encryption.empty())
+    request.headers.push_back(encryption + ": " +
+                              options.server_side_encryption);
+  if (!options.kms_key_id.empty())
+    request.headers.push_back(encryption +
+                              "-aws-kms-key-id: " + options.kms_key_id);
+  constexpr uint32_t kRepeatsMax = 4;
+  for (uint32_t repeats = 0;; ++repeats) {
+    absl::StatusOr<HttpReply> reply = SendToS3(http, options, request);
+    if (!reply.ok() || (reply->status != 409 && reply->status != 429) ||
+        reply->was_repeated || repeats == kRepeatsMax)
+      return reply;
+    if (reply->retry_after > absl::ZeroDuration()) continue;  // Send waits.
+    // Some providers allow one write a second for each object.
+    const absl::Duration first =
+        absl::Milliseconds(reply->status == 429 ? 400 : 20);
+    PollLoop::Pause(BackoffDelay(first, first + absl::Milliseconds(400),
+                                 repeats, RandomSeed()));
+  }
 }
 
 absl::StatusOr<HttpReply> SendToS3(HttpClient& http, const S3Options& options,
                                    HttpRequest request) {
-  request.path = "/" + FullKey(options, request.path);
+  // libcurl 7.88 signs the path as it is, so it must be escaped as S3 does.
+  request.path =
+      "/" + absl::StrReplaceAll(PercentEncoded(FullKey(options, request.path)),
+                                {{"%2F", "/"}});
   absl::StatusOr<HttpReply> reply =
       SendSigned(http, options, std::move(request));
   if (!reply.ok() || reply->status != 200) return reply;
@@ -104,6 +154,18 @@ bool IsNoSuchKey(const HttpReply& reply) {
 
 absl::Status S3Error(const HttpReply& reply) {
   const std::string code = ErrorField(reply, "Code");
+  if (reply.status / 100 == 3 && !reply.region.empty()) {
+    return HttpError(
+        reply.status,
+        absl::StrCat("the bucket is in the region ", Quoted(reply.region),
+                     reply.status == 307
+                         ? ", and its name is not yet known everywhere"
+                         : "; set that region"));
+  }
+  if (code.empty() && reply.status / 100 == 3) return RedirectError(reply);
+  if (code.empty() && (reply.status == 429 || reply.status / 100 == 5))
+    return HttpError(reply.status,
+                     "the server or a proxy is overloaded or down");
   if (code.empty()) {
     return HttpError(reply.status,
                      "the reply is not from S3; check the endpoint and its "
@@ -113,13 +175,15 @@ absl::Status S3Error(const HttpReply& reply) {
   if (code == "AccessDenied") {
     detail +=
         "; trivet needs s3:GetObject and s3:PutObject below its prefix, and "
-        "s3:ListBucket on the bucket";
+        "s3:ListBucket on the bucket; a bucket policy may also demand the "
+        "option server_side_encryption";
   }
   if (code == "NoSuchBucket") detail += "; check the name, or create it";
   if (code == "PermanentRedirect") detail += "; check the region";
   absl::Status error = HttpError(reply.status, detail);
   // S3 sends these with 400 or 403.
-  if (code == "RequestTimeout") return absl::UnavailableError(error.message());
+  if (code == "RequestTimeout" || absl::StrContains(code, "Throttl"))
+    return absl::UnavailableError(error.message());
   if (code == "ExpiredToken" || code == "InvalidToken" ||
       code == "InvalidAccessKeyId" || code == "SignatureDoesNotMatch")
     return absl::UnauthenticatedError(error.message());

@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/io/http_client.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/config.h"
@@ -18,17 +19,19 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A write of `name` if its ETag is `etag`; or, if that is empty, if it does not
-// exist.
-HttpRequest ConditionalPut(const std::string& name, const std::string& etag,
-                           std::string body);
+// Writes `name` if its ETag is `etag`; or, if that is empty, if it does not
+// exist. Repeats the write a few times after 409 or 429, which say that writes
+// overlapped or came too fast, and not that the condition failed.
+absl::StatusOr<HttpReply> PutIf(HttpClient& http, const S3Options& options,
+                                const std::string& name,
+                                const std::string& etag, std::string body,
+                                absl::Duration body_delay = {});
 
 // Puts the prefix before the request's path, signs it and sends it. A reply of
 // 200 has an ETag that can serve as a condition.
 absl::StatusOr<HttpReply> SendToS3(HttpClient& http, const S3Options& options,
                                    HttpRequest request);
 
-// A missing bucket is a 404 too, but does not count.
 // Returns the next names in `folder`, in ascending order, or none at the end.
 // They are XML text, which leaves the names of trivet's objects as they are.
 absl::StatusOr<std::vector<std::string>> ListS3Folder(HttpClient& http,
@@ -36,6 +39,7 @@ absl::StatusOr<std::vector<std::string>> ListS3Folder(HttpClient& http,
                                                       const std::string& folder,
                                                       const std::string& after);
 
+// A missing bucket is a 404 too, but does not count.
 bool IsNoSuchKey(const HttpReply& reply);
 
 absl::Status S3Error(const HttpReply& reply);

@@ -29,11 +29,9 @@
 #include "src/adapters/s3/s3_probe.h"
 #include "src/adapters/s3/s3_requests.h"
 #include "src/adapters/s3/s3_settings.h"
-#include "src/internal/backoff.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/io/http_client.h"
-#include "src/io/poll_loop.h"
 #include "src/store/object_locks.h"
 #include "src/store/object_session.h"
 #include "trivet/adapters/s3/s3_lock_backend.h"
@@ -85,6 +83,7 @@ class S3Session final : public ObjectSession {
           continue;
         std::string key;
         const absl::StatusOr<Object> object = ReadAt(kLocksFolder + name, &key);
+        if (absl::IsDataLoss(object.status())) continue;  // It is no lock.
         if (!object.ok()) return object.status();
         absl::Status status =
             visit(LockOfRegister(key).value_or(""), object->content);
@@ -129,10 +128,11 @@ class S3Session final : public ObjectSession {
     const uint64_t version =
         creates ? static_cast<uint64_t>(absl::ToUnixMicros(before.date))
                 : before.content.version + 1;
-    const auto reply = Put(
-        ConditionalPut(PathOf(key), creates ? "" : before.handle,
-                       absl::StrCat("trivet1 ", version, " ", UniqueId(), " ",
-                                    absl::CHexEscape(key), "\n", value)));
+    const auto reply =
+        PutIf(http(), options_, PathOf(key),
+              creates ? "" : probe_->Condition(before.handle),
+              absl::StrCat("trivet1 ", version, " ", UniqueId(), " ",
+                           absl::CHexEscape(key), "\n", value));
     if (!reply.ok()) return reply.status();
     if (reply->status == 412 || IsNoSuchKey(*reply)) return Conflict(*reply);
     if (reply->status != 200)
@@ -142,18 +142,10 @@ class S3Session final : public ObjectSession {
     return after;
   }
 
-  // 409 says that two writes overlapped, not that the version differs.
-  absl::StatusOr<HttpReply> Put(const HttpRequest& request) {
-    constexpr uint32_t kRepeatsMax = 4;
-    for (uint32_t repeats = 0;; ++repeats) {
-      absl::StatusOr<HttpReply> reply = SendToS3(http(), options_, request);
-      if (!reply.ok() || reply->status != 409 || reply->was_repeated ||
-          repeats == kRepeatsMax)
-        return reply;
-      PollLoop::Pause(BackoffDelay(absl::Milliseconds(20),
-                                   absl::Milliseconds(200), repeats,
-                                   RandomSeed()));
-    }
+  absl::StatusOr<absl::Duration> MeasureDateLead() override {
+    if (absl::Status fit = probe_->Check(http(), options_); !fit.ok())
+      return fit;
+    return probe_->MeasureDateLead(http(), options_);
   }
 
   const S3Options options_;
@@ -182,8 +174,8 @@ absl::StatusOr<std::unique_ptr<S3LockBackend>> S3LockBackend::Open(
     const S3Options& options, Executor* executor) {
   const auto lanes = internal::OpenS3(options);
   if (!lanes.ok()) return lanes.status();
-  return std::make_unique<
-      internal::ObjectLocks<S3LockBackend, S3VersionedStore>>(executor, *lanes);
+  return std::make_unique<internal::ObjectLocks<S3LockBackend>>(executor,
+                                                                *lanes);
 }
 
 absl::StatusOr<std::unique_ptr<S3VersionedStore>> S3VersionedStore::Open(

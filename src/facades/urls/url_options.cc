@@ -343,6 +343,9 @@ absl::StatusOr<S3Options> S3OptionsOf(const StoreUrl& url) {
   in.Read("endpoint", &options.endpoint);
   in.Read("credentials_file", &options.credentials_file);
   in.Read("profile", &options.profile);
+  in.Read("server_side_encryption", &options.server_side_encryption);
+  in.Read("kms_key_id", &options.kms_key_id);
+  in.Read("use_profile_endpoint", &options.use_profile_endpoint);
   return in.Finish(options);
 }
 

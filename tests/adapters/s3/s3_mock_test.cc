@@ -19,6 +19,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/adapters/s3/s3_settings.h"
+#include "src/lock/cas/cas_register.h"
 #include "tests/servers/store_at_url.h"
 #include "tests/support/http_answer.h"
 #include "tests/support/lease_calls.h"
@@ -48,9 +49,12 @@ struct S3MockTest : ::testing::Test {
     for (const char* const name :
          {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN",
           "AWS_PROFILE", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_ENDPOINT_URL",
-          "AWS_ENDPOINT_URL_S3"})
+          "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL_STS", "AWS_CA_BUNDLE",
+          "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_FULL_URI",
+          "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"})
       SetVariable(name, "");
     SetVariable("AWS_SHARED_CREDENTIALS_FILE", folder.Sub("credentials"));
+    SetVariable("AWS_CONFIG_FILE", folder.Sub("config"));
   }
   static void SetVariable(const char* name, const std::string& value) {
     setenv(name, value.c_str(), 1);  // NOLINT(concurrency-mt-unsafe)
@@ -62,9 +66,10 @@ struct S3MockTest : ::testing::Test {
       return "";  // A late body.
     std::string answer;
     state.Update([&] {
+      ++requests;
       if (absl::StrContains(request, "/_probe ")) {
-        answer = is_get || probe_accepts(request) ? HttpAnswer(200, "", kEtag)
-                                                  : HttpAnswer(412, "");
+        answer = is_get ? HttpAnswer(200, "", kEtag + probe_headers)
+                        : AnswerProbe(request);
       } else if (is_get) {
         answer = to_get;
       } else {
@@ -76,11 +81,32 @@ struct S3MockTest : ::testing::Test {
     return answer;
   }
 
+  std::string AnswerProbe(const std::string& request) {
+    if (!probe_errors.empty()) {
+      const int status = probe_errors.back();
+      probe_errors.pop_back();
+      return S3Failure(status, "Busy");
+    }
+    return probe_accepts(request) ? HttpAnswer(200, "", kEtag)
+                                  : HttpAnswer(412, "");
+  }
+
+  // Of two racing writes, the first wins.
+  static std::function<bool(const std::string&)> AcceptsEveryOther(
+      const std::string& condition) {
+    return [condition, seen = 0](const std::string& request) mutable {
+      return absl::StrContains(request, condition) && seen++ % 2 == 0;
+    };
+  }
+
   const TempDir folder;
   SharedState state;
   std::string to_get = S3Failure(404, "NoSuchKey");
   std::function<bool(const std::string&)> probe_accepts =
-      [](const std::string&) { return false; };
+      AcceptsEveryOther("If-Match: \"e\"");
+  std::vector<int> probe_errors;
+  std::string probe_headers;
+  int requests = 0;
   int conflicts = 0;
   std::vector<std::string> puts;
   NonsenseServer server{1,
@@ -152,7 +178,8 @@ TEST_F(S3MockTest, TheProbeFindsEachFaultBeforeTheFirstWrite) {
   const std::vector<std::pair<std::string, std::string>> faults = {
       {"If-None-Match", "ignores If-None-Match"},
       {"If-Match", "ignores If-Match"},
-      {"If-Match: \"e\"", "racing"}};
+      {"If-Match: \"e\"", "racing"},
+      {"no such header", "refuses each If-Match"}};
   for (const auto& fault : faults) {
     state.Update([&] {
       probe_accepts = [&](const std::string& request) {
@@ -248,6 +275,214 @@ TEST_F(S3MockTest, EachMistakeInAUrlIsNamed) {
   for (const auto& [wrong, words] : mistakes)
     EXPECT_TRUE(
         Says(ErrorOfWait(wrong, ":secret"), Code::kInvalidArgument, {words}));
+}
+
+TEST_F(S3MockTest, TheProbeRepeatsABusyWriteAndFindsOutAboutQuotes) {
+  state.Update([&] {
+    probe_errors = {429, 409};
+    probe_accepts = AcceptsEveryOther("If-Match: e\r\n");
+    to_get = HttpAnswer(200, "trivet1 5 n a\n", kEtag);
+  });
+  EXPECT_EQ(StoreClient(url).Set("a", 5, "").value(), 6U);
+  state.Update(
+      [&] { EXPECT_TRUE(absl::StrContains(puts.at(0), "If-Match: e\r\n")); });
+}
+
+TEST_F(S3MockTest, WritesCarryAChecksumAndTheEncryption) {
+  ASSERT_TRUE(
+      StoreClient("s3://key:secret@locks/env=prod/.locks?endpoint=" + endpoint +
+                  "/s3&server_side_encryption=aws:kms&kms_key_id=alias/a")
+          .Set("a", 0, "")
+          .ok());
+  state.Update([&] {
+    for (const char* const part :
+         {"PUT /s3/locks/env%3Dprod/.locks/registers/a ",
+          "\nContent-MD5: ", "\nx-amz-server-side-encryption: aws:kms\r",
+          "\nx-amz-server-side-encryption-aws-kms-key-id: alias/a\r"})
+      EXPECT_TRUE(absl::StrContains(puts.at(0), part)) << puts[0];
+  });
+}
+
+TEST_F(S3MockTest, RetryAfterHoldsBackAllButRenewals) {
+  state.Update([&] { to_get = HttpAnswer(503, "", "Retry-After: 600\r\n"); });
+  StoreClient client(url);
+  EXPECT_TRUE(Says(client.Take("a").status(), Code::kUnavailable,
+                   {"503", "overloaded"}));
+  EXPECT_TRUE(
+      Says(client.Take("b").status(), Code::kUnavailable, {"Retry-After"}));
+  state.Update([&] { EXPECT_EQ(requests, 1); });
+  EXPECT_TRUE(Says(client.Keep("c").status(), Code::kUnavailable, {"503"}));
+}
+
+TEST_F(S3MockTest, PassingErrorsAreRetriedAndARedirectNamesTheRegion) {
+  const auto error_for = [&](const std::string& answer) {
+    state.Update([&] { to_get = answer; });
+    return StoreClient(url).Take("job").status();
+  };
+  EXPECT_TRUE(
+      absl::IsUnavailable(error_for(S3Failure(400, "ThrottlingException"))));
+  EXPECT_TRUE(
+      absl::IsUnavailable(error_for(S3Failure(307, "TemporaryRedirect"))));
+  EXPECT_TRUE(
+      Says(error_for(HttpAnswer(301, "", "x-amz-bucket-region: eu-west-3\r\n")),
+           Code::kInvalidArgument, {"eu-west-3"}));
+}
+
+// Each object looks five minutes old, even the probe's after a write.
+TEST_F(S3MockTest, ADateThatIsAheadOfTheStoreEndsNoLease) {
+  const std::string written =
+      "Last-Modified: Sat, 26 Dec 2026 11:55:00 GMT\r\n";
+  const std::string lease =
+      "trivet1 5 n k\n" +
+      internal::EncodeCasRegister({"other", "host", absl::Seconds(15), 5});
+  state.Update([&] {
+    probe_headers = written;
+    to_get = HttpAnswer(200, lease, kEtag + written);
+  });
+  EXPECT_FALSE(StoreClient(url).Take("job").value().has_value());
+  state.Update([&] {
+    probe_headers = "Last-Modified: Sat, 26 Dec 2026 12:00:00 GMT\r\n";
+    probe_accepts = AcceptsEveryOther("If-Match: \"e\"");
+  });
+  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 6U);
+}
+
+// A token service or an agent. Its credentials last for `lifetime` seconds.
+struct S3CredentialsTest : S3MockTest {
+  std::string Issue(const std::string& request) {
+    std::string answer;
+    state.Update([&] {
+      asked.push_back(request);
+      const std::string id = absl::StrCat("id", asked.size());
+      const std::string end = absl::StrCat("2026-12-26T12:00:0", lifetime, "Z");
+      if (!refusal.empty()) {
+        answer = refusal;
+      } else if (absl::StartsWith(request, "POST")) {
+        answer = HttpAnswer(
+            200,
+            absl::StrCat(
+                "<R><AccessKeyId>", id,
+                "</AccessKeyId><SecretAccessKey>s/+</"
+                "SecretAccessKey><SessionToken>t</SessionToken><Expiration>",
+                end, "</Expiration></R>"));
+      } else {
+        answer = HttpAnswer(
+            200,
+            absl::StrCat(
+                R"({"AccessKeyId" : ")", id,
+                R"(","SecretAccessKey":"s\/\u002B","Token":"t","Expiration":")",
+                end, "\"}"));
+      }
+    });
+    return answer;
+  }
+  absl::Status Complete() {
+    S3Options given;
+    given.bucket = "locks";
+    given.endpoint = endpoint;
+    const auto complete = internal::CompleteS3Options(given);
+    if (complete.ok()) options = *complete;
+    return complete.status();
+  }
+  std::string Loaded() const {
+    const auto got = internal::LoadS3Credentials(options);
+    if (!got.ok()) return got.status().ToString();
+    return got->access_key_id + got->secret_access_key + got->session_token;
+  }
+  bool WasAsked(size_t index, const std::string& part) {
+    bool found = false;
+    state.Update([&] { found = absl::StrContains(asked.at(index), part); });
+    return found;
+  }
+
+  int lifetime = 4;
+  std::string refusal;
+  std::vector<std::string> asked;
+  NonsenseServer issuer{1,
+                        [this](auto*, int, std::string_view said) {
+                          return Issue(std::string(said));
+                        },
+                        /*hangs_up=*/false};
+  const std::string issuer_url =
+      absl::StrCat("http://127.0.0.1:", issuer.port());
+  S3Options options;
+};
+
+TEST_F(S3CredentialsTest, AWebIdentityIsRenewedWithTheLatestToken) {
+  std::ofstream(folder.Sub("jwt")) << "first\n";
+  SetVariable("AWS_WEB_IDENTITY_TOKEN_FILE", folder.Sub("jwt"));
+  SetVariable("AWS_ROLE_ARN", "arn:aws:iam::1:role/app");
+  EXPECT_TRUE(
+      Says(Complete(), Code::kInvalidArgument, {"AWS_ENDPOINT_URL_STS"}));
+  SetVariable("AWS_ENDPOINT_URL_STS", issuer_url);
+  ASSERT_EQ(Complete(), absl::OkStatus());
+  EXPECT_EQ(Loaded(), "id1s/+t");
+  EXPECT_TRUE(WasAsked(0, "RoleArn=arn%3Aaws%3Aiam%3A%3A1%3Arole%2Fapp&"));
+  EXPECT_TRUE(WasAsked(0, "WebIdentityToken=first"));
+  std::ofstream(folder.Sub("jwt")) << "second";
+  Eventually([&] { return Loaded() == "id2s/+t"; });
+  EXPECT_TRUE(WasAsked(1, "WebIdentityToken=second"));
+
+  SetVariable("AWS_ACCESS_KEY_ID", "released");
+  SetVariable("AWS_SECRET_ACCESS_KEY", "first");
+  ASSERT_EQ(Complete(), absl::OkStatus());
+  EXPECT_EQ(Loaded(), "releasedfirst");
+}
+
+TEST_F(S3CredentialsTest,
+       AContainersCredentialsOutlastItsAgentUntilTheyExpire) {
+  SetVariable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "/v2");
+  EXPECT_TRUE(
+      Says(Complete(), Code::kInvalidArgument, {"no built-in address"}));
+  std::ofstream(folder.Sub("token")) << "pod\n";
+  SetVariable("AWS_CONTAINER_CREDENTIALS_FULL_URI",
+              issuer_url + "/v1/credentials");
+  SetVariable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", folder.Sub("token"));
+  ASSERT_EQ(Complete(), absl::OkStatus());
+  EXPECT_EQ(Loaded(), "id1s/+t");
+  EXPECT_TRUE(WasAsked(0, "GET /v1/credentials "));
+  EXPECT_TRUE(WasAsked(0, "\nAuthorization: pod\r"));
+  state.Update([&] { refusal = HttpAnswer(403, R"({"message":"no role"})"); });
+  Eventually([&] { return Loaded() != "id1s/+t"; });
+  EXPECT_TRUE(absl::StrContains(Loaded(), "no role")) << Loaded();
+  state.Update([&] { refusal.clear(); });
+  Eventually([&] { return absl::StartsWith(Loaded(), "id"); });
+}
+
+TEST_F(S3CredentialsTest, AProfileOfTheConfigurationRunsAProcess) {
+  const auto configure = [&](const std::string& lines) {
+    std::ofstream(folder.Sub("config"))
+        << "[default]\nregion=a\n[profile ci]\r\n"
+        << lines;
+    return Complete();
+  };
+  SetVariable("AWS_PROFILE", "ci");
+  ASSERT_EQ(
+      configure(
+          R"(credential_process = echo '{"Version":1,"AccessKeyId":"a","SecretAccessKey":"b"}')"),
+      absl::OkStatus());
+  EXPECT_EQ(Loaded(), "ab");
+  ASSERT_EQ(configure("credential_process = exit 3"), absl::OkStatus());
+  EXPECT_TRUE(absl::StrContains(Loaded(), "credential_process: it failed"));
+  ASSERT_EQ(configure("aws_access_key_id=c\naws_secret_access_key=d"),
+            absl::OkStatus());
+  EXPECT_EQ(Loaded(), "cd");
+  EXPECT_TRUE(Says(configure("sso_session=x"), Code::kInvalidArgument,
+                   {"SSO", "credential_process"}));
+}
+
+TEST_F(S3CredentialsTest, AProfilesEndpointCountsOnlyByOption) {
+  std::ofstream(folder.Sub("config"))
+      << "[default]\ns3 =\n  endpoint_url = " << endpoint
+      << "\nregion = eu-west-1\n";
+  options.bucket = "locks";
+  options.credentials = {"key", "secret"};
+  const auto bucket_url = [&] {
+    return internal::BucketUrl(internal::CompleteS3Options(options).value());
+  };
+  EXPECT_EQ(bucket_url(), "https://locks.s3.eu-west-1.amazonaws.com");
+  options.use_profile_endpoint = true;
+  EXPECT_EQ(bucket_url(), endpoint + "/locks");
 }
 
 }  // namespace

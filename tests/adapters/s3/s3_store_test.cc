@@ -7,21 +7,27 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/servers/s3_server.h"
 #include "tests/servers/store_at_url.h"
 #include "tests/servers/store_rules.h"
 #include "tests/support/lease_calls.h"
+#include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
+#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/s3/s3_lock_backend.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/lock/once_options.h"
 
 namespace trivet {
 namespace s3_store_test {
@@ -53,6 +59,15 @@ struct S3Test : ::testing::Test {
     std::filesystem::rename(folder.Sub("new"), folder.Sub("credentials"));
   }
 
+  std::vector<std::string> Objects() const {
+    std::vector<std::string> keys =
+        absl::StrSplit(server.Call("GET", "/locks").body, "<Key>");
+    keys.erase(keys.begin());
+    for (std::string& key : keys)
+      key = "/locks/" + key.substr(0, key.find('<'));
+    return keys;
+  }
+
   const TempDir folder;
   S3Server server;
   const std::string url = server.Url();
@@ -62,6 +77,39 @@ TEST_F(S3Test, ADeletedObjectKeepsExcludingAndTokensRise) {
   ExpectDeletionIsSurvived(url, [&] {
     EXPECT_EQ(server.Call("DELETE", "/locks/app/locks/job").status, 204);
   });
+}
+
+TEST_F(S3Test, AJobOutlivesTheDeletionOfItsFreeObjects) {
+  const auto locks = Locks::Open(url).value();
+  const auto run = [&](int day) {
+    OnceOptions options;
+    options.at = absl::UnixEpoch() + day * absl::Hours(24);
+    return locks->RunOncePer(
+        "job", absl::Hours(24), kPatience,
+        [](const HeldLock&) { return absl::OkStatus(); }, options);
+  };
+  for (int day = 1; day <= 4; ++day) {
+    EXPECT_TRUE(run(day).value());
+    int deleted = 0;
+    for (const std::string& object : Objects()) {
+      const std::string no_lease_id("\nTRVL\1\0", 7);
+      if (absl::StrContains(server.Call("GET", object).body, no_lease_id))
+        deleted += server.Call("DELETE", object).status == 204 ? 1 : 0;
+    }
+    EXPECT_GT(deleted, 0);
+    EXPECT_FALSE(run(day).value());
+  }
+}
+
+TEST_F(S3Test, AListSkipsAStrayObjectBelowAnUnusualPrefix) {
+  StoreClient client(absl::StrReplaceAll(url, {{"/app", "/env=prod/.locks"}}));
+  ASSERT_GT(TokenOf(client.Take("job")), 0U);
+  ASSERT_EQ(
+      server.Call("PUT", "/locks/env%3Dprod/.locks/locks/notes", "x").status,
+      200);
+  Awaiter<absl::StatusOr<std::vector<HeldLease>>> held;
+  client.locks()->ListHeld("", MonotonicTime::InfiniteFuture(), held.Done());
+  EXPECT_EQ(held.Wait().value().size(), 1U);
 }
 
 TEST_F(S3Test, AnOldLeaseIsTakenAtTheFirstTry) {

@@ -24,26 +24,28 @@ struct S3Credentials {
 
 struct S3Options {
   // The bucket must exist. trivet writes below PREFIX/. Both may have letters,
-  // digits, '-', '_' and '.'; the prefix, of at most 512 bytes, also '/'.
+  // digits, '-', '_' and '.'; the prefix, of at most 512 bytes, also '/' and
+  // any of "=+,:@~!()".
   std::string bucket;
   std::string prefix;
 
-  // If empty, AWS_REGION or AWS_DEFAULT_REGION; with an endpoint, us-east-1.
+  // If empty, AWS_REGION or AWS_DEFAULT_REGION; then us-east-1 with an
+  // endpoint, and the profile's region without one.
   std::string region;
 
-  // "https://HOST[:PORT]" or "http://HOST[:PORT]". If empty,
+  // "http[s]://HOST[:PORT][/PATH]". If empty,
   // AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or else Amazon S3 in `region`.
   std::string endpoint;
 
-  // A PEM file, read again for each new connection. Without it, the system's
-  // authorities are trusted.
+  // A PEM file, read again for each new connection. If empty, AWS_CA_BUNDLE or
+  // the profile's ca_bundle. Without any, the system's authorities are trusted.
   std::string ca_file;
 
   // Set at most one of these three. Without any, and without a `profile`,
   // trivet uses AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN;
-  // or else the file AWS_SHARED_CREDENTIALS_FILE or ~/.aws/credentials. It
-  // contacts no metadata address, so the role of an instance or pod needs the
-  // function.
+  // or else the file AWS_SHARED_CREDENTIALS_FILE or ~/.aws/credentials. After
+  // these come the other settings of the profile, a web identity and a
+  // container's endpoint. trivet has no built-in metadata address.
   //
   // Each request reads the file or calls the function, so let that cache. It
   // runs on the store's threads, several at once, and may block briefly. Its
@@ -70,6 +72,14 @@ struct S3Options {
 
   // Optional. Receives lost connections and reconnects.
   ConnectionLog log = nullptr;
+
+  // For a bucket policy that demands encryption headers: "AES256", "aws:kms" or
+  // "aws:kms:dsse", and for the last two optionally the key.
+  std::string server_side_encryption = {};
+  std::string kms_key_id = {};
+
+  // Without another endpoint, use the profile's endpoint_url.
+  bool use_profile_endpoint = false;
 };
 
 TRIVET_NAMESPACE_END

@@ -1,0 +1,329 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/s3/aws_credentials.h"
+
+#include <fcntl.h>
+#include <spawn.h>
+#include <sys/poll.h>
+#include <sys/types.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
+#include "src/adapters/s3/aws_profile.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/progress_counter.h"
+#include "src/internal/quoted.h"
+#include "src/internal/status.h"
+#include "src/io/background_call.h"
+#include "src/io/credentials.h"
+#include "src/io/http_client.h"
+#include "src/io/poll_loop.h"
+#include "src/store/object_session.h"
+#include "trivet/adapters/s3/s3_options.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+constexpr absl::Duration kFetchTimeout = absl::Seconds(10);
+
+struct Fetched {
+  S3Credentials credentials;
+  absl::Duration lifetime;
+};
+using Fetch = std::function<absl::StatusOr<Fetched>()>;
+
+// Returns the string `name` of a flat reply in JSON or XML, or "".
+std::string FieldOf(const std::string& text, const std::string& name) {
+  if (const size_t tag = text.find("<" + name + ">"); tag != text.npos) {
+    const size_t begin = tag + name.size() + 2;
+    return text.substr(begin, text.find('<', begin) - begin);
+  }
+  const size_t key = text.find('"' + name + '"');
+  if (key == text.npos) return "";
+  const size_t quote =
+      text.find_first_not_of(": \t\r\n", key + name.size() + 2);
+  if (quote == text.npos || text[quote] != '"') return "";
+  const std::string escaped =
+      text.substr(quote + 1, text.find('"', quote + 1) - quote - 1);
+  std::string value;
+  absl::CUnescape(absl::StrReplaceAll(escaped, {{"\\/", "/"}}), &value);
+  return value;
+}
+
+// `now` is the issuer's time, if it is known. Errors never show `text`.
+absl::StatusOr<Fetched> ParseFetched(const std::string& text, absl::Time now) {
+  Fetched fetched = {
+      {FieldOf(text, "AccessKeyId"), FieldOf(text, "SecretAccessKey"),
+       FieldOf(text, "SessionToken") + FieldOf(text, "Token")},
+      absl::InfiniteDuration()};
+  if (fetched.credentials.access_key_id.empty())
+    return absl::UnauthenticatedError("its answer has no AccessKeyId");
+  const std::string expiration = FieldOf(text, "Expiration");
+  if (expiration.empty()) return fetched;
+  absl::Time end;
+  if (!absl::ParseTime(absl::RFC3339_full, expiration, &end, nullptr))
+    return absl::UnauthenticatedError("its Expiration is " +
+                                      Quoted(expiration) + "; use RFC 3339");
+  fetched.lifetime = end - (now == absl::InfinitePast() ? absl::Now() : now);
+  return fetched;
+}
+
+absl::StatusOr<Fetched> FetchFrom(
+    const std::shared_ptr<const HttpTarget>& target,
+    const HttpRequest& request) {
+  const absl::StatusOr<HttpReply> reply = HttpClient(target).Send(request);
+  if (!reply.ok()) return reply.status();
+  if (reply->status == 200) return ParseFetched(reply->body, reply->date);
+  const std::string& body = reply->body;
+  const std::string code = FieldOf(body, "Code") + FieldOf(body, "code");
+  const std::string message =
+      FieldOf(body, "Message") + FieldOf(body, "message");
+  const absl::Status error = HttpError(
+      reply->status,
+      absl::CHexEscape(absl::StrCat(code, ": ", message).substr(0, 300)));
+  const bool passes = absl::IsUnavailable(error) || code == "Throttling" ||
+                      code == "IDPCommunicationError";
+  return passes ? absl::UnavailableError(error.message())
+                : absl::UnauthenticatedError(error.message());
+}
+
+absl::StatusOr<Fetched> RunProcess(std::string command) {
+  std::array<int, 2> ends = {};
+  if (pipe2(ends.data(), O_CLOEXEC) != 0)
+    return absl::UnavailableError("cannot create a pipe");
+  posix_spawn_file_actions_t actions;
+  posix_spawn_file_actions_init(&actions);
+  posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
+  posix_spawn_file_actions_adddup2(&actions, ends[1], 1);
+  std::string shell = "/bin/sh";
+  std::string flag = "-c";
+  std::array<char*, 4> words = {shell.data(), flag.data(), command.data(),
+                                nullptr};
+  pid_t child = 0;
+  const int error =
+      posix_spawn(&child, words[0], &actions, nullptr, words.data(), environ);
+  posix_spawn_file_actions_destroy(&actions);
+  close(ends[1]);
+  const MonotonicTime end = PollLoop::Now() + 2 * kFetchTimeout;
+  std::string output;
+  std::array<char, 4096> bytes = {};
+  ssize_t got = 1;
+  while (got > 0 && output.size() < 65536 &&
+         PollLoop::Block({ends[0], POLLIN, end})) {
+    got = read(ends[0], bytes.data(), bytes.size());
+    output.append(bytes.data(), static_cast<size_t>(std::max<ssize_t>(got, 0)));
+  }
+  close(ends[0]);
+  if (error != 0) return absl::UnavailableError("cannot start /bin/sh");
+  if (got != 0) kill(child, SIGKILL);
+  int status = 0;  // It stays 0 if the program reaps its children itself.
+  while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
+  }
+  if (got != 0)
+    return absl::UnavailableError("it took over 20 s, or printed over 64 KiB");
+  if (status != 0)
+    return absl::UnauthenticatedError("it failed; run it by hand to see why");
+  return ParseFetched(output, absl::InfinitePast());
+}
+
+// Renews after half of the lifetime, and meanwhile serves what it has.
+class CredentialCache {
+ public:
+  CredentialCache(std::string source, Fetch fetch)
+      : source_(std::move(source)), fetch_(std::move(fetch)) {}
+
+  absl::StatusOr<S3Credentials> Get() {
+    const MutexLock lock(&mu_);
+    if (call_ == nullptr && PollLoop::Now() >= fetch_at_) {
+      began_ = PollLoop::Now();
+      call_ = std::make_unique<Call>("cannot fetch credentials",
+                                     Call::OnDestroy::kWait, fetch_);
+    }
+    // Waiting counts as progress, because the fetch has a time-out of its own.
+    while (call_ != nullptr && PollLoop::Now() >= valid_until_ &&
+           !call_->result().has_value()) {
+      PollLoop::Block(
+          {call_->fd(), POLLIN, PollLoop::Now() + absl::Milliseconds(500)});
+      ProgressCounter::AddForThisThread();
+    }
+    if (call_ != nullptr) Collect();
+    if (PollLoop::Now() < valid_until_) return credentials_;
+    return WithContext(source_, error_);
+  }
+
+ private:
+  using Call = BackgroundCall<Fetched>;
+
+  void Collect() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    const std::optional<Call::Result> result = call_->result();
+    if (!result.has_value()) return;
+    call_ = nullptr;
+    fetch_at_ = PollLoop::Now() + absl::Seconds(1);
+    error_ = result->status();
+    if (!result->ok()) return;
+    error_ = absl::UnauthenticatedError(
+        "its credentials have expired; check this machine's clock");
+    credentials_ = (*result)->credentials;
+    valid_until_ = began_ + (*result)->lifetime;
+    fetch_at_ = std::max(fetch_at_, began_ + (*result)->lifetime / 2);
+  }
+
+  const std::string source_;
+  const Fetch fetch_;
+  absl::Mutex mu_;
+  std::unique_ptr<Call> call_ ABSL_GUARDED_BY(mu_);
+  S3Credentials credentials_ ABSL_GUARDED_BY(mu_);
+  absl::Status error_ ABSL_GUARDED_BY(mu_);  // Once they are no longer valid.
+  MonotonicTime began_ ABSL_GUARDED_BY(mu_);
+  MonotonicTime fetch_at_ ABSL_GUARDED_BY(mu_) = MonotonicTime::InfinitePast();
+  MonotonicTime valid_until_ ABSL_GUARDED_BY(mu_) =
+      MonotonicTime::InfinitePast();
+};
+
+S3CredentialsFunction Cached(std::string source, Fetch fetch) {
+  return [cache = std::make_shared<CredentialCache>(
+              std::move(source), std::move(fetch))] { return cache->Get(); };
+}
+
+absl::StatusOr<std::shared_ptr<HttpTarget>> TargetAt(const char* option,
+                                                     const std::string& url,
+                                                     const std::string& ca) {
+  const size_t path = url.find('/', url.find("//") + 2);
+  absl::Status valid = CheckHttpOrigin(option, url.substr(0, path));
+  if (!valid.ok()) return valid;
+  auto target = std::make_shared<HttpTarget>();
+  target->base = url;
+  if (absl::StartsWith(url, "https:")) target->files.ca = ca;
+  target->answer_timeout = kFetchTimeout;
+  target->is_address_trusted = true;  // An agent may start after the pod.
+  valid = target->Prepare(option);
+  if (!valid.ok()) return valid;
+  return target;
+}
+
+// The kubelet replaces the file, so each fetch reads it.
+absl::StatusOr<std::string> ReadToken(const std::string& file) {
+  absl::StatusOr<std::string> token = ReadCredentialLine("the token", file);
+  if (!token.ok()) return absl::UnauthenticatedError(token.status().message());
+  return token;
+}
+
+absl::StatusOr<S3CredentialsFunction> WebIdentity(const S3Options& options,
+                                                  const std::string& file,
+                                                  const std::string& role,
+                                                  const std::string& session) {
+  std::string url = Environment("AWS_ENDPOINT_URL_STS");
+  if (url.empty()) url = Environment("AWS_ENDPOINT_URL");
+  // Another store must not get a token that is meant for Amazon, nor Amazon one
+  // that is meant for that store.
+  if (url.empty() && (options.endpoint.empty() ||
+                      absl::EndsWith(options.endpoint, ".amazonaws.com")))
+    url = absl::StrCat("https://sts.", options.region, ".amazonaws.com");
+  if (url.empty()) {
+    return absl::InvalidArgumentError(
+        "with an endpoint, AWS_WEB_IDENTITY_TOKEN_FILE needs "
+        "AWS_ENDPOINT_URL_STS, the address of the token service");
+  }
+  const auto target = TargetAt("AWS_ENDPOINT_URL_STS", url,
+                               absl::EndsWith(url, ".amazonaws.com")
+                                   ? Environment("AWS_CA_BUNDLE")
+                                   : options.ca_file);
+  if (!target.ok()) return target.status();
+  const std::string form = absl::StrCat(
+      "Action=AssumeRoleWithWebIdentity&Version=2011-06-15",
+      role.empty() ? "" : "&RoleArn=", PercentEncoded(role),
+      "&RoleSessionName=", PercentEncoded(session.empty() ? "trivet" : session),
+      "&WebIdentityToken=");
+  return Cached(
+      "the web identity at " + url,
+      [target = *target, form, file]() -> absl::StatusOr<Fetched> {
+        const absl::StatusOr<std::string> token = ReadToken(file);
+        if (!token.ok()) return token.status();
+        return FetchFrom(target, {"POST", "", form + PercentEncoded(*token)});
+      });
+}
+
+absl::StatusOr<S3CredentialsFunction> Container(const std::string& url) {
+  const auto target = TargetAt("AWS_CONTAINER_CREDENTIALS_FULL_URI", url, "");
+  if (!target.ok()) return target.status();
+  (*target)->ignores_proxy = true;
+  return Cached(
+      "the container's credentials endpoint",
+      [target = *target,
+       file = Environment("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"),
+       fixed = Environment(
+           "AWS_CONTAINER_AUTHORIZATION_TOKEN")]() -> absl::StatusOr<Fetched> {
+        const absl::StatusOr<std::string> token =
+            file.empty() ? fixed : ReadToken(file);
+        if (!token.ok()) return token.status();
+        if (token->find_first_of("\r\n") != std::string::npos)
+          return absl::UnauthenticatedError("the token has a line break");
+        return FetchFrom(target, {"GET", "", "", {"Authorization: " + *token}});
+      });
+}
+
+}  // namespace
+
+absl::StatusOr<S3CredentialsFunction> FindTemporaryCredentials(
+    const S3Options& options, AwsProfile profile, bool reads_environment) {
+  if (const std::string file = profile["web_identity_token_file"];
+      !file.empty())
+    return WebIdentity(options, file, profile["role_arn"],
+                       profile["role_session_name"]);
+  // A later source would be another identity than the profile means.
+  if (!(profile["role_arn"] + profile["sso_session"] + profile["sso_start_url"])
+           .empty()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the profile ", Quoted(options.profile),
+                     " assumes a role or uses SSO; use another profile with "
+                     "`credential_process = aws configure export-credentials "
+                     "--profile NAME`"));
+  }
+  if (const std::string command = profile["credential_process"];
+      !command.empty())
+    return Cached("credential_process",
+                  [command] { return RunProcess(command); });
+  if (!reads_environment) return nullptr;
+  if (const std::string file = Environment("AWS_WEB_IDENTITY_TOKEN_FILE");
+      !file.empty())
+    return WebIdentity(options, file, Environment("AWS_ROLE_ARN"),
+                       Environment("AWS_ROLE_SESSION_NAME"));
+  if (const std::string url = Environment("AWS_CONTAINER_CREDENTIALS_FULL_URI");
+      !url.empty())
+    return Container(url);
+  if (Environment("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").empty())
+    return nullptr;
+  return absl::InvalidArgumentError(
+      "trivet has no built-in address for "
+      "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI; put the whole URL into "
+      "AWS_CONTAINER_CREDENTIALS_FULL_URI");
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
