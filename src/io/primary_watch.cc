@@ -127,23 +127,36 @@ bool PrimaryWatch::IsLeftBehind(const ServerView& view) {
 
 absl::Status PrimaryWatch::Judge(const ServerView& own) {
   if (own.instance.empty()) return absl::OkStatus();
-  if (IsLeftBehind(own)) {
+  if (own.is_frozen) {
     return absl::UnavailableError(
-        absl::StrCat(own.name, " was left behind by a fail-over, as ",
-                     latest_[own.family].name,
-                     " has shown; rebuild it as a replica. ", way_back_));
+        own.name +
+        " is read-only, because ALTER DATABASE has set "
+        "default_transaction_read_only; reset that, or use the new server");
   }
+  if (IsLeftBehind(own)) {
+    return absl::UnavailableError(absl::StrCat(
+        own.name,
+        " was left behind by a fail-over, because clients have since used ",
+        latest_[own.family].name,
+        "; find out which has the latest data, and make the other its "
+        "replica. ",
+        way_back_));
+  }
+  bool is_alone = true;
   for (const auto& [name, other] : seen_) {
-    if (!other.is_writable || other.instance == own.instance ||
-        IsLeftBehind(other))
+    if (!other.is_writable || other.is_frozen || other.instance == own.instance)
       continue;
+    is_alone = false;
+    if (IsLeftBehind(other) && served_alone_ == own.self) continue;
     if (name == own.name)
       return absl::UnavailableError(name + " now leads to another server");
     return absl::UnavailableError(absl::StrCat(
         "both ", own.name, " and ", name,
         " accept writes, and either may be the current primary; stop the "
-        "other one, make it a read-only replica, or list only one"));
+        "other one, make it a read-only replica, or list only one",
+        IsLeftBehind(other) ? "; clients have last used " + own.name : ""));
   }
+  if (is_alone && own.is_writable) served_alone_ = own.self;
   return absl::OkStatus();
 }
 

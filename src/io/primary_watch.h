@@ -10,7 +10,9 @@
 //
 // Each fail-over begins a generation, which the servers replicate. A server is
 // refused if it lacks the latest generation that this process has seen, or if
-// another server accepts writes and does not lack it either.
+// another server accepts writes. The exception is a former primary that returns
+// after this process has seen its successor serve alone: it has no clients
+// left.
 //
 // Thread safety: thread-safe. The destructor waits for the running probes.
 
@@ -47,6 +49,7 @@ struct ServerView {
   uint64_t generation = 0;   // 0: unknown.
   std::string primary = {};  // The server that began the generation.
   std::string self = {};     // What `primary` is if this server began it.
+  bool is_frozen = false;    // Its database is read-only by default.
 };
 
 class TRIVET_EXPORT PrimaryWatch {
@@ -93,6 +96,8 @@ class TRIVET_EXPORT PrimaryWatch {
   PlainMutex mu_;
   std::map<std::string, ServerView> latest_ ABSL_GUARDED_BY(mu_);  // By family.
   std::map<std::string, ServerView> seen_ ABSL_GUARDED_BY(mu_);    // By name.
+  std::string served_alone_
+      ABSL_GUARDED_BY(mu_);  // The latest `self` that did.
   // Servers that were silent get less time, until their next recheck.
   std::set<std::string> silent_ ABSL_GUARDED_BY(mu_);
   MonotonicTime recheck_at_ ABSL_GUARDED_BY(mu_) =

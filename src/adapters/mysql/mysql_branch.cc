@@ -37,7 +37,8 @@ namespace {
 // For an error before the commit, after which the branch cannot have committed.
 absl::Status AbortOf(const MysqlReply& reply) {
   RetryCause cause = RetryCause::kNone;
-  if (reply.is_lost || reply.error == ER_OPTION_PREVENTS_STATEMENT)
+  if (reply.is_lost || reply.error == ER_OPTION_PREVENTS_STATEMENT ||
+      reply.error == ER_SERVER_SHUTDOWN || reply.error == ER_QUERY_INTERRUPTED)
     cause = RetryCause::kUnavailable;
   if (reply.error == ER_CHECKREAD) cause = RetryCause::kSerializationFailure;
   if (reply.error == ER_LOCK_WAIT_TIMEOUT || reply.error == ER_XA_RBTIMEOUT)

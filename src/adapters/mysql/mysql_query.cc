@@ -73,6 +73,9 @@ absl::Status MysqlError(unsigned error, const std::string& text) {
     case ER_UNKNOWN_STORAGE_ENGINE:
     case ER_BINLOG_STMT_MODE_AND_ROW_ENGINE:
       return absl::UnimplementedError(text);
+    case ER_TOO_LONG_KEY:
+      return absl::UnimplementedError(
+          text + "; trivet's tables need an innodb_page_size of at least 16k");
     case ER_NET_PACKET_TOO_LARGE:
       return absl::InvalidArgumentError(text + "; raise it to 4 MiB");
     case ER_DISK_FULL:

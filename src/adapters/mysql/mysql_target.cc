@@ -108,8 +108,8 @@ absl::StatusOr<std::shared_ptr<const MysqlTarget>> MysqlTarget::Of(
   target->use = use;
   target->watch = MakeForkSafe<PrimaryWatch>(
       options.answer_timeout,
-      "To go back to it on purpose, stop the later primary, and run DELETE "
-      "FROM trivet_primary on this one");
+      "To go back to it on purpose, stop the other, run DELETE FROM "
+      "trivet_primary on this one, and start a client");
   for (const std::string& text : options.endpoints) {
     target->endpoints.push_back(text[0] == '/' ? Endpoint{text, 0, true}
                                                : Endpoint::Parse(text));

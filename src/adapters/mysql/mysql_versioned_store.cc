@@ -13,6 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/substitute.h"
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_query.h"
@@ -40,6 +41,13 @@ UPDATE trivet_register
 SET version = LAST_INSERT_ID(GREATEST(version + 1, $0)), value = $2
 WHERE name = $1 AND version = $3)sql";
 
+// The setting can change under an open connection. The failure makes it
+// reconnect, and SetUp then names the cause.
+std::string IfDurable(const std::string& sql) {
+  return absl::StrCat("SET autocommit = IF(", kMysqlIsDurable, ", 1, 2); ",
+                      sql);
+}
+
 class MysqlRegisterSession {
  public:
   explicit MysqlRegisterSession(std::shared_ptr<const MysqlTarget> target)
@@ -52,7 +60,7 @@ class MysqlRegisterSession {
     if (!row.status.ok()) return row.status;
     // The caller must not act on a write that a crash can still take back.
     if (row.Number(0) != DurableVersion(key)) {
-      const MysqlReply synced = mysql_.Run(kMysqlSync);
+      const MysqlReply synced = mysql_.Run(IfDurable(kMysqlSync));
       if (!synced.status.ok()) return synced.status;
       DurableVersion(key) = row.Number(0);
     }
@@ -62,9 +70,12 @@ class MysqlRegisterSession {
   absl::StatusOr<uint64_t> CompareAndSet(const std::string& key,
                                          uint64_t expected_version,
                                          const std::string& value) {
-    const MysqlReply reply = mysql_.Run(absl::Substitute(
+    const MysqlReply reply = mysql_.Run(IfDurable(absl::Substitute(
         std::string(expected_version == 0 ? kCreateRegister : kWriteRegister),
-        kMysqlNow, MysqlBytes(key), MysqlBytes(value), expected_version));
+        kMysqlNow, MysqlBytes(key), MysqlBytes(value), expected_version)));
+    if (reply.is_lost && value.size() > 400'000)
+      return WithContext("a large value needs max_allowed_packet = 4M",
+                         reply.status);
     if (!reply.status.ok() && reply.error != ER_DUP_ENTRY) return reply.status;
     if (reply.changed == 0)
       return absl::AbortedError("the register has another version");

@@ -107,7 +107,7 @@ TEST_P(MysqlAdministrationTest, TheOldPrimaryDoesNotComeBack) {
   FailOverTo(replica);
   const uint64_t token = TokenOf(holder.Take("job"));
   Reboot();
-  EXPECT_EQ(TokenOf(StoreClient(UrlWith(replica)).Take("job")), 0U);
+  EXPECT_FALSE(StoreClient(UrlWith(replica)).Take("job").ok());
   EXPECT_EQ(TokenOf(holder.Keep("job")), token);
 
   replica.Kill();
@@ -118,6 +118,29 @@ TEST_P(MysqlAdministrationTest, TheOldPrimaryDoesNotComeBack) {
   });
   EXPECT_EQ(Root("DELETE FROM trivet_primary"), "");
   Eventually([&] { return holder.Take("job").ok(); });
+}
+
+TEST_P(MysqlAdministrationTest, AFormerPrimaryAbortsNothingOfItsSuccessor) {
+  CrashBefore("ONE PHASE", MysqlRole::kCommitPoint);
+  AwaitSessionsEnded();
+  ASSERT_EQ(Root("UPDATE trivet_primary SET generation = generation - 9"), "");
+  EXPECT_THAT(Bank(*this).all.Recover().ToString(),
+              HasSubstr("former primary"));
+  ASSERT_EQ(Root("UPDATE trivet_primary SET generation = generation + 9"), "");
+  EXPECT_EQ(Bank(*this).all.Recover(), absl::OkStatus());
+  ExpectMoved(0);
+}
+
+TEST_P(MysqlAdministrationTest, RegistersStopWhenTheServerStopsSyncing) {
+  StoreClient client(mysql.Url());
+  const uint64_t version = client.Set("key", 0, "a").value();
+  ASSERT_EQ(Root("SET GLOBAL innodb_flush_log_at_trx_commit = 0"), "");
+  for (int i = 0; i < 3; ++i)
+    EXPECT_FALSE(client.Set("key", version, "b").ok());
+  Eventually([&] {
+    return absl::StrContains(client.Set("key", version, "b").status().message(),
+                             "innodb_flush_log_at_trx_commit");
+  });
 }
 
 TEST_P(MysqlAdministrationTest, TwoWritableServersStopTheClients) {

@@ -39,8 +39,21 @@ TEST(PrimaryWatchTest, AConnectionThatNeverBreaksLeavesItsFormerPrimary) {
   Eventually([&] { return !watch.Recheck(old, later, all).ok(); });
   EXPECT_THAT(watch.Recheck(old, later, all).ToString(),
               ::testing::HasSubstr("a was left behind"));
-  EXPECT_EQ(watch.Recheck(next, later, all), absl::OkStatus());
   EXPECT_EQ(looks, 1);
+}
+
+TEST(PrimaryWatchTest, ASuccessorWaitsUntilTheFormerPrimaryHasStoppedOnce) {
+  ServerView old = {"a", "a1", true, "", 1, "a", "a"};
+  const ServerView next = {"b", "b1", true, "", 2, "b", "b"};
+  const PrimaryWatch::Probes others = {
+      {"a", [&](absl::Duration) -> absl::StatusOr<ServerView> { return old; }}};
+  PrimaryWatch watch(absl::Seconds(5), "");
+  EXPECT_THAT(watch.Admit(next, others).ToString(),
+              ::testing::HasSubstr("clients have last used b"));
+  for (const bool is_writable : {false, true}) {
+    old.is_writable = is_writable;
+    EXPECT_EQ(watch.Admit(next, others), absl::OkStatus());
+  }
 }
 
 TEST(PrimaryWatchTest, ALaggingReplicaAndARestoredPrimaryAreNotLeftBehind) {

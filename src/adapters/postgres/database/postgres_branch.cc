@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -60,10 +61,15 @@ absl::Status ErrorOf(const QueryReply& reply) {
   if (reply.sqlstate == "40001") cause = RetryCause::kSerializationFailure;
   if (reply.sqlstate == "40P01") cause = RetryCause::kDeadlock;
   if (reply.sqlstate == "55P03") cause = RetryCause::kLockTimeout;
-  return WithRetryCause(
+  absl::Status error = WithRetryCause(
       absl::AbortedError(absl::StrCat(reply.status.message(), " (SQLSTATE ",
                                       reply.sqlstate, ")")),
       cause);
+  // A resource has run out, or an operator has stepped in.
+  if (absl::StartsWith(reply.sqlstate, "53") ||
+      absl::StartsWith(reply.sqlstate, "57"))
+    error.SetPayload(kNoRefusalPayload, absl::Cord());
+  return error;
 }
 
 // trivet.mark is set for one transaction only. If it has changed, a statement

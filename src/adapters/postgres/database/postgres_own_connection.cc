@@ -123,7 +123,8 @@ absl::Status PostgresOwnConnection::CheckSame(
   return absl::FailedPreconditionError(absl::StrCat(
       "the connection leads to ", other.name, ", id ", other.id, ", as ",
       Quoted(other.user), ", but this PostgresDatabase is ", own.name, ", id ",
-      own.id, ", as ", Quoted(own.user)));
+      own.id, ", as ", Quoted(own.user),
+      "; if it was restored or moved on purpose, restart the service"));
 }
 
 QueryReply PostgresOwnConnection::Read(const std::string& sql) {

@@ -3,6 +3,7 @@
 // Former primaries, copies at the same address, and old lock rows.
 
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -47,11 +48,11 @@ TEST(PostgresPrimaryTest, TheOldPrimaryDoesNotComeBack) {
   const auto holder = Open(AtBoth(old, next));
   ASSERT_GT(TokenOf(AcquireWhenUp(holder.get(), {"job", "1", "host"}, kTtl)),
             0U);
-  old.Start();
-  EXPECT_EQ(TokenOf(Acquire(Open(AtBoth(old, next)).get(), {"job", "2", "host"},
-                            kTtl)),
-            0U);
   const auto database = PostgresDatabase::Open(AtBoth(old, next)).value();
+  old.Start();
+  EXPECT_FALSE(
+      Acquire(Open(AtBoth(old, next)).get(), {"job", "2", "host"}, kTtl).ok());
+  EXPECT_GT(TokenOf(Renew(holder.get(), {"job", "1", "host"}, kTtl)), 0U);
   next.Kill();
   Eventually([&] {
     const absl::Status status =
@@ -61,6 +62,35 @@ TEST(PostgresPrimaryTest, TheOldPrimaryDoesNotComeBack) {
   });
   EXPECT_THAT(database->ListPrepared().status().ToString(),
               HasSubstr("left behind"));
+}
+
+TEST(PostgresPrimaryTest, ADatabaseThatIsFrozenForAMoveGrantsNothing) {
+  const PostgresServer old;
+  const PostgresServer next;
+  ASSERT_EQ(
+      Session(old).Run(
+          "ALTER DATABASE postgres SET default_transaction_read_only = on"),
+      "");
+  const LeaseKey key = {"job", "1", "host"};
+  EXPECT_THAT(Acquire(Open(At(old)).get(), key, kTtl).status().ToString(),
+              HasSubstr("is read-only"));
+  EXPECT_GT(TokenOf(Acquire(Open(AtBoth(old, next)).get(), key, kTtl)), 0U);
+}
+
+TEST(PostgresPrimaryTest, AFormerPrimaryAbortsNothingOfItsSuccessor) {
+  const PostgresServer old;
+  const auto database = PostgresDatabase::Open(At(old)).value();
+  Databases all({database.get()}, {absl::InfiniteDuration(), {}});
+  ASSERT_EQ(database->CheckDecisionTable(), absl::OkStatus());
+  const std::string golden = TextOfSource("tests/golden/database_id_v3.txt");
+  const std::string process = golden.substr(golden.find('#'), 21);
+  const auto decision = [&](const std::string& from) {
+    return all.OutcomeOf({database->decision_table_id() + from, {0, 1}})
+        .value();
+  };
+  ASSERT_EQ(database->generation(), 1U);
+  EXPECT_EQ(decision(process), std::nullopt);
+  EXPECT_EQ(decision("#1" + process.substr(2)), Decision::kAbort);
 }
 
 TEST(PostgresPrimaryTest, TwoPrimariesOfOneTimelineStopTheClients) {
