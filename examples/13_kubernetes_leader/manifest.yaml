@@ -4,13 +4,6 @@ kind: ServiceAccount
 metadata:
   name: leader
 ---
-# Because the Lease exists in advance, the Role needs no "create", which cannot
-# be limited to one name.
-apiVersion: coordination.k8s.io/v1
-kind: Lease
-metadata:
-  name: leader
----
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -20,6 +13,11 @@ rules:
     resources: [leases]
     resourceNames: [leader]
     verbs: [get, update]
+  # The first pod creates the Lease, because Argo CD deploys none. Kubernetes
+  # cannot limit this verb to one name.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [create]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -23,6 +23,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/progress_counter.h"
 #include "src/io/background_thread.h"
 #include "trivet/config.h"
 
@@ -48,7 +49,9 @@ class BackgroundCall {
       return;
     }
     const absl::Status started =
-        thread_.Start([state = state_, call = std::move(function)]() mutable {
+        thread_.Start([state = state_, call = std::move(function),
+                       progress = ProgressCounter::OfThisThread()]() mutable {
+          const ProgressCounter::Scope scope(progress);
           state->Finish(call());
         });
     if (!started.ok()) state_->Finish(started);

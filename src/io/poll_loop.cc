@@ -18,6 +18,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/internal/progress_counter.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
@@ -53,6 +54,7 @@ bool PollLoop::Block(const Wait& wait) {
   do {
     Poll(&fds, wait.until);
   } while (fds[0].revents == 0 && Now() < wait.until);
+  if ((fds[0].revents & POLLIN) != 0) ProgressCounter::AddForThisThread();
   return fds[0].revents != 0;
 }
 
@@ -81,6 +83,7 @@ void PollLoop::Wake() {
 }
 
 void PollLoop::Run() {
+  const ProgressCounter::Scope scope(progress_);
   std::vector<pollfd> fds;
   std::vector<MonotonicTime> deadlines;
   const size_t permanent = clients_.size();
@@ -113,6 +116,7 @@ void PollLoop::Run() {
     const MonotonicTime now = Now();
     for (size_t i = 0; i < clients_.size() && !stopping_; ++i) {
       const int events = fds[i + 1].revents;
+      if ((events & POLLIN) != 0) progress_.Add();
       if (events != 0 || deadlines[i] <= now) clients_[i]->Ready(events);
     }
   }

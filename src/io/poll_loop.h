@@ -19,6 +19,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/internal/progress_counter.h"
 #include "src/internal/wait.h"
 #include "src/io/background_thread.h"
 #include "trivet/config.h"
@@ -71,6 +72,9 @@ class PollLoop {
 
   bool OnOwnThread() const { return thread_.IsCurrent(); }
 
+  // Rises whenever a client's descriptor has something to read.
+  const ProgressCounter& progress() const { return progress_; }
+
   // Waits on the calling thread. Returns whether the descriptor became ready.
   static bool Block(const Wait& wait);
 
@@ -86,6 +90,7 @@ class PollLoop {
   std::vector<Client*> clients_;
   std::vector<std::weak_ptr<Client>> added_;
   int wake_ = -1;  // An eventfd.
+  ProgressCounter progress_;
   BackgroundThread thread_;
   std::atomic<bool> stopping_{false};
 };

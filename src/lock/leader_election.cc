@@ -12,13 +12,16 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/internal/backoff.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/status.h"
+#include "src/lock/lock_client_impl.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -45,6 +48,7 @@ class LeaderElection::Impl
  private:
   void RequestLock(uint64_t attempt);
   void OnResult(uint64_t attempt, absl::StatusOr<Lease> lease);
+  void OnError(uint64_t attempt, const absl::Status& error);
   void OnLost(uint64_t attempt, absl::Status why);
   bool IsCurrent(uint64_t attempt) const {
     const internal::MutexLock lock(&mu_);
@@ -61,6 +65,8 @@ class LeaderElection::Impl
   uint64_t attempt_ ABSL_GUARDED_BY(mu_) = 0;  // Detects stale callbacks.
   LockClient::Waiting waiting_ ABSL_GUARDED_BY(mu_);
   std::optional<Lease> lease_ ABSL_GUARDED_BY(mu_);  // May already be lost.
+  absl::Status error_ ABSL_GUARDED_BY(mu_);   // It has ended the latest wait.
+  uint32_t errors_ ABSL_GUARDED_BY(mu_) = 0;  // In a row.
 };
 
 void LeaderElection::Impl::Campaign() {
@@ -74,6 +80,10 @@ void LeaderElection::Impl::Campaign() {
 }
 
 void LeaderElection::Impl::RequestLock(uint64_t attempt) {
+  {
+    const internal::MutexLock lock(&mu_);
+    error_ = absl::OkStatus();
+  }
   LockClient::Waiting waiting = client_.LockAsync(
       election_, absl::InfiniteDuration(),
       [weak = weak_from_this(), attempt](absl::StatusOr<Lease> lease) {
@@ -92,28 +102,49 @@ void LeaderElection::Impl::RequestLock(uint64_t attempt) {
 
 void LeaderElection::Impl::OnResult(uint64_t attempt,
                                     absl::StatusOr<Lease> lease) {
-  FencingToken term;
-  const absl::Status status = lease.status();
-  if (status.ok()) {
-    term = lease->fencing_token();
-    lease->OnLost([weak = weak_from_this(), attempt](absl::Status why) {
-      const auto self = weak.lock();
-      if (self == nullptr || !self->gate_.Enter()) return;
-      self->OnLost(attempt, std::move(why));
-      self->gate_.Leave();
-    });
-  }
+  if (!lease.ok()) return OnError(attempt, lease.status());
+  const FencingToken term = lease->fencing_token();
+  lease->OnLost([weak = weak_from_this(), attempt](absl::Status why) {
+    const auto self = weak.lock();
+    if (self == nullptr || !self->gate_.Enter()) return;
+    self->OnLost(attempt, std::move(why));
+    self->gate_.Leave();
+  });
   {
     const internal::MutexLock lock(&mu_);
     if (attempt != attempt_) return;  // Destroying `lease` releases it.
-    if (status.ok()) {
-      lease_.emplace(*std::move(lease));
-    } else {
-      campaigning_ = false;
-    }
+    lease_.emplace(*std::move(lease));
+    errors_ = 0;
   }
-  if (!status.ok()) return events_.OnCampaignFailed(status);
   events_.OnElected(term);
+}
+
+void LeaderElection::Impl::OnError(uint64_t attempt,
+                                   const absl::Status& error) {
+  constexpr absl::Duration kPauseMax = absl::Seconds(10);
+  const bool can_pass = !absl::IsUnimplemented(error) &&
+                        !absl::IsCancelled(error) &&
+                        client_.impl_->CheckName(election_).ok();
+  absl::Duration pause;
+  {
+    const internal::MutexLock lock(&mu_);
+    if (attempt != attempt_) return;
+    campaigning_ = can_pass;
+    error_ = error;
+    pause =
+        internal::BackoffDelay(absl::Milliseconds(500), kPauseMax, errors_,
+                               internal::SplitMix64(attempt + errors_).Next());
+    ++errors_;
+  }
+  if (!can_pass) return events_.OnCampaignFailed(error);
+  Executor* const executor = client_.impl_->executor();
+  executor->PostAt(executor->Now() + pause, [weak = weak_from_this(), attempt] {
+    const auto self = weak.lock();
+    if (self == nullptr || !self->gate_.Enter()) return;
+    if (self->IsCurrent(attempt)) self->RequestLock(attempt);
+    self->gate_.Leave();
+  });
+  events_.OnCampaignError(error);
 }
 
 // Keeps the lease until OnDeposed returns. A concurrent Resign then completes
@@ -156,11 +187,23 @@ absl::Status LeaderElection::Impl::CheckLeading() const {
     return absl::FailedPreconditionError(
         "the election belongs to the process that forked this one");
   }
-  const internal::MutexLock lock(&mu_);
-  if (lease_.has_value()) return lease_->CheckHeld();
+  LockClient::Waiting waiting;
+  absl::Status error;
+  {
+    const internal::MutexLock lock(&mu_);
+    if (lease_.has_value()) return lease_->CheckHeld();
+    if (!campaigning_) {
+      return absl::FailedPreconditionError(
+          "not a candidate; call Campaign first");
+    }
+    waiting = waiting_;
+    error = error_;
+  }
+  error.Update(waiting.status());
+  const bool is_normal = error.ok() || absl::IsDeadlineExceeded(error);
   return absl::FailedPreconditionError(
-      campaigning_ ? "this candidate has not been elected"
-                   : "not a candidate; call Campaign first");
+      absl::StrCat("this candidate has not been elected", is_normal ? "" : ": ",
+                   is_normal ? "" : error.message()));
 }
 
 FencingToken LeaderElection::Impl::term() const {

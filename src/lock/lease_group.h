@@ -86,6 +86,7 @@ class LeaseGroup {
   absl::Status renewal_status() const;
   MonotonicTime NextWakeup() const;
   bool Finished() const;
+  void NoteProgress(uint64_t progress) { progress_ = progress; }
 
   PartId kept() const { return kept_; }
   int slot() const { return slot_; }
@@ -134,6 +135,7 @@ class LeaseGroup {
   bool IsPending() const { return state_ == LeaseState::kAcquiring; }
   bool HasTimeLeft() const { return now_ < give_up_at_; }
   MonotonicTime give_up_at() const { return give_up_at_; }
+  uint64_t progress() const { return progress_; }
   MonotonicTime now() const { return now_; }
   const LeaseKey& key() const { return key_; }
   const LeaseOptions& options() const { return options_; }
@@ -161,6 +163,7 @@ class LeaseGroup {
 
   // Of the current step.
   MonotonicTime now_;
+  uint64_t progress_ = 0;
   Effects* effects_ = nullptr;
 };
 

@@ -30,6 +30,9 @@ namespace {
 // older request cannot establish or extend the validity.
 constexpr size_t kSentMax = 8;
 
+// Other requests can show progress while this one is stuck.
+constexpr int kExtensionsMax = 14;
+
 using GrantReply = absl::StatusOr<std::optional<LeaseGrant>>;
 
 // Returns nullptr for a refusal or an error.
@@ -140,6 +143,12 @@ void LeaseMachine::HandleTimers(Effects* effects) {
   }
   if (now_ < act_at_) return;
   if (current_ == 0) return SendNext(effects);
+  if (state_ == LeaseState::kAcquiring &&
+      std::exchange(progress_before_, progress_) != progress_ &&
+      extensions_++ < kExtensionsMax) {
+    act_at_ = now_ + options_.request_timeout;
+    return;
+  }
   if (state_ == LeaseState::kAcquiring && !confirming_) in_doubt_ = true;
   HandleError(TimedOut(last_reply_), effects);
 }
@@ -294,6 +303,8 @@ void LeaseMachine::SendNext(Effects* effects) {
     method = Method::kRelease;
   }
   act_at_ = now_ + timeout;
+  progress_before_ = progress_;
+  extensions_ = 0;
   current_ = Send(method, std::min(act_at_, limit_at_), effects);
 }
 

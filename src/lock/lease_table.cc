@@ -42,6 +42,7 @@ void LeaseTable::Effects::Clear() {
 }
 
 void LeaseTable::Step(MonotonicTime now, Event&& event, Effects* effects) {
+  if (backend_ != nullptr) progress_ = backend_->Progress();
   if (auto* const opened = std::get_if<Opened>(&event)) {
     auto owned =
         std::make_unique<Entry>(opened->session, options_, opened->jitter_seed);
@@ -118,6 +119,7 @@ void LeaseTable::StepEntry(MonotonicTime now, Entry* entry,
                      effects);
   }
   scratch_.Clear();
+  entry->machine.NoteProgress(progress_);
   entry->machine.Step(now, std::move(event), &scratch_);
   for (const LeaseMachine::Request& request : scratch_.requests) {
     effects->requests.push_back(
@@ -136,6 +138,7 @@ void LeaseTable::StepGroup(MonotonicTime now, Entry* entry, GroupEvent&& event,
       ObserveRenewal(entry->session, *plain, now - event.sent_at, effects);
     }
     LeaseGroup::Effects own;
+    group.NoteProgress(progress_);
     group.Step(now, event.part, std::move(event.event), &own);
     for (auto& [request, target] : own.requests) {
       effects->requests.push_back(

@@ -102,8 +102,11 @@ class TRIVET_EXPORT LeaseTable {
     void Clear();
   };
 
+  // Each step reads the Progress of `backend`, unless that is null.
   // REQUIRES: options.Validate().ok().
-  explicit LeaseTable(const LeaseOptions& options) : options_(options) {}
+  explicit LeaseTable(const LeaseOptions& options,
+                      const LockBackend* backend = nullptr)
+      : options_(options), backend_(backend) {}
 
   void Step(MonotonicTime now, Event&& event, Effects* effects);
   MonotonicTime NextWakeup() const;
@@ -164,6 +167,8 @@ class TRIVET_EXPORT LeaseTable {
   void Sift(Entry* entry);
 
   LeaseOptions options_;
+  const LockBackend* backend_;
+  uint64_t progress_ = 0;
   LockCounters counters_;
   absl::flat_hash_map<SessionId, std::unique_ptr<Entry>> entries_;
   std::vector<Entry*> wakeups_;

@@ -114,7 +114,7 @@ void LockClient::Impl::Deliver(Lease::Session::Id session,
 // The jitter seed is deterministic so that simulations are reproducible.
 LockClient::Impl::Impl(Executor* executor, LockBackend* backend,
                        std::string owner, const LockClientOptions& options)
-    : Pump(executor, LeaseTable(options.lease)),
+    : Pump(executor, LeaseTable(options.lease, backend)),
       backend_(backend),
       observer_(options.observer),
       owner_(std::move(owner)),

@@ -244,7 +244,7 @@ TEST_F(CasLockBackendTest, EndlessConflictsEnd) {
   EXPECT_THAT(std::string(grant.status().message()), HasSubstr("writes"));
 }
 
-TEST_F(CasLockBackendTest, AConflictAfterTheDeadlineIsTheLast) {
+TEST_F(CasLockBackendTest, AFirstConflictAfterTheDeadlineIsStillExplained) {
   Fates(Op::kCompareAndSet, {Fate::kHoldRequest});
   const LeaseKey key{"lock", "a", "me"};
   std::optional<Grant> result;
@@ -253,7 +253,7 @@ TEST_F(CasLockBackendTest, AConflictAfterTheDeadlineIsTheLast) {
   ASSERT_TRUE(Granted(Acquire(b_, "b")));
   executor_.AdvanceBy(absl::Seconds(1));
   store_.DeliverHeld();
-  EXPECT_TRUE(absl::IsUnavailable(result->status()));
+  EXPECT_FALSE(result->value().has_value());
 }
 
 TEST_F(CasLockBackendTest, ATtlIsWhatARegisterCanHold) {

@@ -206,6 +206,44 @@ TEST(CasWatchNoteTest, Format1StaysReadableAndDamageIsNoticed) {
   }
 }
 
+TEST_F(CasTakeoverTest, AWaiterThatSeesRenewalsBelievesNoAge) {
+  for (int renewal = 0; renewal < 5; ++renewal) {
+    ASSERT_NE(Try(holder, "a"), 0U);
+    for (int poll = 0; poll < 3; ++poll) {
+      EXPECT_EQ(Try(waiter, "b"), 0U);
+      VersionedValue content = store.Now(lock_key);
+      content.age = absl::Minutes(2);
+      store.Replace(lock_key, content);
+      executor.AdvanceBy(kSecond);
+    }
+  }
+}
+
+TEST_F(CasTakeoverTest, AProcessThatRarelyTriesBelievesAPlausibleAge) {
+  ASSERT_NE(Try(holder, "a"), 0U);
+  ASSERT_EQ(Try(waiter, "b"), 0U);
+  for (const int minutes : {90, 30}) {
+    ASSERT_NE(Try(holder, "a"), 0U);
+    executor.AdvanceBy(absl::Hours(1));
+    VersionedValue content = store.Now(lock_key);
+    content.age = absl::Minutes(minutes);
+    store.Replace(lock_key, content);
+    EXPECT_EQ(Try(waiter, "b") != 0, minutes == 30);
+  }
+}
+
+TEST_F(CasTakeoverTest, ADeletedRegisterThatWasFreeComesBackFree) {
+  ASSERT_NE(Try(holder, "a"), 0U);
+  ASSERT_EQ(Try(waiter, "b"), 0U);
+  const LeaseKey key{"job", "a", "me"};
+  holder.Release(key, MonotonicTime::InfiniteFuture(), [](const auto&) {});
+  store.Replace(lock_key, {});
+  EXPECT_NE(Try(holder, "c"), 0U);
+  store.Replace(lock_key, {});
+  executor.AdvanceBy(absl::Hours(1));
+  EXPECT_NE(Try(waiter, "b"), 0U) << "it saw the holder long ago";
+}
+
 }  // namespace
 }  // namespace cas_takeover_test
 }  // namespace trivet

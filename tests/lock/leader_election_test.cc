@@ -49,6 +49,10 @@ class Notes final : public LeaderEvents {
     told.push_back("failed: " + std::string(why.message()));
   }
 
+  void OnCampaignError(absl::Status why) override {
+    told.push_back("error: " + std::string(why.message()));
+  }
+
   std::vector<std::string> told;
   std::function<void()> when_elected;
   std::function<void()> when_deposed;
@@ -320,6 +324,44 @@ TEST_F(LeaderElectionTest, MayResignWhileItIsStillAsking) {
   executor_.RunUntilIdle();
   EXPECT_THAT(a->notes.told, ElementsAre("elected 1"));
   EXPECT_TRUE(IsFree("role"));
+}
+
+// Fails each Acquire with `error`, unless that is OK.
+struct RefusingBackend : MemoryLockBackend {
+  using MemoryLockBackend::MemoryLockBackend;
+  void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
+               Done<std::optional<LeaseGrant>> done) override {
+    if (!error.ok()) return std::move(done)(error);
+    MemoryLockBackend::Acquire(key, ttl, deadline, std::move(done));
+  }
+  absl::Status error;
+};
+
+TEST_F(LeaderElectionTest, OnlyAnErrorThatCannotPassEndsACampaign) {
+  RefusingBackend backend(&executor_);
+  const auto client = LockClient::Create(&executor_, &backend, "a", {}).value();
+  Notes notes;
+  LeaderElection election(client.get(), "role", &notes);
+  election.Campaign();
+  executor_.RunUntilIdle();
+  for (const absl::Status& error :
+       {absl::PermissionDeniedError("no right"), absl::InvalidArgumentError("a 400"),
+        absl::DataLossError("damaged")}) {
+    election.ResignAsync([](const absl::Status&) {});
+    backend.error = error;
+    election.Campaign();
+    executor_.AdvanceBy(absl::Minutes(5));
+    EXPECT_EQ(notes.told.back(), "error: lock \"role\": " + std::string(error.message()));
+    EXPECT_THAT(election.CheckLeading().ToString(), HasSubstr(std::string(error.message())));
+    backend.error = absl::OkStatus();
+    executor_.AdvanceBy(absl::Seconds(10));
+    EXPECT_EQ(election.CheckLeading(), absl::OkStatus());
+  }
+  election.ResignAsync([](const absl::Status&) {});
+  backend.error = absl::UnimplementedError("unfit");
+  election.Campaign();
+  executor_.AdvanceBy(absl::Minutes(1));
+  EXPECT_THAT(notes.told.back(), HasSubstr("failed: "));
 }
 
 TEST_F(LeaderElectionTest, WhatWillNotDoIsTold) {

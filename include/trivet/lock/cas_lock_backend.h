@@ -17,15 +17,16 @@
 // long. It takes over from a dead holder in either of two ways:
 //
 //   * At once, if the store reports a VersionedValue::age of at least the ttl.
+//     A process that has read the register within a ttl ignores a new age.
 //   * Otherwise the first process leaves the start of its watch in a second
 //     register, "trivet/seen/NAME". A process that tries a ttl and a second
 //     later takes over, if it has the same Executor::ClockName(). For a
 //     ThreadExecutor, that means the same machine since its last boot.
 //
-// Do not delete a lock's register, "trivet/lock/NAME". If that happens, a
-// process that has seen the register recreates it as held for one ttl. A new
-// process gets the lock at once, even if it is held. Tokens still rise if the
-// store's versions do, as in etcd, PostgreSQL and SQLite.
+// Delete a lock's register, "trivet/lock/NAME", only while it is free.
+// Otherwise a process that has lately seen it held recreates it as held for one
+// ttl, but any other gets the lock at once. Tokens still rise if the store's
+// versions do, as in etcd, PostgreSQL and SQLite.
 //
 // A register that holds anything but a trivet lease is never overwritten.
 // Requests for that lock fail with kDataLoss, or with kUnimplemented if a newer

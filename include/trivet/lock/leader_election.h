@@ -56,9 +56,14 @@ class TRIVET_EXPORT LeaderEvents {
   // The leader lost its lease and is a candidate again.
   virtual void OnDeposed(absl::Status why) = 0;
 
-  // The campaign ended because of a permanent backend error or an invalid
-  // election name. See LockClient::LockAsync for the codes.
+  // The campaign ended because of an error that cannot pass: an invalid name, a
+  // store that is unfit (kUnimplemented), or LockClient::CancelWaits.
   virtual void OnCampaignFailed(absl::Status why) = 0;
+
+  // The store has refused the candidate, for example for a missing right. The
+  // campaign goes on after a pause, which grows to 10 s. CheckLeading reports
+  // this error too, and any that LockClient retries by itself.
+  virtual void OnCampaignError(absl::Status /*why*/) {}
 };
 
 class TRIVET_EXPORT LeaderElection {

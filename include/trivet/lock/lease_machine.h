@@ -119,6 +119,10 @@ class TRIVET_EXPORT LeaseMachine {
   // REQUIRES: `now` does not decrease from step to step.
   void Step(MonotonicTime now, Event&& event, Effects* effects);
 
+  // Optional; call it before Step with LockBackend::Progress. An attempt to
+  // acquire does not time out while that number changes, up to 15 time-outs.
+  void NoteProgress(uint64_t progress) { progress_ = progress; }
+
   // Returns when the next Ticked event is due, or InfiniteFuture if none is.
   MonotonicTime NextWakeup() const;
 
@@ -205,6 +209,9 @@ class TRIVET_EXPORT LeaseMachine {
   uint64_t release_from_ = 0;  // Earlier releases do not count (L5).
   MonotonicTime give_up_at_;
   std::vector<Sent> sent_;  // The newest unanswered requests.
+  uint64_t progress_ = 0;
+  uint64_t progress_before_ = 0;  // When the awaited request's timer was set.
+  int extensions_ = 0;            // Of that timer.
 };
 
 TRIVET_NAMESPACE_END

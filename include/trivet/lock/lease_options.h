@@ -27,8 +27,9 @@ struct TRIVET_EXPORT LeaseOptions {
   // third of the ttl that was granted, if that is earlier.
   absl::Duration renew_after = absl::Seconds(5);
 
-  // A request is retried if it has no reply after this long. While the lease is
-  // held, the renewal interval is used instead if it is shorter.
+  // A request is retried if the store is silent for this long; see
+  // LockBackend::Progress. While the lease is held, the renewal interval is
+  // used instead if it is shorter.
   absl::Duration request_timeout = absl::Seconds(2);
 
   // Bounds of the jittered exponential backoff between retries, and between

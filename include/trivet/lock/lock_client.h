@@ -179,8 +179,8 @@ class TRIVET_EXPORT LockClient {
   ~LockClient();
 
   // Waits up to `timeout` for `lock`. A zero timeout makes one attempt. The
-  // first attempt is always finished, which can take
-  // LeaseOptions.request_timeout.
+  // first attempt is always finished, or fails once the store has been
+  // silent for LeaseOptions.request_timeout.
   //   kDeadlineExceeded  Another lease still held the lock.
   //   kUnavailable       The backend failed or did not reply in time.
   //   kInvalidArgument   The name is not 1 to Traits().lock_name_max bytes, or
@@ -274,6 +274,7 @@ class TRIVET_EXPORT LockClient {
 
  private:
   friend class Lease;  // Lease::Session uses Impl.
+  friend class LeaderElection;
   friend class LockAllCall;
   class Impl;
   explicit LockClient(std::shared_ptr<Impl> impl);

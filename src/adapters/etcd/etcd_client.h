@@ -110,6 +110,8 @@ class EtcdClient {
     connector_.ShortenTimeout(limit);
   }
 
+  uint64_t progress() const { return connector_.progress(); }
+
   static absl::Status InvalidResponse();
 
  private:

@@ -108,6 +108,7 @@ void EtcdConnector::Drop(const EtcdConnection& connection,
 }
 
 void EtcdConnector::OnAnswer(const EtcdConnection& connection) {
+  loop_.progress().Add();
   const MutexLock lock(&mu_);
   if (connection_.get() == &connection && !std::exchange(is_established_, true))
     dialer_.Established();
@@ -207,6 +208,7 @@ void EtcdConnector::OnProbe(const EtcdConnection& connection,
                             const grpc::Status& status,
                             const std::string& bytes) {
   const MonotonicTime now = PollLoop::Now();
+  if (status.ok()) loop_.progress().Add();
   // An error leaves the cluster id at 0.
   trivet_etcd::MemberListResponse response;
   const uint64_t id =

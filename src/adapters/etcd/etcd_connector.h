@@ -15,6 +15,7 @@
 #include <grpcpp/support/status.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -62,6 +63,8 @@ class EtcdConnector final : public PollLoop::Client {
 
   // Reports a successful request.
   void OnAnswer(const EtcdConnection& connection);
+
+  uint64_t progress() const { return loop_.progress().count(); }
 
   // How long a request that is sent now may take.
   absl::Duration timeout();

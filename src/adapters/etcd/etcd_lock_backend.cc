@@ -292,6 +292,10 @@ EtcdLockBackend::EtcdLockBackend(std::shared_ptr<Impl> impl)
 
 EtcdLockBackend::~EtcdLockBackend() = default;
 
+uint64_t EtcdLockBackend::Progress() const {
+  return impl_->client()->progress();
+}
+
 LockBackendTraits EtcdLockBackend::Traits() const { return impl_->traits(); }
 
 void EtcdLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,

@@ -97,11 +97,15 @@ class MysqlLocks final : public MysqlLockBackend {
 
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime,
              Done<Grant> done) override {
-    Add(CheckLease(Traits(), key, ttl), key, std::move(done),
+    if (absl::Status valid = CheckLease(Traits(), key, ttl); !valid.ok())
+      return std::move(done)(valid);
+    lanes_.AddUrgent(
+        key.lock,
         [&key, ttl](MysqlConnection& mysql) {
           mysql.ShortenTimeout(RenewalTimeoutFor(ttl));
           return GrantOf(mysql.Run(MysqlRenewSql(key, ttl)), ttl);
-        });
+        },
+        std::move(done));
   }
 
   void Release(const LeaseKey& key, MonotonicTime, Done<bool> done) override {
@@ -143,6 +147,8 @@ class MysqlLocks final : public MysqlLockBackend {
           return reply.changed > 0;
         });
   }
+
+  uint64_t Progress() const override { return lanes_.progress(); }
 
   std::vector<std::string> SafetyWarnings() const override {
     if (is_durable_) return {};

@@ -126,6 +126,7 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
 
   absl::Status Start() { return loop_.Start({&notifications_}); }
 
+  uint64_t progress() const { return loop_.progress().count(); }
   RedisRouter& router() { return router_; }
   RedisNotifications& notifications() { return notifications_; }
   const internal::RedisKeys& keys() const { return keys_; }
@@ -196,6 +197,8 @@ RedisLockBackend::RedisLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
 RedisLockBackend::~RedisLockBackend() = default;
+
+uint64_t RedisLockBackend::Progress() const { return impl_->progress(); }
 
 LockBackendTraits RedisLockBackend::Traits() const { return impl_->traits(); }
 

@@ -21,6 +21,7 @@
 #define TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_CLIENT_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -51,6 +52,8 @@ class ZooKeeperClient final : public PollLoop::Client {
 
   // Starts the thread. Call once, before anything else.
   absl::Status Start() { return loop_.Start({this}); }
+
+  uint64_t progress() const { return loop_.progress().count(); }
 
   // Calls `act` under the mutex, and then carries out the leases' effects.
   void Do(absl::FunctionRef<void(ZooKeeperLeases*)> act);

@@ -2,6 +2,7 @@
 
 #include "trivet/adapters/zookeeper/zookeeper_lock_backend.h"
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -83,6 +84,10 @@ ZooKeeperLockBackend::ZooKeeperLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
 ZooKeeperLockBackend::~ZooKeeperLockBackend() = default;
+
+uint64_t ZooKeeperLockBackend::Progress() const {
+  return impl_->client().progress();
+}
 
 LockBackendTraits ZooKeeperLockBackend::Traits() const {
   return impl_->traits();

@@ -50,8 +50,14 @@ absl::StatusOr<std::vector<ShownHolder>> Sorted(
 
 }  // namespace
 
+std::string ShownHolder::Foreigner() const {
+  const std::string& name = holder.foreign_name;
+  return name.empty() ? "a foreign client" : "a foreign client, " + Shown(name);
+}
+
 std::string ShownHolder::Line() const {
-  if (is_foreign()) return Shown(stored.lock) + ": held by a foreign client\n";
+  if (is_foreign())
+    return absl::StrCat(Shown(stored.lock), ": held by ", Foreigner(), "\n");
   const std::string state = slot != internal::kNoSlot
                                 ? absl::StrCat("shared, slot ", slot)
                                 : (is_waiting ? "waiting" : "held");

@@ -28,6 +28,8 @@ struct ShownHolder : internal::Holding {
 
   bool is_foreign() const { return holder.token == FencingToken(); }
 
+  std::string Foreigner() const;  // REQUIRES: is_foreign().
+
   // Returns its line in `trivet lock status`.
   std::string Line() const;
 

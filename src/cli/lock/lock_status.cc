@@ -45,7 +45,7 @@ std::string TableOf(const std::vector<ShownHolder>& holders) {
         {Shown(shown.lock), mode,
          shown.is_foreign() ? "-" : ToString(holder.token),
          holder.remaining.has_value() ? WholeSeconds(*holder.remaining) : "-",
-         shown.is_foreign() ? "a foreign client" : Shown(holder.owner)});
+         shown.is_foreign() ? shown.Foreigner() : Shown(holder.owner)});
   }
   return Columns(rows);
 }
@@ -66,6 +66,8 @@ std::string JsonOf(const std::vector<ShownHolder>& holders) {
                    absl::Trunc(*holder.remaining, absl::Milliseconds(1))))
              : Json()},
         {"broken", holder.is_broken}});
+    if (!holder.foreign_name.empty())
+      all.back()["foreign_holder"] = JsonText(holder.foreign_name);
   }
   return all.dump(2) + "\n";
 }

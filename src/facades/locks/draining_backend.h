@@ -34,18 +34,21 @@ class DrainingBackend final : public LockBackend {
   explicit DrainingBackend(std::unique_ptr<LockBackend> backend)
       : backend_(std::move(backend)) {}
 
-  // Waits as long as the store answers a request each second.
+  // Waits as long as the store is heard from each second.
   ~DrainingBackend() override {
     const MutexLock lock(&mu_);
     uint64_t seen = 0;
     const auto has_answer = [&]() ABSL_NO_THREAD_SAFETY_ANALYSIS {
       return answers_ > seen;
     };
-    do {
+    constexpr int kSlowSecondsMax = 10;
+    for (int slow = 0; answers_ < requests_ && slow < kSlowSecondsMax;) {
       seen = answers_;
-    } while (
-        answers_ < requests_ &&
-        mu_.AwaitWithTimeout(absl::Condition(&has_answer), absl::Seconds(1)));
+      const uint64_t progress = backend_->Progress();
+      if (mu_.AwaitWithTimeout(absl::Condition(&has_answer), absl::Seconds(1)))
+        continue;
+      slow = backend_->Progress() == progress ? kSlowSecondsMax : slow + 1;
+    }
     is_closed_ = false;  // The backend takes no more requests.
   }
 
@@ -57,6 +60,7 @@ class DrainingBackend final : public LockBackend {
 
   // The methods that a LockClient calls.
   LockBackendTraits Traits() const override { return backend_->Traits(); }
+  uint64_t Progress() const override { return backend_->Progress(); }
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override {
     ++requests_;

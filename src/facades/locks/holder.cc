@@ -29,6 +29,9 @@ namespace internal {
 namespace {
 
 std::string NameOf(const LeaseHolder& holder) {
+  if (!holder.foreign_name.empty())
+    return Quoted(holder.foreign_name, kLeaseFieldMax) +
+           ", not a trivet client";
   if (holder.token == FencingToken()) return "a client other than trivet";
   return absl::StrCat(Quoted(holder.owner, kLeaseFieldMax), ", token ",
                       ToString(holder.token),

@@ -23,6 +23,7 @@
 #include "src/lock/backend_checks.h"
 #include "src/lock/cas/cas_register.h"
 #include "src/lock/cas/cas_watch.h"
+#include "src/lock/once_mark.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
@@ -47,6 +48,9 @@ constexpr absl::Duration kTtlMax = absl::Nanoseconds(INT64_MAX);
 
 // How far clocks of the same name may differ; see Executor::ClockName.
 constexpr absl::Duration kSameClockError = absl::Seconds(1);
+
+// Later, a missing register is more likely a free one that was cleaned up.
+constexpr absl::Duration kRemembersHolderFor = absl::Minutes(10);
 
 enum class Method { kAcquire, kRenew, kRelease, kBreak };
 
@@ -209,7 +213,8 @@ void CasLockBackend::Impl::OnRead(
   absl::Duration watched;
   {
     const internal::MutexLock lock(&mu_);
-    watched = watches_.Observe(call->store_key, read, version, *lease, now);
+    watched = watches_.Observe(call->store_key, read, version, *lease, now,
+                               content->age);
   }
   if (lease->lease_id == call->key.lease_id) {
     if (call->method == Method::kRelease) return Write(call, version, {});
@@ -220,21 +225,24 @@ void CasLockBackend::Impl::OnRead(
     return Write(call, version, *lease);
   }
   if (!acquires) return Finish(call, std::nullopt);
-  if (lease->IsFree() || std::max(watched, content->age) >= lease->ttl)
-    return Grant(call, version);
+  if (lease->IsFree() || watched >= lease->ttl) return Grant(call, version);
   // A store that knows the age needs no note.
   if (content->age > absl::ZeroDuration()) return Finish(call, std::nullopt);
   ReadNote(call, {version, *std::move(lease), now});
 }
 
 // A grant at version 0 would have the token 1, also after a deletion. A
-// register that has vanished may have had a holder, so it comes back as held.
+// register that was lately seen held comes back as held. A job's mark does not:
+// it excludes nothing, and would block its name for days.
 void CasLockBackend::Impl::Create(const CallPtr& call) {
+  const MonotonicTime now = executor_->Now();
   CasRegister first;
-  {
+  if (!internal::IsMarkName(call->key.lock)) {
     const internal::MutexLock lock(&mu_);
-    if (const CasWatch* const watch = watches_.Find(call->store_key)) {
-      first = {"deleted", "a holder whose register was deleted",
+    const CasWatch* const watch = watches_.Find(call->store_key);
+    if (watch != nullptr && !watch->lease_id.empty() &&
+        now - watch->read_at < watch->ttl + kRemembersHolderFor) {
+      first = {internal::kDeletedLeaseId, internal::kDeletedOwner,
                std::max(watch->ttl, call->ttl), watch->token};
     }
   }
@@ -298,8 +306,14 @@ void CasLockBackend::Impl::Write(const CallPtr& call, uint64_t version,
   const LeaseGrant grant{FencingToken{0, lease.token}, lease.ttl};
   store_->CompareAndSet(
       call->store_key, version, internal::EncodeCasRegister(lease),
-      WhileOpen([this, call, grant](const absl::StatusOr<uint64_t>& written) {
+      WhileOpen([this, call, grant, lease,
+                 read = ++last_read_](const absl::StatusOr<uint64_t>& written) {
         if (!written.ok()) return OnWriteFailed(call, written.status());
+        const MonotonicTime now = executor_->Now();
+        {
+          const internal::MutexLock lock(&mu_);
+          watches_.Observe(call->store_key, read, *written, lease, now);
+        }
         Finish(call, grant);
       }));
 }
@@ -308,8 +322,9 @@ void CasLockBackend::Impl::OnWriteFailed(const CallPtr& call,
                                          const absl::Status& error) {
   if (!absl::IsAborted(error)) return Finish(call, error);
   // A conflict is not a refusal: an earlier request for this lease may have
-  // won.
-  if (++call->conflicts < kConflictsMax && executor_->Now() < call->deadline) {
+  // won. A distant store may need all the time until the deadline for one try.
+  if (++call->conflicts < kConflictsMax &&
+      (call->conflicts == 1 || executor_->Now() < call->deadline)) {
     return Read(call);
   }
   Finish(

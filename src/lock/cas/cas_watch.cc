@@ -2,6 +2,7 @@
 
 #include "src/lock/cas/cas_watch.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -31,7 +32,7 @@ constexpr size_t kClocksMax = 32;
 
 absl::Duration CasWatches::Observe(const std::string& key, uint64_t read,
                                    uint64_t version, const CasRegister& lease,
-                                   MonotonicTime now) {
+                                   MonotonicTime now, absl::Duration age) {
   const auto [at, is_new] = by_key_.try_emplace(key);
   if (is_new) {
     at->second = recent_.emplace(recent_.begin(), key, CasWatch());
@@ -50,12 +51,15 @@ absl::Duration CasWatches::Observe(const std::string& key, uint64_t read,
     watch.version = version;
     watch.lease_id = lease.lease_id;
     watch.since = now;
+    // A process that polls needs no clock, and its reads can refute one.
+    const absl::Duration gap = now - watch.read_at;
+    watch.age = gap >= lease.ttl && age <= gap ? age : absl::ZeroDuration();
   }
-  if (!lease.IsFree()) {
-    watch.ttl = lease.ttl;
-    watch.token = lease.token;
-  }
-  return now - watch.since;
+  watch.read_at = now;
+  watch.ttl = lease.ttl;
+  watch.token = lease.token;
+  const absl::Duration watched = now - watch.since;
+  return std::max(watched, std::min(age, watch.age + watched));
 }
 
 CasWatch* CasWatches::Find(const std::string& key) {

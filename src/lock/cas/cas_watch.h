@@ -36,8 +36,10 @@ struct CasWatch {
   uint64_t version = 0;
   std::string lease_id;  // After a restore, another lease can reuse a version.
   MonotonicTime since;
+  absl::Duration age;  // What the store's clock said then, if it is believed.
+  MonotonicTime read_at = MonotonicTime::InfinitePast();
 
-  // Of the last lease seen, which may outlive a deleted register.
+  // Of the lease that was seen then, which may outlive a deleted register.
   absl::Duration ttl;
   uint64_t token = 0;
 
@@ -50,10 +52,11 @@ struct CasWatch {
 class CasWatches {
  public:
   // Records that read number `read` returned `lease` at `now`. Returns how long
-  // that content has been seen, or zero if a later read has overtaken this one.
+  // that content has certainly existed, or zero if a later read has overtaken
+  // this one. `age` is as in VersionedValue.
   absl::Duration Observe(const std::string& key, uint64_t read,
                          uint64_t version, const CasRegister& lease,
-                         MonotonicTime now);
+                         MonotonicTime now, absl::Duration age = {});
 
   // Returns null if the register was never seen, or has been evicted.
   CasWatch* Find(const std::string& key);

@@ -46,6 +46,7 @@
 #ifndef TRIVET_ADAPTERS_ETCD_ETCD_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_ETCD_ETCD_LOCK_BACKEND_H_
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -80,6 +81,7 @@ class TRIVET_EXPORT EtcdLockBackend : public LockBackend {
   ~EtcdLockBackend() override;
 
   LockBackendTraits Traits() const override;
+  uint64_t Progress() const override;
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override;
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,

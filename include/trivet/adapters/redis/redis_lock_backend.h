@@ -49,6 +49,7 @@
 #ifndef TRIVET_ADAPTERS_REDIS_REDIS_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_REDIS_REDIS_LOCK_BACKEND_H_
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -81,6 +82,7 @@ class TRIVET_EXPORT RedisLockBackend : public LockBackend {
   ~RedisLockBackend() override;
 
   LockBackendTraits Traits() const override;
+  uint64_t Progress() const override;
   std::vector<std::string> SafetyWarnings() const override;
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override;

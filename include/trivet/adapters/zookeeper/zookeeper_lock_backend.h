@@ -42,6 +42,7 @@
 #ifndef TRIVET_ADAPTERS_ZOOKEEPER_ZOOKEEPER_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_ZOOKEEPER_ZOOKEEPER_LOCK_BACKEND_H_
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -75,6 +76,7 @@ class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
   ~ZooKeeperLockBackend() override;
 
   LockBackendTraits Traits() const override;
+  uint64_t Progress() const override;
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override;
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,

@@ -100,6 +100,7 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
 
   absl::Status Start() { return loop_.Start({&client_, &notifications_}); }
 
+  uint64_t progress() const { return loop_.progress().count(); }
   PostgresClient& client() { return client_; }
   const PostgresSql& sql() const { return sql_; }
   PostgresNotifications& notifications() { return notifications_; }
@@ -128,6 +129,8 @@ PostgresLockBackend::PostgresLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
 PostgresLockBackend::~PostgresLockBackend() = default;
+
+uint64_t PostgresLockBackend::Progress() const { return impl_->progress(); }
 
 LockBackendTraits PostgresLockBackend::Traits() const {
   return impl_->traits();

@@ -6,6 +6,9 @@ foreach(test connections_test credentials_test fenced_write_test)
               LABELS servers)
 endforeach()
 
+trivet_test(NAME distance_test SOURCES distance_test.cc
+            DEPS trivet::backends trivet_test_servers LABELS servers TIMEOUT 300)
+
 add_executable(static_locks EXCLUDE_FROM_ALL static_locks.cc
                             ${PROJECT_SOURCE_DIR}/tests/servers/fake_dns.cc)
 trivet_compile_options(static_locks)
