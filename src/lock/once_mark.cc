@@ -2,9 +2,11 @@
 
 #include "src/lock/once_mark.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,21 +14,37 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
+#include "src/lock/backend_checks.h"
+#include "src/lock/cas/cas_register.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-constexpr char kMarkInfix[] = "#once.";
 constexpr size_t kMarkHeadWords = 5;
+
+constexpr char kNoteHead[] = "wait1 ";
+
+// The result fits into any store's lease id, and into one word of a mark.
+std::string WordOf(std::string text, size_t size_max) {
+  text.resize(std::min(text.size(), size_max));
+  for (char& c : text) {
+    if (!absl::ascii_isalnum(static_cast<unsigned char>(c)) && c != '.' &&
+        c != '-' && c != ':')
+      c = '_';
+  }
+  return text;
+}
 
 }  // namespace
 
@@ -37,15 +55,61 @@ std::string MarkName(std::string_view lock, absl::Duration period,
 }
 
 bool IsMarkName(std::string_view name) {
+  return ParseMarkName(name).has_value();
+}
+
+std::optional<MarkPlace> ParseMarkName(std::string_view name) {
   const size_t infix = name.rfind(kMarkInfix);
-  if (infix == name.npos) return false;
+  if (infix == name.npos) return std::nullopt;
   const std::pair<std::string, std::string> rest =
       absl::StrSplit(Sv(name.substr(infix + std::size(kMarkInfix) - 1)), "s.");
   int64_t seconds = 0;
   size_t place = 0;
-  return absl::SimpleAtoi(rest.first, &seconds) &&
-         absl::SimpleAtoi(rest.second, &place) && place < kMarkPlaces &&
-         name == MarkName(name.substr(0, infix), absl::Seconds(seconds), place);
+  if (!absl::SimpleAtoi(rest.first, &seconds) ||
+      !absl::SimpleAtoi(rest.second, &place) ||
+      place >= kMarkPlaces + kNotePlaces ||
+      name != MarkName(name.substr(0, infix), absl::Seconds(seconds), place))
+    return std::nullopt;
+  return MarkPlace{std::string(name.substr(0, infix)), absl::Seconds(seconds),
+                   place};
+}
+
+std::string EncodeNote(int64_t period) {
+  return absl::StrCat(kNoteHead, period);
+}
+
+std::optional<int64_t> DecodeNote(const std::string& owner) {
+  int64_t period = 0;
+  if (!absl::StartsWith(owner, kNoteHead) ||
+      !absl::SimpleAtoi(owner.substr(std::size(kNoteHead) - 1), &period))
+    return std::nullopt;
+  return period;
+}
+
+std::string UtcText(absl::Time time) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone());
+}
+
+std::optional<JobRun> JobRun::In(const std::string& lease_id) {
+  const std::vector<std::string> parts = absl::StrSplit(lease_id, '~');
+  int64_t seconds = 0;
+  if (parts.size() < 4 || !absl::SimpleAtoi(parts[1], &seconds))
+    return std::nullopt;
+  return JobRun{absl::FromUnixSeconds(seconds), WordOf(parts[2], 24),
+                WordOf(parts[3], 46)};
+}
+
+std::string JobRun::AsSuffix() const {
+  return absl::StrCat("~", absl::ToUnixSeconds(start), "~", WordOf(result, 24),
+                      "~", WordOf(host, 46));
+}
+
+std::string JobRun::Describe() const {
+  const std::string begun = absl::StrCat(UtcText(start), " on ", host);
+  if (result == kStarted) return begun + ", and has reported no result";
+  if (result == kSucceeded) return begun + ", and succeeded";
+  return absl::StrCat(
+      begun, ", and failed: ", absl::StrReplaceAll(result, {{"_", " "}}));
 }
 
 absl::StatusOr<OnceMark> OnceMark::Decode(const std::string& text) {
@@ -57,6 +121,10 @@ absl::StatusOr<OnceMark> OnceMark::Decode(const std::string& text) {
         absl::StrCat("a newer trivet wrote it, in format ", format));
   }
   OnceMark mark;
+  if (text == kDeletedOwner) {  // A release before 0.8 has put that here.
+    mark.lease_id = kDeletedLeaseId;
+    return mark;
+  }
   bool is_valid = words.size() > kMarkHeadWords &&
                   absl::SimpleAtoi(words[1], &mark.generation) &&
                   absl::SimpleAtoi(words[2], &mark.token) &&
@@ -69,7 +137,11 @@ absl::StatusOr<OnceMark> OnceMark::Decode(const std::string& text) {
                absl::SimpleAtoi(range.second, &mark.ranges[first]);
   }
   if (is_valid) mark.lease_id = words[3];
-  if (is_valid && mark.Encode() == text) return mark;
+  if (is_valid && mark.Encode() == text) {
+    if (mark.ranges.size() == 1 && !mark.Has(mark.ranges.begin()->first))
+      mark.ranges.clear();
+    return mark;
+  }
   return absl::DataLossError("it is held by " + Quoted(text) +
                              ", which is no mark; give the job another name");
 }
@@ -79,7 +151,7 @@ std::string OnceMark::Encode() const {
                                   lease_id, " ", first_known);
   for (const auto& [first, last] : ranges)
     absl::StrAppend(&text, " ", first, "-", last);
-  return text;
+  return ranges.empty() ? text + " 1-0" : text;
 }
 
 bool OnceMark::Has(int64_t period) const {
@@ -87,13 +159,18 @@ bool OnceMark::Has(int64_t period) const {
   return later != ranges.begin() && period <= std::prev(later)->second;
 }
 
-void OnceMark::Add(int64_t period) {
+void OnceMark::Add(int64_t period, bool is_present) {
+  first_known = std::min(first_known, period);
   const auto next = ranges.extract(period + 1);
   const int64_t last = next.empty() ? period : next.mapped();
   const int64_t first =
       Has(period - 1) ? std::prev(ranges.upper_bound(period))->first : period;
   ranges[first] = last;
   if (ranges.size() <= kRangesMax) return;
+  if (is_present && ranges.begin()->first == first) {
+    ranges.erase(std::next(ranges.begin()));
+    return;
+  }
   first_known = ranges.begin()->second + 1;
   ranges.erase(ranges.begin());
 }

@@ -6,7 +6,15 @@
 //   lock    NAME#once.3600s.0, NAME#once.3600s.1 or NAME#once.3600s.2
 //   owner   once1 GENERATION TOKEN LEASE-ID FIRST-KNOWN FIRST-LAST ...
 //
-// Periods are numbered from 1970 in UTC. Both lines are a stored format.
+// Periods are numbered from 1970 in UTC, and "1-0" is no period. A job with an
+// interval has the length 0s, and its one period is the millisecond in which
+// its last run began. LEASE-ID may end in "~START~RESULT~HOST" about the latest
+// run. A waiter shows its period in one of three notes:
+//
+//   lock    NAME#once.3600s.3, NAME#once.3600s.4 or NAME#once.3600s.5
+//   owner   wait1 PERIOD
+//
+// All these are a stored format.
 
 #ifndef TRIVET_SRC_LOCK_ONCE_MARK_H_
 #define TRIVET_SRC_LOCK_ONCE_MARK_H_
@@ -14,6 +22,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -30,12 +39,42 @@ namespace internal {
 // in for a place that a crashed process has left blocked.
 inline constexpr size_t kMarkPlaces = 3;
 
+inline constexpr size_t kNotePlaces = 3;  // They follow those of the marks.
+
 // A mark lasts for its period and this long.
 inline constexpr absl::Duration kMarkRetention = absl::Hours(24);
 
 TRIVET_EXPORT std::string MarkName(std::string_view lock, absl::Duration period,
                                    size_t place);
-TRIVET_EXPORT bool IsMarkName(std::string_view name);
+TRIVET_EXPORT bool IsMarkName(std::string_view name);  // Also that of a note.
+
+struct MarkPlace {
+  std::string lock;
+  absl::Duration period;
+  size_t place;
+};
+TRIVET_EXPORT std::optional<MarkPlace> ParseMarkName(std::string_view name);
+
+TRIVET_EXPORT std::string EncodeNote(int64_t period);
+TRIVET_EXPORT std::optional<int64_t> DecodeNote(const std::string& owner);
+
+TRIVET_EXPORT std::string UtcText(absl::Time time);
+
+struct TRIVET_EXPORT JobRun {
+  static constexpr char kStarted[] = "started";
+  static constexpr char kSucceeded[] = "ok";
+
+  // Returns nullopt for the id of a release that recorded no run.
+  static std::optional<JobRun> In(const std::string& lease_id);
+  std::string AsSuffix() const;
+
+  // Such as "2027-01-04T02:30:00Z on web1:812, and succeeded".
+  std::string Describe() const;
+
+  absl::Time start;
+  std::string result;  // One of the two above, or the cause of a failure.
+  std::string host;
+};
 
 struct TRIVET_EXPORT OnceMark {
   // With this many, any mark fits into an owner.
@@ -48,8 +87,9 @@ struct TRIVET_EXPORT OnceMark {
   bool Has(int64_t period) const;
 
   // If there are too many ranges, drops the first and raises `first_known`.
-  // REQUIRES: !Has(period).
-  void Add(int64_t period);
+  // If `is_present` and that is `period`, it drops the second instead, which a
+  // clock that was ahead has left. REQUIRES: !Has(period).
+  void Add(int64_t period, bool is_present = false);
 
   // Two marks have one generation if a former holder's write arrived late.
   bool IsOlderThan(const OnceMark& other) const {

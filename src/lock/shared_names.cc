@@ -30,6 +30,10 @@ std::string SlotName(std::string_view lock, int slot) {
   return absl::StrCat(Sv(lock), ".", slot);
 }
 
+std::string LineName(std::string_view lock, int limit) {
+  return absl::StrCat(Sv(lock), "+", limit);
+}
+
 std::string SlotOwner(FencingToken gate, std::string_view owner) {
   return absl::StrCat(ToString(gate), " ", Sv(owner)).substr(0, kLeaseFieldMax);
 }
@@ -44,14 +48,17 @@ std::vector<std::string> LeaseNamesOf(std::string_view lock,
 
 Holding::Holding(HeldLease lease)
     : lock(lease.lock), holder(lease.holder), stored(std::move(lease)) {
-  const size_t dot = lock.rfind('.');
+  const size_t dot = lock.find_last_of(".+");
   const std::string gate = lock.substr(0, dot);
   int number = kNoSlot;
   if (!IsSharedName(gate) || !absl::SimpleAtoi(lock.substr(dot + 1), &number) ||
-      number < 0 || number >= kSlots || SlotName(gate, number) != lock) {
+      number < 0 || number >= kSlots ||
+      (SlotName(gate, number) != lock && LineName(gate, number) != lock)) {
     return;
   }
+  is_in_line = lock[dot] == '+';
   lock = gate;
+  if (is_in_line) return;
   slot = number;
   const size_t space = holder.owner.find(' ');
   const absl::StatusOr<FencingToken> token =

@@ -5,6 +5,7 @@
 //   NAME#shared      the gate
 //   NAME#shared.0    the slots, up to NAME#shared.63. The owner of a slot's
 //                    lease is "TOKEN OWNER", with the token of its gate.
+//   NAME#shared+4    the line of the callers with the limit 4; up to +63
 
 #ifndef TRIVET_SRC_LOCK_SHARED_NAMES_H_
 #define TRIVET_SRC_LOCK_SHARED_NAMES_H_
@@ -32,6 +33,7 @@ TRIVET_EXPORT bool IsSharedName(std::string_view lock,
                                 const LockBackendTraits& traits = {});
 
 TRIVET_EXPORT std::string SlotName(std::string_view lock, int slot);
+TRIVET_EXPORT std::string LineName(std::string_view lock, int limit);
 TRIVET_EXPORT std::string SlotOwner(FencingToken gate, std::string_view owner);
 
 // Returns `lock`, and after it its slots if it has any.
@@ -46,6 +48,7 @@ struct TRIVET_EXPORT Holding {
   int slot = kNoSlot;
   LeaseHolder holder;  // For a slot, with the token of the gate.
   HeldLease stored;
+  bool is_in_line = false;  // `lock` is then the name of the gate too.
 };
 
 }  // namespace internal

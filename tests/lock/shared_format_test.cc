@@ -24,8 +24,8 @@ namespace {
 using internal::Holding;
 using internal::OnceMark;
 
-std::string Golden(const std::string& label) {
-  std::ifstream file("tests/golden/shared_locks_v1.txt");
+std::string Golden(const std::string& label, const std::string& format = "1") {
+  std::ifstream file("tests/golden/shared_locks_v" + format + ".txt");
   for (std::string line; std::getline(file, line);) {
     if (absl::StartsWith(line, label + " "))
       return line.substr(label.size() + 1);
@@ -50,12 +50,32 @@ TEST(SharedFormatTest, ASlotHasItsGatesNameAndToken) {
 TEST(SharedFormatTest, WritesAndReadsTheGoldenMark) {
   EXPECT_EQ(internal::MarkName("report", absl::Hours(1), 2), Golden("mark"));
   EXPECT_TRUE(internal::IsMarkName(Golden("mark")));
-  for (const char* const lock : {"a#once.", "a#once.1s.3", "a#once.01s.0", "a"})
+  for (const char* const lock : {"a#once.", "a#once.1s.6", "a#once.01s.0", "a"})
     EXPECT_FALSE(internal::IsMarkName(lock)) << lock;
   OnceMark mark = {9, 42, "lease-1", 10, {}};
   for (const int64_t period : {14, 499680, 12, 13}) mark.Add(period);
   EXPECT_EQ(mark.Encode(), Golden("mark-owner"));
   EXPECT_EQ(OnceMark::Decode(mark.Encode()).value().ranges, mark.ranges);
+}
+
+TEST(SharedFormatTest, WritesAndReadsRunsNotesAndLines) {
+  const internal::JobRun run = {absl::FromUnixSeconds(1'799'029'800),
+                                "exit status 3", "web1:812"};
+  OnceMark mark = {9, 42, "lease-1" + run.AsSuffix(), 0, {}};
+  EXPECT_EQ(mark.Encode(), Golden("no-period", "2"));
+  EXPECT_TRUE(OnceMark::Decode(mark.Encode()).value().ranges.empty());
+  mark.Add(1'799'029'800'123);
+  EXPECT_EQ(mark.Encode(), Golden("interval-owner", "2"));
+  EXPECT_EQ(internal::JobRun::In(OnceMark::Decode(mark.Encode())->lease_id)
+                .value_or(internal::JobRun())
+                .Describe(),
+            "2027-01-04T02:30:00Z on web1:812, and failed: exit status 3");
+  EXPECT_EQ(internal::MarkName("report", {}, 0), Golden("interval", "2"));
+  EXPECT_EQ(internal::MarkName("report", absl::Hours(1), 5),
+            Golden("note", "2"));
+  EXPECT_EQ(internal::EncodeNote(499680), Golden("note-owner", "2"));
+  EXPECT_EQ(internal::DecodeNote(Golden("note-owner", "2")), 499680);
+  EXPECT_EQ(internal::LineName("gpu#shared", 4), Golden("line", "2"));
 }
 
 TEST(SharedFormatTest, RefusesWhatIsNoMark) {
@@ -68,7 +88,10 @@ TEST(SharedFormatTest, RefusesWhatIsNoMark) {
 TEST(SharedFormatTest, O1_AMarkNeverForgetsInSilenceAndFitsIntoAnOwner) {
   constexpr int64_t kLastSecond = 253'402'300'799;
   internal::SplitMix64 random(1);
-  OnceMark mark = {UINT64_MAX, UINT64_MAX, std::string(53, 'i'), 0, {}};
+  const internal::JobRun run = {absl::FromUnixSeconds(kLastSecond),
+                                std::string(99, 'r'), std::string(99, 'h')};
+  OnceMark mark = {
+      UINT64_MAX, UINT64_MAX, std::string(53, 'i') + run.AsSuffix(), 0, {}};
   std::set<int64_t> done;
   for (int64_t now = kLastSecond - 2000; now < kLastSecond - 40; ++now) {
     const int64_t period = now + static_cast<int64_t>(random.Next() % 40);
