@@ -101,7 +101,21 @@ std::vector<Contest> ShortFormContests() {
     return both->locks->RunLocked(
         "job", kWait, [](const HeldLock& held) { return held.CheckHeld(); });
   });
-  return {{"Redis, Locks::Lock", "LockClient", lock, by_hand, 1},
+  const auto shared = [both](int limit) {
+    return Repeat([both, limit] {
+      return both->client->LockShared("job#shared", kWait, limit)
+          .value()
+          .Release();
+    });
+  };
+  const auto writer = Repeat([both] {
+    return both->client->Lock("job#shared", kWait).value().Release();
+  });
+  return {{"Redis, a permit", "a plain lock", shared(4), by_hand, 1},
+          {"Redis, a reader", "a plain lock", shared(kSharedHoldersMax),
+           by_hand, 1},
+          {"Redis, a writer", "a plain lock", writer, by_hand, 1},
+          {"Redis, Locks::Lock", "LockClient", lock, by_hand, 1},
           {"Redis, Locks::RunLocked", "LockClient", run, by_hand, 1}};
 }
 

@@ -12,7 +12,7 @@
 namespace trivet {
 namespace bench {
 
-// Locks beside a LockClient that is set up by hand.
+// Locks and shared locks, beside a plain lock of a LockClient.
 std::vector<Contest> ShortFormContests();
 
 // Prints what one client needs to hold many locks for ten ttls.

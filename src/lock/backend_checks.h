@@ -6,9 +6,14 @@
 #define TRIVET_SRC_LOCK_BACKEND_CHECKS_H_
 
 #include <cstddef>
+#include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
@@ -32,12 +37,53 @@ inline constexpr char kLockRegisterPrefix[] = "trivet/lock/";
 // is a stored format.
 inline constexpr char kBrokenLeaseId[] = "broken";
 
-// kResourceExhausted: ListHeld has found too many locks.
-inline absl::Status CheckListed(size_t count) {
-  if (count <= LockBackend::kListedMax) return absl::OkStatus();
-  return absl::ResourceExhaustedError(
-      absl::StrCat("more than ", LockBackend::kListedMax,
-                   " locks have this prefix; use a longer one"));
+// In the name of each mark of a job.
+inline constexpr char kMarkInfix[] = "#once.";
+
+// The limit of ListHeld.
+class ListLimit {
+ public:
+  // Counts `lock`, and returns whether to report it.
+  bool Admit(std::string_view lock) {
+    size_t& count = lock.find(kMarkInfix) == lock.npos ? locks_ : marks_;
+    return ++count <= LockBackend::kListedMax;
+  }
+
+  absl::Status status() const {
+    if (locks_ <= LockBackend::kListedMax) return absl::OkStatus();
+    return absl::ResourceExhaustedError(
+        absl::StrCat("more than ", LockBackend::kListedMax,
+                     " locks have this prefix; use a longer one"));
+  }
+
+ private:
+  size_t locks_ = 0;
+  size_t marks_ = 0;
+};
+
+// For FindHeld: adds the number in `lock` to `numbers`, if `lock` is `prefix`
+// and a number below `count`.
+inline void AddNumberOf(const std::string& lock, const std::string& prefix,
+                        int count, std::vector<int>* numbers) {
+  int number = 0;
+  if (lock.size() > prefix.size() &&
+      absl::SimpleAtoi(lock.substr(prefix.size()), &number) && number >= 0 &&
+      number < count && lock == absl::StrCat(prefix, number))
+    numbers->push_back(number);
+}
+
+// Turns the callback of FindHeld into one for the held leases below `prefix`.
+inline LockBackend::Done<std::vector<HeldLease>> ThenNumbers(
+    const std::string& prefix, int count,
+    LockBackend::Done<std::vector<int>> done) {
+  return [prefix, count, done = std::move(done)](
+             const absl::StatusOr<std::vector<HeldLease>>& held) mutable {
+    if (!held.ok()) return std::move(done)(held.status());
+    std::vector<int> numbers;
+    for (const HeldLease& lease : *held)
+      AddNumberOf(lease.lock, prefix, count, &numbers);
+    std::move(done)(std::move(numbers));
+  };
 }
 
 // These return kInvalidArgument for an argument outside the backend's limits.

@@ -24,8 +24,7 @@ struct Inspection {
   static constexpr size_t kBatch = 128;
   using Answer = absl::StatusOr<std::optional<LeaseHolder>>;
 
-  LockBackend* backend = nullptr;
-  MonotonicTime deadline;
+  InspectOne inspect;
   LockBackend::Done<std::vector<HeldLease>> done;
   std::vector<LeaseKey> keys;
   std::vector<Answer> answers;  // Each callback writes its own.
@@ -46,12 +45,10 @@ void ContinueInspection(const std::shared_ptr<Inspection>& all,
   if (begin == end) return std::move(all->done)(std::move(all->held));
   all->unanswered = end - begin;
   for (size_t i = begin; i < end; ++i) {
-    all->backend->Inspect(all->keys[i], all->deadline,
-                          [all, i, begin, end](Inspection::Answer answer) {
-                            all->answers[i] = std::move(answer);
-                            if (--all->unanswered == 0)
-                              ContinueInspection(all, begin, end);
-                          });
+    all->inspect(all->keys[i], [all, i, begin, end](Inspection::Answer answer) {
+      all->answers[i] = std::move(answer);
+      if (--all->unanswered == 0) ContinueInspection(all, begin, end);
+    });
   }
 }
 
@@ -60,9 +57,18 @@ void ContinueInspection(const std::shared_ptr<Inspection>& all,
 void InspectAll(LockBackend* backend, const std::vector<std::string>& locks,
                 MonotonicTime deadline,
                 LockBackend::Done<std::vector<HeldLease>> done) {
+  InspectEach(
+      [backend, deadline](const LeaseKey& key,
+                          LockBackend::Done<std::optional<LeaseHolder>> one) {
+        backend->Inspect(key, deadline, std::move(one));
+      },
+      locks, std::move(done));
+}
+
+void InspectEach(InspectOne inspect, const std::vector<std::string>& locks,
+                 LockBackend::Done<std::vector<HeldLease>> done) {
   const auto all = std::make_shared<Inspection>();
-  all->backend = backend;
-  all->deadline = deadline;
+  all->inspect = std::move(inspect);
   all->done = std::move(done);
   for (const std::string& lock : locks) all->keys.push_back({lock, "", ""});
   all->answers.resize(locks.size());

@@ -5,6 +5,8 @@
 #ifndef TRIVET_SRC_LOCK_INSPECT_ALL_H_
 #define TRIVET_SRC_LOCK_INSPECT_ALL_H_
 
+#include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +24,12 @@ TRIVET_EXPORT void InspectAll(LockBackend* backend,
                               const std::vector<std::string>& locks,
                               MonotonicTime deadline,
                               LockBackend::Done<std::vector<HeldLease>> done);
+
+// The same with a function in place of LockBackend::Inspect.
+using InspectOne = std::function<void(
+    const LeaseKey&, LockBackend::Done<std::optional<LeaseHolder>>)>;
+void InspectEach(InspectOne inspect, const std::vector<std::string>& locks,
+                 LockBackend::Done<std::vector<HeldLease>> done);
 
 // Returns a callback that passes its names to InspectAll, or its error to
 // `done`.

@@ -142,14 +142,28 @@ void LeaseGroup::EndStep() {
 // --- Parts -------------------------------------------------------------------
 
 LeaseGroup::PartId LeaseGroup::StartPart(std::string lock, std::string owner,
-                                         MonotonicTime give_up_at) {
+                                         MonotonicTime give_up_at,
+                                         absl::Duration poll) {
   const PartId id = NewPartId();
   Part part = {std::make_shared<const LeaseKey>(
                    LeaseKey{std::move(lock), LeaseIdOf(id), std::move(owner)}),
                LeaseMachine(options_, Random())};
   StepPart(id, &parts_.emplace(id, std::move(part)).first->second,
            LeaseMachine::Started{give_up_at, /*wait=*/now_ < give_up_at,
-                                 /*finish_first_attempt=*/true});
+                                 /*finish_first_attempt=*/true, poll});
+  return id;
+}
+
+void LeaseGroup::Hint(PartId part) {
+  StepPart(part, &parts_.at(part), LeaseMachine::MaybeFreed{});
+}
+
+LeaseGroup::PartId LeaseGroup::Ask(Method method, LeaseKey key,
+                                   absl::Duration ttl, int count) {
+  const PartId id = NewPartId();
+  effects_->requests.push_back(
+      {{id, method, now_ + options_.request_timeout},
+       {id, std::make_shared<const LeaseKey>(std::move(key)), ttl, count}});
   return id;
 }
 

@@ -16,11 +16,13 @@
 #ifndef TRIVET_SRC_LOCK_LEASE_GROUP_H_
 #define TRIVET_SRC_LOCK_LEASE_GROUP_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -50,8 +52,19 @@ class LeaseGroup {
     uint64_t request;
     absl::StatusOr<std::optional<LeaseHolder>> reply;
   };
-  struct MarkDoneRequested {};
-  using Event = std::variant<LeaseMachine::Event, Inspected, MarkDoneRequested>;
+  struct Found {
+    uint64_t request;
+    absl::StatusOr<std::vector<int>> reply;
+  };
+  struct ClockRead {
+    uint64_t request;
+    absl::StatusOr<absl::Time> reply;
+  };
+  struct MarkDoneRequested {
+    std::string failure = {};  // Empty: the work has succeeded.
+  };
+  using Event = std::variant<LeaseMachine::Event, Inspected, Found, ClockRead,
+                             MarkDoneRequested>;
 
   // --- Effects ---------------------------------------------------------------
   // What a request of a group has in addition to that of a plain lease.
@@ -59,9 +72,18 @@ class LeaseGroup {
     PartId part = kWhole;
     std::shared_ptr<const LeaseKey> key = nullptr;
     absl::Duration ttl = {};
+    int count = 0;  // For kFindHeld, whose prefix is the key's lock.
   };
-  // LeaseMachine's methods, and the one that only a group needs.
-  enum class Method { kAcquire, kRenew, kRelease, kAwaitRelease, kInspect };
+  // LeaseMachine's methods, and those that only a group needs.
+  enum class Method {
+    kAcquire,
+    kRenew,
+    kRelease,
+    kAwaitRelease,
+    kInspect,
+    kFindHeld,
+    kReadClock
+  };
   struct Call {
     TRIVET_EXPORT static Call Of(const LeaseMachine::Request& request);
 
@@ -114,8 +136,10 @@ class LeaseGroup {
   void EndStep();
 
   // Starts a part that waits until `give_up_at`. It makes at least one attempt.
+  // With `poll`, it makes the next one only after about that time, or a hint.
   PartId StartPart(std::string lock, std::string owner,
-                   MonotonicTime give_up_at);
+                   MonotonicTime give_up_at, absl::Duration poll = {});
+  void Hint(PartId part);
   const Part& Of(PartId part) const { return parts_.at(part); }
   void Drop(PartId part);
 
@@ -126,7 +150,14 @@ class LeaseGroup {
   // For requests that belong to no LeaseMachine.
   PartId NewPartId() { return ++last_part_; }
   std::string LeaseIdOf(PartId part) const;
-  void WakeAt(MonotonicTime when) { wakeup_ = when; }
+  PartId Ask(Method method, LeaseKey key, absl::Duration ttl = {},
+             int count = 0);
+  void WakeAt(MonotonicTime when) { wakeup_ = std::min(wakeup_, when); }
+
+  // Returns whether the backend was heard from since `*seen`, and updates that.
+  bool HasProgressed(uint64_t* seen) const {
+    return std::exchange(*seen, progress_) != progress_;
+  }
 
   // The deadline of the wait, but at least a second from now. It is for a lock
   // that other callers hold only briefly, which must not fail a single try.
@@ -135,7 +166,6 @@ class LeaseGroup {
   bool IsPending() const { return state_ == LeaseState::kAcquiring; }
   bool HasTimeLeft() const { return now_ < give_up_at_; }
   MonotonicTime give_up_at() const { return give_up_at_; }
-  uint64_t progress() const { return progress_; }
   MonotonicTime now() const { return now_; }
   const LeaseKey& key() const { return key_; }
   const LeaseOptions& options() const { return options_; }

@@ -43,8 +43,11 @@ const LeaseGrant* GrantOf(const GrantReply& reply) {
 }
 
 absl::Status NoAnswer(const absl::Status& error) {
-  return absl::UnavailableError("the backend did not answer: " +
-                                std::string(error.message()));
+  const std::string text(error.message());
+  const bool is_silence = text.rfind("timed out", 0) == 0;
+  return absl::UnavailableError(
+      (is_silence ? "the backend did not answer: " : "the request failed: ") +
+      text);
 }
 
 // A backend may need longer than one request's timeout to find the cause, such
@@ -158,6 +161,7 @@ void LeaseMachine::On(Started&& event, Effects* effects) {
   give_up_at_ = event.give_up_at;
   if (!event.finish_first_attempt) limit_at_ = give_up_at_;
   wait_ = event.wait;
+  poll_ = event.poll;
   last_error_ = absl::UnavailableError("the backend did not answer in time");
   SendNext(effects);
 }
@@ -263,9 +267,10 @@ void LeaseMachine::OnRenewReply(const Reply& reply, Effects* effects) {
     return;
   }
   if (reply.grant == nullptr) {
-    return Lose(absl::FailedPreconditionError(
-                    "the backend has ended the lease before its time"),
-                effects);
+    return Lose(
+        absl::FailedPreconditionError("the lease has ended before its time: it "
+                                      "was broken, or the store has lost it"),
+        effects);
   }
   if (reply.grant->token != token_) {  // L7
     return Lose(absl::FailedPreconditionError(
@@ -340,9 +345,10 @@ void LeaseMachine::ScheduleRetry(Effects* effects) {
   }
   const uint64_t random =
       internal::SplitMix64(jitter_seed_ + last_request_).Next();
-  act_at_ =
-      now_ + internal::BackoffDelay(options_.retry_min, options_.retry_max,
-                                    attempts_++, random);
+  const absl::Duration poll = IsPending() ? poll_ : absl::ZeroDuration();
+  act_at_ = now_ + internal::BackoffDelay(std::max(options_.retry_min, poll),
+                                          std::max(options_.retry_max, poll),
+                                          attempts_++, random);
   if (state_ == LeaseState::kAcquiring) {
     Enter(LeaseState::kWaiting, absl::OkStatus(), effects);
   }

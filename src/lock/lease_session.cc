@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -166,11 +167,13 @@ void Lease::Session::Release(ReleaseDone done) {
 }
 
 absl::Status Lease::Session::BlockingRelease() {
+  // The executor may have gone too.
+  if (!IsForked() && OpenClient() == nullptr) return ClosedError();
   return internal::BlockOn<absl::Status>(
       executor_, [this](ReleaseDone done) { Release(std::move(done)); });
 }
 
-void Lease::Session::MarkDone(ReleaseDone done) {
+void Lease::Session::MarkDone(std::string failure, ReleaseDone done) {
   const auto client = OpenClient();
   if (client == nullptr)
     return std::move(done)(IsForked() ? CheckHeld() : ClosedError());
@@ -182,13 +185,15 @@ void Lease::Session::MarkDone(ReleaseDone done) {
   }
   if (!ended.ok())
     return client->CallBack(BindStatus(std::move(done), WithLockName(ended)));
-  client->Enqueue(LeaseTable::GroupEvent{id, LeaseGroup::kWhole,
-                                         LeaseGroup::MarkDoneRequested{}});
+  client->Enqueue(LeaseTable::GroupEvent{
+      id, LeaseGroup::kWhole,
+      LeaseGroup::MarkDoneRequested{std::move(failure)}});
 }
 
-absl::Status Lease::Session::BlockingMarkDone() {
+absl::Status Lease::Session::BlockingMarkDone(const std::string& failure) {
+  if (!IsForked() && OpenClient() == nullptr) return ClosedError();
   return internal::BlockOn<absl::Status>(
-      executor_, [this](ReleaseDone done) { MarkDone(std::move(done)); });
+      executor_, [&](ReleaseDone done) { MarkDone(failure, std::move(done)); });
 }
 
 void Lease::Session::CountAsLost(absl::Status why) {
@@ -360,11 +365,24 @@ void Lease::CountAsLost(absl::Status why) {
 
 void Lease::MarkDoneAsync(absl::AnyInvocable<void(absl::Status) &&> done) {
   if (session_ == nullptr) return std::move(done)(MovedFrom());
-  session_->MarkDone(std::move(done));
+  session_->MarkDone("", std::move(done));
 }
 
 absl::Status Lease::MarkDone() {
-  return session_ == nullptr ? MovedFrom() : session_->BlockingMarkDone();
+  return session_ == nullptr ? MovedFrom() : session_->BlockingMarkDone("");
+}
+
+void Lease::MarkFailedAsync(std::string_view cause,
+                            absl::AnyInvocable<void(absl::Status) &&> done) {
+  if (session_ == nullptr) return std::move(done)(MovedFrom());
+  session_->MarkDone(std::string(cause.empty() ? "error" : cause),
+                     std::move(done));
+}
+
+absl::Status Lease::MarkFailed(std::string_view cause) {
+  if (session_ == nullptr) return MovedFrom();
+  return session_->BlockingMarkDone(
+      std::string(cause.empty() ? "error" : cause));
 }
 
 void Lease::ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done) {

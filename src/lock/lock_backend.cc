@@ -9,6 +9,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 
@@ -34,6 +35,17 @@ void LockBackend::BreakLease(const LeaseKey&, FencingToken, MonotonicTime,
                              Done<bool> done) {
   std::move(done)(absl::UnimplementedError(
       "this backend cannot end a lease and keep the lock until it expires"));
+}
+
+void LockBackend::FindHeld(const std::string&, int, MonotonicTime,
+                           Done<std::vector<int>> done) {
+  std::move(done)(
+      absl::UnimplementedError("this backend cannot read many locks at once"));
+}
+
+void LockBackend::ReadClock(const LeaseKey&, MonotonicTime,
+                            Done<absl::Time> done) {
+  std::move(done)(absl::UnimplementedError("this backend has no time of day"));
 }
 
 TRIVET_NAMESPACE_END

@@ -30,6 +30,7 @@
 #include "src/lock/observation.h"
 #include "src/lock/shared_machine.h"
 #include "src/lock/shared_names.h"
+#include "trivet/host/ending.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -233,6 +234,14 @@ void LockClient::Impl::Send(const LeaseTable::Request& request) {
       return backend_->Inspect(
           key, deadline,
           Reply<LeaseGroup::Inspected>(self, std::move(session), request));
+    case LeaseGroup::Method::kFindHeld:
+      return backend_->FindHeld(
+          key.lock, target.count, deadline,
+          Reply<LeaseGroup::Found>(self, std::move(session), request));
+    case LeaseGroup::Method::kReadClock:
+      return backend_->ReadClock(
+          key, deadline,
+          Reply<LeaseGroup::ClockRead>(self, std::move(session), request));
     case LeaseGroup::Method::kAcquire:
       return backend_->Acquire(
           key, ttl, deadline,
@@ -274,7 +283,9 @@ std::vector<std::shared_ptr<Lease::Session>> LockClient::Impl::AllSessions() {
 
 // L4: sends a release for every session, without waiting. It bypasses the
 // closed pump, which may have dropped the release of a destroyed or lost Lease.
-void LockClient::Impl::Shutdown() {
+void LockClient::Impl::Shutdown(LockBackend* backend,
+                                const Released& released) {
+  if (has_shut_down_.exchange(true)) return;
   Close();
   if (observer_ != nullptr) {
     const auto last =
@@ -285,9 +296,10 @@ void LockClient::Impl::Shutdown() {
       seen.ReportTo(observer_, Find(seen.session)->key.lock);
     }
   }
-  const auto release = [this](const std::shared_ptr<const LeaseKey>& key) {
-    backend_->Release(*key, executor()->Now() + options_.request_timeout,
-                      [key](const absl::StatusOr<bool>&) {});
+  const auto release = [&](const std::shared_ptr<const LeaseKey>& key) {
+    if (backend == nullptr) return;
+    backend->Release(*key, executor()->Now() + options_.request_timeout,
+                     [key, released](const absl::StatusOr<bool>&) {});
   };
   for (const auto& session : AllSessions()) {
     session->Orphan();
@@ -297,6 +309,15 @@ void LockClient::Impl::Shutdown() {
        Inspect([](const LeaseTable& table) { return table.GroupKeys(); })) {
     release(key);
   }
+}
+
+// The backend is about to fail its requests, so this waits for the releases.
+void LockClient::Impl::ShutDownEarly(bool is_backend_usable) {
+  if (IsForked()) return;
+  internal::BlockUpTo<bool>(options_.request_timeout, [&](auto done) {
+    Shutdown(is_backend_usable ? backend_ : nullptr,
+             Released(nullptr, [done](void*) mutable { done(true); }));
+  });
 }
 
 // --- LockClient --------------------------------------------------------------
@@ -320,15 +341,22 @@ absl::StatusOr<std::unique_ptr<LockClient>> LockClient::Create(
         "\", but the backend's fence is \"" +
         std::string(ToString(traits.fence)) + "\"");
   }
-  return std::unique_ptr<LockClient>(
-      new LockClient(internal::MakeForkSafe<Impl>(executor, backend,
-                                                  std::move(owner), options)));
+  auto impl = internal::MakeForkSafe<Impl>(executor, backend, std::move(owner),
+                                           options);
+  impl->on_ending = std::make_shared<internal::Ending::Listener>(
+      [weak = std::weak_ptr<Impl>(impl)](bool is_usable) {
+        if (const auto self = weak.lock()) self->ShutDownEarly(is_usable);
+      });
+  backend->ending_.Add(impl->on_ending);
+  if (internal::Ending* const ending = executor->ending())
+    ending->Add(impl->on_ending);
+  return std::unique_ptr<LockClient>(new LockClient(std::move(impl)));
 }
 
 LockClient::LockClient(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 LockClient::~LockClient() {
-  if (!impl_->IsForked()) impl_->Shutdown();
+  if (!impl_->IsForked()) impl_->Shutdown(impl_->backend(), nullptr);
 }
 
 LockCounters LockClient::Counters() const {

@@ -32,8 +32,10 @@
 #include "src/internal/pump.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/lease_table.h"
+#include "src/lock/once_machine.h"
 #include "src/lock/shared_names.h"
 #include "trivet/config.h"
+#include "trivet/host/ending.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lease_options.h"
@@ -65,8 +67,9 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   void OnLost(LostDone on_lost);
   void Release(ReleaseDone done);  // `done` may be null.
   absl::Status BlockingRelease();
-  void MarkDone(ReleaseDone done);
-  absl::Status BlockingMarkDone();
+  // An empty `failure` is a success.
+  void MarkDone(std::string failure, ReleaseDone done);
+  absl::Status BlockingMarkDone(const std::string& failure);
   void CountAsLost(absl::Status why);
   void Cancel();
   absl::Status WaitStatus() const;
@@ -124,14 +127,23 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   Waiting Start(absl::Status valid, std::string_view lock,
                 absl::Duration timeout, MakeGroup make_group, LockDone done);
 
+  Waiting StartJob(std::string_view lock, const internal::OnceMachine::Job& job,
+                   absl::Duration timeout, TryLockDone done);
+
   // Calls `done` with `status` on the executor. In a forked child or during
   // destruction, calls it inline instead.
   void Refuse(absl::Status status, LockDone done);
 
   void CancelWaits();
-  void Shutdown();
+
+  // Only the first call acts. Each release keeps `released` until its reply.
+  using Released = std::shared_ptr<void>;
+  void Shutdown(LockBackend* backend, const Released& released);
+  void ShutDownEarly(bool is_backend_usable);
+  std::shared_ptr<internal::Ending::Listener> on_ending;
 
   absl::Status CheckName(std::string_view lock) const;
+  LockBackend* backend() const { return backend_; }
   const LeaseOptions& options() const { return options_; }
   const LockBackendTraits& traits() const { return traits_; }
   using Pump::CallBack;
@@ -161,6 +173,7 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   const LockBackendTraits traits_;
   const uint64_t jitter_seed_;
   std::atomic<bool> cancels_waits_{false};
+  std::atomic<bool> has_shut_down_{false};
 
   absl::Mutex sessions_mu_;
   Lease::Session::Id last_session_ ABSL_GUARDED_BY(sessions_mu_) = 0;

@@ -51,8 +51,11 @@ absl::Status CheckShared(std::string_view lock, int limit,
   return valid;
 }
 
-absl::Status CheckOnce(std::string_view lock, absl::Duration period,
-                       absl::Time at, const LockBackendTraits& traits) {
+absl::Status CheckJob(std::string_view lock, const OnceMachine::Job& job,
+                      const LockBackendTraits& traits) {
+  const char* const name = job.is_interval ? "interval" : "period";
+  const absl::Duration period = job.length;
+  const absl::Time at = job.at;
   if (traits.ttl_max <= kMarkRetention) {
     return absl::UnimplementedError(absl::StrCat(
         "this store cannot run a job once per period: its leases last at most ",
@@ -65,11 +68,11 @@ absl::Status CheckOnce(std::string_view lock, absl::Duration period,
         "tokens, which order the records of the runs");
   }
   absl::Status valid =
-      CheckDuration("period", period, absl::Seconds(1),
+      CheckDuration(name, period, absl::Seconds(1),
                     std::min(traits.ttl_max, kStoreTtlMax) - kMarkRetention);
   if (period != absl::Trunc(period, absl::Seconds(1))) {
     valid.Update(
-        InvalidValue("period", absl::FormatDuration(period), "whole seconds"));
+        InvalidValue(name, absl::FormatDuration(period), "whole seconds"));
   }
   constexpr absl::Time kYear10000 = absl::FromUnixSeconds(253'402'300'800);
   if (at < absl::UnixEpoch() || at >= kYear10000) {
@@ -83,12 +86,39 @@ absl::Status CheckOnce(std::string_view lock, absl::Duration period,
   }
   valid.Update(
       CheckSize("the name of a job", lock, 1,
-                traits.lock_name_max - MarkName("", period, 0).size()));
+                traits.lock_name_max - MarkName("", job.period(), 0).size()));
   return valid;
+}
+
+OnceMachine::Job JobOf(absl::Duration length, bool is_interval,
+                       const OnceOptions& options) {
+  return {length,
+          is_interval,
+          options.TimeOfCall(),
+          options.at != options.default_at,
+          OnceOptions().at,
+          options.until_success};
 }
 
 }  // namespace
 }  // namespace internal
+
+LockClient::Waiting LockClient::Impl::StartJob(
+    std::string_view lock, const internal::OnceMachine::Job& job,
+    absl::Duration timeout, TryLockDone done) {
+  const auto make_group = [&](const LeaseKey& key, uint64_t seed) {
+    return std::make_unique<internal::LeaseTable::Group>(
+        internal::OnceMachine(key, job, traits_.fair, options_, seed));
+  };
+  return Start(internal::CheckJob(lock, job, traits_), lock, timeout,
+               make_group,
+               [done = std::move(done)](absl::StatusOr<Lease> lease) mutable {
+                 if (absl::IsAlreadyExists(lease.status()))
+                   return std::move(done)(std::optional<Lease>());
+                 if (!lease.ok()) return std::move(done)(lease.status());
+                 std::move(done)(std::optional<Lease>(*std::move(lease)));
+               });
+}
 
 LockClient::Waiting LockClient::LockSharedAsync(std::string_view lock,
                                                 absl::Duration timeout,
@@ -115,22 +145,9 @@ LockClient::Waiting LockClient::LockOncePerAsync(std::string_view lock,
                                                  absl::Duration timeout,
                                                  TryLockDone done,
                                                  const OnceOptions& options) {
-  const absl::Time at = options.TimeOfCall();
-  const auto make_group = [&](const LeaseKey& key, uint64_t seed) {
-    const internal::OnceMachine::Job job = {
-        period, (at - absl::UnixEpoch()) / period, options.until_success};
-    return std::make_unique<internal::LeaseTable::Group>(
-        internal::OnceMachine(key, job, impl_->options(), seed));
-  };
-  return impl_->Start(
-      internal::CheckOnce(lock, period, at, impl_->traits()), lock, timeout,
-      make_group,
-      [done = std::move(done)](absl::StatusOr<Lease> lease) mutable {
-        if (absl::IsAlreadyExists(lease.status()))
-          return std::move(done)(std::optional<Lease>());
-        if (!lease.ok()) return std::move(done)(lease.status());
-        std::move(done)(std::optional<Lease>(*std::move(lease)));
-      });
+  return impl_->StartJob(
+      lock, internal::JobOf(period, /*is_interval=*/false, options), timeout,
+      std::move(done));
 }
 
 absl::StatusOr<std::optional<Lease>> LockClient::LockOncePer(
@@ -139,6 +156,23 @@ absl::StatusOr<std::optional<Lease>> LockClient::LockOncePer(
   return internal::BlockOn<absl::StatusOr<std::optional<Lease>>>(
       impl_->executor(), [&](TryLockDone done) {
         LockOncePerAsync(lock, period, timeout, std::move(done), options);
+      });
+}
+
+LockClient::Waiting LockClient::LockAtMostEveryAsync(
+    std::string_view lock, absl::Duration interval, absl::Duration timeout,
+    TryLockDone done, const OnceOptions& options) {
+  return impl_->StartJob(
+      lock, internal::JobOf(interval, /*is_interval=*/true, options), timeout,
+      std::move(done));
+}
+
+absl::StatusOr<std::optional<Lease>> LockClient::LockAtMostEvery(
+    std::string_view lock, absl::Duration interval, absl::Duration timeout,
+    const OnceOptions& options) {
+  return internal::BlockOn<absl::StatusOr<std::optional<Lease>>>(
+      impl_->executor(), [&](TryLockDone done) {
+        LockAtMostEveryAsync(lock, interval, timeout, std::move(done), options);
       });
 }
 

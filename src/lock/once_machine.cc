@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -28,36 +27,28 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
-namespace {
 
-// The longest time between the reads of a waiter.
-constexpr absl::Duration kReadPauseMax = absl::Seconds(30);
-
-std::string StartOf(int64_t period, absl::Duration length) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ",
-                          absl::UnixEpoch() + period * length,
-                          absl::UTCTimeZone());
-}
-
-}  // namespace
-
-OnceMachine::OnceMachine(LeaseKey key, const Job& job,
+OnceMachine::OnceMachine(LeaseKey key, const Job& job, bool is_store_fair,
                          const LeaseOptions& options, uint64_t jitter_seed)
-    : LeaseGroup(std::move(key), options, jitter_seed), job_(job) {}
+    : LeaseGroup(std::move(key), options, jitter_seed),
+      job_(job),
+      is_store_fair_(is_store_fair) {}
 
 void OnceMachine::Step(MonotonicTime now, PartId part, Event&& event,
                        Effects* effects) {
   BeginStep(now, effects);
-  if (std::holds_alternative<MarkDoneRequested>(event)) {
-    OnMarkDoneRequested();
+  if (const auto* const done = std::get_if<MarkDoneRequested>(&event)) {
+    OnMarkDoneRequested(done->failure);
   } else if (const auto sent = sent_.extract(part); sent.empty()) {
     Deliver(part, std::move(event));
   } else if (const absl::Status reply = OnReply(sent.mapped(), event);
              reply.ok()) {
     unanswered_.reset(sent.mapped());
   } else {
-    const std::string name = MarkName(key().lock, job_.length, sent.mapped());
-    error_ = WithContext("the mark " + Quoted(name), reply);
+    const std::string name = MarkName(key().lock, job_.period(), sent.mapped());
+    error_ = WithContext(sent.mapped() == kClock ? "the store's clock"
+                                                 : "the mark " + Quoted(name),
+                         reply);
     resend_at_ = std::min(
         resend_at_, now + BackoffDelay(options().retry_min, options().retry_max,
                                        failures_++, Random()));
@@ -72,40 +63,67 @@ absl::Status OnceMachine::wait_status() const {
   return error_.ok() ? error_ : absl::UnavailableError(error_.message());
 }
 
-void OnceMachine::OnMarkDoneRequested() {
+void OnceMachine::OnMarkDoneRequested(const std::string& failure) {
   if (is_marking_done_) return;  // One answer serves both.
-  if (!job_.until_success) {
-    effects().marked_done = absl::OkStatus();
-  } else if (state() != LeaseState::kHeld) {
+  const bool matters = job_.until_success && failure.empty();
+  if (state() != LeaseState::kHeld && matters) {
     effects().marked_done =
         absl::FailedPreconditionError("the lease has ended");
+  } else if (state() != LeaseState::kHeld || has_marked_done_) {
+    effects().marked_done = absl::OkStatus();
   } else {
+    const bool is_reserved =
+        failure == JobRun::kSucceeded || failure == JobRun::kStarted;
+    run_.result = failure.empty() ? JobRun::kSucceeded
+                  : is_reserved   ? "error"
+                                  : failure;
     is_marking_done_ = true;
-    StartReading(options().ttl);
+    reads_clock_ = false;
+    StartReading(matters ? options().ttl : 2 * options().request_timeout);
   }
 }
 
 absl::Status OnceMachine::OnReply(size_t place, const Event& event) {
-  if (const auto* const read = std::get_if<Inspected>(&event)) {
-    if (!read->reply.ok()) return read->reply.status();
-    const std::optional<LeaseHolder>& holder = *read->reply;
-    marks_[place].reset();
-    if (!holder.has_value()) return absl::OkStatus();
-    absl::StatusOr<OnceMark> mark = OnceMark::Decode(holder->owner);
-    if (mark.ok()) marks_[place] = *mark;
-    return mark.status();
+  if (const auto* const read = std::get_if<Inspected>(&event))
+    return read->reply.ok() ? OnInspected(place, *read->reply)
+                            : read->reply.status();
+  if (const auto* const clock = std::get_if<ClockRead>(&event)) {
+    if (absl::IsUnimplemented(clock->reply.status())) return absl::OkStatus();
+    if (clock->reply.ok()) store_time_ = *clock->reply;
+    if (clock->reply.ok()) store_time_at_ = now();
+    return clock->reply.status();
   }
   const auto& plain = std::get<LeaseMachine::Event>(event);
-  if (const auto* const write = std::get_if<LeaseMachine::Acquired>(&plain)) {
-    was_granted_ = write->reply.ok() && write->reply->has_value();
-    return write->reply.status();
-  }
+  const auto note_grant = [this](const auto& reply) {
+    was_granted_ = reply.ok() && reply->has_value();
+    return reply.status();
+  };
+  if (const auto* const write = std::get_if<LeaseMachine::Acquired>(&plain))
+    return note_grant(write->reply);
+  if (const auto* const renewal = std::get_if<LeaseMachine::Renewed>(&plain))
+    return note_grant(renewal->reply);
   return std::get<LeaseMachine::Released>(plain).reply.status();
+}
+
+absl::Status OnceMachine::OnInspected(
+    size_t place, const std::optional<LeaseHolder>& holder) {
+  if (place >= kMarkPlaces) {
+    notes_[place - kMarkPlaces] =
+        DecodeNote(holder.value_or(LeaseHolder()).owner);
+    return absl::OkStatus();
+  }
+  marks_[place].reset();
+  if (!holder.has_value()) return absl::OkStatus();
+  absl::StatusOr<OnceMark> mark = OnceMark::Decode(holder->owner);
+  if (mark.ok()) marks_[place] = *mark;
+  return mark.status();
 }
 
 // --- Decisions ---------------------------------------------------------------
 
 void OnceMachine::Advance() {
+  if (note_ != kWhole && !Of(note_).IsWaiting() && !Of(note_).IsHeld())
+    note_ = kWhole;
   if (timed_out_.ok()) FollowLock();
   if (phase_ == Phase::kIdle) return;
   if (unanswered_.none()) {
@@ -113,31 +131,36 @@ void OnceMachine::Advance() {
   } else if (IsPermanent(error_) || now() >= limit_at_) {
     OnPhaseFailed();
   } else if (now() >= resend_at_) {
-    SendUnanswered();
+    // A store that is heard from is slow, and has not lost the requests.
+    const bool is_slow = HasProgressed(&progress_seen_) && error_.ok();
+    resend_at_ = now() + options().request_timeout;
+    if (!is_slow) SendUnanswered();
   }
   if (phase_ != Phase::kIdle) WakeAt(std::min(resend_at_, limit_at_));
 }
 
 void OnceMachine::FollowLock() {
-  if (lock_ == kWhole)
+  if (lock_ == kWhole) {
+    began_ = now();
     lock_ = StartPart(key().lock, key().owner, PatientDeadline());
+  }
   const Part& lock = Of(lock_);
   if (lock.IsHeld()) {
     if (!std::exchange(had_lock_, true)) StartReading(options().ttl);
   } else if (had_lock_) {  // O2
-    Conclude(Unrecorded("the lease ended before the period was recorded"));
+    Conclude(Unrecorded("the lease ended before the run was recorded"));
   } else if (lock.IsWaiting()) {
     // The holder may be running this very period, and for a long time.
     if (phase_ != Phase::kIdle || now() < read_at_ ||
         !absl::IsDeadlineExceeded(lock.machine.wait_status()))
       return;
-    read_at_ =
-        now() + BackoffDelay(std::min(options().retry_min, kReadPauseMax),
-                             kReadPauseMax, reads_++, Random());
-    StartReading(options().request_timeout);
+    const absl::Duration pause_max = std::min(job_.length, absl::Seconds(30));
+    read_at_ = now() + BackoffDelay(std::min(options().retry_min, pause_max),
+                                    pause_max, reads_++, Random());
+    StartReading(2 * options().request_timeout);
   } else if (absl::IsDeadlineExceeded(lock.why)) {
     timed_out_ = lock.why;
-    StartReading(options().request_timeout);
+    StartReading(2 * options().request_timeout);
   } else {
     Conclude(lock.why);
   }
@@ -154,27 +177,43 @@ void OnceMachine::OnPhaseFailed() {
 // A caller that retried after kUnavailable would skip its own period in
 // silence.
 absl::Status OnceMachine::Unrecorded(const std::string& why) const {
-  if (phase_ != Phase::kWrite || is_marking_done_)
+  const bool may_be_written =
+      phase_ == Phase::kWrite || phase_ == Phase::kExtend;
+  if (!may_be_written || is_marking_done_ || job_.until_success)
     return absl::UnavailableError(why);
   return absl::AbortedError(
       why + "; the period may count as done, although the job has not run");
 }
 
 void OnceMachine::OnPhaseDone() {
-  if (phase_ == Phase::kRead) return OnRead();
-  if (phase_ == Phase::kWithdraw) {
-    places_.pop_back();
-    return TryNextPlace();
+  switch (phase_) {
+    case Phase::kIdle:
+    case Phase::kRead:
+      return OnRead();
+    case Phase::kProtect:
+      if (was_granted_) return TryNextPlace();
+      unrenewable_ = marks_[newest_].value_or(own_).lease_id;
+      return Enter(Phase::kRead);
+    case Phase::kEvict:
+      marks_[places_.back()].reset();
+      return Enter(Phase::kWrite);
+    case Phase::kWithdraw:
+      places_.pop_back();
+      return TryNextPlace();
+    case Phase::kWrite:
+      if (!was_granted_) return Enter(Phase::kWithdraw);
+      if (is_store_fair_) return Enter(Phase::kExtend);  // O5
+      break;
+    case Phase::kExtend:
+      if (!was_granted_)
+        return Conclude(Unrecorded("the new mark has expired"));
+      break;
   }
-  if (phase_ == Phase::kEvict) {
-    marks_[places_.back()].reset();
-    return Enter(Phase::kWrite);
-  }
-  if (!was_granted_) return Enter(Phase::kWithdraw);
   // O3. If a release is lost, the next writer evicts that mark.
   for (size_t place = 0; place < kMarkPlaces; ++place) {
     if (marks_[place].has_value()) Send(Phase::kEvict, place);
   }
+  has_marked_done_ = is_marking_done_ && run_.result == JobRun::kSucceeded;
   Conclude(absl::OkStatus());
 }
 
@@ -186,51 +225,136 @@ void OnceMachine::OnRead() {
         .value_or(OnceMark())
         .IsOlderThan(marks_[a].value_or(OnceMark()));
   });
-  own_ = marks_[places_.front()].value_or(OnceMark());  // O1
-  if (own_.Has(job_.period)) {
-    return Conclude(is_marking_done_
-                        ? absl::OkStatus()
-                        : absl::AlreadyExistsError("the period is done"));
+  newest_ = places_.front();
+  own_ = marks_[newest_].value_or(OnceMark());  // O1
+  if (!is_marking_done_) {
+    period_ = PeriodOf(job_.is_interval ? TimeNow(job_.at) : job_.at);
+    if (period_ < own_.first_known && !job_.is_explicit &&
+        !std::exchange(reads_clock_, true))
+      return Enter(Phase::kRead);
+    if (absl::Status why = WhyNotToRun(); !why.ok())
+      return Conclude(std::move(why));
+    if (!had_lock_) {
+      ShowPeriod();
+      return Enter(Phase::kIdle);
+    }
+    run_ = {TimeNow(job_.called_at), JobRun::kStarted, key().owner};
   }
-  if (job_.period < own_.first_known) {
-    return Conclude(absl::OutOfRangeError(absl::StrCat(
-        "the period from ", StartOf(job_.period, job_.length),
-        " may be done, because the job's record begins at ",
-        StartOf(own_.first_known, job_.length),
-        "; check the hosts' clocks, or give the job another name")));
+  const bool has_newest = own_.generation > 0;
+  if (has_newest) places_.erase(places_.begin());  // O3
+  const bool may_be_short =
+      has_newest && is_store_fair_ && own_.lease_id != unrenewable_;
+  BuildMark();
+  if (may_be_short) return Enter(Phase::kProtect);  // O5
+  TryNextPlace();
+}
+
+absl::Status OnceMachine::WhyNotToRun() {
+  const auto start_of = [this](int64_t period) {
+    return UtcText(absl::UnixEpoch() + period * job_.length);
+  };
+  if (job_.is_interval && !own_.ranges.empty()) {
+    // A start far in the future is from a clock that was wrong.
+    const absl::Duration since = absl::Milliseconds(period_) -
+                                 absl::Milliseconds(own_.ranges.begin()->first);
+    if (absl::AbsDuration(since) < job_.length)
+      return Skipped("a run started less than " +
+                     absl::FormatDuration(job_.length) + " ago");
+  } else if (own_.Has(period_)) {
+    return Skipped("the period from " + start_of(period_) + " is done");
   }
-  if (!timed_out_.ok()) return Conclude(timed_out_);
-  if (!had_lock_) return Enter(Phase::kIdle);
-  if (job_.until_success && !is_marking_done_)
-    return Conclude(absl::OkStatus());
-  if (own_.generation > 0) places_.erase(places_.begin());  // O3
+  const bool is_late =
+      job_.is_explicit || (store_time_.has_value() &&
+                           PeriodOf(TimeNow(job_.at)) >= own_.first_known);
+  if (period_ < own_.first_known && is_late) {
+    return absl::OutOfRangeError(absl::StrCat(
+        "nothing was run: the job's record begins at ",
+        start_of(own_.first_known),
+        ", so it cannot tell whether the period from ", start_of(period_),
+        " has run; check the time of the call and this host's clock, or run "
+        "`trivet lock reset`"));
+  }
+  if (IsOvertaken()) return Skipped("a later caller waits or has run");
+  return timed_out_;
+}
+
+bool OnceMachine::IsOvertaken() {
+  if (job_.is_explicit || reads_ == 0) return false;
+  const int64_t own = PeriodOf(job_.at);
+  if (std::any_of(notes_.begin(), notes_.end(),
+                  [own](const auto& note) { return note > own; }))
+    return true;
+  if (!first_seen_.has_value()) first_seen_ = own_;
+  // A later period that was there before is from a clock that was ahead.
+  const OnceMark& before = *first_seen_;
+  return !job_.is_interval &&
+         std::any_of(own_.ranges.begin(), own_.ranges.end(),
+                     [&](const auto& range) {
+                       return range.second > own && !before.Has(range.second);
+                     });
+}
+
+absl::Status OnceMachine::Skipped(const std::string& why) const {
+  const std::optional<JobRun> last = JobRun::In(own_.lease_id);
+  return absl::AlreadyExistsError(
+      last.has_value() ? why + "; the last run began at " + last->Describe()
+                       : why);
+}
+
+// A caller that will not wait must not make others leave.
+void OnceMachine::ShowPeriod() {
+  const int64_t own = PeriodOf(job_.at);
+  if (job_.is_explicit || note_ != kWhole || !HasTimeLeft() ||
+      std::find(notes_.begin(), notes_.end(), own) != notes_.end())
+    return;
+  for (size_t note = 0; note < kNotePlaces && note_ == kWhole; ++note) {
+    if (notes_[note].has_value()) continue;
+    note_ = StartPart(MarkName(key().lock, job_.period(), kMarkPlaces + note),
+                      EncodeNote(own), now());
+  }
+}
+
+void OnceMachine::BuildMark() {
   ++own_.generation;
   own_.token = Of(lock_).machine.fencing_token().value;
-  own_.lease_id = LeaseIdOf(NewPartId());  // O4
-  own_.Add(job_.period);
-  TryNextPlace();
+  own_.lease_id = LeaseIdOf(NewPartId()) + run_.AsSuffix();  // O4
+  if (job_.until_success && run_.result != JobRun::kSucceeded) return;
+  if (job_.is_interval) own_.ranges.clear();
+  if (!own_.Has(period_)) own_.Add(period_, !job_.is_explicit);
 }
 
 void OnceMachine::TryNextPlace() {
   if (places_.empty()) {
     return Conclude(absl::UnavailableError(absl::StrCat(
-        "other clients block the leases ",
-        Quoted(MarkName(key().lock, job_.length, 0)),
-        " to .2, which record the job's runs; retry, or give the job another "
-        "name")));
+        "the run cannot be recorded, because late writes block the leases ",
+        Quoted(MarkName(key().lock, job_.period(), 0)),
+        " to .2 until they expire; retry after the ttl")));
   }
   Enter(marks_[places_.back()].has_value() ? Phase::kEvict : Phase::kWrite);
 }
 
 void OnceMachine::Conclude(absl::Status status) {
   Enter(Phase::kIdle);
+  note_ = kWhole;
   if (std::exchange(is_marking_done_, false)) {
-    effects().marked_done = std::move(status);
+    const bool matters =
+        job_.until_success && run_.result == JobRun::kSucceeded;
+    effects().marked_done = matters ? std::move(status) : absl::OkStatus();
   } else if (status.ok()) {
     Hold(lock_, Of(lock_).machine.fencing_token());
   } else {
     GiveUp(std::move(status));
   }
+}
+
+absl::Time OnceMachine::TimeNow(absl::Time at_the_call) const {
+  return store_time_.has_value() ? *store_time_ + (now() - store_time_at_)
+                                 : at_the_call + (now() - began_);
+}
+
+int64_t OnceMachine::PeriodOf(absl::Time time) const {
+  return (time - absl::UnixEpoch()) /
+         (job_.is_interval ? absl::Milliseconds(1) : job_.length);
 }
 
 // --- Requests ----------------------------------------------------------------
@@ -248,30 +372,43 @@ void OnceMachine::Enter(Phase phase) {
   failures_ = 0;
   unanswered_.reset();
   if (phase == Phase::kIdle) return;
-  phase == Phase::kRead ? unanswered_.set() : unanswered_.set(places_.back());
+  if (phase == Phase::kRead) {
+    const bool reads_notes =
+        reads_ > 0 && !job_.is_explicit && !is_marking_done_;
+    for (size_t place = 0; place < kClock; ++place)
+      unanswered_[place] = place < kMarkPlaces || reads_notes;
+    unanswered_[kClock] = reads_clock_;
+  } else {
+    unanswered_.set(phase == Phase::kProtect ? newest_ : places_.back());
+  }
+  HasProgressed(&progress_seen_);
+  resend_at_ = now() + options().request_timeout;
   SendUnanswered();
 }
 
 void OnceMachine::SendUnanswered() {
-  resend_at_ = now() + options().request_timeout;
-  for (size_t place = 0; place < kMarkPlaces; ++place) {
+  for (size_t place = 0; place <= kClock; ++place) {
     if (unanswered_[place]) Send(phase_, place);
   }
 }
 
 void OnceMachine::Send(Phase phase, size_t place) {
-  const OnceMark mark =
-      phase == Phase::kEvict ? marks_[place].value_or(own_) : own_;
-  const PartId part = NewPartId();
-  sent_[part] = place;
+  if (place == kClock) {
+    sent_[Ask(Method::kReadClock, {key().lock, "", ""})] = place;
+    return;
+  }
+  const bool is_old = phase == Phase::kEvict || phase == Phase::kProtect;
+  const OnceMark mark = is_old ? marks_[place].value_or(own_) : own_;
   Method method = Method::kRelease;
   if (phase == Phase::kRead) method = Method::kInspect;
   if (phase == Phase::kWrite) method = Method::kAcquire;
-  auto mark_key = std::make_shared<const LeaseKey>(LeaseKey{
-      MarkName(key().lock, job_.length, place), mark.lease_id, mark.Encode()});
-  effects().requests.push_back(
-      {{part, method, now() + options().request_timeout},
-       {part, std::move(mark_key), job_.length + kMarkRetention}});
+  if (phase == Phase::kProtect || phase == Phase::kExtend)
+    method = Method::kRenew;
+  const bool is_short = phase == Phase::kWrite && is_store_fair_;  // O5
+  sent_[Ask(method,
+            {MarkName(key().lock, job_.period(), place), mark.lease_id,
+             mark.Encode()},
+            is_short ? options().ttl : job_.length + kMarkRetention)] = place;
 }
 
 }  // namespace internal

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OnceMachine: one acquisition of a job's lock for a period, and the record
-// that the period is done (see once_mark.h).
+// OnceMachine: one acquisition of a job's lock, and the record of that run (see
+// once_mark.h). A job has either periods, or a least interval between its runs.
 //
 //   take the lock --> read the marks --> write a new one --> release the old
 //        |                 |
-//        | while waiting   | the newest mark has the period
+//        | while waiting   | the run is done, or a later caller has come
 //        v                 v
 //   read the marks ---> give up with kAlreadyExists
 //
-// With `until_success`, the lease is held after the read. MarkDoneRequested
-// then reads again and writes.
+// MarkDoneRequested reads and writes again, with the run's result. With
+// `until_success`, only that write uses up the period.
 //
 // Invariants. Test names carry these labels.
 //
@@ -19,6 +19,8 @@
 //       Otherwise the acquisition fails.
 //   O3  The newest mark is released only after its successor was granted.
 //   O4  All retries of one write use one lease id.
+//   O5  A fair store queues a late write for its ttl. So there a mark starts
+//       with the lock's ttl, and gets its own before anything relies on it.
 //
 // No I/O, no clock, no threads. Thread-compatible.
 
@@ -50,13 +52,21 @@ namespace internal {
 class OnceMachine : public LeaseGroup {
  public:
   struct Job {
-    absl::Duration length;  // Of a period.
-    int64_t period;
+    // As in the names of the marks.
+    absl::Duration period() const {
+      return is_interval ? absl::ZeroDuration() : length;
+    }
+
+    absl::Duration length;
+    bool is_interval;
+    absl::Time at;
+    bool is_explicit;      // The caller has chosen `at`.
+    absl::Time called_at;  // On the host's clock.
     bool until_success;
   };
 
-  OnceMachine(LeaseKey key, const Job& job, const LeaseOptions& options,
-              uint64_t jitter_seed);
+  OnceMachine(LeaseKey key, const Job& job, bool is_store_fair,
+              const LeaseOptions& options, uint64_t jitter_seed);
 
   // As in LeaseMachine.
   void Step(MonotonicTime now, PartId part, Event&& event, Effects* effects);
@@ -66,22 +76,37 @@ class OnceMachine : public LeaseGroup {
   // Each phase repeats its requests until all are answered.
   enum class Phase {
     kIdle,
-    kRead,      // All places.
+    kRead,      // The marks; and the notes and the clock, if they matter.
+    kProtect,   // O5, for the newest mark.
     kEvict,     // An old mark, to make room.
     kWrite,     // The new mark.
+    kExtend,    // O5, for the new mark.
     kWithdraw,  // A refused write, from a fair store's queue.
   };
+  // Requests go to the places of the marks and the notes, and to the clock.
+  static constexpr size_t kClock = kMarkPlaces + kNotePlaces;
 
-  void OnMarkDoneRequested();
+  void OnMarkDoneRequested(const std::string& failure);
   absl::Status OnReply(size_t place, const Event& event);
+  absl::Status OnInspected(size_t place,
+                           const std::optional<LeaseHolder>& holder);
   void Advance();
   void FollowLock();
   void OnPhaseFailed();
   absl::Status Unrecorded(const std::string& why) const;
   void OnPhaseDone();
   void OnRead();
+  absl::Status WhyNotToRun();
+  bool IsOvertaken();
+  absl::Status Skipped(const std::string& why) const;
+  void ShowPeriod();
+  void BuildMark();
   void TryNextPlace();
   void Conclude(absl::Status status);
+
+  // On the store's clock if it was read, and otherwise from `at_the_call`.
+  absl::Time TimeNow(absl::Time at_the_call) const;
+  int64_t PeriodOf(absl::Time time) const;
 
   void StartReading(absl::Duration limit);
   void Enter(Phase phase);
@@ -89,25 +114,41 @@ class OnceMachine : public LeaseGroup {
   void Send(Phase phase, size_t place);
 
   Job job_;
+  bool is_store_fair_;
+  MonotonicTime began_;
   PartId lock_ = kWhole;
   bool had_lock_ = false;
-  bool is_marking_done_ = false;
   absl::Status timed_out_;  // Once the wait has ended; one more read follows.
   MonotonicTime read_at_ = MonotonicTime::InfinitePast();  // While it waits.
   uint32_t reads_ = 0;
 
-  std::array<std::optional<OnceMark>, kMarkPlaces> marks_;  // As read.
+  // As read.
+  std::array<std::optional<OnceMark>, kMarkPlaces> marks_;
+  std::array<std::optional<int64_t>, kNotePlaces> notes_;
+  std::optional<OnceMark> first_seen_;  // The newest when the wait began.
+  bool reads_clock_ = job_.is_interval;
+  std::optional<absl::Time> store_time_;
+  MonotonicTime store_time_at_;
+  PartId note_ = kWhole;  // Its own.
+
+  JobRun run_;
+  int64_t period_ = 0;  // That the run uses up.
+  bool is_marking_done_ = false;
+  bool has_marked_done_ = false;
   OnceMark own_;
+  size_t newest_ = 0;           // Its place.
   std::vector<size_t> places_;  // For own_. The last is being tried.
   bool was_granted_ = false;
+  std::string unrenewable_;  // A mark that has ended, or predates a reboot.
 
   Phase phase_ = Phase::kIdle;
-  std::bitset<kMarkPlaces> unanswered_;
+  std::bitset<kClock + 1> unanswered_;
   std::map<PartId, size_t> sent_;  // The place of each request of this phase.
   absl::Status error_;             // The latest of this phase.
   uint32_t failures_ = 0;
   MonotonicTime resend_at_;
   MonotonicTime limit_at_;  // Of the read and the phases after it.
+  uint64_t progress_seen_ = 0;
 };
 
 }  // namespace internal

@@ -3,11 +3,18 @@
 #include "src/lock/shared_machine.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <utility>
+#include <variant>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/backoff.h"
 #include "src/internal/status.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/shared_names.h"
@@ -20,13 +27,17 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
 namespace {
 
-constexpr int kSingleTriesMax = 4;
-
 // Limits the first attempts in flight. A store with few connections would
-// otherwise time out the last ones, and delay the renewal of the gate.
+// otherwise time out the last ones.
 constexpr int kFirstAttemptsMax = 16;
+
+// How long a door may stand still before a caller without time gives up.
+constexpr absl::Duration kDoorPatience = absl::Seconds(1);
+
+size_t Bit(int slot) { return static_cast<size_t>(slot); }
 
 }  // namespace
 
@@ -37,94 +48,222 @@ SharedMachine::SharedMachine(LeaseKey key, int limit,
 void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
                          Effects* effects) {
   BeginStep(now, effects);
-  Deliver(part, std::move(event));
+  if (const auto* const found = std::get_if<Found>(&event)) {
+    if (IsPending() && part == read_) OnFound(found->reply);
+  } else if (const auto* const look = std::get_if<Inspected>(&event)) {
+    if (part == look_) {
+      const FencingToken token =
+          look->reply.value_or(std::nullopt).value_or(LeaseHolder()).token;
+      has_door_stalled_ =
+          has_door_stalled_ || std::exchange(door_token_, token) == token;
+      look_ = kWhole;
+      look_at_ = now + kDoorPatience;
+    }
+  } else {
+    Deliver(part, std::move(event));
+  }
   if (IsPending()) Advance();
   EndStep();
 }
 
 absl::Status SharedMachine::wait_status() const {
   if (!IsPending()) return absl::OkStatus();
-  absl::Status status = Of(gate_).machine.wait_status();
+  if (stage_ == Stage::kLine || stage_ == Stage::kGate) {
+    const absl::Status status = Of(door_).machine.wait_status();
+    return stage_ == Stage::kLine && absl::IsDeadlineExceeded(status)
+               ? SlotsAreHeld()
+               : status;
+  }
+  absl::Status status = error_;
   for (const auto& [part, slot] : slots_) {
     absl::Status attempt = Of(part).machine.wait_status();
     if (absl::IsUnavailable(attempt)) return attempt;
-    if (!attempt.ok()) status = SlotsAreHeld();
+    if (!attempt.ok()) status.Update(SlotsAreHeld());
   }
   return status;
 }
 
 void SharedMachine::Advance() {
-  if (gate_ == kWhole) return TakeGate();
-  if (Of(gate_).IsWaiting()) return;
-  if (!Of(gate_).IsHeld()) return OnGateEnded();  // G2
-  for (auto at = slots_.begin(); at != slots_.end() && IsPending();) {
-    const auto [part, slot] = *at++;
-    if (!Of(part).IsWaiting()) OnSlotEnded(part, slot);
+  if (stage_ == Stage::kNew) {
+    next_slot_ = static_cast<int>(Random() % Bit(slots()));
+    stop_looking_at_ = now() + options().ttl;
+    return Knock(has_line() ? Stage::kLine : Stage::kGate);
   }
+  if (stage_ == Stage::kLine || stage_ == Stage::kGate) {
+    AwaitDoor();
+    if (stage_ != Stage::kTry) return;
+  }
+  if (door_ != kWhole && !Of(door_).IsHeld()) return OnGateEnded();  // G2
+  const Stage stage = stage_;
+  while (IsPending() && stage_ == stage) {
+    const auto ended = std::find_if(
+        slots_.begin(), slots_.end(),
+        [this](const auto& slot) { return !Of(slot.first).IsWaiting(); });
+    if (ended == slots_.end()) break;
+    OnSlotEnded(ended->first, ended->second);
+  }
+  if (!IsPending() || stage_ != stage) return;
+  ReadIfDue();
   if (IsPending()) AskForSlots();
-  if (!IsPending() || !slots_.empty()) return;
-  if (limit_ != kExclusive || was_refused_) return GiveUp(SlotsAreHeld());
-  Hold(gate_, Of(gate_).machine.fencing_token());
+  if (IsPending() && slots_.empty() && untried_.none()) OnSlotsTried();
+  if (IsPending()) WakeAt(read_at_);
 }
 
-void SharedMachine::TakeGate() {
-  const bool is_shared = limit_ != kExclusive;
-  gate_ = StartPart(key().lock, key().owner,
-                    is_shared ? PatientDeadline() : give_up_at());
-  asked_ = 0;
-  was_refused_ = false;
-  single_tries_ = limit_ > 1 ? std::min(limit_, kSingleTriesMax) : 0;
-  first_slot_ = static_cast<int>(Random() % kSlots);
+// --- The line and the gate ---------------------------------------------------
+
+void SharedMachine::Knock(Stage stage) {
+  stage_ = stage;
+  read_ = look_ = kWhole;
+  read_at_ = MonotonicTime::InfiniteFuture();
+  held_.reset();
+  door_token_.reset();
+  has_door_stalled_ = false;
+  // Callers that start together must not refuse each other.
+  const bool is_hurried =
+      limit_ != kExclusive && give_up_at() < now() + kDoorPatience;
+  look_at_ = is_hurried ? now() : MonotonicTime::InfiniteFuture();
+  door_ = StartPart(
+      stage == Stage::kLine ? LineName(key().lock, limit_) : key().lock,
+      key().owner,
+      is_hurried ? std::max(stop_looking_at_, now() + kDoorPatience)
+                 : give_up_at());
+}
+
+void SharedMachine::AwaitDoor() {
+  const Part& door = Of(door_);
+  if (door.IsWaiting()) {
+    if (!IsDoorMoving()) GiveUp(wait_status());
+  } else if (stage_ == Stage::kGate) {
+    door.IsHeld() ? OnGateTaken() : GiveUp(door.why);
+  } else if (door.IsHeld() || IsPermanent(door.why)) {
+    Knock(Stage::kGate);  // The line gives only order, so it may also be lost.
+  } else {
+    GiveUp(absl::IsDeadlineExceeded(door.why) ? SlotsAreHeld() : door.why);
+  }
+}
+
+// A line that moves only as permits return does not count.
+bool SharedMachine::IsDoorMoving() {
+  if (Of(door_).machine.wait_status().ok()) return true;  // Its first attempt.
+  if (has_door_stalled_ || (door_token_.has_value() &&
+                            held_.count() == Bit(slots()) && now() >= look_at_))
+    return false;
+  if (now() >= look_at_) {
+    if (look_ != kWhole) return false;  // It has had no answer.
+    look_ = Ask(Method::kInspect, {Of(door_).key->lock, "", ""});
+    look_at_ = now() + options().request_timeout;
+    if (can_read_) Read();
+  }
+  WakeAt(look_at_);
+  return true;
+}
+
+// A shared caller first tries one slot without a read.
+void SharedMachine::OnGateTaken() {
+  stage_ = Stage::kTry;
+  read_ = kWhole;
+  read_at_ = MonotonicTime::InfiniteFuture();
+  reads_ = 0;
+  has_read_ = was_refused_ = false;
+  error_ = absl::OkStatus();
+  held_.reset();
+  untried_.reset();
+  for (int slot = 0; slot < slots(); ++slot) untried_.set(Bit(slot));  // G3, G4
+  if (limit_ == kExclusive && can_read_) Read();
 }
 
 void SharedMachine::OnGateEnded() {
-  const Part& gate = Of(gate_);
-  if (gate.machine.state() != LeaseState::kLost) return GiveUp(gate.why);
   if (!HasTimeLeft()) {
     return GiveUp(absl::UnavailableError(absl::StrCat(
-        "lost its place while waiting for a slot: ", gate.why.message())));
+        "lost its place while waiting for a slot: ", Of(door_).why.message())));
   }
-  for (const auto& [part, slot] : slots_) Drop(part);
-  slots_.clear();
-  TakeGate();
+  DropSlots();
+  Knock(Stage::kGate);
 }
+
+// --- The slots ---------------------------------------------------------------
 
 // Handles a slot's part that has been granted or has given up.
 void SharedMachine::OnSlotEnded(PartId part, int slot) {
   slots_.erase(part);
-  const absl::Status& why = Of(part).why;
-  if (Of(part).IsHeld()) {
-    if (limit_ == kExclusive) return Drop(part);
-    return Hold(part, Of(gate_).machine.fencing_token(), slot);  // G5
-  }
-  if (absl::IsDeadlineExceeded(why)) {
+  const absl::Status why = Of(part).why;
+  if (!Of(part).IsHeld()) {
     // The other slots are still tried: some stores start to expire a dead
     // holder's lease only when a caller has seen it.
     was_refused_ = true;
-    return;
+    if (IsPermanent(why) || (!absl::IsDeadlineExceeded(why) && !HasTimeLeft()))
+      return GiveUp(why);
+  } else if (limit_ == kExclusive) {
+    Drop(part);
+    has_read_ = false;
+  } else if (door_ != kWhole) {
+    return Hold(part, Of(door_).machine.fencing_token(), slot);  // G5
+  } else {                                                       // G2
+    Drop(part);
+    DropSlots();
+    next_slot_ = slot;
+    return Knock(Stage::kGate);
   }
-  if (IsPermanent(why) || !IsTryingSingly() || !HasTimeLeft())
-    return GiveUp(why);
-  asked_ = single_tries_ = 0;  // Parts that wait also retry after errors.
+  const bool needs_read = limit_ == kExclusive ? !was_refused_ && HasTimeLeft()
+                                               : stage_ == Stage::kTry;
+  if (needs_read && can_read_ && !has_read_ && read_ == kWhole &&
+      untried_.any())
+    Read();
 }
 
-// Goes once through the slots, and then waits for those that were tried singly.
 void SharedMachine::AskForSlots() {
-  const int slots = limit_ == kExclusive ? kSlots : limit_;  // G3, G4
-  const int total = slots + (HasTimeLeft() ? single_tries_ : 0);
+  const bool tries = stage_ == Stage::kTry;
+  if (tries && read_at_ != MonotonicTime::InfiniteFuture()) return;
+  // One at a time, as long as that is likely to be enough.
+  const bool is_singly =
+      tries &&
+      (limit_ == kExclusive
+           ? can_read_ && HasTimeLeft()
+           : !was_refused_ || (can_read_ && (untried_ & ~held_).any()));
+  const Slots wanted = is_singly && limit_ != kExclusive ? ~held_ : ~Slots();
+  if (tries && limit_ != kExclusive && !is_singly && can_read_ &&
+      HasTimeLeft()) {
+    if (slots_.empty()) untried_.reset();  // It will watch the held ones.
+    return;
+  }
   auto in_flight =
       std::count_if(slots_.begin(), slots_.end(), [this](const auto& waiting) {
         return Of(waiting.first).machine.wait_status().ok();
       });
-  while (asked_ < total && in_flight++ < kFirstAttemptsMax &&
-         (slots_.empty() || !IsTryingSingly())) {
-    const int slot = (first_slot_ + asked_++) % slots;
-    const FencingToken token = Of(gate_).machine.fencing_token();
-    const PartId part =
-        StartPart(SlotName(key().lock, slot), SlotOwner(token, key().owner),
-                  IsTryingSingly() ? now() : give_up_at());
-    slots_[part] = slot;
+  while ((untried_ & wanted).any() && in_flight++ < kFirstAttemptsMax &&
+         (slots_.empty() || !is_singly)) {
+    while (!(untried_ & wanted)[Bit(next_slot_)])
+      next_slot_ = (next_slot_ + 1) % slots();
+    untried_.reset(Bit(next_slot_));
+    const FencingToken token =
+        door_ == kWhole ? FencingToken() : Of(door_).machine.fencing_token();
+    // The reads watch all slots at once, so each part polls rarely.
+    const absl::Duration poll = !tries && can_read_ && slots() > 1
+                                    ? options().retry_max * slots()
+                                    : absl::ZeroDuration();
+    slots_[StartPart(
+        SlotName(key().lock, next_slot_), SlotOwner(token, key().owner),
+        tries && limit_ != kExclusive ? now() : give_up_at(), poll)] =
+        next_slot_;
   }
+}
+
+void SharedMachine::OnSlotsTried() {
+  if (limit_ == kExclusive && !was_refused_)
+    return Hold(door_, Of(door_).machine.fencing_token());
+  if (limit_ == kExclusive || stage_ == Stage::kWatch || !HasTimeLeft())
+    return GiveUp(SlotsAreHeld());
+  stage_ = Stage::kWatch;
+  if (has_line()) Drop(std::exchange(door_, kWhole));
+  for (int slot = 0; slot < slots(); ++slot) untried_.set(Bit(slot));
+  read_ = kWhole;
+  read_at_ = can_read_ && slots() > 1 ? now() + options().retry_min
+                                      : MonotonicTime::InfiniteFuture();
+  AskForSlots();
+}
+
+void SharedMachine::DropSlots() {
+  for (const auto& [part, slot] : std::exchange(slots_, {})) Drop(part);
 }
 
 absl::Status SharedMachine::SlotsAreHeld() const {
@@ -133,6 +272,56 @@ absl::Status SharedMachine::SlotsAreHeld() const {
           ? "the lock has shared holders"
           : absl::StrCat("the lock has reached its limit of ", limit_,
                          limit_ == 1 ? " holder" : " holders"));
+}
+
+// --- Reads -------------------------------------------------------------------
+
+void SharedMachine::Read() {
+  read_ = Ask(Method::kFindHeld, {key().lock + ".", "", ""}, {}, slots());
+  HasProgressed(&progress_seen_);
+  read_at_ = now() + options().request_timeout;
+}
+
+void SharedMachine::ReadIfDue() {
+  if (now() < read_at_) return;
+  if (read_ != kWhole && HasProgressed(&progress_seen_) &&
+      now() < std::max(give_up_at(), stop_looking_at_)) {
+    read_at_ = now() + options().request_timeout;
+    return;
+  }
+  if (read_ != kWhole) OnFound(absl::UnavailableError("timed out"));
+  if (IsPending() && now() >= read_at_) Read();
+}
+
+void SharedMachine::OnFound(const absl::StatusOr<std::vector<int>>& held) {
+  read_ = kWhole;
+  read_at_ = MonotonicTime::InfiniteFuture();
+  const bool has_gate = stage_ == Stage::kTry;
+  if (stage_ == Stage::kWatch || (has_gate && !held.ok()))
+    read_at_ = now() + BackoffDelay(options().retry_min, options().retry_max,
+                                    reads_++, Random());
+  error_ = absl::OkStatus();
+  if (IsPermanent(held.status())) {  // Acquire may still work, or say why not.
+    can_read_ = false;
+    read_at_ = MonotonicTime::InfiniteFuture();
+    return;
+  }
+  if (!held.ok()) {
+    error_ = absl::UnavailableError(
+        absl::StrCat("cannot read the slots: ", held.status().message()));
+    if (has_gate && !HasTimeLeft()) GiveUp(error_);
+    return;
+  }
+  held_.reset();
+  for (const int slot : *held) {
+    if (slot >= 0 && slot < slots()) held_.set(Bit(slot));
+  }
+  has_read_ = true;
+  if (has_gate && limit_ == kExclusive) untried_ &= held_;  // G3
+  for (const auto& [part, slot] : slots_) {
+    if (stage_ == Stage::kWatch && !held_[Bit(slot)] && Of(part).IsWaiting())
+      Hint(part);
+  }
 }
 
 }  // namespace internal

@@ -1,17 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SharedMachine: one acquisition of a shared lock, which consists of a gate and
-// 64 slots (see shared_names.h).
+// SharedMachine: one acquisition of a shared lock, which consists of a gate, 64
+// slots and a line for each limit below 64 (see shared_names.h).
 //
-//   shared      take the gate, take one slot, release the gate
-//   exclusive   take the gate, take and release every slot, keep the gate
+//   exclusive   take the gate, read the slots, take and release each that is
+//               held, keep the gate
+//   shared      take the line, take the gate, take one slot, release the others
+//
+// If all its slots are held, a shared caller watches them. With a line it
+// leaves the gate meanwhile, so that writers and larger limits get past it.
+// Releases before 0.8 know no lines, and take all 64 slots for an exclusive
+// lock.
 //
 // Invariants. Test names carry these labels.
 //
-//   G1  Every caller passes the gate, and keeps it while it waits for slots.
-//   G2  A slot counts only if the gate is still valid when the slot is granted.
-//       Otherwise the acquisition starts again.
-//   G3  An exclusive caller takes all slots, whatever the limits are.
+//   G1  Every caller passes the gate. A writer keeps it while it waits.
+//   G2  A slot counts only if it was asked for and granted under one valid
+//       gate. Otherwise the acquisition starts again.
+//   G3  An exclusive caller has seen each slot free under its gate, whatever
+//       the limits are.
 //   G4  A shared caller takes only a slot below its limit.
 //   G5  Every holder's token is the gate's.
 //
@@ -20,13 +27,19 @@
 #ifndef TRIVET_SRC_LOCK_SHARED_MACHINE_H_
 #define TRIVET_SRC_LOCK_SHARED_MACHINE_H_
 
+#include <bitset>
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "src/lock/lease_group.h"
+#include "src/lock/shared_names.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lease_options.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -47,21 +60,58 @@ class SharedMachine : public LeaseGroup {
   absl::Status wait_status() const;
 
  private:
+  enum class Stage {
+    kNew,
+    kLine,   // Waits for `door_`, which is the line.
+    kGate,   // Waits for `door_`, which is the gate.
+    kTry,    // Has the gate. Tries `untried_`; a writer also waits for those.
+    kWatch,  // Waits for any of its slots.
+  };
+  using Slots = std::bitset<kSlots>;
+
   void Advance();
-  void TakeGate();
+  void Knock(Stage stage);
+  void AwaitDoor();
+  bool IsDoorMoving();
+  void OnGateTaken();
   void OnGateEnded();
   void OnSlotEnded(PartId part, int slot);
   void AskForSlots();
-  bool IsTryingSingly() const { return asked_ <= single_tries_; }
+  void OnSlotsTried();
+  void DropSlots();
+
+  void Read();
+  void ReadIfDue();
+  void OnFound(const absl::StatusOr<std::vector<int>>& held);
+
+  int slots() const { return limit_ == kExclusive ? kSlots : limit_; }
+  bool has_line() const { return limit_ != kExclusive && limit_ < kSlots; }
   absl::Status SlotsAreHeld() const;
 
   int limit_;
-  PartId gate_ = kWhole;
+  Stage stage_ = Stage::kNew;
+  PartId door_ = kWhole;  // From kTry on, the gate or none.
+
   std::map<PartId, int> slots_;  // The waiting parts, and their slots.
-  int first_slot_ = 0;
-  int single_tries_ = 0;  // These come first, one at a time, and do not wait.
-  int asked_ = 0;         // Parts for slots since the gate was taken.
-  bool was_refused_ = false;  // One of them has given up.
+  Slots untried_;                // In this stage.
+  Slots held_;                   // As last read.
+  int next_slot_ = 0;
+  bool has_read_ = false;     // Under this gate.
+  bool was_refused_ = false;  // A part has given up.
+  absl::Status error_;        // Of the latest read or single try.
+
+  bool can_read_ = true;
+  PartId read_ = kWhole;  // The request that is awaited.
+  MonotonicTime read_at_ = MonotonicTime::InfiniteFuture();
+  uint32_t reads_ = 0;
+  uint64_t progress_seen_ = 0;
+
+  // A caller with little time looks at the door's holder once a second.
+  MonotonicTime look_at_;
+  MonotonicTime stop_looking_at_;
+  PartId look_ = kWhole;
+  std::optional<FencingToken> door_token_;  // At the previous look.
+  bool has_door_stalled_ = false;
 };
 
 }  // namespace internal

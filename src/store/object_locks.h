@@ -61,6 +61,8 @@ class ObjectLocks final : public Backend {
         registers_(lanes),
         owner_(MakeForkSafe<Leases>(executor, &registers_)) {}
 
+  ~ObjectLocks() override { this->ShutDownClients(); }
+
   LockBackendTraits Traits() const override { return leases_.Traits(); }
 
   uint64_t Progress() const override { return lanes_.progress(); }
@@ -109,6 +111,21 @@ class ObjectLocks final : public Backend {
                   LockBackend::Done<bool> done) override {
     if (lanes_.IsForked()) return std::move(done)(lanes_.CheckNotForked());
     leases_.BreakLease(key, token, deadline, std::move(done));
+  }
+
+  void FindHeld(const std::string& prefix, int count, MonotonicTime deadline,
+                LockBackend::Done<std::vector<int>> done) override {
+    if (lanes_.IsForked()) return std::move(done)(lanes_.CheckNotForked());
+    leases_.FindHeld(prefix, count, deadline, std::move(done));
+  }
+
+  void ReadClock(const LeaseKey& key, MonotonicTime,
+                 LockBackend::Done<absl::Time> done) override {
+    const std::string name = CasRegisterKey(key.lock);
+    lanes_.Add(
+        name,
+        [name](ObjectSession& session) { return session.ReadClock(name); },
+        std::move(done));
   }
 
  private:

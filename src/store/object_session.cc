@@ -140,6 +140,7 @@ absl::Status ObjectSession::CheckDate() {
 absl::StatusOr<std::vector<HeldLease>> ObjectSession::ListHeld(
     const std::string& prefix) {
   std::vector<HeldLease> held;
+  ListLimit limit;
   const absl::Status status = VisitLocks(
       prefix, [&](const std::string& lock, const VersionedValue& content) {
         if (!absl::StartsWith(lock, prefix)) return absl::OkStatus();
@@ -147,13 +148,23 @@ absl::StatusOr<std::vector<HeldLease>> ObjectSession::ListHeld(
         if (!lease.ok()) return WithContext(Quoted(lock), lease.status());
         if (lease->IsFree() || SureAge(content) >= lease->ttl)
           return absl::OkStatus();
+        if (!limit.Admit(lock)) return limit.status();
         held.push_back({lock, lease->Holder()});
         held.back().holder.remaining = std::clamp(
             lease->ttl - content.age, absl::ZeroDuration(), lease->ttl);
-        return CheckListed(held.size());
+        return absl::OkStatus();
       });
   if (!status.ok()) return WithContext(http_.target()->name, status);
   return held;
+}
+
+absl::StatusOr<absl::Time> ObjectSession::ReadClock(const std::string& key) {
+  const absl::StatusOr<Object> read = Read(key);
+  if (absl::Status status = Record(key, kRead, read); !status.ok())
+    return status;
+  if (read->date == absl::InfinitePast() || http_.target()->has_wrong_date)
+    return absl::UnimplementedError("the server's replies have no usable Date");
+  return read->date;
 }
 
 absl::StatusOr<uint64_t> ObjectSession::CompareAndSet(

@@ -64,6 +64,7 @@ class ObjectSession {
 
   // As in LockBackend.
   absl::StatusOr<std::vector<HeldLease>> ListHeld(const std::string& prefix);
+  absl::StatusOr<absl::Time> ReadClock(const std::string& key);
 
   HttpClient& http() { return http_; }
 

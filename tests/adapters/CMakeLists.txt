@@ -3,7 +3,8 @@ foreach(adapter thread inprocess file memory quorum sqlite redis zookeeper
                 postgres backends prometheus databases node)
   trivet_add_room(${adapter} TARGETS trivet_${adapter})
 endforeach()
-trivet_add_room(asio TARGETS trivet_asio trivet_memory trivet_testkit)
+trivet_add_room(asio TARGETS trivet_asio trivet_backends trivet_memory trivet_sqlite
+                     trivet_testkit)
 trivet_add_room(elected TARGETS trivet_elected trivet_sqlite)
 trivet_add_room(grpc TARGETS trivet_grpc trivet_testkit)
 trivet_add_room(net TARGETS trivet_redis)

@@ -345,6 +345,15 @@ class IgnoresThePrefix final : public Liar {
   }
 };
 
+class MissesTheLastSlot final : public Liar {
+ public:
+  using Liar::Liar;
+  void FindHeld(const std::string& prefix, int count, MonotonicTime deadline,
+                Done<std::vector<int>> done) override {
+    honest_.FindHeld(prefix, count - 1, deadline, std::move(done));
+  }
+};
+
 class AnswersTwice final : public Liar {
  public:
   using Liar::Liar;
@@ -472,6 +481,7 @@ TEST(LyingBackends, AreCaughtByWhatTheyBreak) {
   EXPECT_THAT(Broken<ReleasesABrokenLease>(),
               ElementsAre("ABrokenLeaseEndsAtItsExpiry"));
   EXPECT_THAT(Broken<IgnoresThePrefix>(), ElementsAre("ListsWhatIsHeld"));
+  EXPECT_THAT(Broken<MissesTheLastSlot>(), ElementsAre("FindsEachHeldSlot"));
   EXPECT_THAT(Broken<CutsNames>(), ElementsAre("AnyName"));
 }
 

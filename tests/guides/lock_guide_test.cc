@@ -137,6 +137,22 @@ TEST_F(LockGuideTest, AJobRunsOnce) {
   EXPECT_EQ(ReportLines(), 1);
 }
 
+TEST_F(LockGuideTest, ADailyJobRunsOnce) {
+  int runs = 0;
+  const auto work = [&](const HeldLock& held) {
+    ++runs;
+    return held.CheckHeld();
+  };
+  for (const bool is_first : {true, false}) {
+    // [daily]
+    const absl::StatusOr<bool> ran_here =
+        locks.RunAtMostEvery("report", absl::Hours(20), absl::Minutes(5), work);
+    // [/daily]
+    EXPECT_EQ(ran_here.value(), is_first);
+  }
+  EXPECT_EQ(runs, 1);
+}
+
 TEST_F(LockGuideTest, APermitFencesOnlyItsSlot) {
   const auto use_gpu = [this](int slot, FencingToken token) {
     absl::Status status = Exec(db, "BEGIN IMMEDIATE");

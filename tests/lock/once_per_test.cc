@@ -223,7 +223,8 @@ TEST_F(OncePerTest, CostsWhatTheGuideSays) {
   EXPECT_TRUE(Runs(100));
   flaky_.calls.clear();
   EXPECT_TRUE(Runs(101));
-  EXPECT_THAT(std::exchange(flaky_.calls, {}), SizeIs(7));
+  EXPECT_THAT(std::exchange(flaky_.calls, {}),
+              SizeIs(flaky_.traits.fair ? 9 : 7));
   EXPECT_FALSE(Runs(101));
   EXPECT_THAT(flaky_.calls, SizeIs(5));
 }
@@ -265,6 +266,33 @@ TEST_F(OncePerTest, BadArgumentsAreNamed) {
     EXPECT_THAT(error(), HasSubstr("it must be 1s to 8736h"));
   }
   EXPECT_THAT(flaky_.calls, IsEmpty());
+}
+
+TEST_F(OncePerTest, O5_LateWritesBlockAJobForATtlAtMost) {
+  EXPECT_TRUE(Runs(99));
+  ForMarks(Op::kAcquire, Fate::kHoldRequest);
+  for (const int hour : {100, 101}) {
+    EXPECT_FALSE(Await(Begin(hour)).ok());
+    executor_.RunUntilIdle();
+  }
+  flaky_.fate = nullptr;
+  for (int hour = 102; flaky_.held() > 0; ++hour) {
+    Await(Begin(hour)).IgnoreError();
+    flaky_.DeliverHeld();
+  }
+  executor_.AdvanceBy(absl::Seconds(16));
+  for (int hour = 200; hour < 204; ++hour) EXPECT_TRUE(Runs(hour));
+  EXPECT_FALSE(Runs(99));
+}
+
+TEST_F(OncePerTest, WaitersWithAnExplicitTimeAllRun) {
+  std::optional<Lease> hung = Running(100);
+  const Tried first = Begin(101);
+  const Tried second = Begin(102);
+  executor_.AdvanceBy(absl::Minutes(2));
+  hung.reset();
+  EXPECT_TRUE(Await(first).value().has_value());
+  EXPECT_TRUE(Await(second).value().has_value());
 }
 
 }  // namespace

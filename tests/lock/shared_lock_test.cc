@@ -2,6 +2,7 @@
 //
 // Shared locks and semaphores. The labels are those of shared_machine.h.
 
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <set>
@@ -108,6 +109,7 @@ TEST_F(SharedLockTest, G3_AWriterWaitsForAReaderInAnySlot) {
 }
 
 TEST_F(SharedLockTest, AWriterThatIsRefusedStillTriesEverySlot) {
+  flaky_.finds_held = false;
   const Lease reader = Await(Share()).value();
   flaky_.calls.clear();
   EXPECT_FALSE(Await(Write(kNoWait)).ok());
@@ -232,6 +234,9 @@ TEST_F(SharedLockTest, CostsWhatTheGuideSays) {
   };
   EXPECT_EQ(requests([&] { return Start(*client_, "plain", kLong); }), 2U);
   EXPECT_EQ(requests([&] { return Share(); }), 4U);
+  EXPECT_EQ(requests([&] { return Share(4); }), 6U);
+  EXPECT_EQ(requests([&] { return Write(); }), 3U);
+  flaky_.finds_held = false;
   EXPECT_EQ(requests([&] { return Write(); }), 130U);
 }
 
@@ -284,6 +289,69 @@ TEST_F(SharedLockTest, BadArgumentsAreNamed) {
   EXPECT_THAT(error(1, longest), HasSubstr("512 bytes; it must have 1 to 509"));
   EXPECT_THAT(flaky_.calls, IsEmpty());
   EXPECT_TRUE(Await(Start(*client_, longest, kLong)).ok()) << "a plain lock";
+}
+
+TEST_F(SharedLockTest, AWaiterWithASmallerLimitBlocksNoFreeSlot) {
+  const Lease holder = Await(Share(1)).value();
+  const Locked old_limit = Share(1);
+  EXPECT_TRUE(StillWaits(old_limit));
+  EXPECT_GT(Await(Share(4, kNoWait)).value().slot(), 0);
+}
+
+TEST_F(SharedLockTest, TheLastFreePermitIsFoundWithOneRead) {
+  std::vector<Lease> leases;
+  leases.reserve(63);
+  while (leases.size() < 63) leases.push_back(Await(Share()).value());
+  flaky_.calls.clear();
+  const Lease last = Await(Share()).value();
+  EXPECT_LE(flaky_.Count(Op::kAcquire), 3U);
+  EXPECT_LE(flaky_.Count(Op::kFindHeld), 1U);
+}
+
+TEST_F(SharedLockTest, AnIdleWaiterMakesAtMostTwoRequestsASecond) {
+  const auto other = LockClient::Create(&executor_, &memory_, "b", {}).value();
+  std::vector<Lease> leases;
+  leases.reserve(64);
+  for (const int limit : {4, 64, 0}) {
+    while (static_cast<int>(leases.size()) < limit)
+      leases.push_back(Await(Share(limit, kLong, other.get())).value());
+    const Locked waiter = limit == 0 ? Write() : Share(limit);
+    EXPECT_TRUE(StillWaits(waiter));
+    flaky_.calls.clear();
+    executor_.AdvanceBy(absl::Seconds(100));
+    EXPECT_LE(flaky_.calls.size() - flaky_.Count(Op::kAwait), 200U) << limit;
+    EXPECT_FALSE(Await(waiter).ok());
+  }
+}
+
+// The gate is free between two permits, also while callers wait for them.
+TEST_F(SharedLockTest, AWriterPassesTheCallersThatWaitForAPermit) {
+  std::optional<Lease> holder = Await(Share(1)).value();
+  const Locked first = Share(1);
+  const Locked second = Share(1);
+  EXPECT_TRUE(StillWaits(first));
+  const Locked writer = Write();
+  EXPECT_TRUE(StillWaits(writer));
+  holder.reset();
+  const Lease written = Await(writer).value();
+  EXPECT_FALSE(first->has_value() || second->has_value());
+}
+
+TEST_F(SharedLockTest, ABurstOfTriesOnASlowStoreGetsAllPermits) {
+  flaky_.fate = [](Op) { return Fate::kHoldReply; };
+  std::vector<Locked> tries;
+  tries.reserve(60);
+  for (int i = 0; i < 60; ++i) tries.push_back(Share(64, kNoWait));
+  for (int step = 0; step < 200; ++step) {
+    for (size_t held = flaky_.held(); held > 0; --held) flaky_.DeliverHeld();
+    executor_.AdvanceBy(absl::Milliseconds(20));
+  }
+  flaky_.fate = nullptr;
+  while (flaky_.held() > 0) flaky_.DeliverHeld();
+  std::vector<Lease> leases;
+  leases.reserve(60);
+  for (const Locked& each : tries) leases.push_back(Await(each).value());
+  EXPECT_EQ(Held().size(), 60U);
 }
 
 }  // namespace

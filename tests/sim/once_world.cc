@@ -4,7 +4,9 @@
 //
 // - Once: no period runs twice; with until_success, none runs after a success.
 // - Skipped: a period is skipped only if another call may have used it up.
+// - Interval: two runs of a job with an interval start that far apart.
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -15,7 +17,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "tests/sim/history.h"
@@ -32,6 +33,7 @@ class OnceWorld final : public ModesWorld {
 
  private:
   void Contend(Process* process) override {
+    if (has_interval_) return ContendWithInterval(process);
     const auto skew = static_cast<int64_t>(is_calm() ? 6 : Draw("skew", 7));
     const int64_t period = absl::ToInt64Seconds(sim().Elapsed()) + skew;
     ++open_calls_[period];
@@ -40,7 +42,6 @@ class OnceWorld final : public ModesWorld {
         [this, process, period, had_succeeded = succeeded_.count(period) > 0](
             absl::StatusOr<std::optional<Lease>> taken) {
           if (!GoesOn(*process, taken.status())) return;
-          ExcuseIfBlocked(*process, taken.status());
           if (!taken.ok()) return Rest(process);
           std::optional<Lease>& lease = *taken;
           if (!lease.has_value()) return OnSkipped(process, period);
@@ -53,11 +54,24 @@ class OnceWorld final : public ModesWorld {
         {until_success_, absl::FromUnixSeconds(period)});
   }
 
-  // A limit in the guide: late writes can block the mark's places for a day.
-  // Only a queue keeps them, and registers have none.
-  void ExcuseIfBlocked(const Process& process, const absl::Status& status) {
-    if (!plan().cas && absl::StrContains(status.message(), "block the leases"))
-      HadTurn(process);
+  // All hosts have the right time, as with a store's clock.
+  void ContendWithInterval(Process* process) {
+    const absl::Duration called = sim().Elapsed();
+    process->client->LockAtMostEveryAsync(
+        "job", absl::Seconds(1), DrawTimeout(),
+        [this, process, called](absl::StatusOr<std::optional<Lease>> taken) {
+          if (!GoesOn(*process, taken.status())) return;
+          std::optional<Lease> lease = std::move(taken).value_or(std::nullopt);
+          if (!lease.has_value()) return Rest(process);
+          process->lease = std::make_shared<Lease>(*std::move(lease));
+          // Each run has started between its call and now. Clocks drift.
+          if (sim().Elapsed() - std::min(called, last_called_) <
+              absl::Milliseconds(500))
+            violations().Add("Interval", absl::FormatDuration(called));
+          last_called_ = called;
+          Work(process, 0);
+        },
+        {false, absl::UnixEpoch() + called});
   }
 
   void OnSkipped(Process* process, int64_t period) {
@@ -84,6 +98,8 @@ class OnceWorld final : public ModesWorld {
   }
 
   const bool until_success_ = Draw("until success", 3) == 0;
+  const bool has_interval_ = Draw("interval", 4) == 0;
+  absl::Duration last_called_ = -absl::InfiniteDuration();
   std::map<int64_t, int> open_calls_;  // All but those that were skipped.
   std::set<int64_t> ran_;
   std::set<int64_t> worked_;

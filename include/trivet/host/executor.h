@@ -22,6 +22,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+namespace internal {
+class Ending;
+}  // namespace internal
+
 class TRIVET_EXPORT Executor {
  public:
   using Task = absl::AnyInvocable<void() &&>;
@@ -59,6 +63,9 @@ class TRIVET_EXPORT Executor {
   // ShardNode, Coordinator and Participant holds the result until it is
   // destroyed.
   virtual std::shared_ptr<void> KeepRunning() { return nullptr; }
+
+  // For trivet's own executors that may end before a LockClient.
+  virtual internal::Ending* ending() { return nullptr; }
 };
 
 TRIVET_NAMESPACE_END

@@ -46,6 +46,8 @@
 
 #include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "trivet/config.h"
@@ -75,6 +77,8 @@ class TRIVET_EXPORT CasLockBackend : public LockBackend {
                Done<std::optional<LeaseHolder>> done) override;
   void BreakLease(const LeaseKey& key, FencingToken token,
                   MonotonicTime deadline, Done<bool> done) override;
+  void FindHeld(const std::string& prefix, int count, MonotonicTime deadline,
+                Done<std::vector<int>> done) override;
 
  private:
   class Impl;

@@ -76,6 +76,7 @@ class TRIVET_EXPORT LeaseMachine {
     MonotonicTime give_up_at;
     bool wait = true;                   // If false, makes one attempt only.
     bool finish_first_attempt = false;  // Also if it outlasts `give_up_at`.
+    absl::Duration poll = {};  // If longer, the pause between attempts.
   };
   struct Cancelled {};         // Stops acquiring; keeps a held lease.
   struct ReleaseRequested {};  // Stops acquiring, or releases.
@@ -208,6 +209,7 @@ class TRIVET_EXPORT LeaseMachine {
   uint64_t held_from_ = 0;     // The request that led to kHeld.
   uint64_t release_from_ = 0;  // Earlier releases do not count (L5).
   MonotonicTime give_up_at_;
+  absl::Duration poll_;
   std::vector<Sent> sent_;  // The newest unanswered requests.
   uint64_t progress_ = 0;
   uint64_t progress_before_ = 0;  // When the awaited request's timer was set.

@@ -44,6 +44,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
+#include "trivet/host/ending.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 
@@ -149,7 +150,8 @@ class TRIVET_EXPORT LockBackend {
 
   // Reports the held locks whose names start with `prefix`, in any order, as
   // Inspect would. The list is no snapshot. kResourceExhausted: there are more
-  // than kListedMax. The default reports kUnimplemented.
+  // than kListedMax. The marks of jobs do not count, and those beyond that many
+  // may be left out. The default reports kUnimplemented.
   static constexpr size_t kListedMax = 10'000;
   virtual void ListHeld(const std::string& prefix, MonotonicTime deadline,
                         Done<std::vector<HeldLease>> done);
@@ -167,6 +169,27 @@ class TRIVET_EXPORT LockBackend {
   // LockClient waits beyond `deadline` while the number changes. It must not
   // block or call trivet. The default never changes.
   virtual uint64_t Progress() const { return 0; }
+
+  // Of the locks `prefix`0 to `prefix`N, where N is `count` - 1, reports the
+  // numbers of those that may be held, in any order. It must show every grant
+  // that completed before this call and has not ended. With the default,
+  // kUnimplemented, callers of a shared lock acquire each slot instead.
+  virtual void FindHeld(const std::string& prefix, int count,
+                        MonotonicTime deadline, Done<std::vector<int>> done);
+
+  // Reports the time of day on the server that has `key.lock`. With the
+  // default, kUnimplemented, LockAtMostEvery uses the caller's clock.
+  virtual void ReadClock(const LeaseKey& key, MonotonicTime deadline,
+                         Done<absl::Time> done);
+
+ protected:
+  // Call it first in a destructor. A LockClient that still uses this backend
+  // then releases its leases, and shuts down. Otherwise they only expire.
+  void ShutDownClients() { ending_.Announce(/*is_usable=*/true); }
+
+ private:
+  friend class LockClient;
+  internal::Ending ending_;
 };
 
 TRIVET_NAMESPACE_END

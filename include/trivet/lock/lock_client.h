@@ -99,13 +99,21 @@ class TRIVET_EXPORT Lease {
   // lease stays held and renewed. REQUIRES: !why.ok().
   void CountAsLost(absl::Status why);
 
-  // Records that the period's work has succeeded, for a lease from LockOncePer
-  // with `until_success`. Call it before the release. For any other held lease
-  // it does nothing. Retries for up to a ttl, and fails with kUnavailable, the
-  // backend's permanent error, or kFailedPrecondition if the lease has ended.
-  // After an error, another caller may repeat the work.
+  // Records that a job has succeeded, for a lease from LockOncePer or
+  // LockAtMostEvery. Call it before the release. For any other held lease it
+  // does nothing. With `until_success` it retries for up to a ttl, and fails
+  // with kUnavailable, the backend's permanent error, or kFailedPrecondition if
+  // the lease has ended. After an error, another caller may repeat the work.
+  // Without that option only operators see the record, so its errors are
+  // ignored.
   void MarkDoneAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status MarkDone();  // REQUIRES: executor->MayBlock().
+
+  // The same for a job that has failed, only for operators. The record keeps
+  // about 24 characters of `cause`.
+  void MarkFailedAsync(std::string_view cause,
+                       absl::AnyInvocable<void(absl::Status) &&> done);
+  absl::Status MarkFailed(std::string_view cause);
 
   // Releases the lease, which no longer counts as held after this call. `done`
   // receives OK, also if the lease had already ended. If the backend does not
@@ -120,6 +128,13 @@ class TRIVET_EXPORT Lease {
   auto MarkDoneAsync(const Token& token) {
     return token.template Start<absl::Status>(
         [this](auto done) { this->MarkDoneAsync(std::move(done)); });
+  }
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto MarkFailedAsync(std::string_view cause, const Token& token) {
+    return token.template Start<absl::Status>(
+        [this, text = std::string(cause)](auto done) {
+          this->MarkFailedAsync(text, std::move(done));
+        });
   }
   template <typename Token, typename = typename Token::IsCompletionToken>
   auto ReleaseAsync(const Token& token) {
@@ -176,6 +191,9 @@ class TRIVET_EXPORT LockClient {
   static absl::StatusOr<std::unique_ptr<LockClient>> Create(
       Executor* executor, LockBackend* backend, std::string owner,
       LockClientOptions options);
+
+  // A client also shuts down like this if its AsioExecutor, its io_context or
+  // one of trivet's backends is destroyed first. Later calls fail.
   ~LockClient();
 
   // Waits up to `timeout` for `lock`. A zero timeout makes one attempt. The
@@ -200,8 +218,9 @@ class TRIVET_EXPORT LockClient {
 
   // Waits up to `timeout` to share `lock` with at most `limit` - 1 others,
   // while no lease from LockAsync holds it. If callers pass different limits,
-  // the largest bounds their total. The call waits at least a second for other
-  // callers that are being admitted. It fails like LockAsync, and:
+  // the largest bounds their total. Even with less time, the call waits for
+  // other callers that are being admitted, until none has been for a second. It
+  // fails like LockAsync, and:
   //   kInvalidArgument   The name does not end in "#shared", or `limit` is not
   //                      1 to kSharedHoldersMax.
   Waiting LockSharedAsync(std::string_view lock, absl::Duration timeout,
@@ -213,13 +232,15 @@ class TRIVET_EXPORT LockClient {
   // Takes `lock` for a job that runs once in each `period`. The result is
   // nullopt if that period is done; an observer sees a wait that gave up with
   // kAlreadyExists. The call waits up to `timeout` for the lock, but at least a
-  // second, and then up to a ttl for the job's record. It fails like LockAsync,
-  // and:
+  // second, and then up to a ttl for the job's record. A waiter also gets
+  // nullopt once a caller for a later period waits or has run, unless it has
+  // set OnceOptions::at. It fails like LockAsync, and:
   //   kInvalidArgument   `period` is not whole seconds from 1 s to 364 days, or
   //                      the name ends in "#shared".
   //   kUnimplemented     The backend lacks Inspect, fencing tokens, or leases
   //                      of more than a day.
-  //   kOutOfRange        The period is older than the job's record.
+  //   kOutOfRange        The period is older than the job's record, and `at` is
+  //                      set or the store's clock is later.
   //   kAborted           The record's write has an unknown outcome, so the
   //                      period may be used up. A cancellation can do that too.
   Waiting LockOncePerAsync(std::string_view lock, absl::Duration period,
@@ -229,7 +250,28 @@ class TRIVET_EXPORT LockClient {
       std::string_view lock, absl::Duration period, absl::Duration timeout,
       const OnceOptions& options = {});
 
+  // Like LockOncePer, but the result is nullopt if a run started less than
+  // `interval` ago. That is measured on the store's clock, if the backend has
+  // ReadClock; and otherwise from OnceOptions::at. All intervals are one job.
+  Waiting LockAtMostEveryAsync(std::string_view lock, absl::Duration interval,
+                               absl::Duration timeout, TryLockDone done,
+                               const OnceOptions& options = {});
+  absl::StatusOr<std::optional<Lease>> LockAtMostEvery(
+      std::string_view lock, absl::Duration interval, absl::Duration timeout,
+      const OnceOptions& options = {});
+
   // These return a future or an awaitable; see trivet/host/completion.h.
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto LockAtMostEveryAsync(std::string_view lock, absl::Duration interval,
+                            absl::Duration timeout, const Token& token,
+                            const OnceOptions& options = {}) {
+    return token.template Start<absl::StatusOr<std::optional<Lease>>>(
+        [this, name = std::string(lock), interval, timeout,
+         options](TryLockDone done) {
+          return LockAtMostEveryAsync(name, interval, timeout, std::move(done),
+                                      options);
+        });
+  }
   template <typename Token, typename = typename Token::IsCompletionToken>
   auto LockAsync(std::string_view lock, absl::Duration timeout,
                  const Token& token) {

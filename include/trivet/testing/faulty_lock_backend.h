@@ -67,6 +67,10 @@ class TRIVET_EXPORT FaultyLockBackend : public LockBackend {
                 Done<std::vector<HeldLease>> done) override;
   void BreakLease(const LeaseKey& key, FencingToken token,
                   MonotonicTime deadline, Done<bool> done) override;
+  void FindHeld(const std::string& prefix, int count, MonotonicTime deadline,
+                Done<std::vector<int>> done) override;
+  void ReadClock(const LeaseKey& key, MonotonicTime deadline,
+                 Done<absl::Time> done) override;
 
  private:
   template <typename T, typename Send>

@@ -290,7 +290,7 @@ absl::StatusOr<std::unique_ptr<EtcdLockBackend>> EtcdLockBackend::Open(
 EtcdLockBackend::EtcdLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
-EtcdLockBackend::~EtcdLockBackend() = default;
+EtcdLockBackend::~EtcdLockBackend() { ShutDownClients(); }
 
 uint64_t EtcdLockBackend::Progress() const {
   return impl_->client()->progress();
@@ -343,6 +343,13 @@ void EtcdLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
   absl::Status valid = impl_->CheckName(key.lock);
   if (!valid.ok()) return std::move(done)(std::move(valid));
   internal::BreakEtcdLease(impl_->client(), impl_->QueueOf(key), token,
+                           std::move(done));
+}
+
+void EtcdLockBackend::FindHeld(const std::string& prefix, int count,
+                               MonotonicTime, Done<std::vector<int>> done) {
+  if (impl_->IsForked()) return std::move(done)(impl_->CheckNotForked());
+  internal::FindEtcdLeases(impl_->client(), impl_->prefix(), prefix, count,
                            std::move(done));
 }
 

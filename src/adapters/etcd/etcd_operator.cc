@@ -61,10 +61,11 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
       if (entry.lease() == 0 || queue.size() <= root.size() + 1) continue;
       std::string lock = PercentDecoded(
           queue.substr(root.size(), queue.size() - root.size() - 1));
-      if (EtcdQueue(root, lock).begin == queue) locks.insert(std::move(lock));
+      if (EtcdQueue(root, lock).begin == queue && locks.count(lock) == 0 &&
+          limit.Admit(lock))
+        locks.insert(std::move(lock));
     }
-    if (absl::Status fits = CheckListed(locks.size()); !fits.ok())
-      return std::move(done)(fits);
+    if (!limit.status().ok()) return std::move(done)(limit.status());
     if (!page.more() || page.kvs().empty()) return ReadHolder();
     ReadKeys(page.kvs().rbegin()->key() + '\0');
   }
@@ -95,6 +96,7 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
   std::string root;
   std::string end;
   LockBackend::Done<std::vector<HeldLease>> done;
+  ListLimit limit;
   std::set<std::string> locks;
   std::vector<HeldLease> held;
 };
@@ -120,6 +122,31 @@ void ListEtcdLeases(EtcdClient* client, const std::string& root,
   listing->end = EndOfPrefix(begin);
   listing->done = std::move(done);
   listing->ReadKeys(begin);
+}
+
+// An entry that only waits counts too, because it may be granted unseen.
+void FindEtcdLeases(EtcdClient* client, const std::string& root,
+                    const std::string& prefix, int count,
+                    LockBackend::Done<std::vector<int>> done) {
+  std::string begin = EtcdQueue(root, prefix).begin;
+  begin.pop_back();
+  trivet_etcd::RangeRequest request;
+  request.set_key(begin + "0");
+  request.set_range_end(begin + ":");  // It follows '9'.
+  request.set_keys_only(true);
+  client->Send<RangeResponse>(
+      EtcdClient::kRange, request,
+      [begin, count, done = std::move(done)](
+          const absl::StatusOr<RangeResponse>& range) mutable {
+        if (!range.ok()) return std::move(done)(range.status());
+        std::vector<int> numbers;
+        for (const trivet_etcd::KeyValue& entry : range->kvs()) {
+          const std::string& key = entry.key();
+          AddNumberOf(key.substr(0, key.find('/', begin.size())), begin, count,
+                      &numbers);
+        }
+        std::move(done)(std::move(numbers));
+      });
 }
 
 void BreakEtcdLease(EtcdClient* client, const EtcdQueue& queue,

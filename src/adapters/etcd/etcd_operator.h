@@ -24,6 +24,9 @@ void ListEtcdLeases(EtcdClient* client, const std::string& root,
                     const std::string& prefix,
                     LockBackend::Done<std::vector<HeldLease>> done);
 
+void FindEtcdLeases(EtcdClient* client, const std::string& root,
+                    const std::string& prefix, int count,
+                    LockBackend::Done<std::vector<int>> done);
 void BreakEtcdLease(EtcdClient* client, const EtcdQueue& queue,
                     FencingToken token, LockBackend::Done<bool> done);
 

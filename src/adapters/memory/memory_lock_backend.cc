@@ -321,7 +321,10 @@ void MemoryLockBackend::Impl::Close() {
 MemoryLockBackend::MemoryLockBackend(Executor* executor)
     : impl_(new Impl(executor)) {}
 
-MemoryLockBackend::~MemoryLockBackend() { impl_->Close(); }
+MemoryLockBackend::~MemoryLockBackend() {
+  ShutDownClients();
+  impl_->Close();
+}
 
 LockBackendTraits MemoryLockBackend::Traits() const {
   LockBackendTraits traits;
@@ -374,8 +377,9 @@ void MemoryLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
 void MemoryLockBackend::ListHeld(const std::string& prefix, MonotonicTime,
                                  Done<std::vector<HeldLease>> done) {
   std::vector<HeldLease> held = impl_->ListHeld(prefix);
-  const absl::Status fits = internal::CheckListed(held.size());
-  if (!fits.ok()) return std::move(done)(fits);
+  internal::ListLimit limit;
+  for (const HeldLease& lease : held) limit.Admit(lease.lock);
+  if (!limit.status().ok()) return std::move(done)(limit.status());
   std::move(done)(std::move(held));
 }
 
@@ -384,6 +388,13 @@ void MemoryLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
   const absl::Status valid = internal::CheckLockName(Traits(), key.lock);
   if (!valid.ok()) return std::move(done)(valid);
   std::move(done)(impl_->Break(key, token));
+}
+
+void MemoryLockBackend::FindHeld(const std::string& prefix, int count,
+                                 MonotonicTime deadline,
+                                 Done<std::vector<int>> done) {
+  MemoryLockBackend::ListHeld(
+      prefix, deadline, internal::ThenNumbers(prefix, count, std::move(done)));
 }
 
 TRIVET_NAMESPACE_END

@@ -84,8 +84,9 @@ std::string MysqlListSql(const std::string& prefix) {
   std::string last = prefix;
   last.resize(std::max(last.size(), kLeaseTable.key_size), '\xff');
   return LeaseSql(absl::StrCat(kSelectLease,
-                               "expires > $0 AND name BETWEEN $1 AND $2 LIMIT ",
-                               LockBackend::kListedMax + 1),
+                               "expires > $0 AND name BETWEEN $1 AND $2 ORDER "
+                               "BY LOCATE('#once.', name) > 0 LIMIT ",
+                               2 * LockBackend::kListedMax + 1),
                   {prefix, last, ""});
 }
 std::string MysqlBreakSql(const std::string& lock, FencingToken token) {

@@ -55,8 +55,7 @@ absl::StatusOr<Grant> AcquireOn(MysqlConnection& mysql, const LeaseKey& key,
 // Reads the rows of MysqlInspectSql or MysqlListSql.
 absl::StatusOr<std::vector<HeldLease>> HeldIn(const MysqlReply& reply) {
   if (!reply.status.ok()) return reply.status;
-  if (absl::Status fits = CheckListed(reply.rows.size()); !fits.ok())
-    return fits;
+  ListLimit limit;
   std::vector<HeldLease> held;
   for (const std::vector<std::string>& row : reply.rows) {
     uint64_t token = 0;
@@ -64,13 +63,14 @@ absl::StatusOr<std::vector<HeldLease>> HeldIn(const MysqlReply& reply) {
     if (row.size() != 6 || !absl::SimpleAtoi(row[2], &token) ||
         !absl::SimpleAtoi(row[4], &left))
       return absl::DataLossError("trivet_lease has an invalid row");
-    if (left <= 0) continue;
+    if (left <= 0 || !limit.Admit(row[5])) continue;
     held.push_back({row[5],
                     {row[1],
                      {0, token},
                      row[3] == kBrokenLeaseId,
                      absl::Microseconds(left)}});
   }
+  if (!limit.status().ok()) return limit.status();
   return held;
 }
 
@@ -78,6 +78,8 @@ class MysqlLocks final : public MysqlLockBackend {
  public:
   explicit MysqlLocks(std::shared_ptr<const MysqlTarget> target)
       : target_(std::move(target)) {}
+
+  ~MysqlLocks() override { ShutDownClients(); }
 
   LockBackendTraits Traits() const override {
     LockBackendTraits traits;
@@ -148,6 +150,29 @@ class MysqlLocks final : public MysqlLockBackend {
         });
   }
 
+  void FindHeld(const std::string& prefix, int count, MonotonicTime,
+                Done<std::vector<int>> done) override {
+    // In the lane of the gate, whose connection is open.
+    lanes_.Add(
+        prefix.substr(0, prefix.size() - 1),
+        [prefix](MysqlConnection& mysql) {
+          return HeldIn(mysql.Run(MysqlListSql(prefix)));
+        },
+        ThenNumbers(prefix, count, std::move(done)));
+  }
+
+  void ReadClock(const LeaseKey& key, MonotonicTime,
+                 Done<absl::Time> done) override {
+    lanes_.Add(
+        key.lock,
+        [](MysqlConnection& mysql) -> absl::StatusOr<absl::Time> {
+          const MysqlReply now = mysql.Run(absl::StrCat("SELECT ", kMysqlNow));
+          if (!now.status.ok()) return now.status;
+          return absl::FromUnixMicros(static_cast<int64_t>(now.Number(0)));
+        },
+        std::move(done));
+  }
+
   uint64_t Progress() const override { return lanes_.progress(); }
 
   std::vector<std::string> SafetyWarnings() const override {
@@ -165,7 +190,8 @@ class MysqlLocks final : public MysqlLockBackend {
 
   absl::Status SetUp(MysqlQuery& query, bool is_durable) {
     is_durable_ = is_durable;
-    return EnsureMysqlTable(query, kLeaseTable);
+    return EnsureMysqlTable(query, kLeaseTable,
+                            target_->options.create_lease_table);
   }
 
   const std::shared_ptr<const MysqlTarget> target_;
@@ -180,7 +206,9 @@ class MysqlLocks final : public MysqlLockBackend {
 
 absl::StatusOr<std::unique_ptr<MysqlLockBackend>> MysqlLockBackend::Open(
     const MysqlOptions& options) {
-  auto target = internal::MysqlTarget::Of(options);
+  using Use = internal::MysqlTarget::Use;
+  auto target = internal::MysqlTarget::Of(
+      options, options.create_lease_table ? Use::kStore : Use::kInspection);
   if (!target.ok()) return target.status();
   return std::make_unique<internal::MysqlLocks>(*std::move(target));
 }

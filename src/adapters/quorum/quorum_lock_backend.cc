@@ -518,6 +518,7 @@ QuorumLockBackend::QuorumLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
 QuorumLockBackend::~QuorumLockBackend() {
+  ShutDownClients();
   if (!impl_->IsForked()) impl_->Close();
 }
 

@@ -107,6 +107,29 @@ absl::StatusOr<std::optional<LeaseHolder>> ParseHolder(
   return holder;
 }
 
+absl::StatusOr<std::vector<int>> ParseNumbers(const redisReply& reply) {
+  const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
+  if (parts.empty() || internal::IntOf(*parts[0]) != 1)
+    return InvalidReplyError();
+  std::vector<int> numbers;
+  for (const redisReply* const part : parts.subspan(1)) {
+    const std::optional<int64_t> number = internal::IntOf(*part);
+    if (!number.has_value()) return InvalidReplyError();
+    numbers.push_back(static_cast<int>(*number));
+  }
+  return numbers;
+}
+
+absl::StatusOr<absl::Time> ParseTime(const redisReply& reply) {
+  const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
+  if (parts.size() != 2) return InvalidReplyError();
+  const std::optional<uint64_t> seconds = internal::NumberIn(*parts[0]);
+  const std::optional<uint64_t> micros = internal::NumberIn(*parts[1]);
+  if (!seconds.has_value() || !micros.has_value()) return InvalidReplyError();
+  return absl::UnixEpoch() + absl::Seconds(*seconds) +
+         absl::Microseconds(*micros);
+}
+
 }  // namespace
 
 class RedisLockBackend::Impl : public internal::LeaseChecks {
@@ -196,7 +219,7 @@ absl::StatusOr<std::unique_ptr<RedisLockBackend>> RedisLockBackend::Open(
 RedisLockBackend::RedisLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
-RedisLockBackend::~RedisLockBackend() = default;
+RedisLockBackend::~RedisLockBackend() { ShutDownClients(); }
 
 uint64_t RedisLockBackend::Progress() const { return impl_->progress(); }
 
@@ -278,6 +301,41 @@ void RedisLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
         return internal::IntOf(*parts[0]) == 1;
       },
       std::move(done));
+}
+
+void RedisLockBackend::FindHeld(const std::string& prefix, int count,
+                                MonotonicTime deadline,
+                                Done<std::vector<int>> done) {
+  if (impl_->IsForked()) return std::move(done)(impl_->CheckNotForked());
+  std::vector<std::string> names;
+  std::vector<std::string> keys;
+  bool are_together = count > 0;
+  for (int i = 0; i < count; ++i) {
+    names.push_back(absl::StrCat(prefix, i));
+    keys.push_back(impl_->keys().Of(names.back(), 2)[0]);
+    are_together = are_together && (!impl_->keys().cluster ||
+                                    internal::RedisSlotOf(keys.back()) ==
+                                        internal::RedisSlotOf(keys[0]));
+  }
+  if (!are_together) {
+    return internal::InspectAll(
+        this, names, deadline,
+        internal::ThenNumbers(prefix, count, std::move(done)));
+  }
+  impl_->router().Run(internal::FindHeldScript(), std::move(keys),
+                      {/*lease_id=*/""}, absl::InfiniteDuration(),
+                      [done = std::move(done)](
+                          const absl::StatusOr<RedisReply>& reply) mutable {
+                        if (!reply.ok()) return std::move(done)(reply.status());
+                        std::move(done)(ParseNumbers(**reply));
+                      });
+}
+
+void RedisLockBackend::ReadClock(const LeaseKey& key, MonotonicTime,
+                                 Done<absl::Time> done) {
+  impl_->Run<absl::Time>(impl_->CheckName(key.lock), internal::ClockScript(),
+                         key.lock, {/*lease_id=*/""}, ParseTime,
+                         std::move(done));
 }
 
 TRIVET_NAMESPACE_END

@@ -44,11 +44,11 @@ struct RedisScan : std::enable_shared_from_this<RedisScan> {
     if (!cursor.has_value())
       return std::move(done)(absl::DataLossError("Redis: invalid SCAN reply"));
     for (const redisReply* const key : words.subspan(1)) {
-      if (auto lock = keys->LockOf(TextOf(*key).value_or("")))
+      auto lock = keys->LockOf(TextOf(*key).value_or(""));
+      if (lock.has_value() && locks.count(*lock) == 0 && limit.Admit(*lock))
         locks.insert(*std::move(lock));
     }
-    if (absl::Status fits = CheckListed(locks.size()); !fits.ok())
-      return std::move(done)(fits);
+    if (!limit.status().ok()) return std::move(done)(limit.status());
     if (*cursor != "0") return ReadPage(std::string(*cursor));
     if (master == 0) slots = router->SlotOfEachMaster();
     if (++master < slots.size()) return ReadPage("0");
@@ -60,7 +60,8 @@ struct RedisScan : std::enable_shared_from_this<RedisScan> {
   std::string pattern;
   LockBackend::Done<std::vector<std::string>> done;
   std::vector<int> slots = {0};
-  size_t master = 0;            // In `slots`.
+  size_t master = 0;  // In `slots`.
+  ListLimit limit;
   std::set<std::string> locks;  // SCAN can repeat a key.
 };
 

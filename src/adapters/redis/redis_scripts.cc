@@ -141,6 +141,25 @@ return {page[1], unpack(page[2])}
 )lua",
                                      /*keys=*/1};
 
+constexpr RedisScript kFindHeldScript = {
+    "aa638ef264df84c848b64a327707f38d27ee6e90",
+    R"lua(#!lua flags=no-writes
+local found = {1}
+for i, key in ipairs(KEYS) do
+  if redis.call('PTTL', key) ~= -2 then found[#found + 1] = i - 1 end
+end
+return found
+)lua",
+    /*keys=*/0};
+
+constexpr RedisScript kClockScript = {
+    "a6ecd5a089a0705740f3ae8b6970a809b257cc82",
+    R"lua(#!lua flags=no-writes
+local time = redis.call('TIME')
+return {time[1], time[2]}
+)lua",
+    /*keys=*/2};
+
 }  // namespace
 
 const RedisScript& AcquireScript() { return kAcquireScript; }
@@ -149,6 +168,8 @@ const RedisScript& ReleaseScript() { return kReleaseScript; }
 const RedisScript& InspectScript() { return kInspectScript; }
 const RedisScript& BreakScript() { return kBreakScript; }
 const RedisScript& ScanScript() { return kScanScript; }
+const RedisScript& FindHeldScript() { return kFindHeldScript; }
+const RedisScript& ClockScript() { return kClockScript; }
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

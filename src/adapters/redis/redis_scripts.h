@@ -54,6 +54,13 @@ TRIVET_EXPORT const RedisScript& BreakScript();
 // pattern, as for SCAN. Returns {the next cursor, keys...}.
 TRIVET_EXPORT const RedisScript& ScanScript();
 
+// Read-only. Its keys are any number of leases. Returns {1, the indexes of
+// those that exist...}.
+TRIVET_EXPORT const RedisScript& FindHeldScript();
+
+// Read-only. Returns {seconds, microseconds}.
+TRIVET_EXPORT const RedisScript& ClockScript();
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

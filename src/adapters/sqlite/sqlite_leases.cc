@@ -206,7 +206,8 @@ absl::StatusOr<std::optional<LeaseHolder>> SqliteLeases::Inspect(
 absl::StatusOr<std::vector<HeldLease>> SqliteLeases::ListHeld(
     const std::string& prefix) {
   std::vector<HeldLease> held;
-  for (std::string lock = prefix; CheckListed(held.size()).ok(); lock += '\0') {
+  ListLimit limit;
+  for (std::string lock = prefix; limit.status().ok(); lock += '\0') {
     auto next = database_->Run(
         "SELECT lock FROM trivet_lease WHERE lock >= ?1 AND "
         "length(lease_id) > 0 ORDER BY lock LIMIT 1",
@@ -217,10 +218,10 @@ absl::StatusOr<std::vector<HeldLease>> SqliteLeases::ListHeld(
     if (lock.compare(0, prefix.size(), prefix) != 0) return held;
     const auto holder = Inspect({lock, "", ""});
     if (!holder.ok()) return holder.status();
-    if (const std::optional<LeaseHolder>& live = *holder)
-      held.push_back({lock, *live});
+    const std::optional<LeaseHolder>& live = *holder;
+    if (live.has_value() && limit.Admit(lock)) held.push_back({lock, *live});
   }
-  return CheckListed(held.size());
+  return limit.status();
 }
 
 absl::StatusOr<bool> SqliteLeases::Break(const LeaseKey& key,

@@ -153,6 +153,7 @@ SqliteLockBackend::SqliteLockBackend(std::shared_ptr<Impl> impl)
 
 SqliteLockBackend::~SqliteLockBackend() {
   if (impl_->IsForked()) return;
+  ShutDownClients();
   impl_->notifications().Stop();
   impl_->worker().Stop();
 }
@@ -227,6 +228,13 @@ void SqliteLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
         return impl_->leases().Break(key, token);
       },
       std::move(done));
+}
+
+void SqliteLockBackend::FindHeld(const std::string& prefix, int count,
+                                 MonotonicTime deadline,
+                                 Done<std::vector<int>> done) {
+  SqliteLockBackend::ListHeld(
+      prefix, deadline, internal::ThenNumbers(prefix, count, std::move(done)));
 }
 
 TRIVET_NAMESPACE_END

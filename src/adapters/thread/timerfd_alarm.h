@@ -44,13 +44,16 @@ class TimerfdAlarm {
 
   // Replaces the time of the alarm. It rings at once if `when` has passed.
   void Set(MonotonicTime when) const {
-    const absl::Duration since_origin =
-        std::max(when - MonotonicTime(), absl::Nanoseconds(1));
+    // The time is relative, because libfaketime shifts an absolute one.
+    timespec now = {};
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    const absl::Duration left = std::max(
+        when - MonotonicTime::FromOrigin(absl::DurationFromTimespec(now)),
+        absl::Nanoseconds(1));
     itimerspec alarm = {};
-    if (since_origin != absl::InfiniteDuration()) {
-      alarm.it_value = absl::ToTimespec(since_origin);
-    }
-    const int set = timerfd_settime(fd_, TFD_TIMER_ABSTIME, &alarm, nullptr);
+    if (left != absl::InfiniteDuration())
+      alarm.it_value = absl::ToTimespec(left);
+    const int set = timerfd_settime(fd_, 0, &alarm, nullptr);
     TRIVET_INVARIANT(set == 0, "a timer is given a valid time");
   }
 

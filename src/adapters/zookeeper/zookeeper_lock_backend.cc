@@ -83,7 +83,7 @@ ZooKeeperLockBackend::Open(const ZooKeeperOptions& options) {
 ZooKeeperLockBackend::ZooKeeperLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
-ZooKeeperLockBackend::~ZooKeeperLockBackend() = default;
+ZooKeeperLockBackend::~ZooKeeperLockBackend() { ShutDownClients(); }
 
 uint64_t ZooKeeperLockBackend::Progress() const {
   return impl_->client().progress();

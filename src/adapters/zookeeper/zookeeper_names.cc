@@ -66,7 +66,9 @@ absl::StatusOr<std::vector<std::string>> LocksAmong(
         lock.size() <= LockBackendTraits().lock_name_max)
       locks.push_back(std::move(lock));
   }
-  if (absl::Status fits = CheckListed(locks.size()); !fits.ok()) return fits;
+  ListLimit limit;
+  for (const std::string& lock : locks) limit.Admit(lock);
+  if (!limit.status().ok()) return limit.status();
   return locks;
 }
 

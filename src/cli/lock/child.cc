@@ -8,6 +8,7 @@
 #include <sys/poll.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -246,8 +247,11 @@ absl::Status Child::CheckProgram(const std::string& program) {
   for (const std::string& folder : folders) {
     const std::string file =
         folder.empty() ? program : absl::StrCat(folder, "/", program);
-    if (access(file.c_str(), X_OK) == 0) return absl::OkStatus();
-    if (errno == EACCES) error = EACCES;
+    struct stat info = {};
+    const bool may_run = access(file.c_str(), X_OK) == 0;
+    if (may_run && stat(file.c_str(), &info) == 0 && S_ISREG(info.st_mode))
+      return absl::OkStatus();
+    if (may_run || errno == EACCES) error = EACCES;
   }
   return CannotStart(program, error);
 }

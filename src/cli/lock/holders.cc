@@ -14,6 +14,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/cli/lock/lock_run.h"
@@ -32,23 +33,25 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace cli {
-namespace {
-
-absl::StatusOr<std::vector<ShownHolder>> Sorted(
-    const absl::StatusOr<std::vector<HeldLease>>& leases) {
-  if (!leases.ok()) return leases.status();
-  std::vector<ShownHolder> all(leases->begin(), leases->end());
+std::vector<ShownHolder> HolderStore::HoldersIn(
+    const std::vector<HeldLease>& leases) {
+  std::vector<ShownHolder> all;
+  for (const HeldLease& lease : leases) {
+    if (!internal::IsMarkName(lease.lock)) all.emplace_back(lease);
+  }
   std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
-    return std::tie(a.lock, a.slot) < std::tie(b.lock, b.slot);
+    return std::tie(a.lock, a.is_in_line, a.slot) <
+           std::tie(b.lock, b.is_in_line, b.slot);
   });
-  for (size_t i = 0; i + 1 < all.size(); ++i) {
-    all[i].is_waiting =
-        all[i].slot == internal::kNoSlot && all[i + 1].lock == all[i].lock;
+  for (size_t i = 0; i < all.size(); ++i) {
+    const bool precedes_slot = i + 1 < all.size() &&
+                               all[i + 1].lock == all[i].lock &&
+                               all[i + 1].slot != internal::kNoSlot;
+    all[i].is_waiting = all[i].is_in_line ||
+                        (all[i].slot == internal::kNoSlot && precedes_slot);
   }
   return all;
 }
-
-}  // namespace
 
 std::string ShownHolder::Foreigner() const {
   const std::string& name = holder.foreign_name;
@@ -74,9 +77,15 @@ int HolderStore::With(const StoreChoice& choice, std::ostream& out,
   if (!executor.ok()) return ReportError(reporter, executor.status());
   const absl::StatusOr<std::unique_ptr<LockBackend>> backend =
       OpenStore(choice, executor->get(), &reporter);
-  if (!backend.ok()) return ReportError(reporter, backend.status());
-  absl::Status status = use(HolderStore(backend->get(), executor->get()));
-  reporter.PrintWarnings(**backend);
+  absl::Status missing = backend.status();
+  if (!backend.ok() && !(absl::IsNotFound(missing) && choice.may_be_missing()))
+    return ReportError(reporter, missing);
+  absl::Status status = use(HolderStore(backend.ok() ? backend->get() : nullptr,
+                                        executor->get(), &missing));
+  if (backend.ok()) reporter.PrintWarnings(**backend);
+  if (!missing.ok())
+    reporter.Print(
+        absl::StrCat("note: there is no such store: ", missing.message()));
   if (!out.flush())
     status.Update(absl::DataLossError("the output could not be written"));
   return status.ok() ? 0 : ReportError(reporter, status);
@@ -90,28 +99,44 @@ absl::StatusOr<T> HolderStore::Call(Start start) const {
   });
 }
 
-absl::StatusOr<std::vector<ShownHolder>> HolderStore::Of(
-    const std::string& lock) const {
-  const auto names = internal::LeaseNamesOf(lock, backend_->Traits());
-  return Sorted(
-      Call<std::vector<HeldLease>>([&](MonotonicTime deadline, auto done) {
-        internal::InspectAll(backend_, names, deadline, std::move(done));
-      }));
+template <typename Start>
+absl::StatusOr<std::vector<HeldLease>> HolderStore::Read(Start start) const {
+  if (!missing_->ok()) return std::vector<HeldLease>();
+  auto leases = Call<std::vector<HeldLease>>(start);
+  if (!absl::IsNotFound(leases.status()) ||
+      !absl::StrContains(leases.status().message(), "there is no table"))
+    return leases;
+  *missing_ = leases.status();
+  return std::vector<HeldLease>();
 }
 
-absl::StatusOr<std::vector<ShownHolder>> HolderStore::Under(
-    const std::string& prefix) const {
-  auto leases =
-      Call<std::vector<HeldLease>>([&](MonotonicTime deadline, auto done) {
-        backend_->ListHeld(prefix, deadline, std::move(done));
-      });
+absl::StatusOr<std::vector<ShownHolder>> HolderStore::Of(
+    const std::string& lock) const {
+  const auto leases = Read([&](MonotonicTime deadline, auto done) {
+    auto names = internal::LeaseNamesOf(lock, backend_->Traits());
+    const bool is_shared = names.size() > 1;
+    for (int limit = 1; is_shared && limit < internal::kSlots; ++limit)
+      names.push_back(internal::LineName(lock, limit));
+    internal::InspectAll(backend_, names, deadline, std::move(done));
+  });
   if (!leases.ok()) return leases.status();
-  const auto is_mark = [](const HeldLease& lease) {
-    return internal::IsMarkName(lease.lock);
-  };
-  leases->erase(std::remove_if(leases->begin(), leases->end(), is_mark),
-                leases->end());
-  return Sorted(leases);
+  if (internal::IsMarkName(lock))
+    return std::vector<ShownHolder>(leases->begin(), leases->end());
+  return HoldersIn(*leases);
+}
+
+absl::StatusOr<std::vector<HeldLease>> HolderStore::Under(
+    const std::string& prefix) const {
+  return Read([&](MonotonicTime deadline, auto done) {
+    backend_->ListHeld(prefix, deadline, std::move(done));
+  });
+}
+
+absl::Status HolderStore::Release(const LeaseKey& key) const {
+  return Call<bool>([&](MonotonicTime deadline, auto done) {
+           backend_->Release(key, deadline, std::move(done));
+         })
+      .status();
 }
 
 absl::StatusOr<bool> HolderStore::Break(const HeldLease& lease) const {

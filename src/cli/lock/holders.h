@@ -33,7 +33,8 @@ struct ShownHolder : internal::Holding {
   // Returns its line in `trivet lock status`.
   std::string Line() const;
 
-  bool is_waiting = false;  // It has the gate, while others have slots.
+  bool is_waiting =
+      false;  // In a line, or at the gate while others have slots.
 };
 
 // An open store, with blocking calls. The holders are sorted by lock and slot.
@@ -46,22 +47,31 @@ class HolderStore {
 
   absl::StatusOr<std::vector<ShownHolder>> Of(const std::string& lock) const;
 
-  // Leaves out the marks of once-per-period jobs, which are no locks.
-  absl::StatusOr<std::vector<ShownHolder>> Under(
-      const std::string& prefix) const;
+  // The leases whose names start with `prefix`, as they are stored.
+  absl::StatusOr<std::vector<HeldLease>> Under(const std::string& prefix) const;
+
+  // Leaves out the marks of jobs, which are no locks.
+  static std::vector<ShownHolder> HoldersIn(
+      const std::vector<HeldLease>& leases);
 
   // As LockBackend::BreakLease.
   absl::StatusOr<bool> Break(const HeldLease& lease) const;
+  absl::Status Release(const LeaseKey& key) const;
 
  private:
-  HolderStore(LockBackend* backend, Executor* executor)
-      : backend_(backend), executor_(executor) {}
+  HolderStore(LockBackend* backend, Executor* executor, absl::Status* missing)
+      : backend_(backend), executor_(executor), missing_(missing) {}
+
+  // A store that does not exist yet has no leases.
+  template <typename Start>
+  absl::StatusOr<std::vector<HeldLease>> Read(Start start) const;
 
   template <typename T, typename Start>
   absl::StatusOr<T> Call(Start start) const;
 
-  LockBackend* const backend_;
+  LockBackend* const backend_;  // May be null if the store is missing.
   Executor* const executor_;
+  absl::Status* const missing_;  // Says what is, if anything.
 };
 
 }  // namespace cli

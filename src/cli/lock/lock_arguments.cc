@@ -15,9 +15,11 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/cli/lock/lock_break.h"
 #include "src/cli/lock/lock_help.h"
+#include "src/cli/lock/lock_reset.h"
 #include "src/cli/lock/lock_run.h"
 #include "src/cli/lock/lock_status.h"
 #include "src/cli/lock/store.h"
@@ -32,26 +34,59 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
-std::string StoreHelp() {
-  return "\nBackends:\n" + internal::BackendUrlHelp() + kDefaultStore;
+std::string StoreHelp() { return std::string(kBackendsHint) + kDefaultStore; }
+
+// CLI11 would follow a callback's own message with "Could not convert".
+// So the callbacks succeed, and leave their first error here for CheckOptions.
+std::string& BadValue() {
+  static auto* const error = new std::string();
+  return *error;
 }
 
-bool ReadDuration(const std::string& name, const std::string& text,
-                  absl::Duration* into) {
+void Refuse(const std::string& name, const std::string& text,
+            const std::string& advice) {
+  if (BadValue().empty())
+    BadValue() =
+        absl::StrCat(name, " ", Shown(WithoutPassword(text)), ": ", advice);
+}
+
+absl::Duration DurationOf(const std::string& name, const std::string& text) {
   const bool has_unit = text.find_first_not_of("0123456789.") != text.npos;
-  if (absl::ParseDuration(has_unit ? text : text + "s", into) &&
-      *into >= absl::ZeroDuration()) {
-    return true;
+  const size_t day = text.find('d');
+  const std::string rest = day == text.npos ? text : text.substr(day + 1);
+  absl::Duration days;
+  absl::Duration others;
+  const bool has_days = day != text.npos &&
+                        text.find_first_not_of("0123456789.") == day &&
+                        absl::ParseDuration(text.substr(0, day) + "h", &days);
+  const bool is_valid =
+      (day == text.npos || has_days) &&
+      ((has_days && rest.empty()) ||
+       absl::ParseDuration(has_unit ? rest : rest + "s", &others));
+  if (!is_valid || others < absl::ZeroDuration())
+    Refuse(name, text,
+           "use seconds (30) or a number with ms, s, m, h or d (1.5h)");
+  return 24 * days + others;
+}
+
+absl::Time TimeOf(const std::string& text) {
+  absl::Time time;
+  for (const char* const format :
+       {"%Y-%m-%dT%H:%M:%E*S%Ez", "%Y-%m-%d %H:%M:%E*S%Ez", "%Y-%m-%dT%H:%M%Ez",
+        "%Y-%m-%d", "@%s"}) {
+    if (absl::ParseTime(format, text, &time, nullptr)) return time;
   }
-  std::cerr << name << " " << Shown(WithoutPassword(text))
-            << ": use seconds (30) or a number with ms, s, m or h (1.5h)\n";
-  return false;
+  Refuse("--at", text,
+         "use 2027-01-04T02:30:00Z, 2027-01-04T02:30+01:00, a date in UTC, or "
+         "@SECONDS since 1970");
+  return time;
 }
 
 void AddDuration(CLI::App* app, const std::string& name,
                  const std::string& help, absl::Duration* into) {
   const auto take = [name, into](const std::vector<std::string>& texts) {
-    return ReadDuration(name, texts.back(), into);
+    *into = DurationOf(name, texts.back());
+    return true;
   };
   app->add_option(name, take, help)
       ->type_name("DURATION")
@@ -69,21 +104,20 @@ CLI::Option* AddNumber(CLI::App* app, const std::string& name,
         number <= max) {
       return true;
     }
-    std::cerr << name << " " << Shown(WithoutPassword(texts.back()))
-              << ": use a number from " << min << " to " << max << "\n";
-    return false;
+    Refuse(name, texts.back(),
+           absl::StrCat("use a number from ", min, " to ", max));
+    return true;
   };
   return app->add_option(name, take, help)->type_name("N");
 }
 
 void AddBackend(CLI::App* app, StoreChoice* store) {
-  CLI::Option* const url =
-      app->add_option("--backend", store->url, "URL of the store");
+  app->add_option("--backend", store->url, "URL of the store");
   app->add_flag("--all-users", store->all_users,
-                "Use the store that all users of this machine share")
-      ->excludes(url);
-  app->add_flag("-v,--verbose", store->verbose,
-                "Print connections, fail-overs and skipped servers");
+                "Use the store that all users of this machine share");
+  app->add_flag(
+      "-v,--verbose", store->verbose,
+      "Print connections, fail-overs, skipped servers and skipped runs");
 }
 
 std::string CheckBackend(const StoreChoice& store,
@@ -135,37 +169,70 @@ void TakeCommand(const CLI::App& parser, std::vector<std::string>* arguments,
   }
 }
 
+void AddSchedule(CLI::App* command, const std::string& name,
+                 const std::string& help, std::optional<absl::Duration>* into) {
+  const auto take = [name, into](const std::vector<std::string>& texts) {
+    const absl::Duration length = into->emplace(DurationOf(name, texts.back()));
+    if (length < absl::Seconds(1) || length > absl::Hours(24 * 364) ||
+        length != absl::Trunc(length, absl::Seconds(1)))
+      Refuse(name, texts.back(),
+             "use whole seconds from 1s to 8736h (364 days)");
+    return true;
+  };
+  command->add_option(name, take, help)->type_name("DURATION");
+}
+
 void AddModes(CLI::App* command, LockRun* run) {
-  CLI::Option* const shared = command->add_flag_callback(
+  command->add_flag_callback(
       "-s,--shared",
       [run] { run->limit = run->limit.value_or(kSharedHoldersMax); },
-      "Share the lock with other runs that pass this");
-  CLI::Option* const limit =
-      AddNumber(command, "--limit", "Share it among at most N holders", 1,
-                kSharedHoldersMax, &run->limit);
-  command->add_flag("-x,--exclusive", "Do not share it; the default")
-      ->excludes(shared, limit);
-  const auto take_period = [run](const std::vector<std::string>& texts) {
-    absl::Duration& period = run->once_per.emplace();
-    if (!ReadDuration("--once-per", texts.back(), &period)) return false;
-    if (period >= absl::Seconds(1) && period <= absl::Hours(24 * 364) &&
-        period == absl::Trunc(period, absl::Seconds(1))) {
-      return true;
-    }
-    std::cerr << "--once-per " << Shown(texts.back())
-              << ": use whole seconds from 1s to 8736h (364 days)\n";
-    return false;
+      "Share the lock with other runs that pass this, up to 64");
+  AddNumber(command, "--limit", "Share it among at most N holders", 1,
+            kSharedHoldersMax, &run->limit);
+  command->add_flag("-x,--exclusive", "Do not share it; the default");
+  AddSchedule(command, "--at-most-every",
+              "Skip if a run started less than this long ago",
+              &run->at_most_every);
+  AddSchedule(command, "--once-per", "Run once in each period of this length",
+              &run->once_per);
+  const auto take_time = [run](const std::vector<std::string>& texts) {
+    run->once.at = TimeOf(texts.back());
+    return true;
   };
-  CLI::Option* const once =
-      command
-          ->add_option("--once-per", take_period,
-                       "Run once in each period, on one of all hosts")
-          ->type_name("DURATION")
-          ->excludes(shared, limit);
   command
-      ->add_flag("--until-success", run->once.until_success,
-                 "Let others repeat a run that fails")
-      ->needs(once);
+      ->add_option("--at", take_time, "With --once-per: a time in the period")
+      ->type_name("TIME");
+  command->add_flag("--until-success", run->once.until_success,
+                    "Let others repeat a run that fails");
+  AddNumber(command, "-E,--conflict-exit-code",
+            "Exit status after a conflict or a skip", 0, 255,
+            &run->conflict_status);
+}
+
+// CLI11's own rules would add a line to the help of each option.
+std::optional<CLI::ParseError> CheckOptions(const CLI::App& command) {
+  using Codes = CLI::ExitCodes;
+  if (!BadValue().empty())
+    return CLI::ParseError(BadValue(), Codes::ConversionError);
+  const auto has = [&](const char* name) { return command.count(name) > 0; };
+  constexpr std::pair<const char*, const char*> kConflicts[] = {
+      {"--all-users", "--backend"},   {"--shared", "--exclusive"},
+      {"--limit", "--exclusive"},     {"--shared", "--once-per"},
+      {"--limit", "--once-per"},      {"--shared", "--at-most-every"},
+      {"--limit", "--at-most-every"}, {"--once-per", "--at-most-every"}};
+  for (const auto& [one, other] : kConflicts) {
+    if (command.get_option_no_throw(one) != nullptr && has(one) && has(other))
+      return CLI::ParseError(absl::StrCat(one, " excludes ", other),
+                             Codes::ExcludesError);
+  }
+  if (command.get_option_no_throw("--at") == nullptr) return std::nullopt;
+  if (has("--at") && !has("--once-per"))
+    return CLI::ParseError("--at requires --once-per", Codes::RequiresError);
+  if (has("--until-success") && !has("--once-per") && !has("--at-most-every"))
+    return CLI::ParseError(
+        "--until-success requires --once-per or --at-most-every",
+        Codes::RequiresError);
+  return std::nullopt;
 }
 
 std::string CheckRun(const LockRun& run) {
@@ -178,9 +245,9 @@ std::string CheckRun(const LockRun& run) {
            Brief(run.lock + internal::kSharedSuffix) +
            ", also for exclusive runs";
   }
-  return run.once_per.has_value() && has_suffix
-             ? "--once-per needs a name that does not end in #shared"
-             : "";
+  return run.is_job() && has_suffix ? "--once-per or --at-most-every needs a "
+                                      "name that does not end in #shared"
+                                    : "";
 }
 
 void AddRun(CLI::App* lock, std::vector<Subcommand>* commands) {
@@ -231,6 +298,7 @@ void AddList(CLI::App* lock, std::vector<Subcommand>* commands) {
   command->add_option("prefix", list->prefix,
                       "Only names that start with this");
   command->add_flag("--json", list->json, "Print JSON");
+  command->add_flag("--jobs", list->jobs, "Show only the last run of each job");
   AddBackend(command, &list->store);
   list->store.must_exist = true;
   command->footer(std::string(kListFooter) + kQueryStatus + StoreHelp());
@@ -262,16 +330,45 @@ void AddBreak(CLI::App* lock, std::vector<Subcommand>* commands) {
                        }});
 }
 
+void AddReset(CLI::App* lock, std::vector<Subcommand>* commands) {
+  const auto order = std::make_shared<LockReset>();
+  CLI::App* command = lock->add_subcommand("reset", "Forget the runs of a job");
+  command->add_option("name", order->lock, "Name of the job")->required();
+  command->add_flag("--yes", order->yes, "Do not ask");
+  AddBackend(command, &order->store);
+  order->store.must_exist = true;
+  command->footer(std::string(kResetFooter) + kQueryStatus + StoreHelp());
+  commands->push_back(
+      {command, [order] { return CheckBackend(order->store, {order->lock}); },
+       [order](std::ostream& out) {
+         return ResetJob(*order, std::cin, out, std::cerr);
+       }});
+}
+
 }  // namespace
 
 void AddLock(CLI::App* app, std::vector<Subcommand>* commands) {
   CLI::App* lock = app->add_subcommand(
       "lock", "Run a command under a lock, or inspect and break locks");
   lock->require_subcommand(1);
+  const size_t first = commands->size();
   AddRun(lock, commands);
   AddStatus(lock, commands);
   AddList(lock, commands);
   AddBreak(lock, commands);
+  AddReset(lock, commands);
+  for (size_t i = first; i < commands->size(); ++i) {
+    Subcommand& command = (*commands)[i];
+    command.validate = [parser = command.parser, own = command.validate] {
+      return CheckOptions(*parser).has_value() ? "" : own();
+    };
+    command.run = [parser = command.parser,
+                   own = command.run](std::ostream& out) {
+      const std::optional<CLI::ParseError> error = CheckOptions(*parser);
+      return error.has_value() ? parser->exit(*error) : own(out);
+    };
+  }
+  lock->footer("Backends:\n" + internal::BackendUrlHelp());
 }
 
 }  // namespace cli

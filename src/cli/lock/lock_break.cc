@@ -2,6 +2,7 @@
 
 #include "src/cli/lock/lock_break.h"
 
+#include <algorithm>
 #include <istream>
 #include <ostream>
 #include <string>
@@ -26,7 +27,7 @@ absl::Status CheckBreakable(const HolderStore& store,
       return absl::FailedPreconditionError(
           Brief(holder.lock) +
           " is the record of a job's runs, and no lock; to run the job again, "
-          "leave out --once-per");
+          "use `trivet lock reset`");
     }
     if (holder.is_foreign()) {
       return absl::FailedPreconditionError(
@@ -74,11 +75,16 @@ absl::Status BreakAll(const HolderStore& store,
 int BreakLock(const LockBreak& command, std::istream& in, std::ostream& out,
               std::ostream& err) {
   return HolderStore::With(command.store, out, [&](const HolderStore& store) {
-    const auto holders =
+    auto holders =
         store.Of(command.slot.has_value()
                      ? internal::SlotName(command.lock, *command.slot)
                      : command.lock);
     if (!holders.ok()) return holders.status();
+    // A waiter would start its work on the broken lease, and then be stopped.
+    holders->erase(
+        std::remove_if(holders->begin(), holders->end(),
+                       [](const auto& holder) { return holder.is_waiting; }),
+        holders->end());
     if (holders->empty()) {
       out << Shown(command.lock) << ": ";
       if (command.slot.has_value()) out << "slot " << *command.slot << " is ";

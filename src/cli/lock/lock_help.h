@@ -14,11 +14,11 @@ namespace cli {
 inline constexpr char kRunFooter[] = R"(
   trivet lock run nightly -- ./nightly.sh
   trivet lock run --backend redis://redis.internal -n nightly -- ./nightly.sh
-  trivet lock run --once-per 1h report -- ./report.sh
+  trivet lock run --backend URL --at-most-every 20h report -- ./report.sh
   trivet lock run --limit 4 'gpu#shared' -- ./train.sh
 
 trivet's options end at the first word of COMMAND. A DURATION is a number of
-seconds, or a number with ms, s, m or h.
+seconds, or a number with ms, s, m, h or d.
 
 COMMAND receives TRIVET_FENCING_TOKEN ("GENERATION.TOKEN") in its environment.
 Pass the token to every resource that COMMAND writes to.
@@ -27,17 +27,21 @@ A shared lock's name ends in #shared. A run without --shared waits for all its
 holders and admits no new ones. A shared COMMAND also receives TRIVET_SLOT, a
 number below the limit that no other holder has.
 
-With --once-per, periods count from the start of 1970 in UTC. If this period's
-run has started anywhere, trivet exits silently with status 0. With
---until-success, only a run counts that has exited with 0, and that trivet has
-not passed SIGTERM or SIGINT. -v reports a skip. To repeat a run, leave out
---once-per.
+For cron, use --at-most-every with somewhat less than the schedule's interval.
+With --once-per, periods count from the start of 1970 in UTC. A job that is
+skipped exits silently with status 0; -v says why. A waiting job is also skipped
+when a later one arrives, unless it has --at. With --until-success, only a run
+counts that has exited with 0, and that trivet has not passed SIGTERM or SIGINT.
+To repeat a run, leave these options out.
 
 If the lease cannot be renewed, trivet stops COMMAND before the lease expires.
 It sends SIGTERM when the remaining time falls to --grace or a third of --ttl,
 whichever is shorter, and then SIGKILL. These and forwarded signals also go to
 COMMAND's descendants. kill -9 of trivet kills COMMAND, but not its descendants.
 )";
+
+inline constexpr char kBackendsHint[] = R"(
+`trivet lock --help` lists the URLs for --backend.)";
 
 inline constexpr char kDefaultStore[] = R"(
 Percent-encode reserved characters. Without --backend, the URL comes from
@@ -51,7 +55,8 @@ inline constexpr char kStatusFooter[] = R"(
 Prints one line per lock: 'NAME: free', or
 'NAME: held, token GENERATION.TOKEN, by OWNER'. A lock held through another
 client library shows no token or owner. A shared lock has a line for each
-holder, and one for the caller that waits first in line.
+holder, and one for each caller that waits first in a line; also under its name
+without #shared. A job has one more line about its last run.
 )";
 
 inline constexpr char kListFooter[] = R"(
@@ -59,13 +64,22 @@ Prints a row for each holder. REMAINING is the time until its lease expires
 without a renewal. With --json, each has lock, mode (exclusive, shared or
 waiting), slot, holder, token, remaining_seconds and broken; what is unknown is
 null. A name that is not UTF-8 is {"hex": "..."}. The limit is 10000 locks.
+
+A second table has the last runs of jobs. With --jobs and --json, each has job,
+period_seconds, started, host, result (running, succeeded, failed or unknown)
+and cause. A record lasts for the period or interval, and a day.
 )";
 
 inline constexpr char kBreakFooter[] = R"(
 Shows the holders and asks. A holder loses a broken lease at its next renewal.
 The lock stays blocked until that lease expires, so the next holder never
 overlaps with it. A dead holder needs no break: its lease expires by itself.
-Without --slot, the first waiter of a shared lock loses its place and retries.
+Callers that wait for a shared lock keep their places.
+)";
+
+inline constexpr char kResetFooter[] = R"(
+Shows the job's last run and asks. The next caller then runs the job, whatever
+the periods or the interval. Use it after a wrong clock has used up periods.
 )";
 
 inline constexpr char kQueryStatus[] = R"(
@@ -81,7 +95,7 @@ Exit status: that of COMMAND, or:
   1      error; the reason is on standard error
   69     the backend stayed unavailable for --wait (without --wait: for 10s or
          --ttl, whichever is shorter)
-  75     another owner held the lock until the wait ended
+  75     another owner held the lock until the wait ended; see -E
   76     the lock was lost
   126    COMMAND cannot be executed
   127    COMMAND was not found

@@ -7,12 +7,14 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "src/cli/lock/child.h"
 #include "src/cli/lock/reporter.h"
@@ -20,6 +22,7 @@
 #include "src/cli/lock/waiter.h"
 #include "src/cli/text.h"
 #include "src/facades/locks/holder.h"
+#include "src/internal/quoted.h"
 #include "src/lock/lease_timing.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/executor.h"
@@ -27,14 +30,30 @@
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/lock/lock_observer.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
-LockClientOptions OptionsOf(const LockRun& run) {
+class SkipReporter final : public LockObserver {
+ public:
+  explicit SkipReporter(Reporter* reporter) : reporter_(*reporter) {}
+
+  void OnGiveUp(std::string_view, const absl::Status& why,
+                absl::Duration) override {
+    if (absl::IsAlreadyExists(why))
+      reporter_.Print(absl::StrCat("skipped: ", why.message()));
+  }
+
+ private:
+  Reporter& reporter_;
+};
+
+LockClientOptions OptionsOf(const LockRun& run, LockObserver* skips) {
   LockClientOptions options;
+  if (run.store.verbose) options.observer = skips;
   options.lease = internal::LeaseOptionsFor(run.ttl, /*polls=*/10);
   options.lease.renew_after = run.ttl / 3;
   return options;
@@ -52,7 +71,7 @@ class Supervisor {
 
   int Run(LockBackend& backend, LockClient* locks) {
     // A typing error must not use up a period.
-    if (run_.once_per.has_value()) {
+    if (run_.is_job()) {
       const absl::Status found = Child::CheckProgram(run_.command[0]);
       if (!found.ok()) return ReportStartError(found);
     }
@@ -64,11 +83,12 @@ class Supervisor {
       const int status = ReportError(
           reporter_,
           internal::WithHolder(taken.status(), run_.lock, &backend, executor_));
-      return absl::IsDeadlineExceeded(taken.status()) ? kLockTimedOut : status;
+      return absl::IsDeadlineExceeded(taken.status())
+                 ? run_.conflict_status.value_or(kLockTimedOut)
+                 : status;
     }
     if (std::optional<Lease>& lease = *taken) return RunWith(*std::move(lease));
-    if (run_.store.verbose) reporter_.Print("skipped: this period is done");
-    return 0;
+    return run_.conflict_status.value_or(0);
   }
 
  private:
@@ -79,6 +99,12 @@ class Supervisor {
                                           ToString(lease.fencing_token())};
     if (run_.limit.has_value())
       variables.push_back(absl::StrCat("TRIVET_SLOT=", lease.slot()));
+    // This process may have been paused since the grant.
+    if (const absl::Status held = lease.CheckHeld(); !held.ok()) {
+      reporter_.Print(
+          absl::StrCat(held.message(), "; the command was not started"));
+      return kLockLost;
+    }
     absl::StatusOr<Child> child =
         Child::Start(run_.command, variables, signals_);
     int status = 0;
@@ -88,13 +114,21 @@ class Supervisor {
     } else {
       status = ReportStartError(child.status());
     }
-    if (status == 0 && run_.once.until_success && !was_interrupted_) {
-      Warn("the command succeeded, but may run again",
-           waiter_.MarkDone(&lease));
-    }
+    if (run_.is_job()) RecordResult(&lease, status);
     Warn("the lock could not be released and will expire",
          waiter_.Release(&lease));
     return status;
+  }
+
+  void RecordResult(Lease* lease, int status) {
+    if (status != 0 || was_interrupted_) {
+      waiter_.MarkFailed(lease, status == 0
+                                    ? "interrupted"
+                                    : absl::StrCat("exit status ", status));
+    } else if (const absl::Status done = waiter_.MarkDone(lease);
+               run_.once.until_success) {
+      Warn("the command succeeded, but may run again", done);
+    }
   }
 
   int ReportStartError(const absl::Status& error) const {
@@ -125,11 +159,11 @@ class Supervisor {
         child.Send({SIGTERM, false});
         const absl::Status held = lease.CheckHeld();
         const absl::Status renewal = lease.renewal_status();
-        reporter_.Print(
-            absl::StrCat("the lock ", Brief(run_.lock), " is lost: ",
-                         held.ok() ? "it could not be renewed" : held.message(),
-                         renewal.ok() ? "" : ": ", renewal.message(),
-                         "; stopping the command"));
+        reporter_.Print(absl::StrCat(
+            "the lock ", Brief(run_.lock), " is lost: ",
+            held.ok() ? "it could not be renewed" : WithoutLockName(held),
+            renewal.ok() ? "" : ": ", renewal.message(),
+            "; stopping the command"));
         // If the lease has not expired yet, kill the command before it does.
         const absl::Duration left = valid_until - now;
         kill_at =
@@ -163,8 +197,13 @@ class Supervisor {
     if (held.ok()) return status;
     reporter_.Print(absl::StrCat("the lock ", Brief(run_.lock),
                                  " was lost before the ",
-                                 "command ended: ", held.message()));
+                                 "command ended: ", WithoutLockName(held)));
     return kLockLost;
+  }
+
+  std::string WithoutLockName(const absl::Status& error) const {
+    return std::string(absl::StripPrefix(
+        error.message(), "lock " + internal::Quoted(run_.lock) + ": "));
   }
 
   const LockRun& run_;
@@ -188,8 +227,14 @@ int RunUnderLock(const LockRun& run) {
   Reporter reporter;
   if (!reporter.status().ok()) return ReportError(reporter, reporter.status());
   if (!signals.ok()) return ReportError(reporter, signals.status());
+  if (run.store.verbose && run.is_job() && IsDefaultStore(run.store)) {
+    reporter.Print(
+        absl::StrCat("the default store ", StoreUrl(run.store),
+                     " covers one host only; for several, pass --backend"));
+  }
+  SkipReporter skips(&reporter);
   const absl::StatusOr<std::unique_ptr<Locks>> opened =
-      OpenLocks(run.store, OptionsOf(run), &reporter);
+      OpenLocks(run.store, OptionsOf(run, &skips), &reporter);
   if (!opened.ok()) return ReportError(reporter, opened.status());
   const Locks& locks = **opened;
   return Supervisor(run, *signals, locks.executor(), &reporter)

@@ -34,7 +34,13 @@ struct LockRun {
   absl::Duration grace = absl::Seconds(5);
   std::optional<int> limit;  // For a shared lock.
   std::optional<absl::Duration> once_per;
+  std::optional<absl::Duration> at_most_every;
   OnceOptions once;
+  std::optional<int> conflict_status;  // In place of 75, and of 0 for a skip.
+
+  bool is_job() const {
+    return once_per.has_value() || at_most_every.has_value();
+  }
 };
 
 // trivet's own exit statuses. They follow <sysexits.h> and the shell.

@@ -2,16 +2,20 @@
 
 #include "src/cli/lock/lock_status.h"
 
+#include <cstddef>
 #include <ostream>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "src/cli/json_text.h"
 #include "src/cli/lock/holders.h"
+#include "src/cli/lock/jobs.h"
 #include "src/cli/text.h"
+#include "src/lock/once_mark.h"
 #include "src/lock/shared_names.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -72,25 +76,100 @@ std::string JsonOf(const std::vector<ShownHolder>& holders) {
   return all.dump(2) + "\n";
 }
 
+std::string CauseOf(const internal::JobRun& run) {
+  return absl::StrReplaceAll(run.result, {{"_", " "}});
+}
+
+std::string TableOf(const std::vector<ShownJob>& jobs, size_t rows_max) {
+  std::vector<std::vector<std::string>> rows = {
+      {"JOB", "SCHEDULE", "LAST RUN", "HOST", "RESULT"}};
+  for (const ShownJob& job : jobs) {
+    if (rows.size() > rows_max) break;
+    std::string result = job.State();
+    if (result == "failed" && job.run.has_value())
+      result += ": " + CauseOf(*job.run);
+    rows.push_back(
+        {Shown(job.lock), job.Schedule(),
+         job.run.has_value() ? internal::UtcText(job.run->start) : "-",
+         job.run.has_value() ? job.run->host : "-", result});
+  }
+  return Columns(rows) +
+         (jobs.size() > rows_max ? "and more; use --jobs or a prefix\n" : "");
+}
+
+std::string JsonOf(const std::vector<ShownJob>& jobs) {
+  Json all = Json::array();
+  for (const ShownJob& job : jobs) {
+    const std::string result = job.State();
+    all.push_back(
+        Json{{"job", JsonText(job.lock)},
+             {"period_seconds", job.period == absl::ZeroDuration()
+                                    ? Json()
+                                    : Json(absl::ToInt64Seconds(job.period))},
+             {"started", job.run.has_value()
+                             ? Json(internal::UtcText(job.run->start))
+                             : Json()},
+             {"host", job.run.has_value() ? Json(job.run->host) : Json()},
+             {"result", result},
+             {"cause", job.run.has_value() && result == "failed"
+                           ? Json(CauseOf(*job.run))
+                           : Json()}});
+  }
+  return all.dump(2) + "\n";
+}
+
+// A user may lack the right to list, and still sees the holders.
+absl::Status ShowLock(const HolderStore& store, const std::string& lock,
+                      std::ostream& out) {
+  const auto holders = store.Of(lock);
+  if (!holders.ok()) return holders.status();
+  if (holders->empty()) out << Shown(lock) << ": free\n";
+  for (const ShownHolder& holder : *holders) out << holder.Line();
+  if (internal::IsSharedName(lock)) return absl::OkStatus();
+  std::vector<HeldLease> related =
+      store.Under(lock + "#").value_or(std::vector<HeldLease>());
+  for (const ShownHolder& holder : HolderStore::HoldersIn(related)) {
+    if (holder.lock == lock + internal::kSharedSuffix) out << holder.Line();
+  }
+  for (const ShownHolder& holder : *holders) related.push_back(holder.stored);
+  for (const ShownJob& job : JobsIn(related)) {
+    if (job.lock == lock) out << job.Line();
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 int ShowLocks(const LockStatus& status, std::ostream& out) {
   return HolderStore::With(status.store, out, [&](const HolderStore& store) {
+    absl::Status result;
     for (const std::string& lock : status.locks) {
-      const auto holders = store.Of(lock);
-      if (!holders.ok()) return holders.status();
-      if (holders->empty()) out << Shown(lock) << ": free\n";
-      for (const ShownHolder& holder : *holders) out << holder.Line();
+      if (result.ok()) result = ShowLock(store, lock, out);
     }
-    return absl::OkStatus();
+    return result;
   });
 }
 
 int ListLocks(const LockList& list, std::ostream& out) {
+  constexpr size_t kJobsBesideLocksMax = 20;
   return HolderStore::With(list.store, out, [&](const HolderStore& store) {
-    const auto holders = store.Under(list.prefix);
-    if (holders.ok()) out << (list.json ? JsonOf(*holders) : TableOf(*holders));
-    return holders.status();
+    const auto leases = store.Under(list.prefix);
+    if (!leases.ok()) return leases.status();
+    const std::vector<ShownHolder> holders = HolderStore::HoldersIn(*leases);
+    const std::vector<ShownJob> jobs = JobsIn(*leases);
+    if (!list.jobs) {
+      out << (list.json ? JsonOf(holders) : TableOf(holders));
+      if (!list.json && !jobs.empty())
+        out << "\n" << TableOf(jobs, kJobsBesideLocksMax);
+      return absl::OkStatus();
+    }
+    if (leases->size() - holders.size() >= LockBackend::kListedMax) {
+      return absl::ResourceExhaustedError(
+          absl::StrCat(LockBackend::kListedMax,
+                       " jobs or more have this prefix; use a longer one"));
+    }
+    out << (list.json ? JsonOf(jobs) : TableOf(jobs, jobs.size()));
+    return absl::OkStatus();
   });
 }
 

@@ -4,6 +4,7 @@
 
 #include <unistd.h>
 
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -60,9 +61,13 @@ Reporter::~Reporter() {
   if (!status_.ok()) return;
   const internal::MutexLock lock(&queue_->mu);
   queue_->closed = true;
-  if (!queue_->mu.AwaitWithTimeout(absl::Condition(&queue_->drained),
-                                   absl::Seconds(1))) {
+  // Under libfaketime, Abseil's own time-outs end at once.
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+  while (!queue_->mu.AwaitWithTimeout(absl::Condition(&queue_->drained),
+                                      absl::Milliseconds(100))) {
+    if (std::chrono::steady_clock::now() < end) continue;
     thread_.Detach();
+    break;
   }
 }
 

@@ -6,8 +6,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <initializer_list>
 #include <memory>
 #include <string>
 #include <system_error>
@@ -15,13 +17,17 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "src/cli/lock/reporter.h"
 #include "src/cli/text.h"
+#include "src/facades/urls/backend_url.h"
 #include "src/facades/urls/stores.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
+#include "trivet/adapters/backends/register_store.h"
 #include "trivet/host/connection_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_backend.h"
@@ -67,6 +73,25 @@ void CreateForAllUsers(const std::filesystem::path& file) {
 
 }  // namespace
 
+bool IsDefaultStore(const StoreChoice& choice) {
+  return GivenUrl(choice).empty();
+}
+
+bool StoreChoice::may_be_missing() const {
+  if (all_users || (must_exist && !IsDefaultStore(*this))) return false;
+  const std::string whole = StoreUrl(*this);
+  if (internal::CheckStoreExists(whole).ok()) return false;
+  // A missing folder has always been an error.
+  std::error_code ignored;
+  return IsDefaultStore(*this) ||
+         std::filesystem::exists(
+             std::filesystem::path(internal::ParseBackendUrl(whole)
+                                       .value_or(trivet::StoreUrl())
+                                       .path)
+                 .parent_path(),
+             ignored);
+}
+
 std::string StoreUrl(const StoreChoice& choice) {
   if (std::string url = GivenUrl(choice); !url.empty()) return url;
   const std::filesystem::path file = DefaultFile(choice);
@@ -79,15 +104,25 @@ std::string StoreUrl(const StoreChoice& choice) {
 
 namespace {
 
+// Adds an option to a URL of one of `schemes`, unless the user has set it.
+std::string WithOption(std::string url,
+                       std::initializer_list<const char*> schemes,
+                       const std::string& option) {
+  const bool applies =
+      std::any_of(schemes.begin(), schemes.end(), [&](const char* scheme) {
+        return absl::StartsWithIgnoreCase(url, scheme);
+      });
+  const bool is_plain = absl::StripAsciiWhitespace(url).size() == url.size();
+  if (applies && is_plain && !absl::StrContains(url, option + "="))
+    absl::StrAppend(&url, absl::StrContains(url, '?') ? "&" : "?", option,
+                    "=false");
+  return url;
+}
+
 // Calls `open` with the store's URL and a ConnectionLog.
 template <typename T, typename Open>
 absl::StatusOr<std::unique_ptr<T>> OpenChosen(const StoreChoice& choice,
                                               Reporter* reporter, Open open) {
-  if (choice.must_exist) {
-    if (absl::Status found = internal::CheckStoreExists(GivenUrl(choice));
-        !found.ok())
-      return found;
-  }
   // Creation errors are ignored here, because OpenLockBackend then fails.
   const std::filesystem::path file = DefaultFile(choice);
   if (choice.all_users) {
@@ -123,9 +158,21 @@ absl::StatusOr<std::unique_ptr<T>> OpenChosen(const StoreChoice& choice,
 
 absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
     const StoreChoice& choice, Executor* executor, Reporter* reporter) {
+  if (!choice.all_users) {
+    absl::Status found = internal::CheckStoreExists(StoreUrl(choice));
+    if (!found.ok() && IsDefaultStore(choice))
+      return absl::NotFoundError(Brief(DefaultFile(choice).string()) +
+                                 " is created by the first `trivet lock run`");
+    if (!found.ok()) return found;
+  }
   return OpenChosen<LockBackend>(
       choice, reporter, [executor](const std::string& url, ConnectionLog log) {
-        return OpenLockBackendWithLog(url, executor, std::move(log));
+        return OpenLockBackendWithLog(
+            WithOption(url,
+                       {"postgres://", "postgresql://", "mysql://", "mysqls://",
+                        "mariadb://"},
+                       "create_lease_table"),
+            executor, std::move(log));
       });
 }
 
@@ -137,7 +184,10 @@ absl::StatusOr<std::unique_ptr<Locks>> OpenLocks(
         LocksOptions options;
         options.client = client;
         options.log = std::move(log);
-        return Locks::Open(url, std::move(options));
+        // Each waiting process would take two of PostgreSQL's 100 connections.
+        return Locks::Open(
+            WithOption(url, {"postgres://", "postgresql://"}, "listen"),
+            std::move(options));
       });
 }
 

@@ -24,18 +24,25 @@ struct StoreChoice {
   std::string url;  // --backend
   bool all_users = false;
   bool verbose = false;
-  bool must_exist = false;  // A mistyped SQLite file is not created.
+  bool must_exist = false;  // A mistyped SQLite file is an error.
+
+  // Whether a command that only looks takes a missing file for an empty store.
+  bool may_be_missing() const;
 };
 
 // Returns the store's URL, or "" if none is chosen and there is no home folder.
 std::string StoreUrl(const StoreChoice& choice);
 
-// Opens the store. Creates the folder of a default store if it is missing.
+// Whether the store is a file that only this machine's processes share.
+bool IsDefaultStore(const StoreChoice& choice);
+
+// Opens the store, and creates nothing but the one of --all-users.
 // `reporter` must outlive the store.
 absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
     const StoreChoice& choice, Executor* executor, Reporter* reporter);
 
-// The same with a client, whose ttl the store must support.
+// The same with a client, whose ttl the store must support. It creates what is
+// missing.
 absl::StatusOr<std::unique_ptr<Locks>> OpenLocks(
     const StoreChoice& choice, const LockClientOptions& client,
     Reporter* reporter);

@@ -6,6 +6,7 @@
 #include <csignal>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
@@ -87,11 +88,18 @@ absl::Status Waiter::MarkDone(Lease* lease) {
   return AwaitStatus([&](auto done) { lease->MarkDoneAsync(std::move(done)); });
 }
 
+void Waiter::MarkFailed(Lease* lease, const std::string& cause) {
+  AwaitStatus([&](auto done) {
+    lease->MarkFailedAsync(cause, std::move(done));
+  }).IgnoreError();
+}
+
 absl::Status Waiter::Release(Lease* lease) {
   return AwaitStatus([&](auto done) { lease->ReleaseAsync(std::move(done)); });
 }
 
 Waiter::Taken Waiter::TakeWithin(LockClient* locks, absl::Duration wait) {
+  may_give_up_ = wait <= BackendTimeout();
   LockClient::Waiting waiting;
   const auto start = [&](LockClient::TryLockDone done) {
     waiting = StartTaking(locks, wait, std::move(done));
@@ -103,6 +111,10 @@ Waiter::Taken Waiter::TakeWithin(LockClient* locks, absl::Duration wait) {
 
 LockClient::Waiting Waiter::StartTaking(LockClient* locks, absl::Duration wait,
                                         LockClient::TryLockDone done) const {
+  if (run_.at_most_every.has_value()) {
+    return locks->LockAtMostEveryAsync(run_.lock, *run_.at_most_every, wait,
+                                       std::move(done), run_.once);
+  }
   if (run_.once_per.has_value()) {
     return locks->LockOncePerAsync(run_.lock, *run_.once_per, wait,
                                    std::move(done), run_.once);
@@ -123,7 +135,7 @@ void Waiter::ReportOutage(const absl::Status& attempt) {
   const MonotonicTime now = executor_.Now();
   if (!absl::IsUnavailable(attempt)) {
     report_outage_at_ = now + BackendTimeout();
-  } else if (now >= report_outage_at_) {
+  } else if (now >= report_outage_at_ && !may_give_up_) {
     report_outage_at_ = MonotonicTime::InfiniteFuture();
     reporter_.Print(absl::StrCat(attempt.message(), "; still waiting"));
   }

@@ -8,6 +8,7 @@
 #define TRIVET_SRC_CLI_LOCK_WAITER_H_
 
 #include <optional>
+#include <string>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -42,6 +43,7 @@ class Waiter {
   // As in Lease. Both fail if the store does not answer in time.
   absl::Status MarkDone(Lease* lease);
   absl::Status Release(Lease* lease);
+  void MarkFailed(Lease* lease, const std::string& cause);
 
   // The signal that has ended a wait, or 0.
   int ended_by() const { return ended_by_; }
@@ -63,6 +65,7 @@ class Waiter {
   Executor& executor_;
   Reporter& reporter_;
   int ended_by_ = 0;
+  bool may_give_up_ = false;  // It would not go on waiting for the store.
   MonotonicTime report_outage_at_ = executor_.Now() + BackendTimeout();
 };
 

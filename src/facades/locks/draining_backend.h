@@ -13,7 +13,9 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
@@ -88,6 +90,14 @@ class DrainingBackend final : public LockBackend {
   void Inspect(const LeaseKey& key, MonotonicTime deadline,
                Done<std::optional<LeaseHolder>> done) override {
     backend_->Inspect(key, deadline, std::move(done));
+  }
+  void FindHeld(const std::string& prefix, int count, MonotonicTime deadline,
+                Done<std::vector<int>> done) override {
+    backend_->FindHeld(prefix, count, deadline, std::move(done));
+  }
+  void ReadClock(const LeaseKey& key, MonotonicTime deadline,
+                 Done<absl::Time> done) override {
+    backend_->ReadClock(key, deadline, std::move(done));
   }
   void Release(const LeaseKey& key, MonotonicTime deadline,
                Done<bool> done) override {

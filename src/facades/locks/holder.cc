@@ -60,17 +60,25 @@ absl::Status WithHolder(const absl::Status& error, std::string_view lock,
                                           .value_or(error)
                                           .value_or(std::vector<HeldLease>());
   std::string message(error.message());
-  for (size_t i = 0; i < held.size() && i < kNamedMax; ++i) {
+  // The gate comes first, and beside slots its holder only waits.
+  const bool has_waiter = held.size() > 1 && held[0].lock == lock;
+  const size_t first = has_waiter ? 1 : 0;
+  for (size_t i = first; i < held.size() && i < first + kNamedMax; ++i) {
     const Holding holding(held[i]);
-    absl::StrAppend(&message, i == 0 ? ": " : "; ", NameOf(holding.holder));
-    if (holding.slot != kNoSlot) {
-      absl::StrAppend(&message, ", slot ", holding.slot);
-    } else if (held.size() > 1) {
-      absl::StrAppend(&message, ", waiting");
-    }
+    absl::StrAppend(
+        &message, i == first ? ": " : ", ",
+        holding.slot == kNoSlot
+            ? NameOf(holding.holder)
+            : absl::StrCat(Quoted(holding.holder.owner, kLeaseFieldMax),
+                           " in slot ", holding.slot));
   }
-  if (held.size() > kNamedMax)
-    absl::StrAppend(&message, "; and ", held.size() - kNamedMax, " more");
+  if (held.size() > first + kNamedMax)
+    absl::StrAppend(&message, ", and ", held.size() - first - kNamedMax,
+                    " more");
+  if (has_waiter)
+    absl::StrAppend(&message, "; ",
+                    Quoted(held[0].holder.owner, kLeaseFieldMax),
+                    " waits for them");
   return absl::DeadlineExceededError(message);
 }
 

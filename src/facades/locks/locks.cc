@@ -178,22 +178,39 @@ absl::StatusOr<bool> Locks::RunOncePer(std::string_view lock,
                                        absl::Duration period,
                                        absl::Duration timeout, Work work,
                                        const OnceOptions& options) {
-  return impl_->Run([&]() -> absl::StatusOr<bool> {
-    auto taken = client()->LockOncePer(lock, period, timeout, options);
-    if (!taken.ok())
-      return internal::WithHolder(taken.status(), lock, backend(), *executor());
-    std::optional<Lease>& lease = *taken;
-    if (!lease.has_value()) return false;
-    const auto stop = std::make_shared<internal::StopState>(executor());
-    absl::Status result =
-        RunWithLease(*std::move(lease), *stop, work, options.until_success);
-    if (!result.ok()) return result;
-    return true;
+  return impl_->Run([&] {
+    return RunJob(lock, client()->LockOncePer(lock, period, timeout, options),
+                  work, options.until_success);
   });
 }
 
+absl::StatusOr<bool> Locks::RunAtMostEvery(std::string_view lock,
+                                           absl::Duration interval,
+                                           absl::Duration timeout, Work work,
+                                           const OnceOptions& options) {
+  return impl_->Run([&] {
+    return RunJob(lock,
+                  client()->LockAtMostEvery(lock, interval, timeout, options),
+                  work, options.until_success);
+  });
+}
+
+absl::StatusOr<bool> Locks::RunJob(std::string_view lock,
+                                   absl::StatusOr<std::optional<Lease>> taken,
+                                   Work work, bool until_success) {
+  if (!taken.ok())
+    return internal::WithHolder(taken.status(), lock, backend(), *executor());
+  std::optional<Lease>& lease = *taken;
+  if (!lease.has_value()) return false;
+  const auto stop = std::make_shared<internal::StopState>(executor());
+  absl::Status result =
+      RunWithLease(*std::move(lease), *stop, work, until_success);
+  if (!result.ok()) return result;
+  return true;
+}
+
 absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
-                                 Work work, bool marks_done) {
+                                 Work work, std::optional<bool> until_success) {
   const LeaseOptions& timing = impl_->options.client.lease;
   // The second term covers a store that grants less than the ttl.
   stop.Attach(&lease, std::min(internal::StopMarginFor(
@@ -220,18 +237,29 @@ absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
       lease.ReleaseAsync(std::move(done));
     });
   };
-  absl::Status result = work(HeldLock(lease, stop));
-  if (!result.ok()) return result;
+  // This thread may have been paused since the grant.
   if (const absl::Status held = lease.CheckHeld(); !held.ok()) {
     return absl::AbortedError(
-        absl::StrCat("the work lost its lease: ", held.message()));
+        absl::StrCat("the work was not started: ", held.message()));
   }
-  if (stop.requested()) return stopped();
-  if (!marks_done) return result;
+  absl::Status result = work(HeldLock(lease, stop));
+  if (const absl::Status held = lease.CheckHeld(); !held.ok()) {
+    result.Update(absl::AbortedError(
+        absl::StrCat("the work lost its lease: ", held.message())));
+  }
   // Another thread passes RequestStop on, and may not have done so yet.
-  if (impl_->shutdown.requested()) return stopped();
-  return internal::WithContext("the work succeeded, but may run again",
-                               lease.MarkDone());
+  if (result.ok() && (stop.requested() ||
+                      (until_success == true && impl_->shutdown.requested())))
+    result = stopped();
+  if (!until_success.has_value() || impl_->IsForked()) return result;
+  if (!result.ok()) {
+    lease.MarkFailed(absl::StatusCodeToString(result.code())).IgnoreError();
+    return result;
+  }
+  const absl::Status marked = lease.MarkDone();
+  return *until_success ? internal::WithContext(
+                              "the work succeeded, but may run again", marked)
+                        : result;
 }
 
 TRIVET_NAMESPACE_END

@@ -301,6 +301,7 @@ absl::StatusOr<MysqlOptions> MysqlOptionsOf(const StoreUrl& url) {
   in.Tolerate("charset", {"utf8mb4"}, "trivet's connections use utf8mb4");
   in.Read("answer_timeout", &options.answer_timeout);
   in.Read("wait_for_server", &options.wait_for_server);
+  in.Read("create_lease_table", &options.create_lease_table);
   return in.Finish(options);
 }
 
@@ -389,6 +390,8 @@ absl::StatusOr<PostgresOptions> PostgresOptionsOf(
   in.Tolerate("pgbouncer", {"true", "false"}, "it must be true or false");
   in.Read("answer_timeout", &options.answer_timeout);
   in.Read("schema", &options.schema);
+  in.Read("listen", &options.listen);
+  in.Read("create_lease_table", &options.create_lease_table);
   in.Read("password_file", &options.password_file);
   int seconds = 0;
   in.ParseNumber("connect_timeout", url.Option("connect_timeout"), &seconds);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -23,6 +24,7 @@
 #include "src/lock/backend_checks.h"
 #include "src/lock/cas/cas_register.h"
 #include "src/lock/cas/cas_watch.h"
+#include "src/lock/inspect_all.h"
 #include "src/lock/once_mark.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -71,7 +73,8 @@ class CasLockBackend::Impl
 
   void Start(Method method, const LeaseKey& key, absl::Duration ttl,
              MonotonicTime deadline, GrantDone done, uint64_t token = 0);
-  void Inspect(const LeaseKey& key, HolderDone done);
+  // With `by_watch`, a lease has ended only if this process has seen that.
+  void Inspect(const LeaseKey& key, HolderDone done, bool by_watch = false);
   void Close();
 
  private:
@@ -87,6 +90,7 @@ class CasLockBackend::Impl
 
     // The result of an Inspect, which only reads. Null for other calls.
     std::optional<LeaseHolder>* holder = nullptr;
+    bool by_watch = false;
     GrantDone done;
   };
   using CallPtr = std::shared_ptr<Call>;
@@ -152,12 +156,14 @@ void CasLockBackend::Impl::Start(Method method, const LeaseKey& key,
 }
 
 // Unless the store knows ages, reports the holder of an expired lease too.
-void CasLockBackend::Impl::Inspect(const LeaseKey& key, HolderDone done) {
+void CasLockBackend::Impl::Inspect(const LeaseKey& key, HolderDone done,
+                                   bool by_watch) {
   const auto holder = std::make_shared<std::optional<LeaseHolder>>();
   const auto call = std::make_shared<Call>();
   call->key = key;
   call->store_key = internal::CasRegisterKey(key.lock);
   call->holder = holder.get();
+  call->by_watch = by_watch;
   call->done =
       [holder, done = std::move(done)](
           const absl::StatusOr<std::optional<LeaseGrant>>& read) mutable {
@@ -193,8 +199,17 @@ void CasLockBackend::Impl::OnRead(
   absl::StatusOr<CasRegister> lease = internal::DecodeCasRegister(*content);
   if (!lease.ok()) return Finish(call, lease.status());
   if (call->holder != nullptr) {
-    if (!lease->IsFree() && content->age < lease->ttl)
-      *call->holder = lease->Holder();
+    absl::Duration age = content->age;
+    if (call->by_watch && !lease->IsFree()) {
+      const MonotonicTime now = executor_->Now();
+      const internal::MutexLock lock(&mu_);
+      // The first keeps the store's age for an Acquire, which can check it.
+      watches_.Observe(call->store_key, read, content->version, *lease, now,
+                       age);
+      age = watches_.Observe(call->store_key, read, content->version, *lease,
+                             now);
+    }
+    if (!lease->IsFree() && age < lease->ttl) *call->holder = lease->Holder();
     return Finish(call, std::nullopt);
   }
   const uint64_t version = content->version;
@@ -360,7 +375,10 @@ void CasLockBackend::Impl::Close() {
 CasLockBackend::CasLockBackend(Executor* executor, VersionedStore* store)
     : impl_(new Impl(executor, store)) {}
 
-CasLockBackend::~CasLockBackend() { impl_->Close(); }
+CasLockBackend::~CasLockBackend() {
+  ShutDownClients();
+  impl_->Close();
+}
 
 LockBackendTraits CasLockBackend::Traits() const {
   LockBackendTraits traits;
@@ -423,6 +441,18 @@ void CasLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
         std::move(done)(broken->has_value());
       },
       token.value);
+}
+
+void CasLockBackend::FindHeld(const std::string& prefix, int count,
+                              MonotonicTime, Done<std::vector<int>> done) {
+  std::vector<std::string> locks;
+  locks.reserve(static_cast<size_t>(std::max(count, 0)));
+  for (int i = 0; i < count; ++i) locks.push_back(prefix + std::to_string(i));
+  internal::InspectEach(
+      [impl = impl_](const LeaseKey& key, HolderDone one) {
+        impl->Inspect(key, std::move(one), /*by_watch=*/true);
+      },
+      locks, internal::ThenNumbers(prefix, count, std::move(done)));
 }
 
 TRIVET_NAMESPACE_END

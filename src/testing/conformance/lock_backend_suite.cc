@@ -527,6 +527,8 @@ const std::vector<Promise<LockBackendSubject>>& LockBackendSuite::Promises() {
           {"ListsWhatIsHeld", On<internal::ListsWhatIsHeld>},
           {"ABrokenLeaseEndsAtItsExpiry",
            On<internal::ABrokenLeaseEndsAtItsExpiry>},
+          {"FindsEachHeldSlot", On<internal::FindsEachHeldSlot>},
+          {"TellsTheTime", On<internal::TellsTheTime>},
       };
   return *promises;
 }

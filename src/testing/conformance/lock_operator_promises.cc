@@ -2,12 +2,15 @@
 
 #include "src/testing/conformance/lock_operator_promises.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/testing/conformance/lock_trial.h"
 #include "trivet/host/monotonic_time.h"
@@ -59,6 +62,43 @@ testing::Finding ListsWhatIsHeld(LockTrial& trial) {
   expect(prefix, 2);
   expect("pla", 1);
   expect("nothing", 0);
+  return trial.Result();
+}
+
+// Callers do without FindHeld and ReadClock, so their defaults keep the
+// promise.
+testing::Finding FindsEachHeldSlot(LockTrial& trial) {
+  const std::string prefix = "a%_'#shared.";
+  if (absl::IsUnimplemented(trial.FindHeld(prefix, 64).status()))
+    return testing::Finding::Kept();
+  const absl::Duration ttl = trial.ClampTtl(100 * trial.ttl());
+  for (const char* const slot : {"0", "7", "10", "11", "63", "64", "07", "x"})
+    trial.Acquire(prefix + slot, "a", ttl).IgnoreError();
+  trial.Release(prefix + "11", "a").IgnoreError();
+  const auto broken = trial.Inspect(prefix + "10").value_or(std::nullopt);
+  if (broken.has_value())
+    trial.Break(prefix + "10", broken->token).IgnoreError();
+  const auto expect = [&](int count, const std::vector<int>& held) {
+    absl::StatusOr<std::vector<int>> found = trial.FindHeld(prefix, count);
+    if (found.ok()) std::sort(found->begin(), found->end());
+    trial.Expect(found.ok(), "FindHeld failed: " + found.status().ToString());
+    trial.Expect(!found.ok() || *found == held,
+                 "FindHeld did not report exactly the held locks");
+  };
+  expect(64, {0, 7, 10, 63});
+  expect(10, {0, 7});
+  return trial.Result();
+}
+
+testing::Finding TellsTheTime(LockTrial& trial) {
+  const absl::StatusOr<absl::Time> first = trial.ReadClock("lock");
+  if (absl::IsUnimplemented(first.status())) return testing::Finding::Kept();
+  if (!first.ok())
+    return testing::Finding::Broken("ReadClock failed: " +
+                                    first.status().ToString());
+  trial.Expect(*first >= absl::UnixEpoch() &&
+                   *first < absl::UnixEpoch() + absl::Hours(24 * 365 * 200),
+               "ReadClock reported no time of day");
   return trial.Result();
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The promises of LockBackendSuite about ListHeld and BreakLease.
+// The promises of LockBackendSuite about its optional methods.
 
 #ifndef TRIVET_SRC_TESTING_CONFORMANCE_LOCK_OPERATOR_PROMISES_H_
 #define TRIVET_SRC_TESTING_CONFORMANCE_LOCK_OPERATOR_PROMISES_H_
@@ -14,6 +14,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 testing::Finding ListsWhatIsHeld(LockTrial& trial);
+testing::Finding FindsEachHeldSlot(LockTrial& trial);
+testing::Finding TellsTheTime(LockTrial& trial);
 testing::Finding ABrokenLeaseEndsAtItsExpiry(LockTrial& trial);
 
 }  // namespace internal

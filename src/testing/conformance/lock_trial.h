@@ -136,6 +136,20 @@ class LockTrial : public Trial {
     return Wait(request);
   }
 
+  absl::StatusOr<std::vector<int>> FindHeld(const std::string& prefix,
+                                            int count) {
+    auto request = New<std::vector<int>>(prefix, "");
+    backend().FindHeld(request->key.lock, count, Deadline(),
+                       CallbackOf(request));
+    return Wait(request);
+  }
+
+  absl::StatusOr<absl::Time> ReadClock(const std::string& lock) {
+    auto request = New<absl::Time>(lock, "");
+    backend().ReadClock(request->key, Deadline(), CallbackOf(request));
+    return Wait(request);
+  }
+
   absl::StatusOr<bool> Break(const std::string& lock, FencingToken token) {
     auto request = New<bool>(lock, "");
     backend().BreakLease(request->key, token, Deadline(), CallbackOf(request));

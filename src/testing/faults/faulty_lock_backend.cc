@@ -174,6 +174,26 @@ void FaultyLockBackend::AwaitRelease(const LeaseKey& key,
   });
 }
 
+void FaultyLockBackend::FindHeld(const std::string& prefix, int count,
+                                 MonotonicTime deadline,
+                                 Done<std::vector<int>> done) {
+  Call<std::vector<int>>({prefix, "", ""}, std::move(done),
+                         [backend = backend_, count, deadline](
+                             const LeaseKey& k, Done<std::vector<int>> reply) {
+                           backend->FindHeld(k.lock, count, deadline,
+                                             std::move(reply));
+                         });
+}
+
+void FaultyLockBackend::ReadClock(const LeaseKey& key, MonotonicTime deadline,
+                                  Done<absl::Time> done) {
+  Call<absl::Time>(key, std::move(done),
+                   [backend = backend_, deadline](const LeaseKey& k,
+                                                  Done<absl::Time> reply) {
+                     backend->ReadClock(k, deadline, std::move(reply));
+                   });
+}
+
 }  // namespace testing
 TRIVET_NAMESPACE_END
 }  // namespace trivet

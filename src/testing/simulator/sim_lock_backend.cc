@@ -142,6 +142,25 @@ void SimLockBackend::AwaitRelease(const LeaseKey& key,
       absl::InfiniteDuration());
 }
 
+void SimLockBackend::FindHeld(const std::string& prefix, int count,
+                              MonotonicTime, Done<std::vector<int>> done) {
+  Call<std::vector<int>>({prefix, "", ""}, std::move(done),
+                         [backend = backend_, count](
+                             const LeaseKey& k, Done<std::vector<int>> reply) {
+                           backend->FindHeld(k.lock, count, kNoDeadline,
+                                             std::move(reply));
+                         });
+}
+
+void SimLockBackend::ReadClock(const LeaseKey& key, MonotonicTime,
+                               Done<absl::Time> done) {
+  Call<absl::Time>(
+      key, std::move(done),
+      [backend = backend_](const LeaseKey& k, Done<absl::Time> reply) {
+        backend->ReadClock(k, kNoDeadline, std::move(reply));
+      });
+}
+
 }  // namespace testing
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -38,7 +39,7 @@ class LockModesTest : public LockToolTest {
 };
 
 TEST_F(LockModesTest, OneOfSixSimultaneousTriesRunsAndTheOthersAreSilent) {
-  Lock({"status", "job"});  // Creates the store.
+  Lock({"run", "job", "true"});  // Creates the store.
   std::vector<std::unique_ptr<Process>> hosts;
   hosts.reserve(6);
   for (int i = 0; i < 6; ++i)
@@ -50,9 +51,9 @@ TEST_F(LockModesTest, OneOfSixSimultaneousTriesRunsAndTheOthersAreSilent) {
     said += host->said();
   }
   EXPECT_EQ(said, "ran\n");
-  EXPECT_EQ(Lock({"list"}), "no lock is held\n");
-  EXPECT_THAT(Lock({"break", "--yes", "job#once.28800000s.2"}, 1),
-              HasSubstr("leave out --once-per"));
+  EXPECT_THAT(Lock({"list"}), HasSubstr("no lock is held\n\nJOB "));
+  EXPECT_THAT(Lock({"break", "--yes", "job#once.28800000s.1"}, 1),
+              HasSubstr("trivet lock reset"));
 }
 
 TEST_F(LockModesTest, ACrashUsesUpThePeriodUnlessOnlySuccessCounts) {
@@ -91,6 +92,7 @@ TEST_F(LockModesTest, ListAndBreakCreateNoFile) {
   const std::string url = "--backend=sqlite://" + folder.Sub("typo.db");
   EXPECT_THAT(Lock({"list", url}, 1), HasSubstr("typo.db does not exist"));
   Lock({"break", url, "a"}, 1);
+  EXPECT_THAT(Lock({"status", url, "a"}), HasSubstr("typo.db does not exist"));
   EXPECT_TRUE(std::filesystem::is_empty(folder.path()));
 }
 
@@ -99,9 +101,8 @@ TEST_F(LockModesTest, HoldersLearnTheirSlotsAndAreShown) {
   const auto second = Hold({"-s", "--limit=2", "gpu#shared"});
   const auto plain = Hold({"gpus and more"});
   EXPECT_EQ(first->said() + second->said(), "slot 0.\nslot 1.\n");
-  EXPECT_THAT(
-      Lock({"run", "-n", "--limit", "2", "gpu#shared", "true"}, 75),
-      HasSubstr(absl::StrCat(":", second->pid(), "\", token 0.2, slot 1")));
+  EXPECT_THAT(Lock({"run", "-n", "--limit", "2", "gpu#shared", "true"}, 75),
+              HasSubstr(absl::StrCat(":", second->pid(), "\" in slot 1")));
   Lock({"run", "-n", "-x", "gpu#shared", "true"}, 75);
   EXPECT_THAT(
       Lock({"status", "gpu#shared"}),
@@ -153,7 +154,12 @@ TEST_F(LockModesTest, EachMistakeIsNamedAndNothingRuns) {
       {{"--once-per", "1h", "a#shared"}, "does not end in #shared"},
       {{"--once-per", "0", "a"}, "whole seconds from 1s"},
       {{"--once-per", "999ms", "a"}, "whole seconds from 1s"},
-      {{"--once-per", "1d", "a"}, "ms, s, m or h"},
+      {{"--once-per", "1w", "a"}, "ms, s, m, h or d"},
+      {{"--at-most-every", "365d", "a"}, "whole seconds from 1s"},
+      {{"--at-most-every", "1h", "--once-per", "1h", "a"}, "excludes"},
+      {{"--at", "2027-01-04", "a"}, "--at requires --once-per"},
+      {{"--once-per", "1d", "--at", "monday", "a"}, "use 2027-01-04T02:30:00Z"},
+      {{"-E", "256", "a"}, "from 0 to 255"},
       {{"--until-success", "a"}, "requires --once-per"}};
   for (auto [words, message] : mistakes) {
     words.insert(words.begin(), "run");
@@ -162,6 +168,19 @@ TEST_F(LockModesTest, EachMistakeIsNamedAndNothingRuns) {
     EXPECT_GT(process->Status(), 100);
     EXPECT_THAT(process->said(), HasSubstr(message));
   }
+}
+
+TEST_F(LockModesTest, BreakSparesAWaitingWriter) {
+  const auto reader = Hold({"--ttl", "2s", "-s", "a#shared"});
+  const auto writer = Start({"run", "--ttl", "90s", "a#shared", "sh", "-c",
+                             "echo began; exec sleep 1000"});
+  for (int i = 0; i < 1000; ++i) {
+    if (absl::StrContains(Lock({"status", "a"}), "wait")) break;
+  }
+  Lock({"break", "--yes", "a#shared"});
+  EXPECT_EQ(reader->Status(), 76);
+  writer->AwaitSaying("began");
+  EXPECT_THAT(Lock({"list", "--json"}), HasSubstr("\"broken\": false"));
 }
 
 }  // namespace

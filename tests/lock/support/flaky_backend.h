@@ -28,7 +28,7 @@ namespace trivet {
 
 class FlakyBackend final : public LockBackend {
  public:
-  enum class Op { kAcquire, kRenew, kRelease, kAwait, kInspect };
+  enum class Op { kAcquire, kRenew, kRelease, kAwait, kInspect, kFindHeld, kReadClock };
   struct Call {
     Op op;
     LeaseKey key;
@@ -46,6 +46,8 @@ class FlakyBackend final : public LockBackend {
 
   LockBackendTraits traits;
   bool hints = true;  // False: they are lost.
+  bool finds_held = true;
+  std::function<absl::Time()> clock;  // Without it, the store has none.
   std::vector<Call> calls;
 
   size_t Count(Op op) const {
@@ -91,6 +93,22 @@ class FlakyBackend final : public LockBackend {
           behind_->Inspect(key, deadline, std::move(reply));
         },
         std::move(done));
+  }
+  void FindHeld(const std::string& prefix, int count, MonotonicTime deadline,
+                Done<std::vector<int>> done) override {
+    if (!finds_held) return LockBackend::FindHeld(prefix, count, deadline, std::move(done));
+    Meet<std::vector<int>>(
+        {Op::kFindHeld, {prefix, "", ""}, deadline},
+        [this, prefix, count, deadline](auto reply) {
+          behind_->FindHeld(prefix, count, deadline, std::move(reply));
+        },
+        std::move(done));
+  }
+  void ReadClock(const LeaseKey& key, MonotonicTime deadline,
+                 Done<absl::Time> done) override {
+    if (clock == nullptr) return LockBackend::ReadClock(key, deadline, std::move(done));
+    Meet<absl::Time>({Op::kReadClock, key, deadline},
+        [this](auto reply) { std::move(reply)(clock()); }, std::move(done));
   }
   void AwaitRelease(const LeaseKey& key,
                     absl::AnyInvocable<void() &&> done) override {

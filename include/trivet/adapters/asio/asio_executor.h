@@ -10,24 +10,31 @@
 #define TRIVET_ADAPTERS_ASIO_ASIO_EXECUTOR_H_
 
 #include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "boost/asio/executor_work_guard.hpp"
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/post.hpp"
+#include "trivet/adapters/asio/asio_service.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/config.h"
+#include "trivet/host/ending.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+namespace internal {
+struct AsioLocks;
+}  // namespace internal
+
 class AsioExecutor final : public Executor {
  public:
-  // `io` must outlive the executor. Fails if no thread can be started.
+  // Fails if no thread can be started. If `io` is destroyed first, the executor
+  // drops its tasks.
   static absl::StatusOr<std::unique_ptr<AsioExecutor>> Create(
       boost::asio::io_context& io) {
     absl::StatusOr<std::unique_ptr<ThreadExecutor>> timers =
@@ -37,30 +44,75 @@ class AsioExecutor final : public Executor {
         new AsioExecutor(io, *std::move(timers)));
   }
 
+  // Shuts down each LockClient that still uses it.
+  ~AsioExecutor() override { ending_->Announce(/*is_usable=*/true); }
+
   MonotonicTime Now() const override { return timers_->Now(); }
   void Post(Task task) override {
-    boost::asio::post(
-        io_, [task = std::move(task)]() mutable { std::move(task)(); });
+    const std::lock_guard<std::mutex> lock(link_->mu);
+    if (!link_->is_open) return;
+    boost::asio::post(io_, [io = io_, task = std::move(task)]() mutable {
+      const CurrentTask current(&io);
+      std::move(task)();
+    });
   }
   void PostAt(MonotonicTime when, Task task) override {
     timers_->PostAt(when, [this, task = std::move(task)]() mutable {
       Post(std::move(task));
     });
   }
-  bool MayBlock() const override { return !io_.running_in_this_thread(); }
+  bool MayBlock() const override {
+    const std::lock_guard<std::mutex> lock(link_->mu);
+    return !link_->is_open || !io_.running_in_this_thread();
+  }
   std::string ClockName() const override { return timers_->ClockName(); }
   std::shared_ptr<void> KeepRunning() override {
-    return std::make_shared<boost::asio::executor_work_guard<IoExecutor>>(io_);
+    return keeps_running_ ? NewWork() : nullptr;
   }
+  internal::Ending* ending() override { return ending_.get(); }
 
  private:
+  friend struct internal::AsioLocks;
   using IoExecutor = boost::asio::io_context::executor_type;
+
+  class CurrentTask {
+   public:
+    explicit CurrentTask(const IoExecutor* io)
+        : outer_(std::exchange(internal::AsioOfThisTask(), io)) {}
+    ~CurrentTask() { internal::AsioOfThisTask() = outer_; }
+    CurrentTask(const CurrentTask&) = delete;
+    CurrentTask& operator=(const CurrentTask&) = delete;
+
+   private:
+    const IoExecutor* const outer_;
+  };
 
   AsioExecutor(boost::asio::io_context& io,
                std::unique_ptr<ThreadExecutor> timers)
-      : io_(io.get_executor()), timers_(std::move(timers)) {}
+      : io_(io.get_executor()),
+        link_(internal::AsioService::LinkOf(io)),
+        timers_(std::move(timers)) {
+    link_->ending.Add(on_context_end_);
+  }
+
+  std::shared_ptr<void> NewWork() const {
+    const std::lock_guard<std::mutex> lock(link_->mu);
+    if (!link_->is_open) return nullptr;
+    io_.on_work_started();
+    return {link_.get(), [link = link_, io = io_](void*) {
+              const std::lock_guard<std::mutex> relock(link->mu);
+              if (link->is_open) io.on_work_finished();
+            }};
+  }
 
   const IoExecutor io_;
+  const std::shared_ptr<internal::AsioLink> link_;
+  const std::shared_ptr<internal::Ending> ending_ =
+      std::make_shared<internal::Ending>();
+  const std::shared_ptr<internal::Ending::Listener> on_context_end_ =
+      std::make_shared<internal::Ending::Listener>(
+          [ending = ending_](bool is_usable) { ending->Announce(is_usable); });
+  bool keeps_running_ = true;
   // Asio's own timers stop while the machine is suspended, and a stale one
   // would keep run() from returning.
   const std::unique_ptr<ThreadExecutor> timers_;

@@ -9,16 +9,86 @@
 #ifndef TRIVET_ADAPTERS_ASIO_ASIO_TOKEN_H_
 #define TRIVET_ADAPTERS_ASIO_ASIO_TOKEN_H_
 
+#include <memory>
+#include <mutex>
+#include <type_traits>
 #include <utility>
 
 #include "boost/asio/associated_executor.hpp"
 #include "boost/asio/async_result.hpp"
+#include "boost/asio/execution/context.hpp"
 #include "boost/asio/executor_work_guard.hpp"
 #include "boost/asio/post.hpp"
+#include "boost/asio/query.hpp"
+#include "boost/asio/system_executor.hpp"
+#include "trivet/adapters/asio/asio_service.h"
 #include "trivet/config.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
+
+namespace internal {
+
+// A handler that waits for its result. Its context owns it, as for Asio's own
+// operations, so it never runs after that context's end.
+template <typename Handler>
+class AsioPending {
+ public:
+  using IoExecutor = boost::asio::associated_executor_t<Handler>;
+
+  // Returns a callback for the result.
+  template <typename Result>
+  static auto Add(Handler handler) {
+    auto owned = std::make_shared<AsioPending>(std::move(handler));
+    AsioPending* const pending = owned.get();
+    const std::shared_ptr<AsioLink> link =
+        AsioService::LinkOf(pending->Context());
+    {
+      const std::lock_guard<std::mutex> lock(link->mu);
+      if (link->is_open) link->handlers[pending] = std::move(owned);
+    }
+    return [link, pending](Result result) {
+      const std::lock_guard<std::mutex> lock(link->mu);
+      const auto entry = link->handlers.extract(pending);
+      if (!entry.empty()) pending->Post(std::move(result));
+    };
+  }
+
+  explicit AsioPending(Handler handler)
+      : handler_(std::move(handler)),
+        work_(boost::asio::get_associated_executor(handler_)) {}
+
+ private:
+  boost::asio::execution_context& Context() const {
+    if constexpr (boost::asio::can_query<
+                      IoExecutor, boost::asio::execution::context_t>::value) {
+      return boost::asio::query(work_.get_executor(),
+                                boost::asio::execution::context);
+    } else {
+      return work_.get_executor().context();
+    }
+  }
+
+  template <typename Result>
+  void Post(Result result) {
+    auto task = [handler = std::move(handler_),
+                 result = std::move(result)]() mutable {
+      std::move(handler)(std::move(result));
+    };
+    constexpr bool kIsUnbound =
+        std::is_same_v<IoExecutor, boost::asio::system_executor>;
+    if (kIsUnbound && AsioOfThisTask() != nullptr) {
+      boost::asio::post(*AsioOfThisTask(), std::move(task));
+    } else {
+      boost::asio::post(work_.get_executor(), std::move(task));
+    }
+  }
+
+  Handler handler_;
+  boost::asio::executor_work_guard<IoExecutor> work_;
+};
+
+}  // namespace internal
 
 template <typename Token>
 class AsioToken {
@@ -28,23 +98,16 @@ class AsioToken {
   explicit AsioToken(Token token) : token_(std::move(token)) {}
 
   // The handler takes the function's result. It runs as a separate task of its
-  // own executor, which counts as busy until then.
+  // own executor, which counts as busy until then. If it has none, it runs on
+  // the io_context of the caller's AsioExecutor. It is dropped if its context
+  // is destroyed first.
   template <typename Result, typename Call>
   auto Start(Call call) const {
     // The coroutine may resume and free its own copy before `start` returns.
     // NOLINTNEXTLINE(performance-unnecessary-value-param)
     const auto initiate = [](auto handler, Call start) {
-      auto work = boost::asio::make_work_guard(
-          boost::asio::get_associated_executor(handler));
-      start([handler = std::move(handler),
-             work = std::move(work)](Result result) mutable {
-        boost::asio::post(work.get_executor(),
-                          [handler = std::move(handler),
-                           result = std::move(result)]() mutable {
-                            std::move(handler)(std::move(result));
-                          });
-        work.reset();
-      });
+      start(internal::AsioPending<decltype(handler)>::template Add<Result>(
+          std::move(handler)));
     };
     Token token = token_;
     return boost::asio::async_initiate<Token, void(Result)>(initiate, token,

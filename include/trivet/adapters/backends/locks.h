@@ -126,7 +126,8 @@ class TRIVET_EXPORT Locks {
   // Waits up to `timeout` for `lock`, runs `work` on this thread, and releases
   // the lock, also if `work` throws. Returns the error of Lock or of `work`. If
   // `work` returns OK after it was asked to stop or after its lease ended,
-  // returns kAborted, because the work may be incomplete.
+  // returns kAborted, because the work may be incomplete. It returns that too,
+  // without a call of `work`, if the lease ends before the work can start.
   absl::Status RunLocked(std::string_view lock, absl::Duration timeout,
                          Work work);
 
@@ -141,6 +142,13 @@ class TRIVET_EXPORT Locks {
   absl::StatusOr<bool> RunOncePer(std::string_view lock, absl::Duration period,
                                   absl::Duration timeout, Work work,
                                   const OnceOptions& options = {});
+
+  // The same, but it skips `work` if a run started less than `interval` ago, on
+  // the store's clock. For a daily job, pass about 20 hours.
+  absl::StatusOr<bool> RunAtMostEvery(std::string_view lock,
+                                      absl::Duration interval,
+                                      absl::Duration timeout, Work work,
+                                      const OnceOptions& options = {});
 
   // For SIGTERM: ends all waits with kCancelled, fails later ones the same way,
   // and asks all work to stop, also that of LockedWorkers. Work keeps its lock
@@ -165,8 +173,13 @@ class TRIVET_EXPORT Locks {
   static absl::StatusOr<std::unique_ptr<Locks>> OpenWith(
       LocksOptions options, BackendOpener open_backend);
   explicit Locks(std::shared_ptr<Impl> impl);
+  absl::StatusOr<bool> RunJob(std::string_view lock,
+                              absl::StatusOr<std::optional<Lease>> taken,
+                              Work work, bool until_success);
+
+  // `until_success` has a value for a job.
   absl::Status RunWithLease(Lease lease, internal::StopState& stop, Work work,
-                            bool marks_done = false);
+                            std::optional<bool> until_success = std::nullopt);
 
   std::shared_ptr<Impl> impl_;
 };

@@ -63,6 +63,10 @@ struct MysqlOptions {
   // authority, such as the one that MySQL makes for itself. It needs
   // libmariadb 3.3, and fails with kUnimplemented on a later one.
   bool verify_host_name = true;
+
+  // If false, requests for locks fail with kNotFound while their table is
+  // missing, and the client records nothing in trivet_primary.
+  bool create_lease_table = true;
 };
 
 TRIVET_NAMESPACE_END

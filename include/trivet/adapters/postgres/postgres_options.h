@@ -47,6 +47,12 @@ struct PostgresOptions {
 
   // Optional. Receives reconnects, fail-overs and skipped servers.
   ConnectionLog log = nullptr;
+
+  // For locks. Without `listen`, waiters poll and need no second connection.
+  // Without `create_lease_table`, requests fail with kNotFound if it is
+  // missing.
+  bool listen = true;
+  bool create_lease_table = true;
 };
 
 TRIVET_NAMESPACE_END

@@ -110,6 +110,8 @@ class TRIVET_EXPORT SqliteLockBackend : public LockBackend {
                 Done<std::vector<HeldLease>> done) override;
   void BreakLease(const LeaseKey& key, FencingToken token,
                   MonotonicTime deadline, Done<bool> done) override;
+  void FindHeld(const std::string& prefix, int count, MonotonicTime deadline,
+                Done<std::vector<int>> done) override;
 
  private:
   friend class internal::SqliteFactory;

@@ -21,6 +21,8 @@
 //   Inspect      ShowsTheHolder                (where it is implemented)
 //   ListHeld     ListsWhatIsHeld               (the same)
 //   BreakLease   ABrokenLeaseEndsAtItsExpiry   (the same)
+//   FindHeld     FindsEachHeldSlot             (the same)
+//   ReadClock    TellsTheTime                  (the same)
 //
 // The suite cannot test that a backend has no timers or retries of its own, or
 // the state of a lock after an error.

@@ -58,6 +58,7 @@ absl::StatusOr<Grant> ParseGrant(const PostgresResult& result,
 
 absl::StatusOr<std::vector<HeldLease>> ParseHeld(const PostgresResult& result) {
   std::vector<HeldLease> held;
+  internal::ListLimit limit;
   for (int row = 0; row < result.rows(); ++row) {
     const std::optional<std::string_view> lock = result.Bytes(0, row);
     const std::optional<std::string_view> owner = result.Bytes(1, row);
@@ -69,10 +70,10 @@ absl::StatusOr<std::vector<HeldLease>> ParseHeld(const PostgresResult& result) {
                           result.Bytes(3, row) == internal::kBrokenLeaseId};
     if (const std::optional<int64_t> left = result.Int(4, row))
       holder.remaining = absl::Microseconds(*left);
-    held.push_back({std::string(*lock), std::move(holder)});
+    if (limit.Admit(*lock))
+      held.push_back({std::string(*lock), std::move(holder)});
   }
-  absl::Status fits = internal::CheckListed(held.size());
-  if (!fits.ok()) return fits;
+  if (!limit.status().ok()) return limit.status();
   return held;
 }
 
@@ -88,10 +89,14 @@ absl::StatusOr<std::optional<LeaseHolder>> ParseHolder(
 
 class PostgresLockBackend::Impl : public internal::LeaseChecks {
  public:
-  explicit Impl(PostgresTarget target)
+  Impl(PostgresTarget target, const PostgresOptions& options)
       : LeaseChecks(FenceStrength::kMonotonic, Order::kAny, {}),
         target_(std::move(target)),
-        client_(&target_, sql_.make_leases, &loop_),
+        listens_(options.listen),
+        client_(
+            &target_,
+            options.create_lease_table ? sql_.make_leases : sql_.find_leases,
+            &loop_),
         notifications_(&target_, &sql_.poll, &loop_) {}
   ~Impl() {
     loop_.Stop();
@@ -102,12 +107,14 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
 
   uint64_t progress() const { return loop_.progress().count(); }
   PostgresClient& client() { return client_; }
+  bool listens() const { return listens_; }
   const PostgresSql& sql() const { return sql_; }
   PostgresNotifications& notifications() { return notifications_; }
   const std::string& schema() const { return target_.schema; }
 
  private:
   const PostgresTarget target_;
+  const bool listens_;
   const PostgresSql sql_{target_.schema};
   internal::PollLoop loop_;
   PostgresClient client_;
@@ -118,7 +125,7 @@ absl::StatusOr<std::unique_ptr<PostgresLockBackend>> PostgresLockBackend::Open(
     const PostgresOptions& options) {
   absl::StatusOr<PostgresTarget> target = internal::PostgresTargetOf(options);
   if (!target.ok()) return target.status();
-  auto impl = internal::MakeForkSafe<Impl>(*std::move(target));
+  auto impl = internal::MakeForkSafe<Impl>(*std::move(target), options);
   absl::Status started = impl->Start();
   if (!started.ok()) return started;
   return std::unique_ptr<PostgresLockBackend>(
@@ -128,7 +135,7 @@ absl::StatusOr<std::unique_ptr<PostgresLockBackend>> PostgresLockBackend::Open(
 PostgresLockBackend::PostgresLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
-PostgresLockBackend::~PostgresLockBackend() = default;
+PostgresLockBackend::~PostgresLockBackend() { ShutDownClients(); }
 
 uint64_t PostgresLockBackend::Progress() const { return impl_->progress(); }
 
@@ -186,7 +193,7 @@ void PostgresLockBackend::Release(const LeaseKey& key, MonotonicTime,
 
 void PostgresLockBackend::AwaitRelease(const LeaseKey& key,
                                        absl::AnyInvocable<void() &&> done) {
-  if (impl_->IsForked()) return;
+  if (impl_->IsForked() || !impl_->listens()) return;
   impl_->notifications().Await(key.lock, key.lease_id, std::move(done));
 }
 
@@ -201,7 +208,7 @@ void PostgresLockBackend::ListHeld(const std::string& prefix, MonotonicTime,
                                    Done<std::vector<HeldLease>> done) {
   impl_->client().RunIfValid(
       impl_->CheckNotForked(),
-      {{impl_->sql().list.c_str(), {prefix, int64_t{kListedMax + 1}}}},
+      {{impl_->sql().list.c_str(), {prefix, int64_t{2 * kListedMax + 1}}}},
       PostgresClient::Durability::kAsync, ParseHeld, std::move(done));
 }
 
@@ -214,6 +221,26 @@ void PostgresLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
          std::string(internal::kBrokenLeaseId)}}},
       PostgresClient::Durability::kSync,
       [](const PostgresResult& result) { return result.has_row(); },
+      std::move(done));
+}
+
+void PostgresLockBackend::FindHeld(const std::string& prefix, int count,
+                                   MonotonicTime deadline,
+                                   Done<std::vector<int>> done) {
+  PostgresLockBackend::ListHeld(
+      prefix, deadline, internal::ThenNumbers(prefix, count, std::move(done)));
+}
+
+void PostgresLockBackend::ReadClock(const LeaseKey&, MonotonicTime,
+                                    Done<absl::Time> done) {
+  impl_->client().RunIfValid(
+      impl_->CheckNotForked(), {{impl_->sql().clock.c_str(), {std::string()}}},
+      PostgresClient::Durability::kAsync,
+      [](const PostgresResult& result) -> absl::StatusOr<absl::Time> {
+        const std::optional<int64_t> now = result.Int(0);
+        if (!now.has_value()) return InvalidRowError();
+        return absl::FromUnixMicros(*now);
+      },
       std::move(done));
 }
 

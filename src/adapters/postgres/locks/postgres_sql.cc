@@ -39,6 +39,17 @@ $do$;
 COMMIT;
 )sql";
 
+// The code is that of a missing database.
+constexpr char kFind[] = R"sql(
+DO $do$
+BEGIN
+  IF pg_catalog.to_regclass('{lease}') IS NULL THEN
+    RAISE invalid_catalog_name USING MESSAGE = 'there is no table {lease}';
+  END IF;
+END
+$do$;
+)sql";
+
 constexpr char kLeaseColumns[] =
     "lock bytea PRIMARY KEY, token bigint NOT NULL, lease_id bytea NOT NULL, "
     "owner bytea NOT NULL, ttl bigint NOT NULL, until bigint NOT NULL, "
@@ -161,7 +172,9 @@ PostgresSql::PostgresSql(std::string_view schema) {
   inspect = sql(kSelectHeld) + " AND lock = $1";
   list = sql(kSelectHeld) +
          " AND lock BETWEEN $1 AND $1 || decode(repeat('ff', 512), 'hex') "
-         "LIMIT $2";
+         "ORDER BY position('#once.'::bytea IN lock) > 0 LIMIT $2";
+  clock = sql("SELECT {now}, $1");
+  find_leases = sql(kFind);
   break_lease = sql(kBreak);
   poll = sql(kPollLease);
   read = sql(kRead);

@@ -25,6 +25,7 @@ struct PostgresSql {
   // Create the table if it is missing. Fail if it is unlogged.
   std::string make_leases;
   std::string make_registers;
+  std::string find_leases;  // Fails if the table is missing.
 
   // In the lease statements, $1 is the lock.
   //
@@ -36,8 +37,10 @@ struct PostgresSql {
   std::string renew;    // $2 lease id, $3 ttl. Token, if renewed.
   std::string release;  // $2 lease id, $3 number of the channel to notify.
   std::string
-      inspect;       // Lock, owner, token, lease id, remaining time; if held.
-  std::string list;  // The same for the prefix $1, in up to $2 rows.
+      inspect;  // Lock, owner, token, lease id, remaining time; if held.
+  std::string
+      list;  // The same for the prefix $1, in up to $2 rows; marks last.
+  std::string clock;        // The time. It ignores $1.
   std::string break_lease;  // $2 token, $3 new lease id. Token, if broken.
   std::string poll;  // The lease's remaining time. No row: try `acquire`.
 

@@ -61,7 +61,7 @@ TEST_F(RedisLockBackendTest, KnowsItsScriptsByTheNamesThatRedisGivesThem) {
   for (const auto* script :
        {&internal::AcquireScript(), &internal::RenewScript(),
         &internal::ReleaseScript(), &internal::InspectScript(),
-        &internal::BreakScript(), &internal::ScanScript()}) {
+        &internal::BreakScript(), &internal::ScanScript(), &internal::FindHeldScript(), &internal::ClockScript()}) {
     EXPECT_EQ(other.Run({"SCRIPT", "LOAD", std::string(script->text)}),
               script->sha1);
   }

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// OpenAsioLocks: a LockClient that belongs to an io_context. Link
+// trivet::backends too. See src/adapters/asio/README.md.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_ADAPTERS_ASIO_ASIO_LOCKS_H_
+#define TRIVET_ADAPTERS_ASIO_ASIO_LOCKS_H_
+
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "boost/asio/io_context.hpp"
+#include "trivet/adapters/asio/asio_executor.h"
+#include "trivet/adapters/asio/asio_service.h"
+#include "trivet/adapters/backends/open_lock_backend.h"
+#include "trivet/config.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+namespace internal {
+
+struct AsioLocks {
+  static absl::StatusOr<std::shared_ptr<LockClient>> Open(
+      boost::asio::io_context& io, std::string_view url, std::string owner,
+      const LockClientOptions& options) {
+    const auto parts = std::make_shared<AsioLocks>();
+    auto own_executor = AsioExecutor::Create(io);
+    if (!own_executor.ok()) return own_executor.status();
+    parts->executor = *std::move(own_executor);
+    parts->executor->keeps_running_ = false;  // The result does that.
+    auto own_backend = OpenLockBackend(url, parts->executor.get());
+    if (!own_backend.ok()) return own_backend.status();
+    parts->backend = *std::move(own_backend);
+    auto own_client = LockClient::Create(
+        parts->executor.get(), parts->backend.get(), std::move(owner), options);
+    if (!own_client.ok()) return own_client.status();
+    parts->client = *std::move(own_client);
+    const auto handle = std::make_shared<
+        std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(
+        parts, parts->executor->NewWork());
+    AsioLink& link = *parts->executor->link_;
+    const std::lock_guard<std::mutex> lock(link.mu);
+    link.owned.push_back(parts);
+    return std::shared_ptr<LockClient>(handle, parts->client.get());
+  }
+
+  std::unique_ptr<AsioExecutor> executor;
+  std::unique_ptr<LockBackend> backend;
+  std::unique_ptr<LockClient> client;
+};
+
+}  // namespace internal
+
+// Opens the store at `url`, and returns a client whose callbacks run on `io`.
+// `io` owns the client, so a coroutine may keep a plain pointer to it. The
+// destructor of `io` releases its locks. run() goes on while a copy of the
+// result exists. Fails like OpenLockBackend and LockClient::Create.
+inline absl::StatusOr<std::shared_ptr<LockClient>> OpenAsioLocks(
+    boost::asio::io_context& io, std::string_view url, std::string owner,
+    const LockClientOptions& options = {}) {
+  return internal::AsioLocks::Open(io, url, std::move(owner), options);
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_ASIO_ASIO_LOCKS_H_

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// AsioService: what trivet keeps inside an Asio context, so that it ends with
+// that context. It is no public interface.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_ADAPTERS_ASIO_ASIO_SERVICE_H_
+#define TRIVET_ADAPTERS_ASIO_ASIO_SERVICE_H_
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "boost/asio/execution_context.hpp"
+#include "boost/asio/io_context.hpp"
+#include "trivet/config.h"
+#include "trivet/host/ending.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// It may outlive its context. Nothing reaches the context once `is_open` is
+// cleared.
+struct AsioLink {
+  std::mutex mu;
+  bool is_open = true;
+  std::map<void*, std::shared_ptr<void>> handlers;  // Of pending calls.
+  std::vector<std::shared_ptr<void>> owned;
+  Ending ending;
+};
+
+class AsioService : public boost::asio::execution_context::service {
+ public:
+  // NOLINTNEXTLINE(readability-identifier-naming): Asio's name.
+  static inline boost::asio::execution_context::id id;
+
+  static std::shared_ptr<AsioLink> LinkOf(
+      boost::asio::execution_context& context) {
+    return boost::asio::use_service<AsioService>(context).link_;
+  }
+
+  explicit AsioService(boost::asio::execution_context& owner)
+      : service(owner) {}
+
+  // Asio has destroyed all handlers by now.
+  ~AsioService() override { link_->owned.clear(); }
+
+ private:
+  void shutdown() override {
+    std::map<void*, std::shared_ptr<void>> dropped;  // Destroyed unlocked.
+    {
+      const std::lock_guard<std::mutex> lock(link_->mu);
+      link_->is_open = false;
+      dropped.swap(link_->handlers);
+    }
+    link_->ending.Announce(/*is_usable=*/true);
+  }
+
+  const std::shared_ptr<AsioLink> link_ = std::make_shared<AsioLink>();
+};
+
+// The context whose AsioExecutor runs a task on this thread, or null.
+inline const boost::asio::io_context::executor_type*& AsioOfThisTask() {
+  thread_local const boost::asio::io_context::executor_type* io = nullptr;
+  return io;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_ASIO_ASIO_SERVICE_H_

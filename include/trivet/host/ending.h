@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Ending: lets an executor or a backend shut down the clients that still use
+// it, so that objects may be destroyed in any order. It is no public interface.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_HOST_ENDING_H_
+#define TRIVET_HOST_ENDING_H_
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class Ending {
+ public:
+  // The argument says whether the object that ends can still be called.
+  using Listener = std::function<void(bool is_usable)>;
+
+  Ending() = default;
+  ~Ending() { Announce(/*is_usable=*/false); }
+
+  // Listeners stay with the original.
+  Ending(const Ending& /*other*/) noexcept {}
+  // NOLINTNEXTLINE(bugprone-unhandled-self-assignment, cert-oop54-cpp)
+  Ending& operator=(const Ending& /*other*/) noexcept { return *this; }
+
+  void Add(std::weak_ptr<Listener> listener) {
+    const std::lock_guard<std::mutex> lock(mu_);
+    if (listeners_.size() == listeners_.capacity()) {
+      listeners_.erase(
+          std::remove_if(listeners_.begin(), listeners_.end(),
+                         [](const auto& old) { return old.expired(); }),
+          listeners_.end());
+    }
+    listeners_.push_back(std::move(listener));
+  }
+
+  void Announce(bool is_usable) {
+    std::vector<std::weak_ptr<Listener>> all;
+    {
+      const std::lock_guard<std::mutex> lock(mu_);
+      all.swap(listeners_);
+    }
+    for (const std::weak_ptr<Listener>& weak : all) {
+      if (const auto listener = weak.lock()) (*listener)(is_usable);
+    }
+  }
+
+ private:
+  std::mutex mu_;
+  std::vector<std::weak_ptr<Listener>> listeners_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_HOST_ENDING_H_

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/cli/lock/lock_reset.h"
+
+#include <istream>
+#include <ostream>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/cli/lock/holders.h"
+#include "src/cli/lock/jobs.h"
+#include "src/cli/text.h"
+#include "src/lock/backend_checks.h"
+#include "src/lock/once_mark.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace cli {
+
+namespace {
+
+absl::Status ConfirmReset(const std::vector<ShownJob>& jobs, std::istream& in,
+                          std::ostream& err) {
+  for (const ShownJob& job : jobs) err << job.Line();
+  err << "The next caller will run the job, also in a period that is "
+         "done.\nType reset to go on: "
+      << std::flush;
+  std::string answer;
+  if (in >> answer && answer == "reset") return absl::OkStatus();
+  return absl::CancelledError(
+      "not confirmed, so nothing was changed; scripts can pass --yes");
+}
+
+}  // namespace
+
+int ResetJob(const LockReset& command, std::istream& in, std::ostream& out,
+             std::ostream& err) {
+  return HolderStore::With(command.store, out, [&](const HolderStore& store) {
+    const auto leases = store.Under(command.lock + internal::kMarkInfix);
+    if (!leases.ok()) return leases.status();
+    std::vector<HeldLease> marks;
+    for (const HeldLease& lease : *leases) {
+      const auto place = internal::ParseMarkName(lease.lock);
+      if (place.has_value() && place->lock == command.lock &&
+          place->place < internal::kMarkPlaces)
+        marks.push_back(lease);
+    }
+    absl::Status status = command.yes || marks.empty()
+                              ? absl::OkStatus()
+                              : ConfirmReset(JobsIn(marks), in, err);
+    for (const HeldLease& lease : marks) {
+      const auto mark = internal::OnceMark::Decode(lease.holder.owner);
+      if (status.ok())
+        status = mark.ok() ? store.Release({lease.lock, mark->lease_id, ""})
+                           : mark.status();
+    }
+    if (status.ok())
+      out << Shown(command.lock)
+          << (marks.empty() ? ": no run is recorded\n"
+                            : ": its runs are forgotten\n");
+    return status;
+  });
+}
+
+}  // namespace cli
+TRIVET_NAMESPACE_END
+}  // namespace trivet

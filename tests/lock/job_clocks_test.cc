@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Jobs with an interval, and jobs whose callers have wrong clocks.
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "src/lock/once_mark.h"
+#include "tests/lock/support/modes_fixture.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_client.h"
+#include "trivet/lock/once_options.h"
+
+namespace trivet {
+namespace job_clocks_test {
+namespace {
+
+constexpr absl::Duration kHour = absl::Hours(1);
+
+class JobClocksTest : public ModesFixture {
+ protected:
+  // A zero `period` stands for the interval `interval_`.
+  Tried Begin(absl::Duration period, const OnceOptions& options = {}) {
+    const auto result = std::make_shared<Tried::element_type>();
+    const auto done = [result](absl::StatusOr<std::optional<Lease>> lease) {
+      *result = std::move(lease);
+    };
+    const absl::Duration wait = absl::Minutes(5);
+    if (period == absl::ZeroDuration()) {
+      client_->LockAtMostEveryAsync("job", interval_, wait, done, options);
+    } else {
+      client_->LockOncePerAsync("job", period, wait, done, options);
+    }
+    return result;
+  }
+  bool Runs(absl::Duration period, const OnceOptions& options = {}) {
+    const bool runs = Await(Begin(period, options)).value().has_value();
+    executor_.RunUntilIdle();
+    return runs;
+  }
+  bool RunsAt(double hours, bool until_success = false) {
+    return Runs({}, {until_success, absl::UnixEpoch() + hours * kHour});
+  }
+  void StartStoreClock(absl::Time at) {
+    flaky_.clock = [this, at, since = executor_.Now()] {
+      return at + (executor_.Now() - since);
+    };
+  }
+
+  absl::Duration interval_ = 20 * kHour;
+};
+
+TEST_F(JobClocksTest, AnIntervalCountsFromTheLastStart) {
+  EXPECT_TRUE(RunsAt(100));
+  EXPECT_FALSE(RunsAt(119.9));
+  EXPECT_FALSE(RunsAt(99)) << "a host whose clock is behind";
+  EXPECT_TRUE(RunsAt(123)) << "the day on which daylight saving begins";
+  EXPECT_FALSE(RunsAt(124));
+  interval_ = kHour / 2;
+  EXPECT_TRUE(RunsAt(124));
+  interval_ = 2 * kHour;
+  EXPECT_FALSE(RunsAt(125.5)) << "all intervals are one job";
+}
+
+TEST_F(JobClocksTest, TheStoresClockOverrulesTheHosts) {
+  StartStoreClock(absl::UnixEpoch() + 5000 * kHour);
+  EXPECT_TRUE(RunsAt(100));
+  executor_.AdvanceBy(19.9 * kHour);
+  EXPECT_FALSE(RunsAt(900));
+  executor_.AdvanceBy(0.2 * kHour);
+  EXPECT_TRUE(RunsAt(100));
+}
+
+TEST_F(JobClocksTest, AStartFarInTheFutureBlocksNothing) {
+  EXPECT_TRUE(RunsAt(9000));
+  EXPECT_TRUE(RunsAt(100));
+  EXPECT_FALSE(RunsAt(101));
+}
+
+TEST_F(JobClocksTest, UntilSuccessCountsOnlyASuccessfulRun) {
+  EXPECT_TRUE(RunsAt(100, true));
+  auto second = Await(Begin({}, {true, absl::UnixEpoch() + 101 * kHour}));
+  ASSERT_TRUE(second.value().has_value());
+  absl::Status marked = absl::UnknownError("not called");
+  // NOLINTNEXTLINE(bugprone-unchecked-optional-access): see above.
+  (*second)->MarkDoneAsync(
+      [&](absl::Status done) { marked = std::move(done); });
+  executor_.RunUntilIdle();
+  second->reset();
+  EXPECT_EQ(marked, absl::OkStatus());
+  EXPECT_FALSE(RunsAt(120.5, true));
+  EXPECT_TRUE(RunsAt(121.5, true));
+}
+
+TEST_F(JobClocksTest, AClockThatWasAheadStopsNoOtherHost) {
+  const absl::Duration year = 364 * 24 * kHour;
+  for (const bool has_clock : {false, true}) {
+    const absl::Duration period = year - absl::Seconds(has_clock ? 1 : 0);
+    if (has_clock) StartStoreClock(absl::Now());
+    for (int run = 1; run <= 14; ++run)
+      EXPECT_TRUE(Runs(period, {false, absl::Now() + 2 * run * year}));
+    EXPECT_TRUE(Runs(period));
+    EXPECT_FALSE(Runs(period));
+  }
+}
+
+TEST_F(JobClocksTest, AWaiterLeavesWhenALaterCallerWaits) {
+  const Lease hung = Take(*client_, "job");
+  const Tried waiter = Begin(kHour);
+  executor_.AdvanceBy(absl::Minutes(1));
+  EXPECT_FALSE(waiter->has_value());
+  EXPECT_THAT(Held(), ::testing::Contains(internal::MarkName("job", kHour, 3)));
+  const auto later = (absl::Now() - absl::UnixEpoch()) / kHour + 1;
+  memory_.Acquire(
+      {internal::MarkName("job", kHour, 4), "id", internal::EncodeNote(later)},
+      kHour, {}, [](const auto&) {});
+  EXPECT_FALSE(Await(waiter).value().has_value());
+  EXPECT_EQ(Held().size(), 2U) << "it has removed its own note";
+}
+
+}  // namespace
+}  // namespace job_clocks_test
+}  // namespace trivet
