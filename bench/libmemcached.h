@@ -18,12 +18,15 @@
 
 namespace trivet::bench {
 
-// Weighted ketama: MD5 and 160 points a node, whatever `size.vnodes` is.
+// Weighted ketama: 160 points a node, whatever `size.vnodes` is.
 class Libmemcached {
  public:
-  explicit Libmemcached(const Size& size) : nodes_(Members(size.nodes)) {
+  explicit Libmemcached(const Size& size,
+                        memcached_hash_t hash = MEMCACHED_HASH_MD5)
+      : nodes_(Members(size.nodes)) {
     memcached_behavior_set(client_.get(), MEMCACHED_BEHAVIOR_KETAMA_WEIGHTED,
                            1);
+    memcached_behavior_set(client_.get(), MEMCACHED_BEHAVIOR_HASH, hash);
     for (const RingNode& node : nodes_) {
       memcached_server_add_with_weight(client_.get(), node.id.c_str(),
                                        MEMCACHED_DEFAULT_PORT, node.weight);
@@ -43,8 +46,16 @@ class Libmemcached {
       memcached_create(nullptr), memcached_free};
 };
 
-inline HashRing RingLikeLibmemcached(const Size& size) {
+// With twemproxy's default hash.
+struct LibmemcachedFnv : Libmemcached {
+  explicit LibmemcachedFnv(const Size& size)
+      : Libmemcached(size, MEMCACHED_HASH_FNV1A_64) {}
+};
+
+template <KeyHash kHash = KeyHash::kMd5>
+HashRing RingLikeLibmemcached(const Size& size) {
   HashRingOptions options;
+  options.key_hash = kHash;
   options.placement = Placement::kKetamaWeighted;
   HashRing::Builder builder(options);
   for (const RingNode& node : Members(size.nodes)) builder.Add(node);

@@ -25,6 +25,7 @@
 
 #ifdef TRIVET_BENCH_LIBMEMCACHED
 #include "bench/libmemcached.h"
+#include "trivet/ring/placement.h"
 #endif
 
 namespace trivet::bench {
@@ -175,10 +176,14 @@ const bool registered = [] {
   Register<SearchRing<SortedVector>>("lower_bound", {1000});
   Register<SearchRing<BranchFree>>("branch_free", {1000, 10000});
 #ifdef TRIVET_BENCH_LIBMEMCACHED
-  using Ketama = TrivetRing<RingLikeLibmemcached>;
+  using Ketama = TrivetRing<RingLikeLibmemcached<>>;
+  using KetamaFnv = TrivetRing<RingLikeLibmemcached<KeyHash::kFnv1a64>>;
   Register<Libmemcached>("libmemcached", {90});
   Register<Ketama>("ketama", {90});
   Add("ketama_batch/throughput", Batches<Ketama>, {90});
+  Register<LibmemcachedFnv>("libmemcached_fnv", {90});
+  Register<KetamaFnv>("ketama_fnv", {90});
+  Add("ketama_fnv_batch/throughput", Batches<KetamaFnv>, {90});
 #endif
   return true;
 }();

@@ -108,6 +108,9 @@ std::vector<Row> ByContestant(const Results& results) {
       add(nodes, "libmemcached", "libmemcached");
       add(nodes, "ketama", "trivet, same owners");
       add(nodes, "ketama_batch", "trivet, same owners, in batches");
+      add(nodes, "libmemcached_fnv", "libmemcached, fnv1a_64");
+      add(nodes, "ketama_fnv", "trivet, fnv1a_64");
+      add(nodes, "ketama_fnv_batch", "trivet, fnv1a_64, in batches");
       continue;
     }
     if (nodes == 1000) add(nodes, "lower_bound", "std::lower_bound");

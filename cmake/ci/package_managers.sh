@@ -116,7 +116,7 @@ vcpkg_install() {
 # system's libraries. Each has the features that trivet's port asks of any.
 write_empty_ports() {
   for port in abseil boost-asio cli11 curl grpc hiredis libmariadb libpq \
-    nlohmann-json openssl prometheus-cpp protobuf sqlite3 xxhash; do
+    libyaml nlohmann-json openssl prometheus-cpp protobuf sqlite3 xxhash; do
     mkdir -p "$work/ports/$port"
     echo 'set(VCPKG_POLICY_EMPTY_PACKAGE enabled)' >"$work/ports/$port/portfile.cmake"
     cat >"$work/ports/$port/vcpkg.json" <<JSON
@@ -200,7 +200,7 @@ conan() {
 $(printf '%s\n' abseil/20220623.1 boost/1.74.0 cli11/2.1.2 grpc/1.51.1 \
     hiredis/0.14.1 libcurl/7.88.1 libpq/15 mariadb-connector-c/3.3 \
     nlohmann_json/3.11.2 openssl/3.0 prometheus-cpp/1.0.1 protobuf/3.21.12 \
-    sqlite3/3.40.1 xxhash/0.8.1)
+    libyaml/0.2.5 sqlite3/3.40.1 xxhash/0.8.1)
 [platform_tool_requires]
 protobuf/3.21.12
 [conf]

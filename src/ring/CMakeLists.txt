@@ -4,7 +4,7 @@
 trivet_library(
   NAME ring
   SOURCES batch.cc bounded_load.cc builder.cc compatible_placement.cc crc32.cc
-          hash_ring.cc md5.cc members.cc ring_diff.cc ring_rep.cc
+          hash_ring.cc key_hash.cc md5.cc members.cc ring_diff.cc ring_rep.cc
           shared_ring.cc token.cc
   PUBLIC_DEPS absl::core_headers absl::function_ref absl::span absl::status
               absl::statusor

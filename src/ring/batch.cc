@@ -14,8 +14,8 @@
 #include "absl/types/span.h"
 #include "src/ring/compatible_placement.h"
 #include "src/ring/instruction_set.h"
+#include "src/ring/key_hash.h"
 #include "src/ring/line.h"
-#include "src/ring/md5.h"
 #include "src/ring/ring_rep.h"
 #include "src/ring/token.h"
 #include "src/ring/vnodes.h"
@@ -42,7 +42,8 @@ void LookUpByTokens(InstructionSet set, const RingAccess::Rep& rep, Keys keys,
   std::array<Token, kBatchMax> tokens;
   if (IsKetama(rep.options.placement)) {
     std::array<uint32_t, kBatchMax> hashes;
-    Md5FirstWords(set, keys.data(), keys.size(), hashes.data());
+    HashKeys(set, KeyHashOf(rep.options.placement, rep.options.key_hash),
+             keys.data(), keys.size(), hashes.data());
     for (size_t i = 0; i < keys.size(); ++i) tokens[i] = Widened(hashes[i]);
   } else {
     for (size_t i = 0; i < keys.size(); ++i) tokens[i] = rep.TokenOf(keys[i]);

@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
+#include "src/ring/compatible_placement.h"
 #include "src/ring/members.h"
 #include "src/ring/point.h"
 #include "src/ring/ring_rep.h"
@@ -33,10 +34,20 @@ constexpr size_t kSecretSizeMax = 4096;
 
 absl::Status CheckOptions(const HashRingOptions& options) {
   if (options.placement < Placement::kTrivet ||
-      options.placement > Placement::kNginx)
+      options.placement > Placement::kKetamaUnweighted)
     return absl::InvalidArgumentError(
         absl::StrCat("placement is ", static_cast<int>(options.placement),
                      "; it must be a value of trivet::Placement"));
+  if (options.key_hash < KeyHash::kDefault ||
+      options.key_hash > KeyHash::kOneAtATime)
+    return absl::InvalidArgumentError(
+        absl::StrCat("key_hash is ", static_cast<int>(options.key_hash),
+                     "; it must be a value of trivet::KeyHash"));
+  if (options.key_hash != KeyHash::kDefault &&
+      !internal::IsKetama(options.placement))
+    return absl::InvalidArgumentError(
+        "key_hash is set, but only the ketama placements have a choice of "
+        "hash");
   if (options.vnodes_per_weight == 0)
     return absl::InvalidArgumentError(
         "vnodes_per_weight is 0; it must be at least 1");

@@ -28,6 +28,7 @@
 #include "src/internal/invariant.h"
 #include "src/internal/strings.h"
 #include "src/ring/crc32.h"
+#include "src/ring/key_hash.h"
 #include "src/ring/md5.h"
 #include "src/ring/members.h"
 #include "src/ring/point.h"
@@ -63,6 +64,8 @@ std::string NameOf(Placement placement) {
       return "kKetamaWeighted";
     case Placement::kNginx:
       return "kNginx";
+    case Placement::kKetamaUnweighted:
+      return "kKetamaUnweighted";
   }
   return absl::StrCat(static_cast<int>(placement));
 }
@@ -73,7 +76,8 @@ absl::Status CheckOptions(const HashRingOptions& options) {
     return absl::InvalidArgumentError(
         absl::StrCat("secret has ", options.secret.size(), " bytes; ",
                      NameOf(placement), " does not support a secret"));
-  if (IsKetama(placement) && options.vnodes_per_weight % kPointsPerDigest != 0)
+  if (IsKetama(placement) && placement != Placement::kKetamaUnweighted &&
+      options.vnodes_per_weight % kPointsPerDigest != 0)
     return absl::InvalidArgumentError(absl::StrCat(
         "vnodes_per_weight is ", options.vnodes_per_weight, "; ",
         NameOf(placement), " requires a multiple of ", kPointsPerDigest));
@@ -176,6 +180,15 @@ absl::StatusOr<std::vector<uint64_t>> CountsOf(
   std::vector<uint64_t> counts;
   if (options.placement == Placement::kEnvoy) {
     counts = EnvoyCounts(options, nodes, weight_sum);
+  } else if (options.placement == Placement::kKetamaUnweighted) {
+    for (const RingNode& node : nodes) {
+      if (node.weight == 1) continue;
+      return InvalidNode(
+          node, absl::StrCat("has the weight ", node.weight, "; ", name,
+                             " allows only 1, so use kKetamaWeighted, as "
+                             "libmemcached then does"));
+    }
+    counts.assign(nodes.size(), kUnweightedPoints);
   } else if (IsKetama(options.placement)) {
     counts = KetamaCounts(options, nodes, weight_sum);
   } else {
@@ -225,6 +238,13 @@ void ForEachKetamaPoint(std::string_view name, uint64_t count, Emit emit) {
   }
 }
 
+// The key's hash of "NAME-0", "NAME-1", ...
+template <typename Emit>
+void ForEachUnweightedPoint(KeyHash hash, std::string_view name, Emit emit) {
+  for (uint32_t i = 0; i < kUnweightedPoints; ++i)
+    emit(Widened(HashKey(hash, absl::StrCat(Sv(name), "-", i))));
+}
+
 // libmemcached does not hash memcached's default port.
 std::string_view WithoutDefaultPort(std::string_view id) {
   constexpr std::string_view kPort = ":11211";
@@ -263,9 +283,9 @@ void ForEachNginxPoint(std::string_view id, uint64_t count, Emit emit) {
 }
 
 template <typename Emit>
-void ForEachPoint(Placement placement, std::string_view id, uint64_t count,
-                  Emit emit) {
-  switch (placement) {
+void ForEachPoint(const HashRingOptions& options, std::string_view id,
+                  uint64_t count, Emit emit) {
+  switch (options.placement) {
     case Placement::kTrivet:
       return;
     case Placement::kEnvoy:
@@ -276,16 +296,21 @@ void ForEachPoint(Placement placement, std::string_view id, uint64_t count,
       return ForEachKetamaPoint(WithoutDefaultPort(id), count, emit);
     case Placement::kNginx:
       return ForEachNginxPoint(id, count, emit);
+    case Placement::kKetamaUnweighted:
+      return ForEachUnweightedPoint(
+          KeyHashOf(options.placement, options.key_hash),
+          WithoutDefaultPort(id), emit);
   }
 }
 
 }  // namespace
 
-Token CompatibleTokenOf(Placement placement, std::string_view key) {
+Token CompatibleTokenOf(Placement placement, std::string_view key,
+                        KeyHash hash) {
   if (placement == Placement::kEnvoy) return XXH64(key.data(), key.size(), 0);
   if (placement == Placement::kNginx) return Widened(Crc32(key));
   TRIVET_INVARIANT(IsKetama(placement), "expected a compatible placement");
-  return Widened(Md5(key)[0]);
+  return Widened(HashKey(KeyHashOf(placement, hash), key));
 }
 
 absl::StatusOr<std::vector<Point>> CompatiblePoints(
@@ -300,7 +325,7 @@ absl::StatusOr<std::vector<Point>> CompatiblePoints(
   std::vector<Point> points;
   points.reserve(std::accumulate(counts->begin(), counts->end(), uint64_t{0}));
   for (size_t n = 0; n < nodes.size(); ++n)
-    ForEachPoint(placement, nodes[n].id, (*counts)[n], [&](Token token) {
+    ForEachPoint(options, nodes[n].id, (*counts)[n], [&](Token token) {
       points.push_back({token, static_cast<NodeIndex>(n)});
     });
 

@@ -28,14 +28,17 @@ namespace internal {
 
 inline bool IsKetama(Placement placement) {
   return placement == Placement::kKetama ||
-         placement == Placement::kKetamaWeighted;
+         placement == Placement::kKetamaWeighted ||
+         placement == Placement::kKetamaUnweighted;
 }
+
+inline constexpr uint32_t kUnweightedPoints = 100;  // For each server.
 
 inline Token Widened(uint32_t hash) { return Token{hash} << 32; }
 
 // REQUIRES: `placement` is not kTrivet.
-TRIVET_EXPORT Token CompatibleTokenOf(Placement placement,
-                                      std::string_view key);
+TRIVET_EXPORT Token CompatibleTokenOf(Placement placement, std::string_view key,
+                                      KeyHash hash = KeyHash::kDefault);
 
 // Returns the points of `nodes`, sorted by (token, owner). `nodes` must be in
 // the order of Add; an owner is an index into it. As in the original programs,

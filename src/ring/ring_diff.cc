@@ -23,6 +23,7 @@
 
 #include "absl/types/span.h"
 #include "src/internal/invariant.h"
+#include "src/ring/key_hash.h"
 #include "src/ring/ring_rep.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
@@ -250,9 +251,12 @@ std::vector<RangeTransfer> Diff(const HashRing& before, const HashRing& after,
                                 size_t replicas, ReplicaPolicy policy) {
   const Rep& b = internal::RingAccess::Of(before);
   const Rep& a = internal::RingAccess::Of(after);
-  TRIVET_INVARIANT(b.options.placement == a.options.placement &&
-                       b.options.secret == a.options.secret,
-                   "Diff requires rings of equal placement and secret");
+  TRIVET_INVARIANT(
+      b.options.placement == a.options.placement &&
+          internal::KeyHashOf(b.options.placement, b.options.key_hash) ==
+              internal::KeyHashOf(a.options.placement, a.options.key_hash) &&
+          b.options.secret == a.options.secret,
+      "Diff requires rings of equal placement and secret, with one key hash");
   if (replicas == 0) return {};
 
   const MemberUnion members(b.nodes, a.nodes);

@@ -20,6 +20,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/ring/compatible_placement.h"
+#include "src/ring/key_hash.h"
 #include "src/ring/members.h"
 #include "src/ring/point.h"
 #include "src/ring/rep_pool.h"
@@ -197,8 +198,8 @@ void HashRing::Rep::CountZones() {
 
 // The fingerprint sums one digest per node, so changing a node changes one
 // term. The first word tags the digest: 0 for a kTrivet node, 1 for the ring
-// (the format version), 2 for a node of a compatible placement, and 3 for
-// kEnvoy's ring sizes.
+// (the format version), 2 for a node of a compatible placement, 3 for
+// kEnvoy's ring sizes, and 4 for a key hash other than MD5.
 uint64_t HashRing::Rep::DigestOf(const RingNode& node) const {
   const NodePoints points = hash.OfNode(node.id);
   return hash.OfWords(
@@ -214,8 +215,14 @@ void HashRing::Rep::ComputeFingerprint() {
   if (options.placement == Placement::kEnvoy)
     node_digests +=
         hash.OfWords({3, options.ring_size_min, options.ring_size_max, 0, 0});
+  const KeyHash key_hash =
+      internal::KeyHashOf(options.placement, options.key_hash);
+  if (key_hash != KeyHash::kMd5)
+    node_digests += hash.OfWords({4, static_cast<uint64_t>(key_hash), 0, 0, 0});
+  const bool has_own_counts = options.placement == Placement::kEnvoy ||
+                              options.placement == Placement::kKetamaUnweighted;
   const uint32_t vnodes_per_weight =
-      options.placement == Placement::kEnvoy ? 0 : options.vnodes_per_weight;
+      has_own_counts ? 0 : options.vnodes_per_weight;
   fingerprint = hash.OfWords({1, static_cast<uint64_t>(options.placement),
                               vnodes_per_weight, nodes.size(), node_digests});
 }

@@ -46,7 +46,8 @@ struct HashRing::Rep {
   Token TokenOf(std::string_view key) const {
     return options.placement == Placement::kTrivet
                ? hash.OfKey(key)
-               : internal::CompatibleTokenOf(options.placement, key);
+               : internal::CompatibleTokenOf(options.placement, key,
+                                             options.key_hash);
   }
 
   // Whether tokens are UnkeyedTokenOf, and owners have 16 bits.

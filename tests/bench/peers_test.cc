@@ -63,6 +63,11 @@ TEST(BenchPeersTest, LibmemcachedFindsTheSameOwners) {
   for (const Key& key : HotKeyList()) {
     ASSERT_EQ(theirs.Lookup(View(key)).id, ours.Lookup(View(key)).id);
   }
+  const LibmemcachedFnv their_fnv(size);
+  const HashRing our_fnv = RingLikeLibmemcached<KeyHash::kFnv1a64>(size);
+  for (const Key& key : HotKeyList()) {
+    ASSERT_EQ(their_fnv.Lookup(View(key)).id, our_fnv.Lookup(View(key)).id);
+  }
 }
 #endif
 

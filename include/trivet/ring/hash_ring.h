@@ -75,9 +75,8 @@ class TRIVET_EXPORT HashRing {
   Token TokenOf(std::string_view key) const;
 
   // Sets owners[i] to LookupIndex(keys[i]), overlapping the cache misses of
-  // different keys. The ketama placements also hash 16 keys at a time. Does not
-  // allocate.
-  // REQUIRES: owners.size() == keys.size().
+  // different keys. The ketama placements also hash several keys at a time.
+  // Does not allocate. REQUIRES: owners.size() == keys.size().
   void LookupBatch(absl::Span<const std::string_view> keys,
                    absl::Span<NodeIndex> owners) const;
 

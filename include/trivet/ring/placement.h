@@ -88,7 +88,7 @@ enum class Placement {
   kKetama,
 
   // Matches libmemcached 1.1.4 with MEMCACHED_BEHAVIOR_KETAMA_WEIGHTED, and
-  // twemproxy 0.5.0 with "distribution: ketama" and "hash: md5". The id is
+  // twemproxy 0.5.0 with "distribution: ketama"; see KeyHash. The id is
   // "HOST:PORT". A trailing ":11211" is not hashed, so "HOST" and "HOST:11211"
   // get the same points. twemproxy sorts servers by name, shorter names first;
   // add them in that order to match it.
@@ -105,6 +105,34 @@ enum class Placement {
   // Defects: when 32-bit points collide, only the first server keeps the point.
   // A server may therefore have slightly fewer than weight x vnodes_per_weight.
   kNginx,
+
+  // Matches libmemcached 1.1.4 with MEMCACHED_BEHAVIOR_KETAMA, or another
+  // consistent distribution without weights. The id is as for kKetamaWeighted.
+  // Each server has 100 points, which come from the key's hash function too.
+  // Every weight must be 1, because libmemcached otherwise turns to
+  // kKetamaWeighted.
+  //
+  // Defects: with an FNV hash, the points lie in clusters and the shares are
+  // very uneven.
+  kKetamaUnweighted,
+};
+
+// The hash of a key with a ketama placement, named as in twemproxy and
+// libmemcached. Where they read a byte as a char, trivet matches their builds
+// for x86-64, in which it is signed.
+enum class KeyHash {
+  // kMd5; for kKetamaUnweighted it is libmemcached's default, kOneAtATime. The
+  // placements other than ketama allow only this value.
+  kDefault,
+  kMd5,
+  kFnv1a64,  // twemproxy's default.
+  kFnv1a32,
+  kFnv164,
+  kFnv132,
+  kMurmur,
+  kCrc32,  // libmemcached's CRC. It has 15 bits, so few nodes get keys.
+  kCrc32a,
+  kOneAtATime,
 };
 
 struct HashRingOptions {
@@ -112,7 +140,8 @@ struct HashRingOptions {
 
   // For kTrivet and kNginx, the points per unit of weight; at least 1. For
   // kKetama and kKetamaWeighted, the points of a server of average weight; a
-  // multiple of 4. The other programs use 160.
+  // multiple of 4. The other programs use 160. The remaining placements ignore
+  // it.
   //
   // More points even out the shares and cost 17 bytes each. Among many equal
   // nodes, the largest share is about 1.3 times the mean with 160 points, and
@@ -131,6 +160,8 @@ struct HashRingOptions {
   // long as the attacker cannot guess it or observe where keys go. Use at least
   // 16 random bytes. XXH3 is a fast keyed hash, not a cryptographic one.
   std::string secret;
+
+  KeyHash key_hash = KeyHash::kDefault;
 };
 
 TRIVET_NAMESPACE_END

@@ -75,7 +75,7 @@ struct RangeTransfer {
 // merged. The result is empty if and only if no token changes owner. `from` is
 // the owner in `before`, even if that node was removed. Takes time linear in
 // the points of both rings.
-// REQUIRES: both rings have the same placement and secret.
+// REQUIRES: both rings have the same placement, key hash and secret.
 TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
                                               const HashRing& after);
 

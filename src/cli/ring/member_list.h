@@ -13,8 +13,10 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "src/cli/ring/members_file.h"
 #include "src/cli/ring/node_checker.h"
 #include "src/cli/ring/ring_options.h"
@@ -46,7 +48,17 @@ class MemberList {
   // Fails if the nodes so far need more points than a ring can have.
   absl::Status CheckPoints(size_t offset) const;
 
-  void NoteIdsThatDifferInCase();  // After the last Add.
+  void NoteIdsThatDifferInCase();    // After the last Add.
+  void NoteHeadingAboveAddresses();  // The same.
+
+  // Returns the index of the pool that --pool names, or of the only one. `kind`
+  // is the file's word for a pool.
+  absl::StatusOr<size_t> ChoosePool(const std::vector<std::string>& names,
+                                    const char* kind);
+  std::string pool() const {
+    return overrides_ == nullptr ? "" : overrides_->pool;
+  }
+  bool has_chosen_pool() const { return has_chosen_pool_; }
 
   MembersFile file;
   bool options_may_follow = false;  // If so, Add does not check the points.
@@ -62,6 +74,7 @@ class MemberList {
   std::string_view text_;
   const RingOverrides* overrides_;
   NodeChecker checker_;
+  bool has_chosen_pool_ = false;
   uint64_t weight_sum_ = 0;
   std::string port_hint_;  // For errors that a port read as a weight causes.
   // By the hash of the id, so that each id is in memory only once.
@@ -84,6 +97,15 @@ absl::Status ParseNginxMembers(std::string_view text, MemberList* members);
 
 // Parses all of `text` as one JSON document.
 absl::Status ParseJsonMembers(std::string_view text, MemberList* members);
+
+// Other programs' files, which none of the parsers above accepts. Each test
+// looks only for a mark of its format.
+bool IsTwemproxyFile(std::string_view text);
+absl::Status ParseTwemproxyFile(std::string_view text, MemberList* members);
+bool IsServiceListing(std::string_view text);  // Of Kubernetes or Consul.
+absl::Status ParseServiceListing(std::string_view text, MemberList* members);
+bool HasSrvRecords(std::string_view text);
+absl::Status ParseSrvRecords(std::string_view text, MemberList* members);
 
 }  // namespace cli
 TRIVET_NAMESPACE_END

@@ -26,6 +26,7 @@
 #include "src/cli/text.h"
 #include "src/cli/text_decoder.h"
 #include "src/internal/strings.h"
+#include "src/ring/compatible_placement.h"
 #include "src/ring/point.h"
 #include "trivet/ring/placement.h"
 
@@ -126,6 +127,15 @@ absl::Status ParseAnyFormat(std::string_view text, MemberList* members) {
   return ParseMemberLines(text, members);
 }
 
+using Parser = absl::Status (*)(std::string_view, MemberList*);
+
+// Returns null if `text` has no mark of another program's file.
+Parser WholeFileParserOf(std::string_view text) {
+  if (IsJson(text) && IsServiceListing(text)) return ParseServiceListing;
+  if (IsTwemproxyFile(text)) return ParseTwemproxyFile;
+  return !IsJson(text) && HasSrvRecords(text) ? ParseSrvRecords : nullptr;
+}
+
 // Decodes in pieces and frees `bytes`, so that a large file is in memory at
 // most twice.
 absl::Status Decode(std::string bytes, std::string* text) {
@@ -209,14 +219,61 @@ void MemberList::NoteIdsThatDifferInCase() {
   }
 }
 
+void MemberList::NoteHeadingAboveAddresses() {
+  const auto is_address = [](const RingNode& node) {
+    return node.id.find_first_of(".:") != node.id.npos &&
+           node.id.find_first_of("0123456789") != node.id.npos;
+  };
+  const RingNode& first = file.nodes[0];
+  const bool is_word = first.id.find_first_of(".:0123456789") == first.id.npos;
+  if (!is_word || file.nodes.size() < 2 || first != RingNode{first.id, 1, ""} ||
+      first.id == "localhost" || ColumnNamed(first.id).has_value() ||
+      !std::all_of(file.nodes.begin() + 1, file.nodes.end(), is_address))
+    return;
+  Note(OffsetOf(first.id).value_or(0), "heading",
+       absl::StrCat("id ", Brief(first.id),
+                    " looks like a heading, but is read as a node; if it is a "
+                    "heading, remove it"));
+}
+
+absl::StatusOr<size_t> MemberList::ChoosePool(
+    const std::vector<std::string>& names, const char* kind) {
+  constexpr size_t kShownMax = 20;
+  has_chosen_pool_ = true;
+  if (names.empty())
+    return absl::InvalidArgumentError(absl::StrCat("the file has no ", kind));
+  const std::string wanted = pool();
+  if (wanted.empty() && names.size() == 1) return 0;
+  const auto count =
+      wanted.empty() ? 0 : std::count(names.begin(), names.end(), wanted);
+  if (count == 1)
+    return static_cast<size_t>(std::find(names.begin(), names.end(), wanted) -
+                               names.begin());
+  if (count > 1) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the ", kind, " ", Brief(wanted), " is defined twice; keep only one"));
+  }
+  std::string message =
+      wanted.empty()
+          ? absl::StrCat("the file has more than one ", kind)
+          : absl::StrCat("the file has no ", kind, " ", Brief(wanted));
+  message += "; choose one with --pool:";
+  for (size_t i = 0; i < std::min(names.size(), kShownMax); ++i)
+    absl::StrAppend(&message, i == 0 ? " " : ", ", Brief(names[i]));
+  return absl::InvalidArgumentError(message +
+                                    (names.size() > kShownMax ? ", ..." : ""));
+}
+
 absl::Status MemberList::CheckPoints(size_t offset) const {
   if (overrides_ == nullptr || file.nodes.empty()) return absl::OkStatus();
   const HashRingOptions options = overrides_->AppliedTo(file.options);
   if (options.placement == Placement::kEnvoy) return absl::OkStatus();
   uint64_t units = weight_sum_;
   uint64_t points_each = options.vnodes_per_weight;
-  if (options.placement == Placement::kKetama ||
-      options.placement == Placement::kKetamaWeighted) {
+  if (options.placement == Placement::kKetamaUnweighted) {
+    units = file.nodes.size();
+    points_each = internal::kUnweightedPoints;
+  } else if (internal::IsKetama(options.placement)) {
     // Weights are relative, and rounding takes up to 4 points from a server.
     units = file.nodes.size();
     points_each -= std::min<uint64_t>(points_each, 4);
@@ -280,10 +337,26 @@ absl::StatusOr<MembersFile> ParseMembers(std::string bytes,
   }
   if (fenced) members.Note(0, "fence", "skipped a Markdown code fence");
   status = ParseAnyFormat(text, &members);
+  if (const Parser parse = status.ok() ? nullptr : WholeFileParserOf(text)) {
+    constexpr size_t kWholeFileMax = size_t{16} << 20;
+    if (text.size() > kWholeFileMax) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("the file has ", text.size(),
+                       " bytes; the limit for another program's file is ",
+                       kWholeFileMax, ", so keep only the pool that you need"));
+    }
+    members = MemberList(text, overrides);
+    status = parse(text, &members);
+  }
   if (!status.ok()) return status;
+  if (!members.pool().empty() && !members.has_chosen_pool()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the file has no pools, so leave out --pool ", Brief(members.pool())));
+  }
   if (members.file.nodes.empty())
     return absl::InvalidArgumentError("the file lists no members");
   members.NoteIdsThatDifferInCase();
+  members.NoteHeadingAboveAddresses();
   return std::move(members.file);
 }
 

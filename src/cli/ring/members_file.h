@@ -42,6 +42,10 @@ struct MembersFile {
 
   // Set if the file has nginx's or twemproxy's lines: that program's placement.
   std::optional<Placement> written_for = std::nullopt;
+
+  // Set if the options come from a pool in that program's configuration.
+  bool is_whole_pool = false;
+  std::string hash_tag = {};
 };
 
 // Parses "id", "id weight" or "id weight zone". Fails with kInvalidArgument.

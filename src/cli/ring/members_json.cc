@@ -177,7 +177,7 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
   }
 
   static std::vector<std::string> RingFields() {
-    std::vector<std::string> fields = {"nodes", "placement"};
+    std::vector<std::string> fields = {"nodes", "placement", "key_hash"};
     for (const NumberOption& option : kNumberOptions)
       fields.emplace_back(option.name);
     return fields;
@@ -238,6 +238,7 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
     }
     if (field_ == "nodes") return RejectValue(value, "a list");
     if (field_ == "placement") return TakePlacement(value);
+    if (field_ == "key_hash") return TakeKeyHash(value);
     for (const NumberOption& option : kNumberOptions) {
       if (field_ == option.name)
         return TakeNumber(value, &(members_->file.options.*option.member));
@@ -261,6 +262,17 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
                               absl::StrJoin(PlacementNames(), "\", \""), "\""));
     }
     members_->file.options.placement = *placement;
+    return true;
+  }
+
+  bool TakeKeyHash(const Value& value) {
+    const std::optional<KeyHash> hash = KeyHashNamed(value.text.value_or(""));
+    if (!hash.has_value()) {
+      return RejectValue(
+          value, absl::StrCat("one of \"",
+                              absl::StrJoin(KeyHashNames(), "\", \""), "\""));
+    }
+    members_->file.options.key_hash = *hash;
     return true;
   }
 

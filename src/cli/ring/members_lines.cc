@@ -231,9 +231,7 @@ class LineReader {
     }
     if (fields.size() == 1 && !row.has_quotes &&
         (IsSectionName(first) || first.find(':') == first.size() - 1)) {
-      return AmbiguousLine(Brief(first) +
-                           " is a section heading (of a twemproxy pool, keep "
-                           "only the lines below \"servers:\")");
+      return AmbiguousLine(Brief(first) + " is a section heading");
     }
     RingNode node;
     for (size_t i = 0; i < fields.size(); ++i) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Reads members from nginx's configuration: "server" directives by themselves,
-// or a file with one "upstream" block.
+// or one "upstream" block of a file.
 //
 //   upstream cache {
 //     hash $request_uri consistent;
@@ -17,6 +17,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -74,8 +75,13 @@ std::string Unquoted(std::string_view word) {
 
 class NginxReader {
  public:
-  NginxReader(std::string_view text, MemberList* members)
-      : text_(text), members_(*members) {}
+  // Reads the upstream with the index `chosen`. With kNone, it only collects
+  // their names.
+  static constexpr size_t kNone = std::string_view::npos;
+  NginxReader(std::string_view text, size_t chosen, MemberList* members)
+      : text_(text), chosen_(chosen), members_(*members) {}
+
+  const std::vector<std::string>& upstreams() const { return upstreams_; }
 
   absl::Status Read() {
     constexpr size_t kWordsMax = 4096;
@@ -99,6 +105,14 @@ class NginxReader {
       words_.clear();
     }
     if (!words_.empty()) return MissingSemicolon();
+    if (chosen_ == kNone) return absl::OkStatus();
+    if (members_.file.is_whole_pool && !is_consistent_) {
+      return members_.Reject(
+          OffsetOf(method_.empty() ? upstream_ : method_),
+          absl::StrCat("the upstream balances by ",
+                       method_.empty() ? "round robin" : Brief(method_),
+                       "; trivet matches only 'hash KEY consistent;'"));
+    }
     AddNotes();
     return absl::OkStatus();
   }
@@ -138,12 +152,8 @@ class NginxReader {
 
   absl::Status OpenBlock() {
     if (words_[0] != "upstream") return absl::OkStatus();
-    if (!upstream_.empty()) {
-      return members_.Reject(
-          OffsetOf(words_[0]),
-          absl::StrCat(Brief(words_.back()),
-                       " is a second upstream; keep only one in the file"));
-    }
+    upstreams_.push_back(Unquoted(words_.back()));
+    if (upstreams_.size() - 1 != chosen_) return absl::OkStatus();
     upstream_ = words_.back();
     upstream_depth_ = depth_;
     skipped_ = {};  // Directives outside the upstream cannot add servers to it.
@@ -151,7 +161,8 @@ class NginxReader {
   }
 
   absl::Status ReadDirective() {
-    if (depth_ != upstream_depth_) return absl::OkStatus();  // Another block's.
+    if (chosen_ == kNone || depth_ != upstream_depth_)
+      return absl::OkStatus();  // Another block's.
     if (std::count(words_.begin() + 1, words_.end(), "server") > 0) {
       return MissingSemicolon();
     }
@@ -176,8 +187,8 @@ class NginxReader {
 
   absl::Status ReadServer() {
     constexpr std::string_view kNoEffect[] = {
-        "drain", "fail_timeout", "max_conns", "max_fails", "resolve",
-        "route", "service",      "sid",       "slow_start"};
+        "drain", "fail_timeout", "max_conns", "max_fails",
+        "route", "sid",          "slow_start"};
     if (words_.size() < 2)
       return Reject(words_[0], "the server has no address");
     const size_t offset = OffsetOf(words_[0]);
@@ -195,6 +206,20 @@ class NginxReader {
             absl::StrCat("skipped backup servers, such as ", Brief(node.id),
                          "; they are not on the ring"));
         return absl::OkStatus();
+      } else if (name == "service" || name == "resolve") {
+        const std::string doubt =
+            absl::StrCat("with ", Brief(word), ", ", Brief(node.id),
+                         " can stand for many addresses");
+        if (name == "service" && members_.file.is_whole_pool) {
+          return members_.Reject(OffsetOf(words_[i]),
+                                 doubt +
+                                     ", which trivet cannot know; list them, "
+                                     "or pass the output of `dig SRV`");
+        }
+        members_.Note(offset, "resolve",
+                      doubt +
+                          ", but counts as one node here; to see their shares, "
+                          "list them");
       } else if (word == "down") {
         members_.Note(
             offset, "down",
@@ -209,7 +234,9 @@ class NginxReader {
   }
 
   const std::string_view text_;
+  const size_t chosen_;
   MemberList& members_;
+  std::vector<std::string> upstreams_;
   std::vector<std::string_view> words_;  // Of the current directive.
   std::string_view upstream_;            // Its name; empty before the block.
   std::string_view method_;   // The directive that chooses the balancing.
@@ -239,7 +266,17 @@ bool IsNginxLine(std::string_view line) {
 
 absl::Status ParseNginxMembers(std::string_view text, MemberList* members) {
   members->file.written_for = Placement::kNginx;
-  return NginxReader(text, members).Read();
+  NginxReader names(text, NginxReader::kNone, members);
+  const absl::Status scanned = names.Read();
+  if (names.upstreams().size() <= 1 && members->pool().empty())
+    return NginxReader(text, 0, members).Read();
+  if (!scanned.ok()) return scanned;
+  const absl::StatusOr<size_t> chosen =
+      members->ChoosePool(names.upstreams(), "upstream");
+  if (!chosen.ok()) return chosen.status();
+  members->file.options.placement = Placement::kNginx;
+  members->file.is_whole_pool = true;
+  return NginxReader(text, *chosen, members).Read();
 }
 
 }  // namespace cli

@@ -14,6 +14,9 @@
 
 #include "CLI/CLI.hpp"
 #include "absl/status/status.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
 #include "src/cli/ring/ring_command.h"
 #include "src/cli/ring/ring_options.h"
 #include "src/cli/subcommand.h"
@@ -36,6 +39,11 @@ that list and the ring's options:
   [{"id": "cache-1"}, {"id": "cache-2", "weight": 2, "zone": "east"}]
   {"vnodes_per_weight": 160, "placement": "trivet", "nodes": [...]}
 
+The file may also be another program's: a nutcracker.yml, with its hash and hash
+tag; an nginx configuration; Kubernetes Endpoints or EndpointSlices as JSON; a
+Consul service; or SRV records from dig. --pool chooses one of several. For
+nginx, --pool also selects its placement.
+
 Without keys, prints each node's share of the ring and its ratio to the fair
 share, which is proportional to the weight. max/mean and min/mean are the
 largest and smallest ratios. For a change, also prints how much data moves
@@ -49,7 +57,7 @@ Text that is not a plain word is quoted, with \xHH for unprintable bytes.
 With --hash-tag '{}', only the 42 of user:{42}:cart is hashed.
 
 --json prints one document: the first form without keys, the second with keys:
-  {"ring": {"placement", "vnodes_per_weight", "ring_size_min",
+  {"ring": {"placement", "key_hash", "vnodes_per_weight", "ring_size_min",
             "ring_size_max", "points", "fingerprint", "max_over_mean",
             "min_over_mean",
             "nodes": [{"id", "weight", "zone", "share", "of_fair",
@@ -64,7 +72,8 @@ Fields that describe a change appear only if there is one, "transfers" only with
 fraction of 1; in "moves", each copy of a key counts. Tokens and fingerprints
 are strings of 16 hexadecimal digits. An arc is the token range
 (after, through], which may wrap past zero. Text that is not UTF-8 is printed
-as {"hex": "..."}.
+as {"hex": "..."}. Only a ketama placement has "key_hash". With --even:
+  {"vnodes_per_weight", "points", "bytes", "max_over_mean", "min_over_mean"}
 
 Exit status:
   0      success
@@ -110,6 +119,12 @@ void AddInputs(CLI::App* app, RingCommand* ring) {
   app->add_option("--placement", ring->placement,
                   "Placement algorithm: trivet's, or another program's")
       ->check(CLI::IsMember(PlacementNames()));
+  app->add_option("--key-hash", ring->key_hash,
+                  "With a ketama placement: the hash of a key")
+      ->check(CLI::IsMember(KeyHashNames()));
+  NoteIfEmpty(
+      app->add_option("--pool", ring->pool,
+                      "The pool, upstream or service to read from the file"));
   NoteIfEmpty(
       app->add_option("--secret-file", ring->secret_file,
                       "Use all bytes of this file as the ring's secret"));
@@ -146,6 +161,17 @@ void AddQueryOptions(CLI::App* app, RingCommand* ring) {
       ->excludes(key)
       ->excludes(keys)
       ->excludes(arcs);
+  const auto take_bound = [ring](const Strings& texts) {
+    absl::string_view number = texts.back();
+    if (!absl::ConsumeSuffix(&number, "%") ||
+        !absl::SimpleAtod(number, &ring->even) ||
+        !(ring->even >= 0.1 && ring->even < 100))
+      ring->even = -1;
+    return true;
+  };
+  app->add_option("--even", take_bound,
+                  "Find the --vnodes that keeps each share this near to fair")
+      ->type_name("N%");
 }
 
 // Returns an error message if the options conflict, or "".
@@ -153,6 +179,11 @@ std::string CheckConflicts(const RingCommand& ring) {
   const bool no_keys = ring.keys.empty() && ring.keys_file.empty();
   const bool no_change =
       ring.removed.empty() && ring.added.empty() && ring.reweighted.empty();
+  if (ring.even < 0)
+    return "--even needs a percentage from 0.1% to 99%, such as 5%";
+  if (ring.even > 0 && (!no_keys || !no_change || ring.replicas != 1 ||
+                        ring.format == RingCommand::kSvg))
+    return "--even excludes keys, changes, --replicas and --svg";
   if (ring.zones && no_keys && no_change && ring.replicas == 1)
     return "--zones needs --key or --keys, --replicas 2 or more, or --add, "
            "--remove or --reweight";

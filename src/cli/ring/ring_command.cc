@@ -16,11 +16,13 @@
 #include "absl/strings/str_cat.h"
 #include "src/cli/input.h"
 #include "src/cli/ring/members_file.h"
+#include "src/cli/ring/ring_even.h"
 #include "src/cli/ring/ring_keys.h"
 #include "src/cli/ring/ring_notes.h"
 #include "src/cli/ring/ring_options.h"
 #include "src/cli/ring/ring_report.h"
 #include "src/cli/text.h"
+#include "src/ring/compatible_placement.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 #include "trivet/ring/ring_diff.h"
@@ -32,8 +34,9 @@ namespace {
 
 // Reads the members file and applies the command line's ring options.
 absl::StatusOr<MembersFile> LoadMembers(const RingCommand& command) {
-  const RingOverrides overrides = {PlacementOf(command.placement),
-                                   command.numbers};
+  const RingOverrides overrides = {
+      PlacementOf(command.placement), command.numbers,
+      KeyHashNamed(command.key_hash), command.pool};
   if (!command.placement.empty() && !overrides.placement.has_value()) {
     return absl::InvalidArgumentError(
         absl::StrCat("unknown placement ", Brief(command.placement)));
@@ -46,6 +49,12 @@ absl::StatusOr<MembersFile> LoadMembers(const RingCommand& command) {
 
   HashRingOptions& options = members->options;
   options = overrides.AppliedTo(options);
+  if (!command.key_hash.empty() && !internal::IsKetama(options.placement)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "--key-hash needs a ketama placement, but the placement is ",
+        NameOf(options.placement),
+        "; for twemproxy, add --placement ketama_weighted"));
+  }
   if (!command.secret_file.empty()) {
     absl::StatusOr<std::string> secret = ReadInput(command.secret_file);
     if (!secret.ok()) return secret.status();
@@ -130,8 +139,9 @@ absl::Status LookUpKeys(const RingCommand& command, const HashRing& ring,
 
 }  // namespace
 
-absl::Status RunRingCommand(const RingCommand& command, std::ostream& out,
+absl::Status RunRingCommand(const RingCommand& given, std::ostream& out,
                             std::ostream& notes) {
+  RingCommand command = given;
   if (command.replicas == 0)
     return absl::InvalidArgumentError("--replicas is 0; it must be at least 1");
   if (!command.hash_tag.empty() && command.hash_tag.size() != 2) {
@@ -142,11 +152,16 @@ absl::Status RunRingCommand(const RingCommand& command, std::ostream& out,
   }
   absl::StatusOr<MembersFile> members = LoadMembers(command);
   if (!members.ok()) return members.status();
+  if (command.hash_tag.empty()) command.hash_tag = members->hash_tag;
   RingNotes checks(command, notes);
   checks.CheckMembers(*members);
   const absl::StatusOr<HashRing> ring =
       BuildRing(members->options, std::move(members->nodes));
   if (!ring.ok()) return ring.status();
+  if (command.even > 0) {
+    return PrintEvenRing(*ring, members->options, command.even,
+                         command.format == RingCommand::kJson, out);
+  }
   std::optional<HashRing> changed;
   if (Changes(command)) {
     const absl::StatusOr<HashRing> after = Changed(*ring, command);

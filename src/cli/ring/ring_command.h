@@ -44,13 +44,17 @@ struct RingCommand {
   bool arcs = false;
   Format format = kTable;
   std::string hash_tag;  // Two delimiters, such as "{}". Empty: none.
+
+  std::string key_hash;  // Empty: use the file's.
+  std::string pool;      // Empty: the file's only one.
+  double even = 0;       // In percent. Above 0, it is the only report.
 };
 
 // Prints the nodes' shares and the data that the change moves, or the nodes of
 // the given keys. Removals, additions and new weights apply in that order, as
 // one change. An error names the option, or the file and position. Notes on how
 // the input was interpreted go to `notes`.
-absl::Status RunRingCommand(const RingCommand& command, std::ostream& out,
+absl::Status RunRingCommand(const RingCommand& given, std::ostream& out,
                             std::ostream& notes = std::cerr);
 
 }  // namespace cli

@@ -10,6 +10,8 @@
 #include "src/cli/json_text.h"
 #include "src/cli/ring/ring_options.h"
 #include "src/cli/ring/ring_report.h"
+#include "src/ring/compatible_placement.h"
+#include "src/ring/key_hash.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 #include "trivet/ring/ring_diff.h"
@@ -41,6 +43,9 @@ void PrintRing(const char* name, const RingView& view,
                const HashRingOptions& options, std::ostream& out) {
   Json fields;
   fields["placement"] = NameOf(options.placement);
+  if (internal::IsKetama(options.placement))
+    fields["key_hash"] =
+        NameOfKeyHash(internal::KeyHashOf(options.placement, options.key_hash));
   for (const NumberOption& option : kNumberOptions)
     fields[option.name] = options.*option.member;
   fields["points"] = view.ring.vnode_count();

@@ -66,6 +66,14 @@ void RingNotes::CheckMembers(const MembersFile& members) {
   for (const std::string& note : members.notes) {
     Print(absl::StrCat(command_.members_file, ": ", note));
   }
+  is_tag_from_file_ = members.hash_tag == command_.hash_tag;
+  if (command_.even > 0 && members.options.placement != Placement::kTrivet &&
+      members.options.placement != Placement::kEnvoy &&
+      members.options.placement != Placement::kKetamaUnweighted) {
+    Print(
+        "the other program has 160 points a node; with another number, the "
+        "owners no longer match it");
+  }
   CheckOptions(members);
   CheckChange(members);
 }
@@ -78,11 +86,18 @@ void RingNotes::CheckOptions(const MembersFile& members) {
         "the file lists servers of ",
         members.written_for == Placement::kNginx ? "nginx" : "twemproxy",
         ", but the placement is ", placement, "; to match it, use --placement ",
-        NameOf(*members.written_for)));
-  } else if (members.written_for == Placement::kKetamaWeighted) {
-    Print(
-        "the owners match twemproxy only with 'distribution: ketama' and "
-        "'hash: md5'");
+        NameOf(*members.written_for),
+        members.written_for == Placement::kNginx || members.is_whole_pool
+            ? ""
+            : " and --key-hash, or pass the whole nutcracker.yml"));
+  } else if (members.written_for == Placement::kKetamaWeighted &&
+             !members.is_whole_pool) {
+    if (command_.key_hash.empty()) {
+      Print(
+          "the owners match twemproxy only with 'distribution: ketama' and "
+          "'hash: md5'; for its default hash, add --key-hash fnv1a_64, or pass "
+          "the whole nutcracker.yml");
+    }
     if (!std::is_sorted(members.nodes.begin(), members.nodes.end(),
                         IsBeforeByName)) {
       Print(
@@ -96,7 +111,11 @@ void RingNotes::CheckOptions(const MembersFile& members) {
         std::any_of(command_.numbers.begin(), command_.numbers.end(),
                     [&](const auto& n) { return n.first == option.member; });
     const bool is_envoys = option.member != &HashRingOptions::vnodes_per_weight;
-    if (is_given && is_envoys != (options.placement == Placement::kEnvoy)) {
+    if (is_given && options.placement == Placement::kKetamaUnweighted) {
+      Print(absl::StrCat(option.flag, " has no effect with the placement ",
+                         placement));
+    } else if (is_given &&
+               is_envoys != (options.placement == Placement::kEnvoy)) {
       Print(absl::StrCat(option.flag, " (", option.name,
                          ") has no effect with the placement ", placement,
                          is_envoys ? "; it is for --placement envoy"
@@ -226,7 +245,7 @@ void RingNotes::CheckKey(std::string_view key, uint64_t line) {
 void RingNotes::EndKeys() {
   if (!command_.keys_file.empty() && !has_key_line_) {
     Print(command_.keys_file + ": the file has no keys");
-  } else if (!command_.hash_tag.empty() && !has_tag_) {
+  } else if (!is_tag_from_file_ && !has_tag_) {
     Print(absl::StrCat("--hash-tag ", Brief(command_.hash_tag),
                        " has no effect, because no key has such a tag"));
   }

@@ -47,6 +47,7 @@ class RingNotes {
   std::set<std::string_view> key_warnings_;  // Each is printed once.
   bool has_key_line_ = false;
   bool has_tag_ = false;
+  bool is_tag_from_file_ = false;  // Also if there is none.
 };
 
 }  // namespace cli

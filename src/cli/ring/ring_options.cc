@@ -10,6 +10,7 @@
 
 #include "absl/strings/numbers.h"
 #include "src/internal/strings.h"
+#include "src/ring/compatible_placement.h"
 #include "trivet/ring/placement.h"
 
 namespace trivet {
@@ -18,6 +19,9 @@ namespace cli {
 
 HashRingOptions RingOverrides::AppliedTo(HashRingOptions options) const {
   options.placement = placement.value_or(options.placement);
+  if (!internal::IsKetama(options.placement))
+    options.key_hash = KeyHash::kDefault;
+  options.key_hash = key_hash.value_or(options.key_hash);
   for (const auto& [member, number] : numbers) options.*member = number;
   return options;
 }
@@ -37,6 +41,24 @@ std::string NameOf(Placement placement) {
 std::vector<std::string> PlacementNames() {
   std::vector<std::string> names;
   for (const PlacementName& known : kPlacements) names.emplace_back(known.name);
+  return names;
+}
+
+std::optional<KeyHash> KeyHashNamed(std::string_view name) {
+  for (const KeyHashName& known : kKeyHashes)
+    if (name == known.name) return known.hash;
+  return std::nullopt;
+}
+
+std::string NameOfKeyHash(KeyHash hash) {
+  for (const KeyHashName& known : kKeyHashes)
+    if (hash == known.hash) return known.name;
+  return "default";
+}
+
+std::vector<std::string> KeyHashNames() {
+  std::vector<std::string> names;
+  for (const KeyHashName& known : kKeyHashes) names.emplace_back(known.name);
   return names;
 }
 

@@ -30,6 +30,23 @@ inline constexpr PlacementName kPlacements[] = {
     {"ketama", Placement::kKetama},
     {"ketama_weighted", Placement::kKetamaWeighted},
     {"nginx", Placement::kNginx},
+    {"ketama_unweighted", Placement::kKetamaUnweighted},
+};
+
+struct KeyHashName {
+  const char* name;  // As in twemproxy.
+  KeyHash hash;
+};
+inline constexpr KeyHashName kKeyHashes[] = {
+    {"md5", KeyHash::kMd5},
+    {"fnv1a_64", KeyHash::kFnv1a64},
+    {"fnv1a_32", KeyHash::kFnv1a32},
+    {"fnv1_64", KeyHash::kFnv164},
+    {"fnv1_32", KeyHash::kFnv132},
+    {"murmur", KeyHash::kMurmur},
+    {"crc32", KeyHash::kCrc32},
+    {"crc32a", KeyHash::kCrc32a},
+    {"one_at_a_time", KeyHash::kOneAtATime},
 };
 
 struct NumberOption {
@@ -53,11 +70,17 @@ struct RingOverrides {
 
   std::optional<Placement> placement;
   std::vector<std::pair<uint32_t HashRingOptions::*, uint32_t>> numbers;
+  std::optional<KeyHash> key_hash = std::nullopt;
+  std::string pool = {};  // Empty: the file must have only one.
 };
 
 std::optional<Placement> PlacementOf(std::string_view name);
 std::string NameOf(Placement placement);
 std::vector<std::string> PlacementNames();
+
+std::optional<KeyHash> KeyHashNamed(std::string_view name);
+std::string NameOfKeyHash(KeyHash hash);
+std::vector<std::string> KeyHashNames();
 
 // Parses decimal digits. Returns nullopt for other text or on overflow.
 std::optional<uint32_t> NumberOf(std::string_view text);

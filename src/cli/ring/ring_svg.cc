@@ -19,6 +19,8 @@
 #include <tuple>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/types/span.h"
@@ -125,11 +127,34 @@ void PrintBand(const Circle& circle, const Band& band, bool pales,
   print(moving, "");
 }
 
+// Returns a generous estimate of the width of XML text, in units of the font's
+// size. The viewer chooses the font.
+double EmsOf(const std::string& text) {
+  double ems = 0;
+  for (size_t at = 0; at < text.size(); ++at) {
+    const auto byte = static_cast<unsigned char>(text[at]);
+    if (byte == '&') at = text.find(';', at);
+    if (byte >= 0xE0 || absl::StrContains("&%@MWmw", static_cast<char>(byte))) {
+      ems += 1;
+    } else if (byte >= 0xC0 || absl::ascii_isupper(byte)) {
+      ems += 0.78;
+    } else if (byte < 0x80) {
+      ems += absl::StrContains(" -.:fijlrt", text[at]) ? 0.38 : 0.64;
+    }
+  }
+  return ems;
+}
+
+// A `room` above 0 is the width into which wider text is squeezed.
 void PrintText(double x, double y, const char* style, const std::string& text,
-               std::ostream& out) {
-  out << absl::StreamFormat("<text x=\"%g\" y=\"%g\" class=\"%s\">", x, y,
-                            style)
-      << text << "</text>\n";
+               std::ostream& out, double room = 0) {
+  out << absl::StreamFormat("<text x=\"%g\" y=\"%g\" class=\"%s\"", x, y,
+                            style);
+  if (room > 0 && EmsOf(text) * (style[0] == 's' ? 9 : 13) > room) {
+    out << absl::StreamFormat(
+        " textLength=\"%g\" lengthAdjust=\"spacingAndGlyphs\"", room);
+  }
+  out << ">" << text << "</text>\n";
 }
 
 void PrintCircle(const RingReport& report, const Circle& circle,
@@ -141,13 +166,13 @@ void PrintCircle(const RingReport& report, const Circle& circle,
     PrintBand(circle, {kRadius - 30, 60, &CircleArc::after}, true, ids, out);
     PrintText(kCentreX, kCentreY - 12, "m", "inner band: before", out);
     PrintText(kCentreX, kCentreY + 6, "m", "outer band: after", out);
-    PrintText(kCentreX, kCentreY + 24, "m", "pale: stays where it is", out);
+    PrintText(kCentreX, kCentreY + 24, "m", "pale: keys that do not move", out);
   }
   const double below = kCentreY + kRadius + 32;
   if (circle.sectors > 0) {
     PrintText(kCentreX, below, "m",
-              absl::StrFormat("too many arcs to see: each of %d sectors is "
-                              "coloured as most of it is",
+              absl::StrFormat("the ring is drawn as %d sectors, each in the "
+                              "colour of its main owner",
                               circle.sectors),
               out);
   }
@@ -268,7 +293,7 @@ void PrintRow(const Row& row, const std::string& id, const std::string& label,
   const char* const style = layout.small ? "s" : "l";
   const double base = y + layout.height * 0.56;
   out << "<g><title>" << XmlText(Shown(id)) << "</title>\n";
-  PrintText(x, base, style, XmlText(label) + weight, out);
+  PrintText(x, base, style, XmlText(label) + weight, out, layout.label - 6);
   const auto bar = [&](double top, double tall, double share,
                        const char* more) {
     out << absl::StreamFormat(
@@ -328,7 +353,7 @@ void PrintPairs(const std::vector<Move>& pairs,
     out << absl::StreamFormat(
         "<rect x=\"%g\" y=\"%g\" width=\"11\" height=\"11\" fill=\"%s\"/>\n", x,
         y - 10.5, ColourOf(static_cast<size_t>(at - ids.begin())));
-    PrintText(x + 17, y, "l", XmlText(labels.at(id)), out);
+    PrintText(x + 17, y, "l", XmlText(labels.at(id)), out, layout.label - 23);
   };
   for (const Move& pair : pairs) {
     node(kRowsX, pair.from);
@@ -356,9 +381,9 @@ std::string Subtitle(const RingReport& report) {
   }
   const Moves& moves = report.change->moves;
   if (moves.replicas == 1)
-    return absl::StrFormat("it moves %.3f%% of the keys, in %d arcs",
+    return absl::StrFormat("the change moves %.3f%% of the keys, in %d arcs",
                            100 * moves.share, moves.transfers.size());
-  return absl::StrFormat("it makes %.5f copies per key, in %d arcs",
+  return absl::StrFormat("the change makes %.5f copies per key, in %d arcs",
                          moves.share, moves.transfers.size());
 }
 
@@ -400,10 +425,10 @@ void PrintSvg(const RingReport& report, std::ostream& out) {
   PrintText(
       kRowsX, kRowsY - 20, "g",
       absl::StrCat(all ? ""
-                       : absl::StrFormat("of %d nodes those that change, "
-                                         "the most and the least loaded; ",
-                                         ids.size()),
-                   "a bar is a share, its tick the fair share"),
+                       : absl::StrFormat(
+                             "the changed, fullest and emptiest of %d nodes; ",
+                             ids.size()),
+                   "bar: a node's share; line: its fair share"),
       out);
   PrintRows(rows, ids, layout, changes, out);
   if (report.change.has_value() && all)

@@ -3,7 +3,7 @@ find_package(nlohmann_json CONFIG REQUIRED)
 trivet_test(
   NAME cli_ring_test
   SOURCES members_file_test.cc misread_test.cc ring_command_test.cc
-          ring_svg_test.cc saved_files_test.cc text_test.cc
+          ring_svg_test.cc saved_files_test.cc text_test.cc whole_files_test.cc
   DEPS trivet_cli_ring nlohmann_json::nlohmann_json
   LONG MemberLimit.*)
 

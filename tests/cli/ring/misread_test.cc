@@ -199,7 +199,7 @@ TEST_F(Misread, TwemproxyNamesAreIds) {
   EXPECT_THAT(Said("- h:1:1 g:11211"), HasSubstr("hashes all of the name"));
   EXPECT_THAT(Said("- h:1:1\ntimeout: 400"), HasSubstr("like a YAML key"));
   EXPECT_THAT(Said("- /run/s:1"), Not(HasSubstr("YAML")));
-  EXPECT_THAT(Nodes("pool:\n  servers:\n"), HasSubstr("twemproxy pool"));
+  EXPECT_THAT(Nodes("pool:\n  servers:\n"), HasSubstr("no members"));
 }
 
 TEST_F(Misread, NginxServersAreRead) {
@@ -236,7 +236,7 @@ TEST_F(Misread, NginxServersAreRead) {
       {"server a:1 wieght=2;", "unknown parameter \"wieght=2\""},
       {"server a:1;\nServer b:1;", "unknown directive \"Server\""},
       {"server a:1 weight=0;", "weight \"0\""},
-      {"upstream a { server b; }\nupstream c {}", "second upstream"}};
+      {"upstream a { server b; }\nupstream c {}", "more than one upstream"}};
   for (const auto& [text, cause] : cases) {
     EXPECT_THAT(Said(text), HasSubstr(cause)) << text;
   }

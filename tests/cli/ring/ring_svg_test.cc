@@ -154,8 +154,8 @@ TEST(RingSvgTest, APictureOfAnyRingIsSmall) {
     EXPECT_LT(Svg(Ring(nodes, 160), &after).size(), 1000000U) << nodes;
   }
   const std::string svg = Svg(Ring(1000, 160), nullptr);
-  EXPECT_THAT(svg, HasSubstr("of 1000 nodes those that change, the most and"));
-  EXPECT_THAT(svg, HasSubstr("each of 2048 sectors"));
+  EXPECT_THAT(svg, HasSubstr("fullest and emptiest of 1000 nodes"));
+  EXPECT_THAT(svg, HasSubstr("drawn as 2048 sectors"));
 }
 
 }  // namespace

@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads the instances of one service from JSON: Kubernetes' Endpoints and
+// EndpointSlices, and the answers of Consul's catalog and health checks.
+
+#include <cstddef>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "nlohmann/json.hpp"
+#include "src/cli/ring/member_list.h"
+#include "src/cli/text.h"
+#include "trivet/ring/placement.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace cli {
+
+namespace {
+
+using Document = nlohmann::json;
+
+// Returns null if there is no such field.
+const Document& At(const Document& object, const char* name) {
+  static const auto* const missing = new Document();
+  const auto field = object.find(name);
+  return field == object.end() ? *missing : *field;
+}
+
+// Returns a string or a number as text, and otherwise `fallback`.
+std::string TextOf(const Document& value, const std::string& fallback = "") {
+  if (value.is_number()) return value.dump();
+  const auto* const text = value.get_ptr<const std::string*>();
+  return text == nullptr || text->empty() ? fallback : *text;
+}
+
+struct Instance {
+  std::string address;
+  std::string port;  // May be empty.
+  bool is_ready = true;
+  std::string zone = {};
+  std::string weight = "1";
+
+  std::string id() const {
+    if (port.empty() || port == "0") return address;
+    const bool is_ipv6 = absl::StrContains(address, ':');
+    return absl::StrCat(is_ipv6 ? "[" + address + "]" : address, ":", port);
+  }
+};
+
+// A pool is one port of one service, with one kind of address.
+struct Service {
+  std::map<std::pair<std::string, std::string>, std::vector<Instance>> pools;
+  std::set<std::string> ports;
+  std::set<std::string> address_types;
+};
+using Services = std::map<std::pair<std::string, std::string>,
+                          Service>;  // By namespace and name.
+
+void AddAtEachPort(const Document& ports, const std::string& address_type,
+                   Instance instance, Service* service) {
+  const auto add = [&](const Document& port) {
+    instance.port = TextOf(At(port, "port"));
+    const std::string name = TextOf(At(port, "name"));
+    service->ports.insert(name);
+    service->address_types.insert(address_type);
+    service->pools[{name, address_type}].push_back(instance);
+  };
+  if (ports.empty()) add(Document());
+  for (const Document& port : ports) add(port);
+}
+
+void AddKubernetesObject(const Document& object, Services* services) {
+  const Document& metadata = At(object, "metadata");
+  const std::string name =
+      TextOf(At(At(metadata, "labels"), "kubernetes.io/service-name"),
+             TextOf(At(metadata, "name")));
+  const std::pair key(TextOf(At(metadata, "namespace")), name);
+  for (const Document& subset : At(object, "subsets")) {
+    for (const bool is_ready : {true, false}) {
+      for (const Document& one :
+           At(subset, is_ready ? "addresses" : "notReadyAddresses")) {
+        AddAtEachPort(At(subset, "ports"), "",
+                      {TextOf(At(one, "ip")), "", is_ready}, &(*services)[key]);
+      }
+    }
+  }
+  for (const Document& endpoint : At(object, "endpoints")) {
+    const Document& addresses = At(endpoint, "addresses");  // Of one instance.
+    const bool is_ready = At(At(endpoint, "conditions"), "ready") != false;
+    AddAtEachPort(At(object, "ports"), TextOf(At(object, "addressType")),
+                  {addresses.empty() ? "" : TextOf(addresses.front()), "",
+                   is_ready, TextOf(At(endpoint, "zone"))},
+                  &(*services)[key]);
+  }
+}
+
+// A service without an address has that of its node.
+void AddConsulEntry(const Document& entry, Services* services) {
+  const Document& service = At(entry, "Service");  // In an answer about health.
+  const bool is_nested = service.is_object();
+  const auto field = [&](const char* nested,
+                         const char* flat) -> const Document& {
+    return is_nested ? At(service, nested) : At(entry, flat);
+  };
+  Instance instance = {
+      TextOf(field("Address", "ServiceAddress"),
+             TextOf(At(is_nested ? At(entry, "Node") : entry, "Address"))),
+      TextOf(field("Port", "ServicePort"))};
+  const char* state = "Passing";
+  for (const Document& check : At(entry, "Checks")) {
+    if (At(check, "Status") == "critical") instance.is_ready = false;
+    if (At(check, "Status") == "warning") state = "Warning";
+  }
+  instance.weight = TextOf(At(field("Weights", "ServiceWeights"), state), "1");
+  if (instance.weight == "0") instance.is_ready = false;
+  (*services)[{"", TextOf(field("Service", "ServiceName"))}]
+      .pools[{}]
+      .push_back(instance);
+}
+
+// A name has only the parts that this file needs to tell its pools apart.
+std::vector<std::string> PoolNames(
+    const Services& services,
+    std::vector<const std::vector<Instance>*>* pools) {
+  std::vector<std::string> names;
+  for (const auto& [key, service] : services) {
+    const bool has_namespaces =
+        services.begin()->first.first != services.rbegin()->first.first;
+    for (const auto& [part, instances] : service.pools) {
+      names.push_back(absl::StrCat(
+          has_namespaces ? key.first + "/" : "", key.second,
+          service.ports.size() > 1 ? ":" + part.first : "",
+          service.address_types.size() > 1 ? "/" + part.second : ""));
+      pools->push_back(&instances);
+    }
+  }
+  return names;
+}
+
+absl::Status AddInstances(const std::vector<Instance>& instances,
+                          std::string_view text, MemberList* members) {
+  std::set<std::string>
+      added;  // Slices overlap while a pod moves between them.
+  size_t offset = 0;
+  for (const Instance& instance : instances) {
+    if (instance.address.empty())
+      return absl::InvalidArgumentError(
+          "an entry of the listing has no address");
+    if (const size_t at = text.find('"' + instance.address + '"', offset);
+        at != text.npos)
+      offset = at;
+    RingNode node = {instance.id(), 1, instance.zone};
+    if (!instance.is_ready) {
+      members->Note(
+          offset, "ready",
+          "skipped instances that are not ready, such as " + Brief(node.id));
+      continue;
+    }
+    if (!added.insert(node.id).second) continue;
+    if (const absl::Status read = SetWeight(instance.weight, &node); !read.ok())
+      return members->Reject(offset, std::string(read.message()));
+    absl::Status status = members->Add(std::move(node), offset);
+    if (!status.ok()) return status;
+  }
+  return added.empty()
+             ? absl::InvalidArgumentError("no instance of the service is ready")
+             : absl::OkStatus();
+}
+
+}  // namespace
+
+bool IsServiceListing(std::string_view text) {
+  constexpr std::string_view kMarks[] = {"\"apiVersion\"", "\"subsets\"",
+                                         "\"addressType\"", "\"Node\"",
+                                         "\"ServicePort\""};
+  return absl::c_any_of(kMarks, [text](std::string_view mark) {
+    return text.find(mark) != text.npos;
+  });
+}
+
+absl::Status ParseServiceListing(std::string_view text, MemberList* members) {
+  const Document whole =
+      Document::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (whole.is_discarded())
+    return absl::InvalidArgumentError(
+        "the listing is not valid JSON; it may be incomplete");
+  Services services;
+  if (whole.is_array()) {
+    for (const Document& entry : whole) AddConsulEntry(entry, &services);
+  } else {
+    AddKubernetesObject(whole, &services);
+    for (const Document& item : At(whole, "items"))
+      AddKubernetesObject(item, &services);
+  }
+  if (services.empty()) {
+    return absl::InvalidArgumentError(
+        "the listing has no addresses; pass the output of `kubectl get "
+        "endpointslices -o json`, "
+        "or of Consul's /v1/health/service/NAME");
+  }
+  std::vector<const std::vector<Instance>*> pools;
+  const absl::StatusOr<size_t> chosen =
+      members->ChoosePool(PoolNames(services, &pools), "service or port");
+  return chosen.ok() ? AddInstances(*pools[*chosen], text, members)
+                     : chosen.status();
+}
+
+}  // namespace cli
+TRIVET_NAMESPACE_END
+}  // namespace trivet

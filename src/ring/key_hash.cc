@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/ring/key_hash.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "src/ring/crc32.h"
+#include "src/ring/instruction_set.h"
+#include "src/ring/md5.h"
+#include "trivet/ring/placement.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+uint32_t SignExtended(char byte) {
+  return static_cast<uint32_t>(int32_t{static_cast<signed char>(byte)});
+}
+
+// Fowler, Noll and Vo. The programs keep the low half of the 64-bit variants,
+// which depends only on the low halves of their constants.
+template <uint32_t kStart, uint32_t kPrime, bool kXorsFirst>
+struct Fnv {
+  static uint32_t Step(uint32_t state, char byte) {
+    return kXorsFirst ? (state ^ SignExtended(byte)) * kPrime
+                      : (state * kPrime) ^ SignExtended(byte);
+  }
+
+  static uint32_t Of(std::string_view key, uint32_t state = kStart) {
+    size_t at = 0;
+    for (; at + 4 <= key.size(); at += 4) {
+      state = Step(Step(state, key[at]), key[at + 1]);
+      state = Step(Step(state, key[at + 2]), key[at + 3]);
+    }
+    for (; at < key.size(); ++at) state = Step(state, key[at]);
+    return state;
+  }
+
+  // Each step waits for a multiplication, so four keys take little longer than
+  // one.
+  static void OfEach(const std::string_view* keys, size_t count,
+                     uint32_t* words) {
+    for (; count >= 4; count -= 4, keys += 4, words += 4) {
+      const size_t common = std::min(
+          {keys[0].size(), keys[1].size(), keys[2].size(), keys[3].size()});
+      uint32_t states[4] = {kStart, kStart, kStart, kStart};
+      for (size_t at = 0; at < common; ++at) {
+        states[0] = Step(states[0], keys[0][at]);
+        states[1] = Step(states[1], keys[1][at]);
+        states[2] = Step(states[2], keys[2][at]);
+        states[3] = Step(states[3], keys[3][at]);
+      }
+      words[0] = Of(keys[0].substr(common), states[0]);
+      words[1] = Of(keys[1].substr(common), states[1]);
+      words[2] = Of(keys[2].substr(common), states[2]);
+      words[3] = Of(keys[3].substr(common), states[3]);
+    }
+    for (size_t i = 0; i < count; ++i) words[i] = Of(keys[i]);
+  }
+};
+template <bool kXorsFirst>
+using Fnv64 = Fnv<0x84222325, 0x1b3, kXorsFirst>;
+template <bool kXorsFirst>
+using Fnv32 = Fnv<0x811c9dc5, 0x1000193, kXorsFirst>;
+
+uint32_t LittleEndianWord(std::string_view bytes) {
+  uint32_t word = 0;
+  for (size_t i = 0; i < bytes.size(); ++i)
+    word |= uint32_t{static_cast<uint8_t>(bytes[i])} << (8 * i);
+  return word;
+}
+
+// Appleby's MurmurHash2, with a seed that depends on the length.
+uint32_t Murmur2(std::string_view key) {
+  constexpr uint32_t kFactor = 0x5bd1e995;
+  const auto size = static_cast<uint32_t>(key.size());
+  uint32_t state = (0xdeadbeef * size) ^ size;
+  for (; key.size() >= 4; key.remove_prefix(4)) {
+    const uint32_t word = LittleEndianWord({key.data(), 4}) * kFactor;
+    state = (state * kFactor) ^ ((word ^ (word >> 24)) * kFactor);
+  }
+  if (!key.empty()) state = (state ^ LittleEndianWord(key)) * kFactor;
+  state = (state ^ (state >> 13)) * kFactor;
+  return state ^ (state >> 15);
+}
+
+// Jenkins, "Hash Functions", Dr. Dobb's Journal, 1997.
+uint32_t OneAtATime(std::string_view key) {
+  uint32_t state = 0;
+  for (const char byte : key) {
+    state = (state + SignExtended(byte)) * 1025;
+    state ^= state >> 6;
+  }
+  state *= 9;
+  return (state ^ (state >> 11)) * 32769;
+}
+
+}  // namespace
+
+uint32_t HashKey(KeyHash hash, std::string_view key) {
+  switch (hash) {
+    case KeyHash::kDefault:
+    case KeyHash::kMd5:
+      break;
+    case KeyHash::kFnv1a64:
+      return Fnv64<true>::Of(key);
+    case KeyHash::kFnv1a32:
+      return Fnv32<true>::Of(key);
+    case KeyHash::kFnv164:
+      return Fnv64<false>::Of(key);
+    case KeyHash::kFnv132:
+      return Fnv32<false>::Of(key);
+    case KeyHash::kMurmur:
+      return Murmur2(key);
+    case KeyHash::kCrc32:
+      return (Crc32(key) >> 16) & 0x7fff;
+    case KeyHash::kCrc32a:
+      return Crc32(key);
+    case KeyHash::kOneAtATime:
+      return OneAtATime(key);
+  }
+  return Md5(key)[0];
+}
+
+void HashKeys(InstructionSet set, KeyHash hash, const std::string_view* keys,
+              size_t count, uint32_t* words) {
+  if (hash == KeyHash::kMd5) return Md5FirstWords(set, keys, count, words);
+  if (hash == KeyHash::kFnv1a64) return Fnv64<true>::OfEach(keys, count, words);
+  if (hash == KeyHash::kFnv1a32) return Fnv32<true>::OfEach(keys, count, words);
+  for (size_t i = 0; i < count; ++i) words[i] = HashKey(hash, keys[i]);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
