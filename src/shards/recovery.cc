@@ -61,6 +61,19 @@ bool HasLatestMark(const NodeView& node) {
          (own.series != node.mark.series || own.count >= node.mark.count);
 }
 
+// Whether the disk shows that the store has gone back.
+bool IsAheadOfStore(const NodeView& node) {
+  const DiskMark& own = node.answer.mark;
+  return own.series == node.mark.series && own.count > node.mark.count + 1;
+}
+
+// Whether the disk agrees with the store. If that has gone back, the disk may
+// be from the same backup, and its later epochs are then a second history.
+bool IsLevelWithStore(const NodeView& node) {
+  return node.answer.mark.series == node.mark.series && HasLatestMark(node) &&
+         !IsAheadOfStore(node);
+}
+
 class RecoveryPlanner {
  public:
   RecoveryPlanner(const ClusterView& view,
@@ -134,11 +147,15 @@ class RecoveryPlanner {
   // last.
   std::set<NamedRow> FinalRows(size_t shard) const {
     std::set<NamedRow> rows;
+    bool knows_better = false;
     for (const auto& [id, record] : records_) {
       const ShardRow& row = record->table.rows[shard];
+      const bool is_ahead = IsAheadOfStore(view_.Node(id));
+      knows_better = knows_better || (is_ahead && Held(id, shard).has_value());
       const auto has_gone_on = [&, &table = record->table](MemberIndex copy) {
         const auto other = records_.find(table.members[copy].id);
         return other != records_.end() &&
+               !(is_ahead && IsLevelWithStore(view_.Node(other->first))) &&
                other->second->table.rows[shard].epoch > row.epoch;
       };
       if (!row.copies.empty() &&
@@ -147,6 +164,7 @@ class RecoveryPlanner {
     }
     // A backup has no copy that counts, but it proves that its row existed.
     for (const auto& [id, record] : backups_) {
+      if (knows_better && IsLevelWithStore(view_.Node(id))) continue;
       const std::vector<ShardRow>& saved = record->table.rows;
       if (saved.size() == newest_->rows.size() &&
           !saved[shard].copies.empty() &&
@@ -268,8 +286,9 @@ class RecoveryPlanner {
         CountText(splits_, "shard"),
         " may have been written in two places: ", first_split_,
         ". If a node only stopped during a move, the higher epoch has all "
-        "writes: pass --keep-newest. If nodes have served from an old table, "
-        "pass --keep ID for the node whose copies count. The other copies will "
+        "writes: pass --keep-newest. If nodes have served from an old table "
+        "or from a backup, pass --keep ID for each node whose copies count. "
+        "The other copies will "
         "be deleted, so back up those disks"));
   }
 
@@ -320,10 +339,15 @@ class RecoveryPlanner {
                           EncodeFloor(node.answer.record.table.clock)});
       }
       const MemberIndex member = table.Find(id);
-      if (member != kNoMember && table.members[member].weight == 0 &&
-          node.status.drain == NodeStatus::Drain::kNone) {
+      const bool has_left =
+          member != kNoMember && table.members[member].weight == 0;
+      // A restore can also bring back an order to drain that was withdrawn.
+      if (has_left ? node.status.drain == NodeStatus::Drain::kNone
+                   : has_answered && IsAheadOfStore(node) &&
+                         node.status.drain == NodeStatus::Drain::kLasting) {
         NodeStatus status = node.status;
-        status.drain = NodeStatus::Drain::kLasting;
+        status.drain =
+            has_left ? NodeStatus::Drain::kLasting : NodeStatus::Drain::kNone;
         writes.push_back(
             {StatusKey(name, id), node.status_version, EncodeStatus(status)});
       }

@@ -112,7 +112,12 @@ void ShardLeases::Update() {
     keeper_.lease.reset();
   }
   state_.is_keeper = keeper_.lease.has_value();
-  report_(state_);
+  auto state = state_;
+  if (state.error.ok() && node_.waiting.has_value()) {
+    const absl::Status attempt = node_.waiting->status();
+    if (absl::IsUnavailable(attempt)) state.error = attempt;
+  }
+  report_(std::move(state));
 }
 
 void ShardLeases::Hold(const std::string& name, absl::Duration wait,

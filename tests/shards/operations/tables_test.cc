@@ -260,6 +260,25 @@ TEST_F(ShardTableLossTest, TwoHistoriesNeedAChoice) {
   ExpectAllCopies("ab", 2);
 }
 
+TEST_F(ShardTableLossTest, ADiskThatWasRestoredWithTheStoreErasesNothing) {
+  Found("ab", 2);
+  const Registers backup = store();
+  const auto disk = volume('a');
+  Fill(2);
+  Wait(options.poll * 3);
+  Kill("ab");
+  store() = backup;
+  volume('a') = disk;
+  Start("a");
+  Wait(absl::Minutes(1));
+  Start("b");
+  ExpectAlarm("ab");
+  EXPECT_THAT(Recover().ToString(), HasSubstr("written in two places"));
+  ASSERT_EQ(Recover({{"a"}}), absl::OkStatus());
+  Wait(absl::Minutes(1));
+  EXPECT_EQ(Stored('b', 2), kKeys);
+}
+
 TEST_F(ShardTableLossTest, RightsFromAnEarlierReleaseStillWork) {
   store().is_denied = [](const std::string& key) {
     return key != "shards" && !absl::StartsWith(key, "shards/disk/") &&
