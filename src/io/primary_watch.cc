@@ -5,7 +5,9 @@
 #include <sys/poll.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
 #include "src/io/dialer.h"
 #include "src/io/poll_loop.h"
@@ -25,9 +28,65 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-PrimaryWatch::PrimaryWatch(absl::Duration answer_timeout, std::string way_back)
+// The server with the latest generation of each family.
+class PrimaryWatch::Generations {
+ public:
+  static std::shared_ptr<Generations> For(const std::string& servers) {
+    if (servers.empty()) return MakeForkSafe<Generations>();
+    struct Registry {
+      ForkGuard owner;
+      Registry* parents = nullptr;  // It stays reachable, and is never used.
+      PlainMutex mu;
+      std::map<std::string, std::weak_ptr<Generations>> all;
+    };
+    static std::atomic<Registry*> current{nullptr};
+    Registry* registry = current;
+    while (registry == nullptr || registry->owner.IsForked()) {
+      auto fresh = std::make_unique<Registry>();
+      fresh->parents = registry;
+      if (current.compare_exchange_strong(registry, fresh.get()))
+        registry = fresh.release();
+    }
+    const PlainLock lock(&registry->mu);
+    std::shared_ptr<Generations> shared = registry->all[servers].lock();
+    if (shared == nullptr)
+      registry->all[servers] = shared = MakeForkSafe<Generations>();
+    return shared;
+  }
+
+  ServerView Of(const std::string& family) {
+    const PlainLock lock(&mu_);
+    return by_family_[family];
+  }
+  void See(const ServerView& view) {
+    const PlainLock lock(&mu_);
+    ServerView& latest = by_family_[view.family];
+    if (view.generation > latest.generation) latest = view;
+  }
+  // A replica may lag within the reign of one primary, and that primary may be
+  // restored from a backup.
+  bool HasPassed(const ServerView& view) {
+    const PlainLock lock(&mu_);
+    const ServerView& latest = by_family_[view.family];
+    return view.generation > 0 && view.generation < latest.generation &&
+           view.primary != latest.primary && view.self != latest.primary;
+  }
+
+ private:
+  PlainMutex mu_;
+  std::map<std::string, ServerView> by_family_ ABSL_GUARDED_BY(mu_);
+};
+
+PrimaryWatch::PrimaryWatch(absl::Duration answer_timeout, std::string way_back,
+                           const std::string& servers)
     : timeout_(std::min(answer_timeout / 2, absl::Seconds(1))),
-      way_back_(std::move(way_back)) {}
+      way_back_(std::move(way_back)),
+      latest_(Generations::For(servers)) {}
+
+absl::Status PrimaryWatch::Check(const ServerView& own) {
+  const PlainLock lock(&mu_);
+  return Judge(own);
+}
 
 absl::Status PrimaryWatch::Admit(const ServerView& own, const Probes& others) {
   Looks looks;
@@ -52,8 +111,7 @@ void PrimaryWatch::Note(const ServerView& own) {
 }
 
 uint64_t PrimaryWatch::LatestGeneration(const std::string& family) {
-  const PlainLock lock(&mu_);
-  return latest_[family].generation;
+  return latest_->Of(family).generation;
 }
 
 absl::Status PrimaryWatch::Recheck(const ServerView& own, MonotonicTime now,
@@ -113,16 +171,7 @@ void PrimaryWatch::Collect(const Looks& looks) {
 
 void PrimaryWatch::See(const ServerView& view) {
   seen_[view.name] = view;
-  ServerView& latest = latest_[view.family];
-  if (view.generation > latest.generation) latest = view;
-}
-
-// A replica may lag within the reign of one primary, and that primary may be
-// restored from a backup.
-bool PrimaryWatch::IsLeftBehind(const ServerView& view) {
-  const ServerView& latest = latest_[view.family];
-  return view.generation > 0 && view.generation < latest.generation &&
-         view.primary != latest.primary && view.self != latest.primary;
+  latest_->See(view);
 }
 
 absl::Status PrimaryWatch::Judge(const ServerView& own) {
@@ -133,11 +182,11 @@ absl::Status PrimaryWatch::Judge(const ServerView& own) {
         " is read-only, because ALTER DATABASE has set "
         "default_transaction_read_only; reset that, or use the new server");
   }
-  if (IsLeftBehind(own)) {
+  if (latest_->HasPassed(own)) {
     return absl::UnavailableError(absl::StrCat(
         own.name,
         " was left behind by a fail-over, because clients have since used ",
-        latest_[own.family].name,
+        latest_->Of(own.family).name,
         "; find out which has the latest data, and make the other its "
         "replica. ",
         way_back_));
@@ -147,14 +196,15 @@ absl::Status PrimaryWatch::Judge(const ServerView& own) {
     if (!other.is_writable || other.is_frozen || other.instance == own.instance)
       continue;
     is_alone = false;
-    if (IsLeftBehind(other) && served_alone_ == own.self) continue;
+    if (latest_->HasPassed(other) && served_alone_ == own.self) continue;
     if (name == own.name)
       return absl::UnavailableError(name + " now leads to another server");
     return absl::UnavailableError(absl::StrCat(
         "both ", own.name, " and ", name,
         " accept writes, and either may be the current primary; stop the "
         "other one, make it a read-only replica, or list only one",
-        IsLeftBehind(other) ? "; clients have last used " + own.name : ""));
+        latest_->HasPassed(other) ? "; clients have last used " + own.name
+                                  : ""));
   }
   if (is_alone && own.is_writable) served_alone_ = own.self;
   return absl::OkStatus();

@@ -63,8 +63,11 @@ class TRIVET_EXPORT PrimaryWatch {
 
   static constexpr absl::Duration kRecheckEvery = absl::Minutes(1);
 
-  // `way_back` says how to use a former primary on purpose.
-  PrimaryWatch(absl::Duration answer_timeout, std::string way_back);
+  // `way_back` says how to use a former primary on purpose. Watches with the
+  // same `servers`, if not empty, share the latest generation that any has
+  // seen.
+  PrimaryWatch(absl::Duration answer_timeout, std::string way_back,
+               const std::string& servers = "");
 
   // For a new connection to `own`. Blocks while it looks at the others.
   // kUnavailable: the connection must not be used.
@@ -78,24 +81,27 @@ class TRIVET_EXPORT PrimaryWatch {
   absl::Status Recheck(const ServerView& own, MonotonicTime now,
                        absl::FunctionRef<Probes()> all);
 
+  // The same with what is known. It starts no look.
+  absl::Status Check(const ServerView& own);
+
   // The same after a look at where the connection's address leads now.
   absl::Status RecheckAddress(const ServerView& own, const Probe& address);
 
  private:
+  class Generations;
   using Look = BackgroundCall<ServerView>;
   using Looks = std::map<std::string, std::unique_ptr<Look>>;
 
   Looks Start(const Probes& probes) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Collect(const Looks& looks) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void See(const ServerView& view) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  bool IsLeftBehind(const ServerView& view) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status Judge(const ServerView& own) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const absl::Duration timeout_;
   const std::string way_back_;
+  const std::shared_ptr<Generations> latest_;
   PlainMutex mu_;
-  std::map<std::string, ServerView> latest_ ABSL_GUARDED_BY(mu_);  // By family.
-  std::map<std::string, ServerView> seen_ ABSL_GUARDED_BY(mu_);    // By name.
+  std::map<std::string, ServerView> seen_ ABSL_GUARDED_BY(mu_);  // By name.
   std::string served_alone_
       ABSL_GUARDED_BY(mu_);  // The latest `self` that did.
   // Servers that were silent get less time, until their next recheck.

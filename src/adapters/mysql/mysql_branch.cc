@@ -22,6 +22,7 @@
 #include "src/adapters/mysql/mysql_prepared.h"
 #include "src/adapters/mysql/mysql_primary.h"
 #include "src/adapters/mysql/mysql_query.h"
+#include "src/databases/decision_format.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
@@ -163,6 +164,9 @@ class MysqlBranch final : public DatabaseBranch {
         absl::StrCat("trivet_decision (txn, parts) SELECT ",
                      MysqlBytes(id.ToString()), ", ", MysqlBytes(parts)));
     if (!inserted.ok()) return inserted.status();
+    // The former primary would take this transaction for one of its own.
+    if (GenerationOf(id) < own_.generation())
+      return TryAgainLater("the database has just failed over");
     query_.Send(Xa("XA END"));
     // With a binary log, MariaDB answers before InnoDB has this commit on disk,
     // and a crash leaves it prepared.
@@ -255,6 +259,7 @@ class MysqlBranch final : public DatabaseBranch {
   MysqlReply AwaitStep() {
     MysqlReply step = query_.Await();
     MysqlReply after = query_.Await();
+    if (step.is_lost) own_.NoteLostWrite();
     if (!step.status.ok()) return step;
     if (!after.status.ok() || after.Number(0) == 1) return after;
     return {absl::UnavailableError("the server has become read-only"),

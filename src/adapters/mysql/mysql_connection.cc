@@ -8,6 +8,7 @@
 #include <sys/poll.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -56,6 +57,20 @@ bool SaysReadOnly(const MysqlReply& reply) {
   return reply.error == ER_WRONG_VALUE_FOR_VAR ||  // See IfWritable.
          reply.error == ER_OPTION_PREVENTS_STATEMENT ||
          reply.error == ER_READ_ONLY_MODE || reply.error == ER_OPEN_AS_READONLY;
+}
+
+// A write that waits for a replica keeps its connection after its client has
+// left. More of them would leave none for the replica.
+absl::Status CheckNoCommitWaits(MysqlQuery& query, absl::Duration timeout) {
+  const MysqlReply waiting = query.Run(absl::StrCat(
+      "SELECT COUNT(*) FROM information_schema.processlist WHERE state LIKE "
+      "'Waiting for semi-sync ACK%' AND time >= ",
+      std::max<int64_t>(absl::ToInt64Seconds(timeout) - 1, 1)));
+  if (waiting.is_lost) return waiting.status;
+  if (waiting.Number(0) == 0) return absl::OkStatus();
+  return absl::UnavailableError(
+      "an earlier commit still waits for a semi-synchronous replica; start the "
+      "replica, or switch semi-synchronous replication off");
 }
 
 absl::Status ReadOnlyError() {
@@ -218,6 +233,11 @@ absl::Status MysqlConnection::Prepare(const Dialer::Winner& server,
       ViewMysqlServer(query, target_->endpoints[server.endpoint]);
   if (!view.ok()) return view.status();
   if (view->is_writable) {
+    if (target_->use == MysqlTarget::Use::kStore) {
+      absl::Status free =
+          CheckNoCommitWaits(query, target_->options.answer_timeout);
+      if (!free.ok()) return free;
+    }
     absl::Status admitted =
         AdmitMysqlPrimary(*target_, server.credentials.password, query, &*view);
     *is_refused = !admitted.ok();

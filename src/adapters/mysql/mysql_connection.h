@@ -74,8 +74,7 @@ class MysqlConnection {
   void FollowAddress(bool is_urgent);
 
   // Of the latest server that was admitted.
-  const std::string& instance() const { return view_.instance; }
-  uint64_t generation() const { return view_.generation; }
+  const ServerView& view() const { return view_; }
 
   // See AnswerTimeout::Shorten.
   void ShortenTimeout(absl::Duration limit);

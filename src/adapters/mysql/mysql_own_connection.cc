@@ -123,16 +123,22 @@ absl::Status MysqlOwnConnection::CheckIdentity() {
 
 bool MysqlOwnConnection::IsAt(const std::string& instance) {
   const PlainLock lock(&mu_);
-  return !is_replaced_ && instance == instance_;
+  return !is_replaced_ && !has_lost_write_ && instance == view_.instance &&
+         target_->watch->Check(view_).ok();
 }
 
 absl::Status MysqlOwnConnection::CheckPeer(const std::string& instance) {
   if (IsAt(instance)) return absl::OkStatus();
-  const MysqlReply reply = InLane([](MysqlConnection& mysql) {
+  const MysqlReply reply = InLane([this](MysqlConnection& mysql) {
+    if (has_lost_write_) mysql.Close();  // A new one looks for waiting commits.
     mysql.FollowAddress(/*is_urgent=*/true);
-    return mysql.Run("DO 0");
+    MysqlReply answer = mysql.Run("DO 0");
+    if (answer.status.ok()) has_lost_write_ = false;
+    return answer;
   });
-  if (!reply.status.ok() || IsAt(instance)) return reply.status;
+  if (!reply.status.ok()) return reply.status;
+  const PlainLock lock(&mu_);
+  if (instance == view_.instance) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "the connection leads to another server than the address of "
       "MysqlDatabase::Open, perhaps to a copy or a former primary, so the "
@@ -146,8 +152,8 @@ MysqlReply MysqlOwnConnection::InLane(
     MysqlReply reply = call(mysql);
     if (reply.is_lost) return reply.status;
     const PlainLock lock(&mu_);
-    instance_ = mysql.instance();
-    generation_ = mysql.generation();
+    view_ = mysql.view();
+    generation_ = view_.generation;
     return reply;
   };
   Result result =

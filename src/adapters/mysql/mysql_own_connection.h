@@ -22,6 +22,7 @@
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/adapters/mysql/mysql_target.h"
 #include "src/internal/plain_mutex.h"
+#include "src/io/primary_watch.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -66,6 +67,10 @@ class MysqlOwnConnection {
   // and has found the known identity there.
   absl::Status CheckPeer(const std::string& instance);
 
+  // A write had no answer. It may still wait for a replica, and use up one of
+  // the server's connections, so CheckPeer fails until it has ended.
+  void NoteLostWrite() { has_lost_write_ = true; }
+
   // Both delete each row with a statement of its own. Even for a list of keys,
   // the server may scan, and then waits for the rows of prepared branches.
   // DeleteOld works for about 0.25 s, in one process at a time.
@@ -84,9 +89,10 @@ class MysqlOwnConnection {
   MysqlIdentity identity_;  // Written once, before `is_identified_`.
   std::atomic<bool> is_identified_{false};
   std::atomic<bool> is_replaced_{false};  // The server has another identity.
+  std::atomic<bool> has_lost_write_{false};
   std::atomic<uint64_t> generation_{0};
   PlainMutex mu_;
-  std::string instance_ ABSL_GUARDED_BY(mu_);  // Of the last answer.
+  ServerView view_ ABSL_GUARDED_BY(mu_);  // Of the last answer.
   const std::shared_ptr<MysqlLanes> lane_;
 };
 

@@ -109,7 +109,9 @@ absl::StatusOr<std::shared_ptr<const MysqlTarget>> MysqlTarget::Of(
   target->watch = MakeForkSafe<PrimaryWatch>(
       options.answer_timeout,
       "To go back to it on purpose, stop the other, run DELETE FROM "
-      "trivet_primary on this one, and start a client");
+      "trivet_primary on this one, and start a client",
+      absl::StrCat("mysql ", options.database, " ",
+                   absl::StrJoin(options.endpoints, " ")));
   for (const std::string& text : options.endpoints) {
     target->endpoints.push_back(text[0] == '/' ? Endpoint{text, 0, true}
                                                : Endpoint::Parse(text));

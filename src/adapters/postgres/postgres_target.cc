@@ -260,11 +260,12 @@ absl::StatusOr<PostgresTarget> PostgresTargetOf(
   target.parameters["target_session_attrs"] = "primary";
   target.parameters["client_encoding"] = "UTF8";
   target.parameters.emplace("fallback_application_name", "trivet");
+  target.name = NameOfServers(each, absl::StrSplit(port, ','));
   target.watch =
       MakeForkSafe<PrimaryWatch>(options.answer_timeout,
                                  "To go back to it on purpose, stop the later "
-                                 "servers, and restart this process");
-  target.name = NameOfServers(each, absl::StrSplit(port, ','));
+                                 "servers, and restart this process",
+                                 target.name);
   return target;
 }
 

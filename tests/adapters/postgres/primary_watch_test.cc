@@ -67,6 +67,18 @@ TEST(PrimaryWatchTest, ALaggingReplicaAndARestoredPrimaryAreNotLeftBehind) {
   EXPECT_FALSE(watch.Admit({"d", "d1", true, "", 1, "a", "d"}, {}).ok());
 }
 
+TEST(PrimaryWatchTest, TheStoresOfAProcessShareTheLatestGeneration) {
+  const ServerView former = {"a", "1", true, "", 1, "a", "a"};
+  PrimaryWatch locks(absl::Seconds(5), "", "a b");
+  PrimaryWatch registers(absl::Seconds(5), "", "a b");
+  PrimaryWatch other(absl::Seconds(5), "", "c");
+  EXPECT_EQ(registers.Admit(former, {}), absl::OkStatus());
+  EXPECT_EQ(locks.Admit({"b", "2", true, "", 2, "b", "b"}, {}),
+            absl::OkStatus());
+  EXPECT_FALSE(registers.Check(former).ok());
+  EXPECT_EQ(other.Admit(former, {}), absl::OkStatus());
+}
+
 }  // namespace
 }  // namespace primary_watch_test
 }  // namespace trivet

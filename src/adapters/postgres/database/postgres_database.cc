@@ -148,6 +148,8 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
           adopt ? "Adopt: no transaction is open, or it has failed; use Begin"
                 : "Begin: a transaction is already open; end it, or use Adopt");
     }
+    if (absl::Status current = own_->CheckCurrent(); !current.ok())
+      return current;
     // Each session is identified once for each server of our own connection.
     constexpr size_t kSessionsMax = 4096;
     const std::string session = absl::StrCat(

@@ -101,6 +101,11 @@ absl::Status PostgresOwnConnection::CheckPeer(PGconn* other) {
                    "the address of PostgresDatabase::Open"));
 }
 
+absl::Status PostgresOwnConnection::CheckCurrent() {
+  if (IsForked() || target_.watch->Check(view()).ok()) return absl::OkStatus();
+  return Run("SELECT", false).status;
+}
+
 ServerView PostgresOwnConnection::view() {
   const MutexLock lock(&view_mu_);
   return view_;

@@ -62,6 +62,10 @@ class PostgresOwnConnection : ForkGuard {
   // waiting for a missing standby. A copy on another server does not count.
   absl::Status CheckPeer(PGconn* other);
 
+  // Leaves a server that the PrimaryWatch has refused. Fails if there is no
+  // other.
+  absl::Status CheckCurrent();
+
   ServerView view();  // Of the latest server.
 
   // Changes whenever this connection reaches another running server.
