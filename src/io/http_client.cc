@@ -3,6 +3,7 @@
 #include "src/io/http_client.h"
 
 #include <curl/curl.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <atomic>
@@ -65,6 +66,7 @@ class Transfer {
     Set(CURLOPT_ERRORBUFFER, error_);
     Set(CURLOPT_PREREQDATA, this);
     Set(CURLOPT_PREREQFUNCTION, &OnConnected);
+    Set(CURLOPT_OPENSOCKETFUNCTION, &OpenSocket);
     Set(CURLOPT_WRITEDATA, this);
     Set(CURLOPT_WRITEFUNCTION, &OnBody);
   }
@@ -142,6 +144,12 @@ class Transfer {
     Set(CURLOPT_POST, 1L);
     Set(CURLOPT_READDATA, this);
     Set(CURLOPT_READFUNCTION, &SendLate);
+  }
+
+  // libcurl's own sockets would be inherited by child processes.
+  static curl_socket_t OpenSocket(void*, curlsocktype, curl_sockaddr* address) {
+    return socket(address->family, address->socktype | SOCK_CLOEXEC,
+                  address->protocol);
   }
 
   static int OnConnected(void* self, char*, char*, int, int) {
@@ -295,7 +303,17 @@ HttpClient::HttpClient(std::shared_ptr<const HttpTarget> target)
       timeout_(target_->answer_timeout),
       curl_(nullptr, &curl_easy_cleanup) {}
 
+// After a 429, the server has not acted on the request.
 absl::StatusOr<HttpReply> HttpClient::Send(const HttpRequest& request) {
+  absl::StatusOr<HttpReply> reply = SendOnce(request);
+  const bool repeats = reply.ok() && reply->status == 429 &&
+                       !reply->was_repeated &&
+                       reply->retry_after > absl::ZeroDuration() &&
+                       reply->retry_after <= kPauseInLaneMax;
+  return repeats ? SendOnce(request) : reply;
+}
+
+absl::StatusOr<HttpReply> HttpClient::SendOnce(const HttpRequest& request) {
   if (curl_ == nullptr) curl_.reset(curl_easy_init());
   if (curl_ == nullptr) return absl::ResourceExhaustedError("libcurl failed");
   std::atomic<int64_t>& paused_until =

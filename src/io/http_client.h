@@ -125,6 +125,7 @@ class HttpClient {
   const std::shared_ptr<const HttpTarget>& target() const { return target_; }
 
  private:
+  absl::StatusOr<HttpReply> SendOnce(const HttpRequest& request);
   void Report(const absl::Status& status);
 
   const std::shared_ptr<const HttpTarget> target_;

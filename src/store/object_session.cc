@@ -128,8 +128,9 @@ bool ObjectSession::IsExpiredLease(const std::string& key,
 
 // A reverse proxy writes its own Date. If that is wrong, the caller must read
 // again, and then gets no age.
-absl::Status ObjectSession::CheckDate() {
-  const absl::StatusOr<absl::Duration> lead = MeasureDateLead();
+absl::Status ObjectSession::CheckDate(const std::string& key,
+                                      const Object& before) {
+  const absl::StatusOr<absl::Duration> lead = MeasureDateLead(key, before);
   if (!lead.ok()) return WithContext(http_.target()->name, lead.status());
   // The measurement takes time, and both clocks are rounded.
   if (*lead <= std::max(clock_skew_, absl::Seconds(3))) return absl::OkStatus();
@@ -184,7 +185,7 @@ absl::StatusOr<uint64_t> ObjectSession::CompareAndSet(
                                     ": the server's replies have no Date");
   }
   if (known_[key].is_expired_lease) {
-    if (absl::Status right = CheckDate(); !right.ok()) return right;
+    if (absl::Status right = CheckDate(key, before); !right.ok()) return right;
   }
   const absl::StatusOr<Object> after = Write(key, before, value);
   const Action action = expected_version == 0 ? kCreate : kUpdate;

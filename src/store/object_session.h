@@ -95,9 +95,8 @@ class ObjectSession {
 
   // Returns how far the Date of a reply is ahead of the clock that stamps the
   // objects. It is called only before a lease is taken because of its age.
-  virtual absl::StatusOr<absl::Duration> MeasureDateLead() {
-    return absl::ZeroDuration();
-  }
+  virtual absl::StatusOr<absl::Duration> MeasureDateLead(
+      const std::string& key, const Object& before) = 0;
 
   static absl::Status Conflict(const HttpReply& reply);
 
@@ -115,7 +114,7 @@ class ObjectSession {
   absl::Duration SureAge(const VersionedValue& content) const;
   bool IsExpiredLease(const std::string& key,
                       const VersionedValue& content) const;
-  absl::Status CheckDate();
+  absl::Status CheckDate(const std::string& key, const Object& before);
   absl::Status Record(const std::string& key, Action action,
                       const absl::StatusOr<Object>& result);
 

@@ -179,6 +179,24 @@ void NoteReplacedVersion(Json* object) {
   if (offset > 0) annotations[kOffset] = absl::StrCat(offset);
 }
 
+// The server lists who has last changed each field. A new copy had no holder.
+void BlankIfOverwritten(Json* object) {
+  const std::string field = absl::StrCat("f:", kRegister);
+  const std::string created =
+      TextAt(*object, {"metadata", "creationTimestamp"});
+  const Json& writers = JsonAt(*object, {"metadata", "managedFields"});
+  const auto has_overwritten = [&](const Json& writer) {
+    return TextAt(writer, {"manager"}) != "trivet" &&
+           TextAt(writer, {"time"}) != created &&
+           !JsonAt(writer,
+                   {"fieldsV1", "f:metadata", "f:annotations", field.c_str()})
+                .is_null();
+  };
+  if (IsReleased(*object) && StoredRegister(*object).IsFree() &&
+      std::any_of(writers.begin(), writers.end(), has_overwritten))
+    (*object)["spec"].erase("leaseDurationSeconds");
+}
+
 bool IsBlankLease(const Json& object) {
   return TextAt(object, {"kind"}) == LeaseKind().name &&
          TextAt(object, {"spec", "holderIdentity"}).empty() &&

@@ -41,6 +41,10 @@ uint64_t VersionOf(const nlohmann::json& object);
 // Records in `object` the version that the next write replaces.
 void NoteReplacedVersion(nlohmann::json* object);
 
+// Makes a free Lease blank if another program has written its register, as when
+// an old export is applied.
+void BlankIfOverwritten(nlohmann::json* object);
+
 // Whether `object` is a Lease that shows neither a holder nor a release.
 bool IsBlankLease(const nlohmann::json& object);
 

@@ -50,13 +50,18 @@ bool HasUsualShape(const nlohmann::json& object) {
          fits(JsonAt(object, {"metadata", "annotations"}));
 }
 
+absl::Time LatestStamp(const nlohmann::json& object) {
+  absl::Time latest = absl::InfinitePast();
+  for (const auto& entry : JsonAt(object, {"metadata", "managedFields"}))
+    latest = std::max(latest, ParseTimestamp(TextAt(entry, {"time"})));
+  return latest;
+}
+
 // The API server stamps managedFields, except in an object that was created
 // with only a name. trivet stamps renewTime with the server's time. client-go
 // uses its own clock, which may be slow, so it may only make a lease younger.
 absl::Duration AgeOf(const nlohmann::json& object, absl::Time now) {
-  absl::Time written = absl::InfinitePast();
-  for (const auto& entry : JsonAt(object, {"metadata", "managedFields"}))
-    written = std::max(written, ParseTimestamp(TextAt(entry, {"time"})));
+  absl::Time written = LatestStamp(object);
   if (written == absl::InfinitePast() && !IsRenewedByTrivet(object))
     return absl::ZeroDuration();
   const absl::Time renewed =
@@ -164,6 +169,23 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Write(
   return after;
 }
 
+// A dry run changes nothing, but the API server stamps its answer.
+absl::StatusOr<absl::Duration> KubernetesSession::MeasureDateLead(
+    const std::string& key, const Object& before) {
+  nlohmann::json object = ParseReply(before.handle);
+  NoteReplacedVersion(&object);
+  const absl::StatusOr<HttpReply> reply = Send(
+      {"PUT", collection_ + "/" + ObjectName(FullName(key)) + "?dryRun=All",
+       object.dump()});
+  if (!reply.ok()) return reply.status();
+  if (reply->status == 409 || reply->status == 404) return Conflict({});
+  if (reply->status != 200)
+    return ErrorOf(*reply, "the verbs get, create and update");
+  const absl::Time stamped = LatestStamp(ParseReply(reply->body));
+  return stamped == absl::InfinitePast() ? absl::ZeroDuration()
+                                         : reply->date - stamped;
+}
+
 absl::StatusOr<HttpReply> KubernetesSession::Send(HttpRequest request) {
   request.headers = {"Accept: application/json",
                      "Content-Type: application/json"};
@@ -245,6 +267,7 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Interpret(
   if (!value.ok()) return value.status();
   object.content.value = *std::move(value);
   object.content.age = AgeOf(json, reply.date);
+  BlankIfOverwritten(&json);
   // It may have replaced a held Lease, so it counts as deleted.
   if (IsBlankLease(json)) object.content = VersionedValue();
   json["metadata"].erase("managedFields");  // The server keeps them.

@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/adapters/kubernetes/kubernetes_kinds.h"
 #include "src/io/http_client.h"
 #include "src/store/object_session.h"
@@ -43,6 +44,9 @@ class KubernetesSession final : public ObjectSession {
   std::string FullName(const std::string& key) const;
   absl::Status CheckNamespace();
   absl::Status ErrorOf(const HttpReply& reply, const char* verbs) const;
+  absl::StatusOr<absl::Duration> MeasureDateLead(const std::string& key,
+                                                 const Object& before) override;
+
   absl::StatusOr<HttpReply> Send(HttpRequest request);
   absl::StatusOr<Object> Call(const std::string& verb, const std::string& name,
                               std::string body);

@@ -159,6 +159,8 @@ class CredentialCache {
 
   absl::StatusOr<S3Credentials> Get() {
     const MutexLock lock(&mu_);
+    if (std::exchange(were_credentials_refused, false))
+      fetch_at_ = std::min(fetch_at_, began_ + absl::Seconds(2));
     if (call_ == nullptr && PollLoop::Now() >= fetch_at_) {
       began_ = PollLoop::Now();
       call_ = std::make_unique<Call>("cannot fetch credentials",

@@ -19,6 +19,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "src/adapters/s3/aws_credentials.h"
 #include "src/adapters/s3/s3_settings.h"
 #include "src/internal/backoff.h"
 #include "src/internal/quoted.h"
@@ -59,7 +60,10 @@ absl::StatusOr<HttpReply> SendSigned(HttpClient& http, const S3Options& options,
     request.headers.push_back("x-amz-security-token: " +
                               credentials->session_token);
   }
-  return http.Send(request);
+  absl::StatusOr<HttpReply> reply = http.Send(request);
+  were_credentials_refused =
+      reply.ok() && (reply->status == 400 || reply->status == 403);
+  return reply;
 }
 
 // A bucket with Object Lock demands a checksum. Every provider knows MD5, but

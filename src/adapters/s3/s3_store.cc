@@ -142,7 +142,8 @@ class S3Session final : public ObjectSession {
     return after;
   }
 
-  absl::StatusOr<absl::Duration> MeasureDateLead() override {
+  absl::StatusOr<absl::Duration> MeasureDateLead(const std::string&,
+                                                 const Object&) override {
     if (absl::Status fit = probe_->Check(http(), options_); !fit.ok())
       return fit;
     return probe_->MeasureDateLead(http(), options_);

@@ -99,6 +99,8 @@ class Supervisor {
                                           ToString(lease.fencing_token())};
     if (run_.limit.has_value())
       variables.push_back(absl::StrCat("TRIVET_SLOT=", lease.slot()));
+    if (const int signal = AwaitRenewal(lease); signal != 0)
+      return 128 + signal;
     // This process may have been paused since the grant.
     if (const absl::Status held = lease.CheckHeld(); !held.ok()) {
       reporter_.Print(
@@ -139,6 +141,22 @@ class Supervisor {
   void Warn(const char* effect, const absl::Status& status) const {
     if (!status.ok())
       reporter_.Print(absl::StrCat(effect, ": ", status.message()));
+  }
+
+  // After a slow grant, the command would be stopped as soon as it starts.
+  // Returns the signal that has ended the wait, or 0.
+  int AwaitRenewal(const Lease& lease) const {
+    const absl::Duration enough =
+        internal::StopMarginFor(run_.ttl, run_.grace) + run_.ttl / 4;
+    while (lease.CheckHeld().ok() && lease.ValidFor() < enough &&
+           lease.renewal_status().ok()) {
+      const MonotonicTime before = executor_.Now() + lease.ValidFor();
+      const int signal = signals_.Next(absl::Milliseconds(20)).number;
+      if (signal != 0 && signal != SIGCHLD) return signal;
+      if (executor_.Now() + lease.ValidFor() > before + run_.ttl / 20)
+        break;  // It was renewed.
+    }
+    return 0;
   }
 
   // Forwards signals and monitors the lease until the command exits.

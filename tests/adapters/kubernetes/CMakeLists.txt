@@ -4,7 +4,9 @@ trivet_test(NAME kubernetes_mock_test SOURCES kubernetes_mock_test.cc DEPS ${dep
 trivet_test(NAME kubernetes_conformance_test SOURCES kubernetes_conformance_test.cc
             DEPS ${deps} LABELS servers
             TOGETHER KubernetesLockBackend_* KubernetesVersionedStore_*)
-trivet_test(NAME kubernetes_store_test SOURCES kubernetes_store_test.cc DEPS ${deps}
+find_package(nlohmann_json CONFIG REQUIRED)
+trivet_test(NAME kubernetes_store_test SOURCES kubernetes_store_test.cc
+            DEPS ${deps} nlohmann_json::nlohmann_json
             LABELS servers TOGETHER KubernetesTest.*)
 foreach(subject nemesis peers)
   trivet_test(NAME kubernetes_${subject}_test SOURCES kubernetes_${subject}_test.cc

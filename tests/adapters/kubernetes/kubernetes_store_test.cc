@@ -14,6 +14,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "nlohmann/json.hpp"
 #include "tests/servers/kubernetes_server.h"
 #include "tests/servers/store_at_url.h"
 #include "tests/servers/store_rules.h"
@@ -118,6 +119,26 @@ TEST_F(KubernetesTest, AResetOfTheSpecFreesNoLease) {
     EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 0U) << spec;
     EXPECT_EQ(TokenOf(holder.Keep("job")), token) << spec;
   }
+}
+
+TEST_F(KubernetesTest, AnOldExportOfTheFreeLeaseFreesNothing) {
+  StoreClient holder(url);
+  ASSERT_GT(TokenOf(holder.Take("job")), 0U);
+  ASSERT_TRUE(holder.Free("job").ok());
+  nlohmann::json exported = nlohmann::json::parse(server.Call("GET", job).body);
+  exported["metadata"] = {{"annotations", exported["metadata"]["annotations"]}};
+  ASSERT_GT(TokenOf(holder.Take("job")), 0U);
+  // A write in the second of its creation could be the creation of a copy.
+  Eventually([&] {
+    const auto now = nlohmann::json::parse(server.Call("GET", job).body);
+    return holder.Keep("job").ok() &&
+           now["metadata"]["creationTimestamp"] !=
+               now["metadata"]["managedFields"][0]["time"];
+  });
+  ASSERT_EQ(server.Call("PATCH", job + "?fieldManager=kubectl", exported.dump())
+                .status,
+            200);
+  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 0U);
 }
 
 TEST_F(KubernetesTest, AnotherClientIsNamedAndKeepsAResetLease) {
