@@ -158,6 +158,12 @@ void LeaseGroup::Hint(PartId part) {
   StepPart(part, &parts_.at(part), LeaseMachine::MaybeFreed{});
 }
 
+void LeaseGroup::AwaitNextHint(PartId part) {
+  effects_->requests.push_back(
+      {{NewPartId(), Method::kAwaitRelease, MonotonicTime::InfiniteFuture()},
+       {part, Of(part).key, options_.ttl}});
+}
+
 LeaseGroup::PartId LeaseGroup::Ask(Method method, LeaseKey key,
                                    absl::Duration ttl, int count) {
   const PartId id = NewPartId();

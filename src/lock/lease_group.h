@@ -140,6 +140,7 @@ class LeaseGroup {
   PartId StartPart(std::string lock, std::string owner,
                    MonotonicTime give_up_at, absl::Duration poll = {});
   void Hint(PartId part);
+  void AwaitNextHint(PartId part);  // After one that the part did not get.
   const Part& Of(PartId part) const { return parts_.at(part); }
   void Drop(PartId part);
 

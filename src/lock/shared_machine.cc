@@ -41,9 +41,11 @@ size_t Bit(int slot) { return static_cast<size_t>(slot); }
 
 }  // namespace
 
-SharedMachine::SharedMachine(LeaseKey key, int limit,
+SharedMachine::SharedMachine(LeaseKey key, int limit, bool is_store_fair,
                              const LeaseOptions& options, uint64_t jitter_seed)
-    : LeaseGroup(std::move(key), options, jitter_seed), limit_(limit) {}
+    : LeaseGroup(std::move(key), options, jitter_seed),
+      limit_(limit),
+      is_store_fair_(is_store_fair) {}
 
 void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
                          Effects* effects) {
@@ -54,11 +56,19 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
     if (part == look_) {
       const FencingToken token =
           look->reply.value_or(std::nullopt).value_or(LeaseHolder()).token;
-      has_door_stalled_ =
-          has_door_stalled_ || std::exchange(door_token_, token) == token;
+      // Between two holders the door has none, and that may be seen again.
+      looks_at_no_holder_ =
+          token == FencingToken() ? looks_at_no_holder_ + 1 : 0;
+      const bool is_same = std::exchange(door_token_, token) == token;
+      if (is_same && (looks_at_no_holder_ == 0 || looks_at_no_holder_ > 3))
+        has_door_stalled_ = true;
       look_ = kWhole;
       look_at_ = now + kDoorPatience;
     }
+  } else if (ReadsOnHint(part, event)) {
+    AwaitNextHint(part);
+    is_read_outdated_ = true;
+    if (read_ == kWhole) read_at_ = now;
   } else {
     Deliver(part, std::move(event));
   }
@@ -276,7 +286,18 @@ absl::Status SharedMachine::SlotsAreHeld() const {
 
 // --- Reads -------------------------------------------------------------------
 
+// A store may hint whenever a lease was due to expire. One read answers that
+// for all slots. On a fair store it would also find this caller's own places.
+bool SharedMachine::ReadsOnHint(PartId part, const Event& event) const {
+  const auto* const plain = std::get_if<LeaseMachine::Event>(&event);
+  return plain != nullptr &&
+         std::holds_alternative<LeaseMachine::MaybeFreed>(*plain) &&
+         IsPending() && stage_ == Stage::kWatch && can_read_ && slots() > 1 &&
+         !is_store_fair_ && slots_.count(part) > 0 && Of(part).IsWaiting();
+}
+
 void SharedMachine::Read() {
+  is_read_outdated_ = false;
   read_ = Ask(Method::kFindHeld, {key().lock + ".", "", ""}, {}, slots());
   HasProgressed(&progress_seen_);
   read_at_ = now() + options().request_timeout;
@@ -317,6 +338,7 @@ void SharedMachine::OnFound(const absl::StatusOr<std::vector<int>>& held) {
     if (slot >= 0 && slot < slots()) held_.set(Bit(slot));
   }
   has_read_ = true;
+  if (is_read_outdated_ && stage_ == Stage::kWatch) read_at_ = now();
   if (has_gate && limit_ == kExclusive) untried_ &= held_;  // G3
   for (const auto& [part, slot] : slots_) {
     if (stage_ == Stage::kWatch && !held_[Bit(slot)] && Of(part).IsWaiting())

@@ -52,8 +52,8 @@ class SharedMachine : public LeaseGroup {
   static constexpr int kExclusive = 0;
 
   // `limit` is 1 to kSlots, or kExclusive.
-  SharedMachine(LeaseKey key, int limit, const LeaseOptions& options,
-                uint64_t jitter_seed);
+  SharedMachine(LeaseKey key, int limit, bool is_store_fair,
+                const LeaseOptions& options, uint64_t jitter_seed);
 
   // As in LeaseMachine.
   void Step(MonotonicTime now, PartId part, Event&& event, Effects* effects);
@@ -80,6 +80,7 @@ class SharedMachine : public LeaseGroup {
   void OnSlotsTried();
   void DropSlots();
 
+  bool ReadsOnHint(PartId part, const Event& event) const;
   void Read();
   void ReadIfDue();
   void OnFound(const absl::StatusOr<std::vector<int>>& held);
@@ -89,6 +90,7 @@ class SharedMachine : public LeaseGroup {
   absl::Status SlotsAreHeld() const;
 
   int limit_;
+  bool is_store_fair_;
   Stage stage_ = Stage::kNew;
   PartId door_ = kWhole;  // From kTry on, the gate or none.
 
@@ -103,6 +105,7 @@ class SharedMachine : public LeaseGroup {
   bool can_read_ = true;
   PartId read_ = kWhole;  // The request that is awaited.
   MonotonicTime read_at_ = MonotonicTime::InfiniteFuture();
+  bool is_read_outdated_ = false;  // A hint has come since it was sent.
   uint32_t reads_ = 0;
   uint64_t progress_seen_ = 0;
 
@@ -111,6 +114,7 @@ class SharedMachine : public LeaseGroup {
   MonotonicTime stop_looking_at_;
   PartId look_ = kWhole;
   std::optional<FencingToken> door_token_;  // At the previous look.
+  int looks_at_no_holder_ = 0;              // In a row.
   bool has_door_stalled_ = false;
 };
 

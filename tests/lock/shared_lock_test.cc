@@ -354,6 +354,18 @@ TEST_F(SharedLockTest, ABurstOfTriesOnASlowStoreGetsAllPermits) {
   EXPECT_EQ(Held().size(), 60U);
 }
 
+TEST_F(SharedLockTest, OnAStoreWithoutAQueueAHintStillWakesAWaiterAtOnce) {
+  flaky_.traits.fair = false;
+  const auto client = MakeClient();
+  std::optional<Lease> first = Await(Share(2)).value();
+  const Lease second = Await(Share(2)).value();
+  const Locked waiter = Share(2, kLong, client.get());
+  EXPECT_TRUE(StillWaits(waiter));
+  first.reset();
+  executor_.RunUntilIdle();
+  EXPECT_TRUE(waiter->has_value());
+}
+
 }  // namespace
 }  // namespace shared_lock_test
 }  // namespace trivet

@@ -9,9 +9,9 @@
 #define TRIVET_HOST_ENDING_H_
 
 #include <algorithm>
+#include <atomic>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <utility>
 #include <vector>
 
@@ -35,7 +35,7 @@ class Ending {
   Ending& operator=(const Ending& /*other*/) noexcept { return *this; }
 
   void Add(std::weak_ptr<Listener> listener) {
-    const std::lock_guard<std::mutex> lock(mu_);
+    const Guard guard(&is_busy_);
     if (listeners_.size() == listeners_.capacity()) {
       listeners_.erase(
           std::remove_if(listeners_.begin(), listeners_.end(),
@@ -48,7 +48,7 @@ class Ending {
   void Announce(bool is_usable) {
     std::vector<std::weak_ptr<Listener>> all;
     {
-      const std::lock_guard<std::mutex> lock(mu_);
+      const Guard guard(&is_busy_);
       all.swap(listeners_);
     }
     for (const std::weak_ptr<Listener>& weak : all) {
@@ -57,7 +57,23 @@ class Ending {
   }
 
  private:
-  std::mutex mu_;
+  // The state machines include this header, and may not reach <mutex>. Callers
+  // meet here only while they create clients, and for a few instructions.
+  class Guard {
+   public:
+    explicit Guard(std::atomic<bool>* is_busy) : is_busy_(*is_busy) {
+      while (is_busy_.exchange(true, std::memory_order_acquire)) {
+      }
+    }
+    ~Guard() { is_busy_.store(false, std::memory_order_release); }
+    Guard(const Guard&) = delete;
+    Guard& operator=(const Guard&) = delete;
+
+   private:
+    std::atomic<bool>& is_busy_;
+  };
+
+  std::atomic<bool> is_busy_{false};
   std::vector<std::weak_ptr<Listener>> listeners_;
 };
 

@@ -49,11 +49,9 @@ TEST_F(LocksModesTest, ATimeOutNamesTheSharedHolders) {
     leases.push_back(locks->LockShared("a#shared", kPatience, 6).value());
   const auto work = [&](const HeldLock& held) {
     EXPECT_GE(held.slot(), 0);
-    EXPECT_THAT(
-        std::string(locks->Lock("a#shared", {}).status().message()),
-        ContainsRegex(
-            "shared holders: \"[^\"]*\", token 0.[1-6], slot 0; .*; and "
-            "2 more$"));
+    EXPECT_THAT(std::string(locks->Lock("a#shared", {}).status().message()),
+                ContainsRegex("shared holders: \"[^\"]*\" in slot 0, .*, and "
+                              "2 more$"));
     return absl::DataLossError("");
   };
   EXPECT_TRUE(
