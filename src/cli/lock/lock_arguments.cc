@@ -112,7 +112,8 @@ CLI::Option* AddNumber(CLI::App* app, const std::string& name,
 }
 
 void AddBackend(CLI::App* app, StoreChoice* store) {
-  app->add_option("--backend", store->url, "URL of the store");
+  app->add_option("--backend", store->url, "URL of the store")
+      ->each([store](const std::string&) { store->has_url_option = true; });
   app->add_flag("--all-users", store->all_users,
                 "Use the store that all users of this machine share");
   app->add_flag(

@@ -39,6 +39,15 @@ absl::Status ConfirmReset(const std::vector<ShownJob>& jobs, std::istream& in,
 int ResetJob(const LockReset& command, std::istream& in, std::ostream& out,
              std::ostream& err) {
   return HolderStore::With(command.store, out, [&](const HolderStore& store) {
+    const auto holders = store.Of(command.lock);
+    if (!holders.ok()) return holders.status();
+    if (!holders
+             ->empty()) {  // At its end, the run would write its record again.
+      return absl::FailedPreconditionError(
+          "the job " + Brief(command.lock) +
+          " is running, so nothing was changed; wait for "
+          "it, or stop it with `trivet lock break`");
+    }
     const auto leases = store.Under(command.lock + internal::kMarkInfix);
     if (!leases.ok()) return leases.status();
     std::vector<HeldLease> marks;

@@ -166,7 +166,9 @@ class Supervisor {
     std::optional<MonotonicTime> kill_at;  // Set once SIGTERM was sent.
     MonotonicTime valid_until;  // At least, before a refused renewal ends it.
     while (true) {
-      const std::optional<int> ended = child.TryWait(kill_at.has_value());
+      // A shell ends at a signal, while its children may still be finishing.
+      const std::optional<int> ended =
+          child.TryWait(kill_at.has_value() || was_interrupted_);
       if (ended.has_value() && kill_at.has_value()) return kLockLost;
       if (ended.has_value()) return CheckLeaseAfterExit(lease, *ended);
       const MonotonicTime now = executor_.Now();
@@ -245,7 +247,11 @@ int RunUnderLock(const LockRun& run) {
   Reporter reporter;
   if (!reporter.status().ok()) return ReportError(reporter, reporter.status());
   if (!signals.ok()) return ReportError(reporter, signals.status());
-  if (run.store.verbose && run.is_job() && IsDefaultStore(run.store)) {
+  if (HasEmptyUrl(run.store)) {
+    reporter.Print(
+        "note: the store's URL is empty, so this lock is in the default store, "
+        "and covers one host only; check --backend and TRIVET_LOCK_BACKEND");
+  } else if (run.store.verbose && run.is_job() && IsDefaultStore(run.store)) {
     reporter.Print(
         absl::StrCat("the default store ", StoreUrl(run.store),
                      " covers one host only; for several, pass --backend"));

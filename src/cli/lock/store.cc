@@ -77,6 +77,13 @@ bool IsDefaultStore(const StoreChoice& choice) {
   return GivenUrl(choice).empty();
 }
 
+bool HasEmptyUrl(const StoreChoice& choice) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): the tool never sets a variable.
+  const bool has_variable = std::getenv("TRIVET_LOCK_BACKEND") != nullptr;
+  return !choice.all_users && (choice.has_url_option || has_variable) &&
+         GivenUrl(choice).empty();
+}
+
 bool StoreChoice::may_be_missing() const {
   if (all_users || (must_exist && !IsDefaultStore(*this))) return false;
   const std::string whole = StoreUrl(*this);

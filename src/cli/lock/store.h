@@ -28,6 +28,7 @@ struct StoreChoice {
 
   // Whether a command that only looks takes a missing file for an empty store.
   bool may_be_missing() const;
+  bool has_url_option = false;
 };
 
 // Returns the store's URL, or "" if none is chosen and there is no home folder.
@@ -35,6 +36,9 @@ std::string StoreUrl(const StoreChoice& choice);
 
 // Whether the store is a file that only this machine's processes share.
 bool IsDefaultStore(const StoreChoice& choice);
+
+// Whether the option or the variable is there, but empty.
+bool HasEmptyUrl(const StoreChoice& choice);
 
 // Opens the store, and creates nothing but the one of --all-users.
 // `reporter` must outlive the store.

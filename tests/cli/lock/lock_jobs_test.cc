@@ -64,6 +64,7 @@ TEST_F(LockJobsTest, AnOperatorSeesTheLastRun) {
   running->AwaitSaying("began");
   EXPECT_THAT(Lock({"status", "job"}),
               HasSubstr(absl::StrCat(":", running->pid(), ", and is running")));
+  EXPECT_THAT(Lock({"reset", "--yes", "job"}, 1), HasSubstr("is running"));
   Lock({"run", "--once-per", "8000h", "other", "sh", "-c", "exit 3"}, 3);
   EXPECT_THAT(
       Lock({"status", "other"}),
@@ -88,6 +89,27 @@ TEST_F(LockJobsTest, TheDefaultStoreSaysThatItCoversOneHost) {
                "-v", "--at-most-every", "1h", "job", "true"});
   EXPECT_EQ(run.Status(), 0);
   EXPECT_THAT(run.said(), HasSubstr("covers one host only"));
+}
+
+TEST_F(LockJobsTest, AnEmptyUrlIsNotTakenInSilence) {
+  const TempDir home;
+  Process run({"/usr/bin/env", "-u", "TRIVET_LOCK_BACKEND",
+               "XDG_STATE_HOME=" + home.path(), TRIVET_TOOL, "lock", "run",
+               "--backend", "", "job", "true"});
+  EXPECT_EQ(run.Status(), 0);
+  EXPECT_THAT(run.said(), HasSubstr("URL is empty"));
+}
+
+TEST_F(LockJobsTest, AfterSigtermTheLockLastsUntilTheDescendantsHaveEnded) {
+  const auto run = RunShell(
+      "sh -c 'trap \"echo saving; trap - TERM\" TERM; echo began; "
+      "while :; do sleep 0.1; done'; echo not reached");
+  run->AwaitSaying("began");
+  run->Send(SIGTERM);
+  run->AwaitSaying("saving");
+  Lock({"run", "-n", "job", "true"}, 75);
+  run->Send(SIGTERM);
+  EXPECT_EQ(run->Status(), 128 + SIGTERM);
 }
 
 class FakeTimeTest : public LockToolTest {
