@@ -104,7 +104,8 @@ endif()
 # The guides keep their folders, because the headers name them by path. A vendored
 # copy of trivet may lack some.
 set(root ${PROJECT_SOURCE_DIR})
-file(GLOB_RECURSE guides RELATIVE ${root} ${root}/src/*.md ${root}/cmake/*.md)
+file(GLOB_RECURSE guides RELATIVE ${root} ${root}/src/*.md ${root}/src/manual/*.svg
+     ${root}/src/manual/*.yml)
 foreach(guide LICENSE README.md CHANGELOG.md ${guides})
   cmake_path(GET guide PARENT_PATH folder)
   install(FILES ${root}/${guide} OPTIONAL

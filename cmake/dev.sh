@@ -9,7 +9,7 @@
 #       --small               only the stores that need no server; comes first
 #   sh cmake/dev.sh uninstall [PREFIX] remove what install has put there
 #   sh cmake/dev.sh package   make a .deb and a .tar.gz in build/release
-#   sh cmake/dev.sh docs      build the API reference in build/docs
+#   sh cmake/dev.sh docs      build the manual and the API reference in build/docs
 #   sh cmake/dev.sh bench     compare ring lookups with the alternatives
 #       --quick               the same table from fewer rounds
 #       --full                also all other ring benchmarks
@@ -151,7 +151,7 @@ demo() {
   sh examples/06_shop/demo.sh build/demo/shop
   printf '\n%s\n%s\n' \
     'Next: copy examples/06_shop to start a service of your own, or read the guide in' \
-    'src/txn/README.md. README.md shows the ring and locks on their own.'
+    'src/manual/transactions/across-services.md. src/manual/index.md has all pages.'
 }
 
 test_() {
@@ -223,10 +223,10 @@ package() {
 }
 
 docs() {
-  deps doxygen
-  rm -rf build/docs
+  deps doxygen mkdocs mkdocs-material
+  mkdocs build --strict --config-file cmake/docs/mkdocs.yml
   doxygen cmake/docs/Doxyfile
-  say "the API reference is build/docs/index.html"
+  say "the site is build/docs; its search needs a server, such as: python3 -m http.server -b 127.0.0.1"
 }
 
 # measure PROGRAM ROUNDS SECONDS [FLAG]: also writes build/bench/PROGRAM.json.
@@ -278,6 +278,8 @@ bench() {
   quietly "$to/summary.log" measure summary "$rounds" 0.02
   "$to/bench/summary_table" "$to/summary.json" >"$to/tables.md"
   cat "$to/tables.md"
+  awk -f bench/chart.awk "$to/tables.md" >"$to/ring-speed.svg"
+  say "the chart is $to/ring-speed.svg"
 }
 
 command=${1:-help}

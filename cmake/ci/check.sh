@@ -5,7 +5,7 @@
 # Sourced by cmake/dev.sh. Each part and stage is a function of that name.
 
 # A commit has passed when all of these have.
-parts="asan tsan proof fuzz debian packaging systems builds"
+parts="asan tsan proof fuzz debian packaging systems builds manual"
 # These run only by name. CONTRIBUTING.md says which are pieces of a part.
 named_stages="servers valkey mutants sim states models linking vcpkg conan \
 processors windows macos macos_intel ring lock txn toolchains tidy coverage"

@@ -283,3 +283,16 @@ coverage() {
     build/coverage/tests/sim/trivet_sim $(find build/coverage/tests -type f \
       -executable -name '*_test' -printf '-object=%p ') include src
 }
+
+# The site in a browser, and the alert rules.
+manual() {
+  docs
+  deps chromium chromium-driver python3-selenium
+  /usr/bin/python3 tests/manual/site_test.py build/docs
+  # Installing the package would start a server.
+  if [ ! -x build/prometheus/usr/bin/promtool ]; then
+    mkdir -p build/prometheus
+    (cd build/prometheus && apt-get download -qq prometheus && dpkg-deb -x prometheus_*.deb .)
+  fi
+  build/prometheus/usr/bin/promtool test rules tests/manual/alerts_test.yml
+}

@@ -2,7 +2,7 @@
 //
 // One commit over several databases, on your own connections. Start with
 // DatabaseTransaction. Link trivet::trivet, which also brings the databases'
-// client libraries; src/databases/README.md is the guide.
+// client libraries; src/manual/transactions/across-databases.md is the guide.
 
 #ifndef TRIVET_DATABASES_H_
 #define TRIVET_DATABASES_H_

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Locks in any store, from a URL. Start with Locks::RunLocked, RunShared,
-// RunOncePer or LockedWorker. Link trivet::trivet; src/lock/README.md is the
-// guide.
+// RunOncePer or LockedWorker. Link trivet::trivet;
+// src/manual/locks/take-a-lock.md is the guide.
 
 #ifndef TRIVET_LOCKS_H_
 #define TRIVET_LOCKS_H_

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Consistent hashing: which node owns a key? Start with HashRing. Link
-// trivet::trivet; src/ring/README.md is the guide.
+// trivet::trivet; src/manual/ring/route-keys.md is the guide.
 
 #ifndef TRIVET_RING_H_
 #define TRIVET_RING_H_

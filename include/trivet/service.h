@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Requests that take effect once, across services. Start with
-// ElectedCoordinator::RunOnceOrError. Link trivet::trivet; src/txn/README.md is
-// the guide.
+// ElectedCoordinator::RunOnceOrError. Link trivet::trivet;
+// src/manual/transactions/across-services.md is the guide.
 
 #ifndef TRIVET_SERVICE_H_
 #define TRIVET_SERVICE_H_

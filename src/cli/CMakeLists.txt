@@ -40,7 +40,8 @@ endif()
 if(TRIVET_INSTALL AND NOT CMAKE_CROSSCOMPILING)  # It runs the tool.
   set(pages ${CMAKE_CURRENT_BINARY_DIR}/man1)
   set(script ${PROJECT_SOURCE_DIR}/cmake/TrivetManPages.cmake)
-  add_custom_command(OUTPUT ${pages}/trivet.1 DEPENDS trivet_cli ${script} VERBATIM
+  add_custom_command(OUTPUT ${pages}/trivet.1 VERBATIM
+                     DEPENDS trivet_cli ${script} ${PROJECT_SOURCE_DIR}/cmake/man_page.awk
                      COMMAND ${CMAKE_COMMAND} -DTOOL=$<TARGET_FILE:trivet_cli>
                              -DTO=${pages} -DVERSION=${PROJECT_VERSION} -P ${script})
   add_custom_target(trivet_man_pages ALL DEPENDS ${pages}/trivet.1)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // SqlMarkers: one participant's rows in trivet_marker, trivet_tally and
-// trivet_term, in PostgreSQL or SQLite. Each adapter's README has the columns.
+// trivet_term, in PostgreSQL or SQLite. The manual has the columns.
 //
 // Thread safety: thread-compatible.
 

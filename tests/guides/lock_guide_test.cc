@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The code shown in src/lock/README.md.
+// The code shown in src/manual/locks/take-a-lock.md.
 
 #include <signal.h>
 #include <spawn.h>

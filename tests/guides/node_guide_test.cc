@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The code that src/facades/node/README.md shows.
+// The code that src/manual/transactions/over-grpc.md shows.
 
 #include <functional>
 #include <iostream>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The store that src/facades/urls/README.md shows.
+// The store that src/manual/stores/own-store.md shows.
 
 // [store]
 #include <sqlite3.h>

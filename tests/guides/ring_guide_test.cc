@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The code that src/ring/README.md shows.
+// The code that src/manual/ring/route-keys.md shows.
 
 #include <array>
 #include <map>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The code of the first part of src/txn/README.md.
+// The code of the first part of src/manual/transactions/across-services.md.
 
 #include <memory>
 #include <string>
@@ -61,9 +61,12 @@ std::string Pay(ElectedCoordinator& bank, const std::string& request_id,
       request_id, {{"east", "-" + cents}, {"west", cents}}, absl::Seconds(30));
   if (results.ok()) return "paid; east has " + results->front();
   std::string why(results.status().message());
-  if (absl::IsAlreadyExists(results.status())) return why;   // Paid before.
-  return absl::IsFailedPrecondition(results.status()) ? why  // A refusal.
-                                                      : "send it again: " + why;
+  const bool is_final =
+      absl::IsAlreadyExists(results.status()) ||       // Paid before.
+      absl::IsFailedPrecondition(results.status()) ||  // Refused.
+      absl::IsInvalidArgument(results.status()) ||
+      absl::IsNotFound(results.status());
+  return is_final ? why : "send it again: " + why;
 }
 // [/request]
 

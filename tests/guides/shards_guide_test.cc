@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The code that src/shards/README.md shows.
+// The code that src/manual/shards/build-a-service.md shows.
 
 #include <array>
 #include <cstdint>

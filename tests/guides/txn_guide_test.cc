@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The code that src/txn/README.md shows.
+// The code that src/manual/transactions/own-resource.md shows.
 
 #include <cstdint>
 #include <memory>

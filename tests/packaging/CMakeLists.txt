@@ -43,31 +43,14 @@ if(TARGET trivet_cli)
                                                  FIXTURES_REQUIRED trivet_package)
   if(TARGET trivet_lock)
     add_test(NAME packaging.man_pages
-             COMMAND grep -F "once\\-per"
+             COMMAND grep -Pzq "(?s)SH SYNOPSIS.*SH OPTIONS.*once.-per.*SH EXAMPLES.*SH ENVIRONMENT.*SH EXIT"
                      ${TRIVET_TEST_PREFIX}/share/man/man1/trivet-lock-run.1)
     set_tests_properties(packaging.man_pages PROPERTIES LABELS packaging
                          FIXTURES_REQUIRED trivet_package)
   endif()
 endif()
 
-# Those of the README's programs whose components are built.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/README.md)
-file(STRINGS ${PROJECT_SOURCE_DIR}/README.md markers REGEX "^<!-- program: ")
-set(readme_programs "")
-foreach(marker IN LISTS markers)
-  string(REGEX MATCHALL "[a-z]+" needs "${marker}")
-  list(POP_FRONT needs unused program unused)
-  list(REMOVE_ITEM needs ${components})
-  if(needs)
-    message(STATUS "  not the README's program ${program}: it needs ${needs}")
-  else()
-    list(APPEND readme_programs ${program})
-  endif()
-endforeach()
-list(JOIN readme_programs "," joined)
-trivet_stranger_test(
-  NAME packaging.readme PROJECT ${CMAKE_CURRENT_SOURCE_DIR}/readme
-  LABELS packaging ARGS -DPROGRAMS=${joined} RUN ${readme_programs})
+include(pages.cmake)
 
 if(TARGET trivet_backends)
   foreach(when before after)

@@ -82,8 +82,8 @@ Violations CheckSnippetsOf(const Tree& tree, const Source& page) {
     while (++i < lines.size() && lines[i] != "```") shown.push_back(lines[i]);
     static const std::regex marker(R"(<!-- snippet: (\S+)#(\w+) -->)");
     std::smatch match;
-    // tests/packaging/readme builds these from the page itself.
-    if (first >= 2 && page.path == "README.md" &&
+    // tests/packaging/pages.cmake builds these from the page itself.
+    if (first >= 2 && Matches(page.path, "README\\.md|src/manual/start/.*") &&
         StartsWith(lines[first - 2], "<!-- program: "))
       continue;
     if (first < 2 || !std::regex_match(lines[first - 2], match, marker)) {

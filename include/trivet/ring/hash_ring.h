@@ -174,6 +174,7 @@ class TRIVET_EXPORT HashRing::Builder {
 // its ring.
 class TRIVET_EXPORT HashRing::NodeWalk {
  public:
+  // An input iterator. Advancing it also advances its walk.
   class TRIVET_EXPORT iterator {
    public:
     using iterator_category = std::input_iterator_tag;

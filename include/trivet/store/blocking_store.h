@@ -4,7 +4,7 @@
 // thread and the queue, and builds locks and shards on it.
 //
 // RegisterStore in trivet/adapters/backends/register_store.h gives it a URL.
-// src/facades/urls/README.md shows a whole store.
+// src/manual/stores/own-store.md shows a whole store.
 
 #ifndef TRIVET_STORE_BLOCKING_STORE_H_
 #define TRIVET_STORE_BLOCKING_STORE_H_

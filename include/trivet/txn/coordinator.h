@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Coordinator: runs two-phase commits over the host's transport and log. See
-// src/txn/README.md for a guide.
+// src/manual/transactions/own-resource.md for a guide.
 //
 //   auto coordinator =
 //       Coordinator::Open(&executor, &net, &log, "bank-1", {});

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Participant: lets one Resource take part in transactions. See
-// src/txn/README.md for a guide.
+// src/manual/transactions/own-resource.md for a guide.
 //
 //   auto shard = Participant::Open(&executor, &net, &log, &tables, "shard-a",
 //                                  {});

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Resource: the data that a transaction changes, such as tables, files or
-// balances. The host implements it. See src/txn/README.md and
-// examples/03_transfer_money.
+// balances. The host implements it. See src/manual/transactions/own-resource.md
+// and examples/03_transfer_money.
 //
 //   participant                     resource
 //        | -- Prepare(id, work) ------> |   reserve, persist, sync

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Encodes and decodes a segment file of the log. README.md specifies the
+// Encodes and decodes a segment file of the log. DESIGN.md specifies the
 // format.
 //
 //   +--------+-------+-------+------+-------+---------------------------+

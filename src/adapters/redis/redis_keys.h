@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisKeys: the names of a lock's keys and channel. README.md has the layout.
+// RedisKeys: the names of a lock's keys and channel. DESIGN.md has the layout.
 //
 // In a cluster, a script's keys must share a slot. A lock's slot is that of its
 // name taken as a key. trivet's keys start with a hash tag for that slot, so

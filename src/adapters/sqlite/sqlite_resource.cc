@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Each call runs under a savepoint in a transaction of the worker. It compares
-// its epoch there, so the fence is atomic with the change. README.md
+// its epoch there, so the fence is atomic with the change. DESIGN.md
 // describes the tables.
 
 #include "trivet/adapters/sqlite/sqlite_resource.h"

@@ -13,8 +13,8 @@
 //
 //   {"placement": "trivet", "vnodes_per_weight": 160, "nodes": [...]}
 //
-// src/cli/README.md lists the other forms of lines. An ambiguous one is
-// refused.
+// src/manual/reference/tool.md lists the other forms of lines. An ambiguous one
+// is refused.
 
 #ifndef TRIVET_SRC_CLI_RING_MEMBERS_FILE_H_
 #define TRIVET_SRC_CLI_RING_MEMBERS_FILE_H_

@@ -40,7 +40,7 @@ namespace {
 using ::testing::HasSubstr;
 using Code = absl::StatusCode;
 
-constexpr char kPage[] = "src/adapters/mysql/README.md";
+constexpr char kPage[] = "src/manual/stores/mysql.md";
 
 struct MysqlAdministrationTest : ::testing::TestWithParam<MysqlServer::Product>,
                                  MysqlAndPostgres {

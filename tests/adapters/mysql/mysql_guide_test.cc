@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The transfer of src/adapters/mysql/README.md.
+// The transfer of src/manual/stores/mysql.md.
 
 #include <mysql.h>
 

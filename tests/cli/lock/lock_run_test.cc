@@ -345,7 +345,7 @@ TEST_F(LockRunTest, StatusTellsWhoHasIt) {
 
 // Its commands, as they stand there.
 TEST_F(LockRunTest, WhatTheReadmeSaysWorks) {
-  std::ifstream file("src/cli/README.md");
+  std::ifstream file("src/manual/reference/tool.md");
   const std::string readme((std::istreambuf_iterator<char>(file)), {});
   const std::string begin = "<!-- tool: lock -->\n```sh\n";
   const size_t from = readme.find(begin);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An operator follows src/shards/README.md, with the tool and real processes.
+// An operator follows src/manual/shards/operate.md, with the tool and real
+// processes.
 
 #include <csignal>
 #include <cstddef>
@@ -25,7 +26,7 @@ using ::testing::HasSubstr;
 
 // The numbered steps under a heading of the guide.
 std::vector<std::string> StepsOf(const std::string& heading) {
-  std::ifstream guide("src/shards/README.md");
+  std::ifstream guide("src/manual/shards/operate.md");
   std::vector<std::string> steps;
   std::string line;
   while (std::getline(guide, line) && line != heading) {

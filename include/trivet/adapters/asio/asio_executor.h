@@ -2,7 +2,7 @@
 //
 // AsioExecutor: runs trivet's tasks on a Boost.Asio io_context. Its run() goes
 // on while a LockClient or another driver uses this executor, and no longer.
-// See src/adapters/asio/README.md.
+// See src/manual/locks/coroutines.md.
 //
 // Thread safety: thread-safe.
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // OpenAsioLocks: a LockClient that belongs to an io_context. Link
-// trivet::backends too. See src/adapters/asio/README.md.
+// trivet::backends too. See src/manual/locks/coroutines.md.
 //
 // Thread safety: thread-safe.
 

@@ -2,7 +2,7 @@
 //
 // AsioToken: lets an ...Async function take a completion token of Boost.Asio.
 // With use_awaitable, an asio::awaitable can co_await the result. See
-// src/adapters/asio/README.md.
+// src/manual/locks/coroutines.md.
 //
 // Thread safety: a token is an immutable value.
 
@@ -90,6 +90,8 @@ class AsioPending {
 
 }  // namespace internal
 
+// Wraps a completion token of Asio, such as use_awaitable, for trivet's
+// ...Async functions.
 template <typename Token>
 class AsioToken {
  public:

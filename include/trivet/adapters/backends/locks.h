@@ -96,9 +96,10 @@ class TRIVET_EXPORT Locks {
  public:
   using Work = absl::FunctionRef<absl::Status(const HeldLock&)>;
 
-  // Fails like OpenLockBackend and LockClient::Create. Does not wait for a
-  // server: the first request reports connection errors. Only this form needs
-  // trivet::backends; the rest of this header is in trivet::locks.
+  // Opens the store at `url`. Fails like OpenLockBackend and
+  // LockClient::Create. Does not wait for a server: the first request reports
+  // connection errors. Only this form needs trivet::backends; the rest of this
+  // header is in trivet::locks.
   static absl::StatusOr<std::unique_ptr<Locks>> Open(std::string_view url,
                                                      LocksOptions options = {});
 
@@ -193,7 +194,7 @@ class TRIVET_EXPORT LockedWorker {
   // `locks` must outlive the worker, which ends after its RequestStop.
   //
   // The thread blocks all signals except faults. A child process that the work
-  // starts inherits that; src/THREADS.md shows how to undo it.
+  // starts inherits that; src/manual/reference/threads.md shows how to undo it.
   LockedWorker(Locks* locks, std::string lock,
                std::function<absl::Status(const HeldLock&)> work,
                absl::Duration pause = absl::Seconds(1));

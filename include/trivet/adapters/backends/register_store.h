@@ -2,7 +2,7 @@
 //
 // RegisterStore: gives a store of your own a URL scheme. Locks::Open,
 // OpenLockBackend and OpenVersionedStore then open it like trivet's stores.
-// src/facades/urls/README.md shows a whole store.
+// src/manual/stores/own-store.md shows a whole store.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_REGISTER_STORE_H_
 #define TRIVET_ADAPTERS_BACKENDS_REGISTER_STORE_H_

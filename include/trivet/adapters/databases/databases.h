@@ -12,7 +12,8 @@
 //   // Run any statements. An early return rolls back both.
 //   return txn.CommitOrError();
 //
-// See src/databases/README.md for the set-up and the limits.
+// See src/manual/transactions/across-databases.md for the set-up and the
+// limits.
 
 #ifndef TRIVET_ADAPTERS_DATABASES_DATABASES_H_
 #define TRIVET_ADAPTERS_DATABASES_DATABASES_H_

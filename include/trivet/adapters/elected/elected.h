@@ -7,7 +7,7 @@
 // it loses the lease or a write fails, it closes the role, releases the lease
 // and competes again. After kDataLoss it stops and never tries again. Safety
 // rests on the log's epochs and the resource's fence, never on the lease. See
-// src/txn/README.md.
+// src/manual/transactions/across-services.md.
 //
 // Thread safety: thread-safe. Start, Stop, AwaitServing, RunOnce, LookUp and
 // the destructor block, so do not call them on the network's executor. In a
@@ -87,7 +87,8 @@ struct ElectedOptions {
   std::string store;
 
   // Lets Start create a missing log, and FOLDER but not its parents. It may
-  // stay on; src/txn/README.md says what happens with a wrong URL.
+  // stay on; src/manual/transactions/across-services.md says what happens with
+  // a wrong URL.
   bool create = false;
 
   // Elects in place of `store`, for example with Redis. Any backend is safe. It
@@ -120,6 +121,8 @@ struct ElectedOptions {
   std::string candidate = {};
 };
 
+// One candidate for a role. This is what ElectedCoordinator and
+// ElectedParticipant have in common.
 class TRIVET_EXPORT ElectedRole {
  public:
   // Calls Stop, and waits for calls on other threads.

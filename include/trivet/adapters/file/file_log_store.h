@@ -9,7 +9,7 @@
 //   }
 //
 // Open never creates a log, because a lost log must not be mistaken for an
-// empty one. src/adapters/file/README.md specifies the format and how recovery
+// empty one. src/adapters/file/DESIGN.md specifies the format and how recovery
 // distinguishes a torn tail from corruption.
 //
 // A writer thread batches all queued appends into one write, followed by one

@@ -11,7 +11,7 @@
 //                        [&](Envelope e) { shard_a.Receive(std::move(e)); });
 //
 // Node sets this up together with threads and logs. See
-// src/adapters/grpc/README.md for certificates and failures.
+// src/manual/transactions/over-grpc.md for certificates and failures.
 //
 // Thread safety: thread-safe. A forked child's copy does nothing.
 

@@ -13,7 +13,7 @@
 // particular order. A ttl is 1 s to 1 year.
 //
 // Fence strength: kMonotonic, unless the cluster's etcd is restored. Never
-// delete a Lease that is held. See src/adapters/kubernetes/README.md.
+// delete a Lease that is held. See src/manual/stores/kubernetes.md.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range, or the server is no

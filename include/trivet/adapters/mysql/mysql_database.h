@@ -2,7 +2,7 @@
 //
 // MysqlDatabase: lets a database of MySQL 8.0.30 or MariaDB 10.5, or newer,
 // take part in a DatabaseTransaction, as a branch or as the commit point. See
-// trivet/adapters/databases/databases.h and src/adapters/mysql/README.md.
+// trivet/adapters/databases/databases.h and src/manual/stores/mysql.md.
 //
 // Check the result of each of your statements. A failed one undoes only itself,
 // and Commit would commit the others. Only InnoDB tables roll back.

@@ -17,7 +17,7 @@
 // grant, so that two clients hold the lock. Tokens follow the server's clock,
 // so they still increase if the clocks differ by less than the fail-over takes.
 // Leases expire by that clock too; do not set it forward while they are held.
-// See src/adapters/mysql/README.md.
+// See src/manual/stores/mysql.md.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.

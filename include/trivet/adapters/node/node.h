@@ -13,7 +13,7 @@
 //   auto results =
 //       (*coordinator)->RunOrError({{"shard-a", debit}, {"shard-b", credit}});
 //
-// See src/facades/node/README.md and examples/10_three_processes.
+// See src/manual/transactions/over-grpc.md and examples/10_three_processes.
 //
 // Thread safety: thread-safe. Its methods block, so do not call them from its
 // executor. A forked child may only destroy its copy.

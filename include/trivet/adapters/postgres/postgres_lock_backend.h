@@ -11,7 +11,7 @@
 //
 // Each lock is a row in the table trivet_lease, which is created if it is
 // missing. If the user may not create tables, see
-// src/adapters/postgres/README.md for the definition. Each operation takes one
+// src/manual/stores/postgres.md for the definition. Each operation takes one
 // transaction and one round trip, which concurrent requests share. The backend
 // needs no session state, so it works behind a pooler, even in transaction
 // mode.

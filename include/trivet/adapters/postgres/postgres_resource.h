@@ -4,7 +4,7 @@
 //
 // Each branch is a prepared transaction at READ COMMITTED, which keeps its row
 // locks until the decision. The resource has a fence, an identity, markers and
-// request keys. See src/txn/README.md.
+// request keys. See src/manual/transactions/across-services.md.
 //
 // The server needs max_prepared_transactions > 0. The connection must be
 // direct, not through a pooler, because the fence belongs to a session. All

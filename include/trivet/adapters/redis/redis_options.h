@@ -56,7 +56,7 @@ struct RedisOptions {
   // How long Redis keeps a lock's last token after its lease has ended: 1 s to
   // 365 days, or for ever. Set it if lock names are unbounded, such as one per
   // order. Tokens still only rise. First upgrade every client whose release
-  // lacks this option; src/UPGRADING.md says why.
+  // lacks this option; src/manual/operate/upgrading.md says why.
   absl::Duration fence_retention = absl::InfiniteDuration();
 
   // With `tls`, the server's certificate must be signed by an authority in

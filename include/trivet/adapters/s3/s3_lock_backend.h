@@ -15,7 +15,7 @@
 // write, which takes 0.3 s. It is tested on MinIO, and not on Amazon S3.
 //
 // Fence strength: kMonotonic, unless an older version of an object is restored.
-// Never delete an object that is held. See src/adapters/s3/README.md.
+// Never delete an object that is held. See src/manual/stores/s3.md.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range, the region is wrong, or

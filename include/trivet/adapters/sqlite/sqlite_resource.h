@@ -5,7 +5,8 @@
 // SQLite cannot keep a transaction prepared, so a branch commits a reservation
 // before it votes. Each `reserve` that succeeds is followed by exactly one
 // `confirm` or `cancel` that succeeds, also after a crash. The resource has a
-// fence, an identity, markers and request keys. See src/txn/README.md.
+// fence, an identity, markers and request keys. See
+// src/manual/transactions/across-services.md.
 //
 // The functions and all callbacks run on one thread of the resource. Up to 256
 // waiting calls share a transaction and its sync. A file serves one

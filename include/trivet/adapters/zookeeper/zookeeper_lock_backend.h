@@ -22,7 +22,7 @@
 //
 // Each waiter watches its predecessor, so a release wakes one waiter. Curator's
 // InterProcessMutex shares the queue, as do other clients that recognize its
-// entries. See src/adapters/zookeeper/README.md.
+// entries. See src/manual/stores/zookeeper.md.
 //
 // Errors:
 //   kInvalidArgument     A name or a ttl is out of bounds.

@@ -33,7 +33,7 @@ struct ZooKeeperOptions {
   std::string password;
 
   // ZooKeeper ends all leases of this backend after this long without a
-  // heartbeat. A ttl may be at most half of it; the adapter's README explains
+  // heartbeat. A ttl may be at most half of it; the adapter's DESIGN.md says
   // why. Must be in 100 ms..1 h, and should be at least four server ticks. The
   // server clamps it to its own range, 4 s..40 s by default.
   absl::Duration session_timeout = absl::Seconds(30);

@@ -37,6 +37,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
+// The GoogleTest case that TRIVET_TEST_CONFORMANCE registers for one promise.
 class ConformanceTest : public ::testing::Test {
  public:
   using Check = std::function<Finding()>;

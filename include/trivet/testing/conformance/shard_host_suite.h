@@ -12,7 +12,7 @@
 //
 // The suite runs two or three nodes with one shard, and calls their hosts
 // itself. The last four promises need SetWire, and the last two also Write. It
-// does not test durability. See src/shards/REPLICATION.md for the rules.
+// does not test durability. See src/manual/shards/replication.md for the rules.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_SHARD_HOST_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_SHARD_HOST_SUITE_H_

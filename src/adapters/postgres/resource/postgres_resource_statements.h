@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // PostgresResourceStatements: the calls of a PostgresResource, as blocking
-// statements on one connection. README.md describes the tables and the names of
-// branches.
+// statements on one connection. The manual describes the tables and the names
+// of branches.
 //
 // Thread safety: thread-compatible.
 

@@ -72,7 +72,7 @@ TEST(PostgresAccessTest, APasswordIsAskedForAndNeverShown) {
 
 // The statements of the adapter's README.
 std::string StatementsOfReadme() {
-  std::ifstream file("src/adapters/postgres/README.md");
+  std::ifstream file("src/manual/stores/postgres.md");
   const std::string text{std::istreambuf_iterator<char>(file), {}};
   const size_t begin = text.find("```sql\n") + 7;
   return text.substr(begin, text.find("```\n", begin) - begin);

@@ -149,7 +149,7 @@ TEST(PostgresPrimaryTest, OldFreeRowsGoAndTokensStayAboveTheGoldenFloor) {
   EXPECT_EQ(
       admin.Run(
           "UPDATE trivet_lease SET token = 1 WHERE lock IN ('held', 'old');" +
-          SqlAfter("src/adapters/postgres/README.md", "### Remove old rows")),
+          SqlAfter("src/manual/stores/postgres.md", "### Remove old rows")),
       "");
   EXPECT_EQ(
       admin.Run(

@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: Apache-2.0
+# The manual as a site. Build it with: sh cmake/dev.sh docs
+site_name: trivet
+docs_dir: ../../src/manual
+site_dir: ../../build/docs
+use_directory_urls: false
+hooks:
+  - links.py
+theme:
+  name: material
+  font: false
+  palette:
+    - scheme: default
+      media: "(prefers-color-scheme: light)"
+    - scheme: slate
+      media: "(prefers-color-scheme: dark)"
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc:
+      permalink: true
+nav:
+  - Contents: index.md
+  - First steps:
+      - start/install.md
+      - start/first-lock.md
+      - start/first-ring.md
+      - start/first-transaction.md
+      - start/first-request.md
+  - Concepts:
+      - concepts/leases-and-fencing-tokens.md
+      - concepts/two-phase-commit.md
+      - concepts/shards.md
+      - concepts/errors.md
+  - Ring:
+      - ring/route-keys.md
+      - ring/move-data.md
+      - ring/match-other-programs.md
+  - Locks:
+      - locks/take-a-lock.md
+      - locks/elect-a-leader.md
+      - locks/cron-jobs.md
+      - locks/semaphores.md
+      - locks/coroutines.md
+  - Transactions:
+      - transactions/across-databases.md
+      - transactions/across-services.md
+      - transactions/over-grpc.md
+      - transactions/own-resource.md
+  - Shards:
+      - shards/build-a-service.md
+      - shards/replication.md
+      - shards/operate.md
+  - Stores:
+      - stores/choose.md
+      - stores/postgres.md
+      - stores/mysql.md
+      - stores/redis.md
+      - stores/etcd.md
+      - stores/zookeeper.md
+      - stores/kubernetes.md
+      - stores/s3.md
+      - stores/sqlite.md
+      - stores/without-a-server.md
+      - stores/tls-and-passwords.md
+      - stores/own-store.md
+  - Operate:
+      - operate/troubleshooting.md
+      - operate/metrics.md
+      - operate/stuck-transactions.md
+      - operate/lost-data.md
+      - operate/upgrading.md
+  - Reference:
+      - reference/urls.md
+      - reference/components.md
+      - reference/tool.md
+      - reference/threads.md
+      - reference/host-interfaces.md
+      - reference/testkit.md
+      - reference/glossary.md

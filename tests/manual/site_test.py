@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Opens the site in Chromium, searches it, and follows links into the reference.
+
+    python3 tests/manual/site_test.py build/docs
+"""
+import functools
+import http.server
+import re
+import sys
+import threading
+from pathlib import Path
+
+from selenium import webdriver
+from selenium.webdriver.chrome.service import Service
+from selenium.webdriver.common.by import By
+from selenium.webdriver.support.ui import WebDriverWait
+
+
+class QuietHandler(http.server.SimpleHTTPRequestHandler):
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+def start_browser() -> webdriver.Chrome:
+    options = webdriver.ChromeOptions()
+    for flag in (
+        "--headless=new",
+        "--no-sandbox",  # It cannot start as root otherwise.
+        "--no-proxy-server",
+        "--disable-background-networking",
+        "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+        "--window-size=1400,1000",
+    ):
+        options.add_argument(flag)
+    return webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
+
+
+def check_search(browser: webdriver.Chrome, site: str) -> None:
+    browser.get(f"{site}/index.html")
+    wait = WebDriverWait(browser, 120)
+    wait.until(lambda _: "Type to start" in browser.page_source)
+    browser.find_element(By.NAME, "query").send_keys("fencing token")
+    result = "a.md-search-result__link[href*='leases-and-fencing-tokens']"
+    wait.until(lambda _: browser.find_element(By.CSS_SELECTOR, result).is_displayed())
+    browser.find_element(By.CSS_SELECTOR, result).click()
+    wait.until(lambda _: browser.title.startswith("Leases and fencing tokens"))
+    picture = browser.find_element(By.CSS_SELECTOR, "article img")
+    wait.until(lambda _: picture.get_property("naturalWidth"))
+
+
+def check_reference(folder: Path) -> None:
+    for page in folder.glob("*/*.html"):
+        for name in re.findall(r'href="\.\./(api/[^"#]+)', page.read_text("utf-8")):
+            assert (folder / name).exists(), f"{page} links to {name}"
+    classes = list(folder.glob("api/classtrivet_*.html"))
+    assert classes
+    bare = [
+        page.name
+        for page in classes
+        if "-members" not in page.name
+        and "Detailed Description" not in page.read_text("utf-8")
+    ]
+    assert not bare, f"classes without an overview: {bare}"
+
+
+def main() -> None:
+    check_reference(Path(sys.argv[1]))
+    handler = functools.partial(QuietHandler, directory=sys.argv[1])
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        with start_browser() as browser:
+            check_search(browser, f"http://127.0.0.1:{server.server_port}")
+    print("the site's search and its links into the reference work")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: Apache-2.0
+# Builds the program of the README and of each first-steps page from that page
+# alone. It runs those that take no arguments, and compares their output.
+
+# Sets `out` to the first block of that language in `text`.
+function(trivet_block_of text language out)
+  if(NOT text MATCHES "```${language}\n([^`]*)```")
+    message(FATAL_ERROR "${page} has no block of ${language} after its marker")
+  endif()
+  set(${out} "${CMAKE_MATCH_1}" PARENT_SCOPE)
+endfunction()
+
+file(GLOB pages ${PROJECT_SOURCE_DIR}/src/manual/start/first-*.md)
+foreach(page ${PROJECT_SOURCE_DIR}/README.md ${pages})
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
+  file(READ ${page} text)
+  if(NOT text MATCHES "<!-- program: ([a-z]+) needs ([a-z ]+) -->(.*)")
+    message(FATAL_ERROR "${page} has no program")
+  endif()
+  set(program ${CMAKE_MATCH_1})
+  set(text "${CMAKE_MATCH_3}")
+  string(REPLACE " " ";" needs "${CMAKE_MATCH_2}")
+  list(REMOVE_ITEM needs ${components})
+  if(needs)
+    message(STATUS "  not the manual's program ${program}: it needs ${needs}")
+    continue()
+  endif()
+  set(folder ${CMAKE_CURRENT_BINARY_DIR}/pages/${program})
+  set(languages cpp cmake text)
+  set(files main.cc CMakeLists.txt output.txt)
+  foreach(language name IN ZIP_LISTS languages files)
+    trivet_block_of("${text}" ${language} block)
+    file(WRITE ${folder}/${name} "${block}")
+  endforeach()
+  set(run "")
+  if(text MATCHES "build/app\n")
+    set(run RUN app EXPECT_OUTPUT ${folder}/output.txt)
+  endif()
+  trivet_stranger_test(NAME packaging.page_${program} PROJECT ${folder}
+                       LABELS packaging ${run})
+endforeach()
