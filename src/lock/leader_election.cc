@@ -21,7 +21,7 @@
 #include "src/internal/invariant.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/status.h"
-#include "src/lock/lock_client_impl.h"
+#include "src/lock/lock_client_impl.h"  // IWYU pragma: keep
 #include "trivet/host/executor.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"

@@ -13,6 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
@@ -44,7 +45,7 @@ const LeaseGrant* GrantOf(const GrantReply& reply) {
 
 absl::Status NoAnswer(const absl::Status& error) {
   const std::string text(error.message());
-  const bool is_silence = text.rfind("timed out", 0) == 0;
+  const bool is_silence = absl::StartsWith(text, "timed out");
   return absl::UnavailableError(
       (is_silence ? "the backend did not answer: " : "the request failed: ") +
       text);

@@ -314,9 +314,9 @@ void LockClient::Impl::Shutdown(LockBackend* backend,
 // The backend is about to fail its requests, so this waits for the releases.
 void LockClient::Impl::ShutDownEarly(bool is_backend_usable) {
   if (IsForked()) return;
-  internal::BlockUpTo<bool>(options_.request_timeout, [&](auto done) {
+  internal::BlockUpTo<bool>(options_.request_timeout, [&](const auto& done) {
     Shutdown(is_backend_usable ? backend_ : nullptr,
-             Released(nullptr, [done](void*) mutable { done(true); }));
+             Released(nullptr, [done](void*) { done(true); }));
   });
 }
 
@@ -356,7 +356,19 @@ absl::StatusOr<std::unique_ptr<LockClient>> LockClient::Create(
 LockClient::LockClient(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 LockClient::~LockClient() {
-  if (!impl_->IsForked()) impl_->Shutdown(impl_->backend(), nullptr);
+  if (impl_->IsForked() || impl_->has_shut_down()) return;
+  // The releases keep the listener, which makes the backend's end wait for
+  // them.
+  const internal::PendingResult<bool> released;
+  const auto listener = std::make_shared<internal::Ending::Listener>(
+      [released, limit = impl_->options().request_timeout,
+       owner = internal::ForkGuard()](bool is_usable) {
+        if (is_usable && !owner.IsForked()) released.Wait(limit);
+      });
+  impl_->backend()->releases_.Add(listener);
+  impl_->Shutdown(impl_->backend(),
+                  Impl::Released(nullptr, [done = released.Callback(),
+                                           listener](void*) { done(true); }));
 }
 
 LockCounters LockClient::Counters() const {

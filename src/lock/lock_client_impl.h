@@ -139,6 +139,7 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   // Only the first call acts. Each release keeps `released` until its reply.
   using Released = std::shared_ptr<void>;
   void Shutdown(LockBackend* backend, const Released& released);
+  bool has_shut_down() const { return has_shut_down_; }
   void ShutDownEarly(bool is_backend_usable);
   std::shared_ptr<internal::Ending::Listener> on_ending;
 

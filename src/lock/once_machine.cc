@@ -257,7 +257,10 @@ absl::Status OnceMachine::WhyNotToRun() {
     // A start far in the future is from a clock that was wrong.
     const absl::Duration since = absl::Milliseconds(period_) -
                                  absl::Milliseconds(own_.ranges.begin()->first);
-    if (absl::AbsDuration(since) < job_.length)
+    // A run that was going on at the call may have outlasted the interval.
+    const absl::Duration at_the_call = since - (now() - began_);
+    if (absl::AbsDuration(since) < job_.length ||
+        absl::AbsDuration(at_the_call) < job_.length)
       return Skipped("a run started less than " +
                      absl::FormatDuration(job_.length) + " ago");
   } else if (own_.Has(period_)) {

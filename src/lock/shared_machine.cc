@@ -63,7 +63,9 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
       if (is_same && (looks_at_no_holder_ == 0 || looks_at_no_holder_ > 3))
         has_door_stalled_ = true;
       look_ = kWhole;
-      look_at_ = now + kDoorPatience;
+      // A caller needs several round trips to pass, on a shared connection.
+      look_at_ = now + std::clamp(30 * (now - looked_at_), kDoorPatience,
+                                  5 * kDoorPatience);
     }
   } else if (ReadsOnHint(part, event)) {
     AwaitNextHint(part);
@@ -80,7 +82,8 @@ absl::Status SharedMachine::wait_status() const {
   if (!IsPending()) return absl::OkStatus();
   if (stage_ == Stage::kLine || stage_ == Stage::kGate) {
     const absl::Status status = Of(door_).machine.wait_status();
-    return stage_ == Stage::kLine && absl::IsDeadlineExceeded(status)
+    return stage_ == Stage::kLine && has_line() &&
+                   absl::IsDeadlineExceeded(status)
                ? SlotsAreHeld()
                : status;
   }
@@ -141,14 +144,21 @@ void SharedMachine::Knock(Stage stage) {
 
 void SharedMachine::AwaitDoor() {
   const Part& door = Of(door_);
-  if (door.IsWaiting()) {
+  // Without a queue, a writer would be one among all readers at the gate.
+  if (door.IsWaiting() && limit_ == kSlots && !is_store_fair_ &&
+      !has_lined_up_ && absl::IsDeadlineExceeded(door.machine.wait_status())) {
+    has_lined_up_ = true;
+    Drop(door_);
+    Knock(Stage::kLine);
+  } else if (door.IsWaiting()) {
     if (!IsDoorMoving()) GiveUp(wait_status());
   } else if (stage_ == Stage::kGate) {
     door.IsHeld() ? OnGateTaken() : GiveUp(door.why);
   } else if (door.IsHeld() || IsPermanent(door.why)) {
     Knock(Stage::kGate);  // The line gives only order, so it may also be lost.
   } else {
-    GiveUp(absl::IsDeadlineExceeded(door.why) ? SlotsAreHeld() : door.why);
+    GiveUp(has_line() && absl::IsDeadlineExceeded(door.why) ? SlotsAreHeld()
+                                                            : door.why);
   }
 }
 
@@ -161,6 +171,7 @@ bool SharedMachine::IsDoorMoving() {
   if (now() >= look_at_) {
     if (look_ != kWhole) return false;  // It has had no answer.
     look_ = Ask(Method::kInspect, {Of(door_).key->lock, "", ""});
+    looked_at_ = now();
     look_at_ = now() + options().request_timeout;
     if (can_read_) Read();
   }

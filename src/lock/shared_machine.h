@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // SharedMachine: one acquisition of a shared lock, which consists of a gate, 64
-// slots and a line for each limit below 64 (see shared_names.h).
+// slots and a line for each limit (see shared_names.h).
 //
 //   exclusive   take the gate, read the slots, take and release each that is
 //               held, keep the gate
@@ -9,6 +9,7 @@
 //
 // If all its slots are held, a shared caller watches them. With a line it
 // leaves the gate meanwhile, so that writers and larger limits get past it.
+// A reader, whose limit is 64, lines up only if an unfair store refuses it.
 // Releases before 0.8 know no lines, and take all 64 slots for an exclusive
 // lock.
 //
@@ -91,6 +92,7 @@ class SharedMachine : public LeaseGroup {
 
   int limit_;
   bool is_store_fair_;
+  bool has_lined_up_ = false;  // A reader, after the gate has refused it.
   Stage stage_ = Stage::kNew;
   PartId door_ = kWhole;  // From kTry on, the gate or none.
 
@@ -111,6 +113,7 @@ class SharedMachine : public LeaseGroup {
 
   // A caller with little time looks at the door's holder once a second.
   MonotonicTime look_at_;
+  MonotonicTime looked_at_;
   MonotonicTime stop_looking_at_;
   PartId look_ = kWhole;
   std::optional<FencingToken> door_token_;  // At the previous look.

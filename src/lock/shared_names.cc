@@ -52,7 +52,7 @@ Holding::Holding(HeldLease lease)
   const std::string gate = lock.substr(0, dot);
   int number = kNoSlot;
   if (!IsSharedName(gate) || !absl::SimpleAtoi(lock.substr(dot + 1), &number) ||
-      number < 0 || number >= kSlots ||
+      number < 0 || number >= kSlots + (lock[dot] == '+' ? 1 : 0) ||
       (SlotName(gate, number) != lock && LineName(gate, number) != lock)) {
     return;
   }

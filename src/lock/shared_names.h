@@ -5,7 +5,7 @@
 //   NAME#shared      the gate
 //   NAME#shared.0    the slots, up to NAME#shared.63. The owner of a slot's
 //                    lease is "TOKEN OWNER", with the token of its gate.
-//   NAME#shared+4    the line of the callers with the limit 4; up to +63
+//   NAME#shared+4    the line of the callers with the limit 4; up to +64
 
 #ifndef TRIVET_SRC_LOCK_SHARED_NAMES_H_
 #define TRIVET_SRC_LOCK_SHARED_NAMES_H_

@@ -231,7 +231,15 @@ class RecoveryPlanner {
         if (std::find(ids.begin(), ids.end(), kept) != ids.end()) return ids;
       }
     }
-    if (keeps_newest_) return sides.rbegin()->second;
+    if (keeps_newest_) {
+      // Epochs from a restored store say nothing about writes.
+      for (auto side = sides.rbegin(); side != sides.rend(); ++side) {
+        for (const std::string& id : side->second) {
+          if (IsAheadOfStore(view_.Node(id))) return side->second;
+        }
+      }
+      return sides.rbegin()->second;
+    }
     if (splits_++ > 0) return holders;
     first_split_ = absl::StrCat("shard ", shard, " is");
     for (const auto& [row, ids] : sides) {

@@ -61,7 +61,10 @@ class ObjectLocks final : public Backend {
         registers_(lanes),
         owner_(MakeForkSafe<Leases>(executor, &registers_)) {}
 
-  ~ObjectLocks() override { this->ShutDownClients(); }
+  ~ObjectLocks() override {
+    this->ShutDownClients();
+    this->AwaitLastReleases();
+  }
 
   LockBackendTraits Traits() const override { return leases_.Traits(); }
 

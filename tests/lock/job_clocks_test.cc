@@ -100,6 +100,20 @@ TEST_F(JobClocksTest, UntilSuccessCountsOnlyASuccessfulRun) {
   EXPECT_TRUE(RunsAt(121.5, true));
 }
 
+TEST_F(JobClocksTest, AWaiterSkipsAfterASuccessThatOutlastedTheInterval) {
+  interval_ = absl::Minutes(1);
+  const OnceOptions options = {true, absl::UnixEpoch() + kHour};
+  auto first = Await(Begin({}, options));
+  ASSERT_TRUE(first.value().has_value());
+  const Tried waiter = Begin({}, options);
+  executor_.AdvanceBy(absl::Minutes(2));
+  // NOLINTNEXTLINE(bugprone-unchecked-optional-access): see above.
+  (*first)->MarkDoneAsync([](const absl::Status&) {});
+  executor_.RunUntilIdle();
+  first->reset();
+  EXPECT_FALSE(Await(waiter).value().has_value());
+}
+
 TEST_F(JobClocksTest, AClockThatWasAheadStopsNoOtherHost) {
   const absl::Duration year = 364 * 24 * kHour;
   for (const bool has_clock : {false, true}) {

@@ -366,6 +366,26 @@ TEST_F(SharedLockTest, OnAStoreWithoutAQueueAHintStillWakesAWaiterAtOnce) {
   EXPECT_TRUE(waiter->has_value());
 }
 
+TEST_F(SharedLockTest, WithoutAQueueOnlyOneReaderWaitsAtTheGate) {
+  flaky_.traits.fair = false;
+  const auto client = MakeClient();
+  std::optional<Lease> writer = Await(Write()).value();
+  const std::vector<Locked> readers = {Share(64, kLong, client.get()),
+                                       Share(64, kLong, client.get()),
+                                       Share(64, kLong, client.get())};
+  EXPECT_TRUE(StillWaits(readers[0]));
+  flaky_.calls.clear();
+  executor_.AdvanceBy(absl::Seconds(10));
+  std::set<std::string> at_the_gate;
+  for (const auto& call : flaky_.calls) {
+    if (call.op == Op::kAcquire && call.key.lock == kLock)
+      at_the_gate.insert(call.key.lease_id);
+  }
+  EXPECT_EQ(at_the_gate.size(), 1U);
+  writer.reset();
+  for (const Locked& reader : readers) EXPECT_TRUE(Await(reader).ok());
+}
+
 }  // namespace
 }  // namespace shared_lock_test
 }  // namespace trivet

@@ -11,7 +11,7 @@ cp -R cmake "$work/tree"
 cd "$work/tree"
 export TRIVET_DEPS=present HOME="$work" GIT_CONFIG_NOSYSTEM=1
 
-all="asan tsan proof fuzz debian packaging systems builds"
+all="asan tsan proof fuzz debian packaging systems builds manual"
 # The script ../STAGE, if there is one, decides the stage's result.
 for stage in $all sim; do
   echo "$stage() { echo $stage\${TRIVET_FULL:++} >>../ran; [ ! -f ../$stage ] || . ../$stage; }"
@@ -53,14 +53,14 @@ expect 1 tsan "check FAILED (tsan) on commit $head" check
 rm ../tsan
 expect 0 "sim tsan" "only sim tsan passed, * on commit $head" check sim tsan
 expect 0 "" "check passed on commit $head" check
-expect 0 "asan+ tsan+ * builds+" "check passed on commit $head" check --full
+expect 0 "asan+ tsan+ * manual+" "check passed on commit $head" check --full
 
 commit "An interrupted check goes on, and a new commit starts over"
 # shellcheck disable=SC2016  # The stage expands it.
 echo 'kill -KILL $PPID' >../fuzz
 expect 137 "asan tsan proof fuzz" "*" check
 rm ../fuzz
-expect 0 "fuzz debian packaging systems builds" "check passed on commit $head" check
+expect 0 "fuzz debian packaging systems builds manual" "check passed on commit $head" check
 
 commit "A part that the budget does not reach fails"
 expect 1 "" "check FAILED ($all) on commit $head" check --budget 0
@@ -71,9 +71,9 @@ echo >>.gitignore
 expect 0 "$all" "check passed on uncommitted changes to commit $head" check
 expect 0 "$all" "check passed on uncommitted changes to commit $head" check
 commit "A change during a part voids it"
-echo 'touch new_file' >../builds
-expect 1 "$all" "check FAILED (builds) on commit $head" check
-rm ../builds new_file
+echo 'touch new_file' >../manual
+expect 1 "$all" "check FAILED (manual) on commit $head" check
+rm ../manual new_file
 
 expect 1 "" "dev.sh: check: no stage 'asan tsan'; *" check "asan tsan"
 expect 1 "" "dev.sh: --budget: 'x' is not a number of minutes" check --budget x

@@ -63,6 +63,7 @@ class TRIVET_EXPORT LeaderEvents {
   // The store has refused the candidate, for example for a missing right. The
   // campaign goes on after a pause, which grows to 10 s. CheckLeading reports
   // this error too, and any that LockClient retries by itself.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): like the others.
   virtual void OnCampaignError(absl::Status /*why*/) {}
 };
 

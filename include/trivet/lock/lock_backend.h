@@ -187,9 +187,14 @@ class TRIVET_EXPORT LockBackend {
   // then releases its leases, and shuts down. Otherwise they only expire.
   void ShutDownClients() { ending_.Announce(/*is_usable=*/true); }
 
+  // For the destructor of a backend that answers on its own threads: waits, for
+  // up to their request_timeout, for the releases of destroyed clients.
+  void AwaitLastReleases() { releases_.Announce(/*is_usable=*/true); }
+
  private:
   friend class LockClient;
   internal::Ending ending_;
+  internal::Ending releases_;
 };
 
 TRIVET_NAMESPACE_END

@@ -290,7 +290,10 @@ absl::StatusOr<std::unique_ptr<EtcdLockBackend>> EtcdLockBackend::Open(
 EtcdLockBackend::EtcdLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
-EtcdLockBackend::~EtcdLockBackend() { ShutDownClients(); }
+EtcdLockBackend::~EtcdLockBackend() {
+  ShutDownClients();
+  AwaitLastReleases();
+}
 
 uint64_t EtcdLockBackend::Progress() const {
   return impl_->client()->progress();

@@ -210,7 +210,7 @@ std::string HolderOfBlankLease(const Json& object, absl::Time now) {
   const bool is_new =
       Annotation(object, kRegister).empty() &&
       TextAt(object, {"spec", "renewTime"}).empty() &&
-      (created == absl::InfinitePast() || now < created + absl::Minutes(1));
+      (created == absl::InfinitePast() || now < created + absl::Seconds(10));
   if (is_new) return "";
   return EncodeCasRegister(
       {kDeletedLeaseId, "a holder whose Lease was reset",

@@ -22,6 +22,7 @@
 #include "src/adapters/mysql/mysql_prepared.h"
 #include "src/adapters/mysql/mysql_primary.h"
 #include "src/adapters/mysql/mysql_query.h"
+#include "src/adapters/mysql/mysql_tables.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/random.h"
@@ -130,6 +131,11 @@ class MysqlBranch final : public DatabaseBranch {
     const MysqlReply prepared = AwaitStep();
     if (!prepared.status.ok())
       return AbortOf(ended.status.ok() ? prepared : ended);
+    // A later write waits until the replica has all that is before it.
+    if (prepares_without_replica_) {
+      const MysqlReply confirmed = own_.Run(kMysqlSync);
+      if (!confirmed.status.ok()) return AbortOf(confirmed);
+    }
     state_ = State::kPrepared;
     return receipt_;
   }
@@ -220,7 +226,11 @@ class MysqlBranch final : public DatabaseBranch {
         "SELECT ", kMysqlInstance, ", ", kMysqlNow, ", ", kMysqlIsWritable,
         ", ", kMysqlIsDurable, ", @@log_bin, ",
         database_.is_mariadb ? "@@rpl_semi_sync_master_enabled" : "0",
-        ", @@autocommit LIMIT 1"));
+        ", @@autocommit, ",
+        database_.is_mariadb
+            ? "@@rpl_semi_sync_master_wait_point = 'AFTER_COMMIT'"
+            : "0",
+        " LIMIT 1"));
     // An older transaction could overturn an abort whose row has expired.
     query_.Send(absl::StrCat(
         "INSERT INTO ", tables_, table_and_values,
@@ -236,6 +246,7 @@ class MysqlBranch final : public DatabaseBranch {
                             RetryCauseOf(same));
     has_binary_log_ = server.Number(4) == 1;
     awaits_replicas_ = server.Number(5) == 1;
+    prepares_without_replica_ = awaits_replicas_ && server.Number(7) == 1;
     has_autocommit_ = server.Number(6) == 1;
     if (server.Number(3) == 0) return absl::AbortedError(kMysqlNotDurable);
     if (row.error == ER_DUP_ENTRY)
@@ -312,6 +323,7 @@ class MysqlBranch final : public DatabaseBranch {
   bool has_limits_ = false;  // On the caller's waits.
   bool has_binary_log_ = false;
   bool awaits_replicas_ = false;
+  bool prepares_without_replica_ = false;  // With MariaDB's default wait point.
   bool has_autocommit_ = true;
   bool commits_ = false;
   int confirmations_ = 0;  // Statements in flight.

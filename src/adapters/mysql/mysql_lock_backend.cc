@@ -79,7 +79,10 @@ class MysqlLocks final : public MysqlLockBackend {
   explicit MysqlLocks(std::shared_ptr<const MysqlTarget> target)
       : target_(std::move(target)) {}
 
-  ~MysqlLocks() override { ShutDownClients(); }
+  ~MysqlLocks() override {
+    ShutDownClients();
+    AwaitLastReleases();
+  }
 
   LockBackendTraits Traits() const override {
     LockBackendTraits traits;

@@ -79,7 +79,8 @@ std::string FieldOf(const std::string& text, const std::string& name) {
 absl::StatusOr<Fetched> ParseFetched(const std::string& text, absl::Time now) {
   Fetched fetched = {
       {FieldOf(text, "AccessKeyId"), FieldOf(text, "SecretAccessKey"),
-       FieldOf(text, "SessionToken") + FieldOf(text, "Token")},
+       FieldOf(text,
+               FieldOf(text, "Token").empty() ? "SessionToken" : "Token")},
       absl::InfiniteDuration()};
   if (fetched.credentials.access_key_id.empty())
     return absl::UnauthenticatedError("its answer has no AccessKeyId");

@@ -154,6 +154,7 @@ SqliteLockBackend::SqliteLockBackend(std::shared_ptr<Impl> impl)
 SqliteLockBackend::~SqliteLockBackend() {
   if (impl_->IsForked()) return;
   ShutDownClients();
+  AwaitLastReleases();
   impl_->notifications().Stop();
   impl_->worker().Stop();
 }

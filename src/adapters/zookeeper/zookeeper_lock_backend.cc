@@ -83,7 +83,10 @@ ZooKeeperLockBackend::Open(const ZooKeeperOptions& options) {
 ZooKeeperLockBackend::ZooKeeperLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
-ZooKeeperLockBackend::~ZooKeeperLockBackend() { ShutDownClients(); }
+ZooKeeperLockBackend::~ZooKeeperLockBackend() {
+  ShutDownClients();
+  AwaitLastReleases();
+}
 
 uint64_t ZooKeeperLockBackend::Progress() const {
   return impl_->client().progress();

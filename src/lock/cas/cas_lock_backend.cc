@@ -223,6 +223,11 @@ void CasLockBackend::Impl::OnRead(
   }
   const bool acquires = call->method == Method::kAcquire;
   if (version == 0) return acquires ? Create(call) : Finish(call, std::nullopt);
+  // The ttl of a holder whose record was erased is unknown; the caller's is the
+  // best guess.
+  if (acquires && lease->lease_id == internal::kDeletedLeaseId &&
+      !internal::IsMarkName(call->key.lock))
+    lease->ttl = std::max(lease->ttl, call->ttl);
   // Count from the reply: the holder may have written after the read was sent.
   const MonotonicTime now = executor_->Now();
   absl::Duration watched;
@@ -338,7 +343,8 @@ void CasLockBackend::Impl::OnWriteFailed(const CallPtr& call,
   if (!absl::IsAborted(error)) return Finish(call, error);
   // A conflict is not a refusal: an earlier request for this lease may have
   // won. A distant store may need all the time until the deadline for one try.
-  if (++call->conflicts < kConflictsMax &&
+  ++call->conflicts;
+  if (call->conflicts < kConflictsMax &&
       (call->conflicts == 1 || executor_->Now() < call->deadline)) {
     return Read(call);
   }

@@ -42,7 +42,8 @@ struct CasRegister {
   bool IsFree() const { return lease_id.empty(); }
   LeaseHolder Holder() const {
     LeaseHolder holder = {owner, {0, token}, lease_id == kBrokenLeaseId};
-    if (token == 0 && lease_id.rfind(kForeignLeaseId, 0) == 0)
+    if (token == 0 &&
+        lease_id.compare(0, kForeignLeaseId.size(), kForeignLeaseId) == 0)
       holder.foreign_name = lease_id.substr(kForeignLeaseId.size());
     return holder;
   }

@@ -260,6 +260,27 @@ TEST_F(ShardTableLossTest, TwoHistoriesNeedAChoice) {
   ExpectAllCopies("ab", 2);
 }
 
+TEST_F(ShardTableLossTest, KeepNewestPassesOverANodeOfTheRestoredStore) {
+  Found("ab", 2);
+  Kill("a");
+  const Registers backup = store();
+  Await([&] { return Member('a').copies == 0; });
+  Start("c");
+  Settle("bc");
+  Fill(2);
+  Wait(options.poll * 3);
+  Kill("bc");
+  store() = backup;
+  Start("a");
+  Wait(absl::Minutes(1));
+  Start("bc");
+  ShardRouter::RecoverOptions choices;
+  choices.keep_newest = true;
+  ASSERT_EQ(Recover(choices), absl::OkStatus());
+  Wait(absl::Minutes(1));
+  EXPECT_EQ(Readable(2), kKeys);
+}
+
 TEST_F(ShardTableLossTest, ADiskThatWasRestoredWithTheStoreErasesNothing) {
   Found("ab", 2);
   const Registers backup = store();

@@ -135,7 +135,10 @@ absl::StatusOr<std::unique_ptr<PostgresLockBackend>> PostgresLockBackend::Open(
 PostgresLockBackend::PostgresLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
-PostgresLockBackend::~PostgresLockBackend() { ShutDownClients(); }
+PostgresLockBackend::~PostgresLockBackend() {
+  ShutDownClients();
+  AwaitLastReleases();
+}
 
 uint64_t PostgresLockBackend::Progress() const { return impl_->progress(); }
 
