@@ -52,10 +52,10 @@ struct LibmemcachedFnv : Libmemcached {
       : Libmemcached(size, MEMCACHED_HASH_FNV1A_64) {}
 };
 
-template <KeyHash kHash = KeyHash::kMd5>
+template <KeyHash Hash = KeyHash::kMd5>
 HashRing RingLikeLibmemcached(const Size& size) {
   HashRingOptions options;
-  options.key_hash = kHash;
+  options.key_hash = Hash;
   options.placement = Placement::kKetamaWeighted;
   HashRing::Builder builder(options);
   for (const RingNode& node : Members(size.nodes)) builder.Add(node);

@@ -24,14 +24,14 @@ uint32_t SignExtended(char byte) {
 
 // Fowler, Noll and Vo. The programs keep the low half of the 64-bit variants,
 // which depends only on the low halves of their constants.
-template <uint32_t kStart, uint32_t kPrime, bool kXorsFirst>
+template <uint32_t Start, uint32_t Prime, bool XorsFirst>
 struct Fnv {
   static uint32_t Step(uint32_t state, char byte) {
-    return kXorsFirst ? (state ^ SignExtended(byte)) * kPrime
-                      : (state * kPrime) ^ SignExtended(byte);
+    return XorsFirst ? (state ^ SignExtended(byte)) * Prime
+                     : (state * Prime) ^ SignExtended(byte);
   }
 
-  static uint32_t Of(std::string_view key, uint32_t state = kStart) {
+  static uint32_t Of(std::string_view key, uint32_t state = Start) {
     size_t at = 0;
     for (; at + 4 <= key.size(); at += 4) {
       state = Step(Step(state, key[at]), key[at + 1]);
@@ -48,7 +48,7 @@ struct Fnv {
     for (; count >= 4; count -= 4, keys += 4, words += 4) {
       const size_t common = std::min(
           {keys[0].size(), keys[1].size(), keys[2].size(), keys[3].size()});
-      uint32_t states[4] = {kStart, kStart, kStart, kStart};
+      uint32_t states[4] = {Start, Start, Start, Start};
       for (size_t at = 0; at < common; ++at) {
         states[0] = Step(states[0], keys[0][at]);
         states[1] = Step(states[1], keys[1][at]);
@@ -63,10 +63,10 @@ struct Fnv {
     for (size_t i = 0; i < count; ++i) words[i] = Of(keys[i]);
   }
 };
-template <bool kXorsFirst>
-using Fnv64 = Fnv<0x84222325, 0x1b3, kXorsFirst>;
-template <bool kXorsFirst>
-using Fnv32 = Fnv<0x811c9dc5, 0x1000193, kXorsFirst>;
+template <bool XorsFirst>
+using Fnv64 = Fnv<0x84222325, 0x1b3, XorsFirst>;
+template <bool XorsFirst>
+using Fnv32 = Fnv<0x811c9dc5, 0x1000193, XorsFirst>;
 
 uint32_t LittleEndianWord(std::string_view bytes) {
   uint32_t word = 0;
@@ -81,7 +81,7 @@ uint32_t Murmur2(std::string_view key) {
   const auto size = static_cast<uint32_t>(key.size());
   uint32_t state = (0xdeadbeef * size) ^ size;
   for (; key.size() >= 4; key.remove_prefix(4)) {
-    const uint32_t word = LittleEndianWord({key.data(), 4}) * kFactor;
+    const uint32_t word = LittleEndianWord(key.substr(0, 4)) * kFactor;
     state = (state * kFactor) ^ ((word ^ (word >> 24)) * kFactor);
   }
   if (!key.empty()) state = (state ^ LittleEndianWord(key)) * kFactor;

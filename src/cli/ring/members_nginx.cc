@@ -267,7 +267,7 @@ bool IsNginxLine(std::string_view line) {
 absl::Status ParseNginxMembers(std::string_view text, MemberList* members) {
   members->file.written_for = Placement::kNginx;
   NginxReader names(text, NginxReader::kNone, members);
-  const absl::Status scanned = names.Read();
+  absl::Status scanned = names.Read();
   if (names.upstreams().size() <= 1 && members->pool().empty())
     return NginxReader(text, 0, members).Read();
   if (!scanned.ok()) return scanned;

@@ -87,6 +87,9 @@ TEST_P(MysqlAdministrationTest, ACopyThatTakesOverTheAddressIsAnotherServer) {
   moved.ExpectMoved(0);
 
   point_to(moved.mysql);
+  // Its id still has the old server's generation.
+  EXPECT_EQ(on_the_copy.Move(MysqlRole::kCommitPoint).value().retry_cause,
+            RetryCause::kUnavailable);
   EXPECT_EQ(on_the_copy.Move(MysqlRole::kCommitPoint).value().reason, "");
   moved.ExpectMoved(1);
   // The old server knows nothing of this commit, and would answer "abort".

@@ -140,7 +140,7 @@ TEST_F(S3MockTest, WritesAndReadsTheGoldenObjects) {
   EXPECT_EQ(client.Get("a b\n").value().value, "value\n");
   state.Update([&] { to_get = HttpAnswer(200, golden[4], kEtag); });
   EXPECT_EQ(TokenOf(Renew(client.locks(), {"job", "lease-1", "host"},
-                          absl::Seconds(1))),
+                          absl::Minutes(1))),
             42U);
   state.Update([&] {
     EXPECT_TRUE(absl::StartsWith(puts[1], "PUT " + golden[3] + " "));

@@ -79,6 +79,10 @@ TEST(PostgresPrimaryTest, ADatabaseThatIsFrozenForAMoveGrantsNothing) {
 
 TEST(PostgresPrimaryTest, AFormerPrimaryAbortsNothingOfItsSuccessor) {
   const PostgresServer old;
+  ASSERT_EQ(
+      Session(old).Run("CREATE TABLE trivet_decision (txn text PRIMARY KEY, "
+                       "parts text, finished timestamptz)"),
+      "");
   const auto database = PostgresDatabase::Open(At(old)).value();
   Databases all({database.get()}, {absl::InfiniteDuration(), {}});
   ASSERT_EQ(database->CheckDecisionTable(), absl::OkStatus());
