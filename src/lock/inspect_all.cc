@@ -21,10 +21,10 @@ namespace internal {
 namespace {
 
 struct Inspection {
-  static constexpr size_t kBatch = 128;
   using Answer = absl::StatusOr<std::optional<LeaseHolder>>;
 
   InspectOne inspect;
+  size_t batch = 0;
   LockBackend::Done<std::vector<HeldLease>> done;
   std::vector<LeaseKey> keys;
   std::vector<Answer> answers;  // Each callback writes its own.
@@ -41,7 +41,7 @@ void ContinueInspection(const std::shared_ptr<Inspection>& all,
     const std::optional<LeaseHolder>& holder = *all->answers[i];
     if (holder.has_value()) all->held.push_back({all->keys[i].lock, *holder});
   }
-  const size_t end = std::min(begin + Inspection::kBatch, all->keys.size());
+  const size_t end = std::min(begin + all->batch, all->keys.size());
   if (begin == end) return std::move(all->done)(std::move(all->held));
   all->unanswered = end - begin;
   for (size_t i = begin; i < end; ++i) {
@@ -62,13 +62,14 @@ void InspectAll(LockBackend* backend, const std::vector<std::string>& locks,
                           LockBackend::Done<std::optional<LeaseHolder>> one) {
         backend->Inspect(key, deadline, std::move(one));
       },
-      locks, std::move(done));
+      locks, /*batch=*/128, std::move(done));
 }
 
 void InspectEach(InspectOne inspect, const std::vector<std::string>& locks,
-                 LockBackend::Done<std::vector<HeldLease>> done) {
+                 size_t batch, LockBackend::Done<std::vector<HeldLease>> done) {
   const auto all = std::make_shared<Inspection>();
   all->inspect = std::move(inspect);
+  all->batch = batch;
   all->done = std::move(done);
   for (const std::string& lock : locks) all->keys.push_back({lock, "", ""});
   all->answers.resize(locks.size());

@@ -5,6 +5,7 @@
 #ifndef TRIVET_SRC_LOCK_INSPECT_ALL_H_
 #define TRIVET_SRC_LOCK_INSPECT_ALL_H_
 
+#include <cstddef>
 #include <functional>
 #include <optional>
 #include <string>
@@ -29,7 +30,7 @@ TRIVET_EXPORT void InspectAll(LockBackend* backend,
 using InspectOne = std::function<void(
     const LeaseKey&, LockBackend::Done<std::optional<LeaseHolder>>)>;
 void InspectEach(InspectOne inspect, const std::vector<std::string>& locks,
-                 LockBackend::Done<std::vector<HeldLease>> done);
+                 size_t batch, LockBackend::Done<std::vector<HeldLease>> done);
 
 // Returns a callback that passes its names to InspectAll, or its error to
 // `done`.

@@ -60,7 +60,7 @@ std::string Pay(ElectedCoordinator& bank, const std::string& request_id,
   const absl::StatusOr<std::vector<std::string>> results = bank.RunOnceOrError(
       request_id, {{"east", "-" + cents}, {"west", cents}}, absl::Seconds(30));
   if (results.ok()) return "paid; east has " + results->front();
-  std::string why(results.status().message());
+  const std::string why(results.status().message());
   const bool is_final =
       absl::IsAlreadyExists(results.status()) ||       // Paid before.
       absl::IsFailedPrecondition(results.status()) ||  // Refused.

@@ -117,7 +117,7 @@ absl::StatusOr<std::string> DecodeLease(const Json& object) {
   // A manifest can reset any field of the spec, also the count.
   if (HasCurrentRegister(object) ||
       (!IsReleased(object) && !Annotation(object, kRegister).empty())) {
-    const std::string value = StoredValue(object);
+    std::string value = StoredValue(object);
     const absl::StatusOr<CasRegister> lease = DecodeCasRegister({value, 1});
     if (!lease.ok()) return lease.status();
     // A deposed client-go leader may empty the identity of its successor.

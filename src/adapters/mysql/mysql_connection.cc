@@ -65,7 +65,7 @@ absl::Status CheckNoCommitWaits(MysqlQuery& query, absl::Duration timeout) {
   const MysqlReply waiting = query.Run(absl::StrCat(
       "SELECT COUNT(*) FROM information_schema.processlist WHERE state LIKE "
       "'Waiting for semi-sync ACK%' AND time >= ",
-      std::max<int64_t>(absl::ToInt64Seconds(timeout) - 1, 1)));
+      std::max<int64_t>(absl::ToInt64Seconds(timeout - absl::Seconds(1)), 1)));
   if (waiting.is_lost) return waiting.status;
   if (waiting.Number(0) == 0) return absl::OkStatus();
   return absl::UnavailableError(

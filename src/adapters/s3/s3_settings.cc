@@ -3,6 +3,7 @@
 #include "src/adapters/s3/s3_settings.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <initializer_list>
 #include <string>
 #include <utility>
@@ -21,7 +22,6 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
-#include "src/io/credentials.h"
 #include "src/io/http_client.h"
 #include "src/store/object_session.h"
 #include "trivet/adapters/s3/s3_options.h"

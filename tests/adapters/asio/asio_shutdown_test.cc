@@ -24,6 +24,7 @@
 #include "trivet/adapters/asio/asio_token.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
+#include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {

@@ -70,7 +70,7 @@ TEST_P(MysqlAdministrationTest, ACopyThatTakesOverTheAddressIsAnotherServer) {
     std::filesystem::remove(folder.Sub("link"));
     std::filesystem::create_symlink(server.socket(), folder.Sub("link"));
   };
-  MysqlAndPostgres moved(GetParam());
+  const MysqlAndPostgres moved(GetParam());
   MysqlOptions options = OptionsFor(mysql);
   options.endpoints = {folder.Sub("link")};
   ASSERT_TRUE(MysqlDatabase::Open(OptionsFor(mysql)).ok());
@@ -164,7 +164,7 @@ TEST_P(MysqlAdministrationTest, TwoWritableServersStopTheClients) {
 }
 
 TEST_P(MysqlAdministrationTest, AServerWhoseEngineIsReadOnlyIsPassedOver) {
-  MysqlServer frozen(GetParam(), {"--innodb-force-recovery=1"});
+  const MysqlServer frozen(GetParam(), {"--innodb-force-recovery=1"});
   const std::string url =
       absl::StrCat("mysql://app:secret@127.0.0.1:", frozen.port(),
                    ",127.0.0.1:", mysql.port(), "/shop");

@@ -27,6 +27,7 @@
 #include "trivet/adapters/s3/s3_lock_backend.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/lock/lock_backend.h"
 #include "trivet/lock/once_options.h"
 
 namespace trivet {

@@ -89,9 +89,9 @@ TEST_F(WholeFiles, ATwemproxyPoolHasTwemproxysOwners) {
 }
 
 TEST_F(WholeFiles, TwemproxysServersGetItsNamesAndOrder) {
-  EXPECT_EQ(Nodes("p:\n servers:\n - /tmp/s:2\n - ::1:6379:1\n - h:11211:3\n - "
+  EXPECT_EQ(Nodes("p:\n servers:\n - /run/s:2\n - ::1:6379:1\n - h:11211:3\n - "
                   "h:1:1 ab"),
-            "h:11211 3|ab 1|/tmp/s: 2|::1:6379 1|");
+            "h:11211 3|ab 1|/run/s: 2|::1:6379 1|");
   EXPECT_THAT(Nodes("p:\n servers:\n - h:1:1 a:11211"),
               HasSubstr("a:11211:11211 1|"));
 }

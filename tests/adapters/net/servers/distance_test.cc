@@ -75,6 +75,7 @@ TEST_P(DistanceTest, TheDefaultsWork) {
   const auto locks = Locks::Open(StartStore()).value();
   const absl::StatusOr<std::optional<Lease>> first = locks->TryLock("first");
   ASSERT_EQ(first.status(), absl::OkStatus());
+  // NOLINTNEXTLINE(bugprone-unchecked-optional-access): it fails the test.
   const Lease& lease = first->value();
   EXPECT_FALSE(locks->TryLock("first").value().has_value());
   EXPECT_EQ(locks->RunLocked("catalog#shared", kPatience, NoWork),

@@ -25,6 +25,7 @@
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace postgres_primary_test {
