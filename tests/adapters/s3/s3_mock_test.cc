@@ -2,6 +2,8 @@
 //
 // What needs no S3 server: the options, the stored objects, and odd replies.
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdlib>
 #include <fstream>
 #include <functional>
@@ -60,10 +62,12 @@ struct S3MockTest : ::testing::Test {
     setenv(name, value.c_str(), 1);  // NOLINT(concurrency-mt-unsafe)
   }
 
-  std::string Answer(const std::string& request) {
+  std::string Answer(const std::string& heard) {
+    // The probe sends bodies late, so one may precede the next request.
+    const size_t start = std::min(heard.find("GET /"), heard.find("PUT /"));
+    if (start == std::string::npos) return "";
+    const std::string request = heard.substr(start);
     const bool is_get = absl::StartsWith(request, "GET ");
-    if (!is_get && !absl::StartsWith(request, "PUT "))
-      return "";  // A late body.
     std::string answer;
     state.Update([&] {
       ++requests;
