@@ -15,7 +15,6 @@
 
 #include "tests/shards/sim/audit.h"
 #include "tests/shards/sim/service.h"
-#include "trivet/host/versioned_store.h"
 #include "trivet/testing/simulation.h"
 
 namespace trivet {
