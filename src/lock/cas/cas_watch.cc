@@ -25,7 +25,7 @@ namespace {
 
 constexpr size_t kWatchesMax = 16'384;
 
-constexpr std::string_view kNoteHead = "TRVW\x01";
+constexpr std::string_view kWatchNoteHead = "TRVW\x01";
 constexpr size_t kClocksMax = 32;
 
 }  // namespace
@@ -78,7 +78,7 @@ std::optional<CasWatchNote> CasWatchNote::Decode(
   CasWatchNote note;
   if (content.version == 0) return note;
   ByteReader reader(content.value);
-  reader.Raw(kNoteHead.size());
+  reader.Raw(kWatchNoteHead.size());
   note.version = reader.Varint();
   note.lease_id = reader.Bytes(kLeaseIdMax);
   for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
@@ -93,7 +93,7 @@ std::optional<CasWatchNote> CasWatchNote::Decode(
 }
 
 std::string CasWatchNote::Encode() const {
-  std::string bytes(kNoteHead);
+  std::string bytes(kWatchNoteHead);
   ByteWriter writer(&bytes);
   writer.Varint(version);
   writer.Bytes(lease_id);
