@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -67,6 +68,22 @@ void ReadRecordBody(ByteReader& reader, NodeRecord& record) {
   }
 }
 
+void WriteIds(const std::set<std::string>& ids, ByteWriter* writer) {
+  writer->Varint(ids.size());
+  for (const std::string& id : ids) writer->Bytes(id);
+}
+
+std::set<std::string> ReadIds(ByteReader& reader) {
+  std::set<std::string> ids;
+  const auto count = ReadBelow<size_t>(reader.remaining() + 1, &reader);
+  for (size_t i = 0; i < count; ++i) {
+    const std::string id(reader.Bytes(kMemberIdSizeMax));
+    if (i > 0 && id <= *ids.rbegin()) reader.Fail();
+    ids.insert(id);
+  }
+  return ids;
+}
+
 }  // namespace
 
 std::string HeadKey(const std::string& table) { return table + "/head"; }
@@ -91,49 +108,62 @@ std::string EncodeHead(const ClusterHead& head) {
   writer.U64(head.era);
   writer.U64(head.alarm);
   writer.Bytes(head.cause);
-  writer.Varint(head.answered.size());
-  for (const std::string& id : head.answered) writer.Bytes(id);
+  WriteIds(head.answered, &writer);
+  WriteIds(head.marked, &writer);
   return WithChecksum(std::move(bytes));
 }
 
 absl::StatusOr<ClusterHead> DecodeHead(const VersionedValue& stored) {
-  return DecodeRegister<ClusterHead>(
-      kHeadMagic, stored, [](ByteReader& reader, ClusterHead& head) {
-        head.cluster = reader.U64();
-        head.era = reader.U64();
-        head.alarm = reader.U64();
-        head.cause = reader.Bytes(SIZE_MAX);
-        const auto count = ReadBelow<size_t>(reader.remaining() + 1, &reader);
-        for (size_t i = 0; i < count; ++i) {
-          const std::string id(reader.Bytes(kMemberIdSizeMax));
-          if (i > 0 && id <= *head.answered.rbegin()) reader.Fail();
-          head.answered.insert(id);
-        }
-        if (head.cluster == 0) reader.Fail();
-      });
+  return DecodeRegister<ClusterHead>(kHeadMagic, stored,
+                                     [](ByteReader& reader, ClusterHead& head) {
+                                       head.cluster = reader.U64();
+                                       head.era = reader.U64();
+                                       head.alarm = reader.U64();
+                                       head.cause = reader.Bytes(SIZE_MAX);
+                                       head.answered = ReadIds(reader);
+                                       head.marked = ReadIds(reader);
+                                       if (head.cluster == 0) reader.Fail();
+                                     });
 }
 
-std::string EncodeFloor(uint64_t clock) {
+std::string EncodeFloor(const NodeFloor& floor) {
   std::string bytes(kFloorMagic);
-  ByteWriter(&bytes).Varint(clock);
+  ByteWriter writer(&bytes);
+  writer.Varint(floor.clock);
+  writer.Varint(floor.runs.size());
+  for (const NodeFloor::Run& run : floor.runs) {
+    writer.U64(run.id);
+    writer.Varint(run.first_clock);
+  }
   return WithChecksum(std::move(bytes));
 }
 
-absl::StatusOr<uint64_t> DecodeFloor(const VersionedValue& stored) {
-  return DecodeRegister<uint64_t>(
-      kFloorMagic, stored,
-      [](ByteReader& reader, uint64_t& clock) { clock = reader.Varint(); });
+absl::StatusOr<NodeFloor> DecodeFloor(const VersionedValue& stored) {
+  return DecodeRegister<NodeFloor>(
+      kFloorMagic, stored, [](ByteReader& reader, NodeFloor& floor) {
+        floor.clock = reader.Varint();
+        floor.runs.resize(ReadBelow<size_t>(NodeFloor::kRunsMax + 1, &reader));
+        for (NodeFloor::Run& run : floor.runs) {
+          run.id = reader.U64();
+          run.first_clock = reader.Varint();
+        }
+      });
 }
 
 std::string EncodeRecord(const NodeRecord& record) {
   std::string bytes(kRecordMagic);
   ByteWriter writer(&bytes);
   WriteRecordBody(record, &writer);
+  writer.U64(record.run);
   return WithChecksum(std::move(bytes));
 }
 
 absl::StatusOr<NodeRecord> DecodeRecord(const VersionedValue& stored) {
-  return DecodeRegister<NodeRecord>(kRecordMagic, stored, ReadRecordBody);
+  return DecodeRegister<NodeRecord>(kRecordMagic, stored,
+                                    [](ByteReader& reader, NodeRecord& record) {
+                                      ReadRecordBody(reader, record);
+                                      record.run = reader.U64();
+                                    });
 }
 
 std::string EncodeAnswer(const NodeAnswer& answer) {

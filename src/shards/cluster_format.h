@@ -4,9 +4,9 @@
 // (tests/golden/shard_cluster_v1.txt).
 //
 //   head    "TVH1" | u64 cluster | u64 era | u64 alarm | cause
-//                  | count, ids in ascending order | crc
-//   floor   "TVF1" | clock | crc
-//   record  "TVR1" | body | crc
+//                  | answered | marked | crc
+//   floor   "TVF1" | clock | count, pairs of u64 run and clock | crc
+//   record  "TVR1" | body | u64 run | crc
 //   body    u64 cluster | table, or "" | count, one code for each shard
 //   code    0 for no copy, else 1 + (its epoch XOR that of the table's row)
 //
@@ -15,6 +15,7 @@
 //
 // Numbers are varints unless marked, and a string follows its size. `table` and
 // `mark` are strings in the formats of table_format.h and node_format.h.
+// `answered` and `marked` are each a count and the ids in ascending order.
 
 #ifndef TRIVET_SRC_SHARDS_CLUSTER_FORMAT_H_
 #define TRIVET_SRC_SHARDS_CLUSTER_FORMAT_H_
@@ -43,6 +44,21 @@ struct ClusterHead {
   uint64_t alarm = 0;    // Random. Unless it is 0, all nodes stop.
   std::string cause = {};
   std::set<std::string> answered = {};  // The nodes that answered the alarm.
+  // The members that have had a mark. It outlasts a node's own registers.
+  std::set<std::string> marked = {};
+};
+
+// Stored in TABLE/floor/ERA/ID. See record_machine.h.
+struct NodeFloor {
+  // A process that has saved records, from the table with this clock on.
+  struct Run {
+    uint64_t id = 0;
+    uint64_t first_clock = 0;
+  };
+  static constexpr size_t kRunsMax = 32;
+
+  uint64_t clock = 0;
+  std::vector<Run> runs = {};  // The latest ones, oldest first.
 };
 
 // Stored on a node's disk. See record_machine.h.
@@ -59,6 +75,7 @@ struct NodeRecord {
   uint64_t cluster = 0;
   ShardTable table = {};  // The latest that the node has acted on.
   Held held = {};
+  uint64_t run = 0;  // The process that saved it. An answer leaves it out.
 };
 
 // Stored in TABLE/answer/ID. See answer_machine.h.
@@ -85,14 +102,14 @@ TRIVET_EXPORT std::string AnswerKey(const std::string& table,
 TRIVET_EXPORT std::string ClusterText(uint64_t cluster);
 
 TRIVET_EXPORT std::string EncodeHead(const ClusterHead& head);
-TRIVET_EXPORT std::string EncodeFloor(uint64_t clock);
+TRIVET_EXPORT std::string EncodeFloor(const NodeFloor& floor);
 TRIVET_EXPORT std::string EncodeRecord(const NodeRecord& record);
 TRIVET_EXPORT std::string EncodeAnswer(const NodeAnswer& answer);
 
 // These work like DecodeMark.
 TRIVET_EXPORT absl::StatusOr<ClusterHead> DecodeHead(
     const VersionedValue& stored);
-TRIVET_EXPORT absl::StatusOr<uint64_t> DecodeFloor(
+TRIVET_EXPORT absl::StatusOr<NodeFloor> DecodeFloor(
     const VersionedValue& stored);
 TRIVET_EXPORT absl::StatusOr<NodeRecord> DecodeRecord(
     const VersionedValue& stored);

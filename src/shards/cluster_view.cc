@@ -165,7 +165,7 @@ void ClusterStore::ReadNodes(ClusterView view, const Ids& ids,
           ValueOrDefault(values[4 * i], DecodeMark, &error),
           values[4 * i].value_or(VersionedValue()).version,
           ValueOrDefault(values[4 * i + 1], DecodeAnswer, &error),
-          ValueOrDefault(values[4 * i + 2], DecodeFloor, &error),
+          ValueOrDefault(values[4 * i + 2], DecodeFloor, &error).clock,
           DecodeStatus(values[4 * i + 3].value_or(VersionedValue()))
               .value_or(NodeStatus()),
           values[4 * i + 3].value_or(VersionedValue()).version};

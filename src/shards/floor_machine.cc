@@ -38,9 +38,9 @@ void FloorMachine::Advance(const StepContext& context) {
 
 void FloorMachine::OnDone(const absl::StatusOr<VersionedValue>& result) {
   --calls_;
-  const absl::StatusOr<uint64_t> floor =
+  const absl::StatusOr<NodeFloor> floor =
       result.ok() ? DecodeFloor(*result) : result.status();
-  highest_ = std::max(highest_, floor.value_or(0));
+  highest_ = std::max(highest_, floor.ok() ? floor->clock : 0);
   // The owner of a damaged floor raises the alarm.
   if (floor.ok() || (result.ok() && absl::IsDataLoss(floor.status()))) return;
   error_ = WithContext("the floor of a node", floor.status());

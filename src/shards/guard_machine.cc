@@ -82,7 +82,7 @@ GuardMachine::GuardMachine(const ShardOptions& options, const std::string& id,
       id_(id),
       has_local_(options.local != nullptr),
       random_(random),
-      record_(options, id) {}
+      record_(options, id, random) {}
 
 absl::StatusOr<GuardMachine::Verdict> GuardMachine::Judge(
     const StepContext& context, const Read& read) {
@@ -214,12 +214,19 @@ std::optional<ClusterHead> GuardMachine::NextHead(const StepContext& context,
     next.answered.insert(id_);
     return next;
   }
-  if (!finding_.empty())
-    return ClusterHead{cluster_, head_.era, random_.Next() | 1U, finding_};
-  if (cluster_ != 0 || !is_convinced_ || context.me == kNoMember)
+  if (!finding_.empty()) {
+    return ClusterHead{cluster_, head_.era, random_.Next() | 1U,
+                       finding_, {},        head_.marked};
+  }
+  if (!is_convinced_ || context.me == kNoMember || is_marked())
     return std::nullopt;
-  const uint64_t cluster = random_.Next() | 1U;
-  return ClusterHead{cluster, cluster};
+  const uint64_t cluster = cluster_ != 0 ? cluster_ : random_.Next() | 1U;
+  ClusterHead next = {cluster, cluster_ != 0 ? head_.era : cluster};
+  for (const ShardMember& member : context.table.members) {
+    if (member.id == id_ || head_.marked.count(member.id) > 0)
+      next.marked.insert(member.id);
+  }
+  return next;
 }
 
 absl::Status GuardMachine::OnDone(

@@ -2,8 +2,8 @@
 //
 // GuardMachine: decides whether a node believes the table that it has read, and
 // keeps the register TABLE/head. It founds the head, raises the alarm, and
-// enters the node among those that have answered. DESIGN.md has the rules, S32
-// to S36.
+// enters the node among those that have a mark or have answered. DESIGN.md has
+// the rules, S32 to S36.
 //
 // Each read of the table begins with the head. The guard writes the head only
 // on the version that it read last, and then asks for another read.
@@ -83,6 +83,8 @@ class TRIVET_EXPORT GuardMachine {
   // The alarm that the node may answer with its disk now, or 0.
   uint64_t AlarmToAnswer() const;
   bool has_recovered() const { return head_.era != head_.cluster; }
+  // The head says that a process with this id has had a mark.
+  bool is_marked() const { return head_.marked.count(id_) > 0; }
   const ClusterHead& head() const { return head_; }
 
   RecordMachine& record() { return record_; }

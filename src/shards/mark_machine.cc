@@ -28,6 +28,18 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+namespace {
+
+absl::Status ForkedDiskError(const std::string& id) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the disk of ", Quoted(id),
+      " was last used with another copy of this store, as in a rehearsal or "
+      "before a restore; check the store's URL. If you need no data from this "
+      "disk, empty its folder"));
+}
+
+}  // namespace
+
 absl::Status LocalStoreError(const absl::Status& cause) {
   return absl::DataLossError(
       absl::StrCat("the local store failed: ", cause.ToString(),
@@ -142,9 +154,12 @@ absl::Status MarkMachine::Judge(const StepContext& context) {
     if (is_ahead_) return OtherStoreError();
     return foreign;
   }
-  // The floor shows that a missing mark was deleted, and is no first start.
-  const bool has_lost_both = local_.count == 0 && context.record != nullptr &&
-                             context.record->has_served();
+  if (context.record != nullptr && context.record->is_forked())  // S52
+    return ForkedDiskError(next_.id);
+  // The floor and the head show that a missing mark is no first start.
+  const bool has_lost_both =  // S53
+      local_.count == 0 && context.record != nullptr &&
+      (context.record->has_served() || context.is_marked);
   is_behind_ = !kept_data_ || local_.count < shared_.count || has_lost_both;
   if (is_behind_ && is_proven()) {
     return absl::DataLossError(

@@ -2,10 +2,12 @@
 
 #include "src/shards/record_machine.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -38,11 +40,25 @@ std::optional<uint64_t> HeldAfter(const ShardOptions& options,
   return table.NeedsLeftovers(row) ? held : std::nullopt;
 }
 
+// A backup was saved by the run of its time, or just after the next one began.
+bool IsOfOtherHistory(const NodeRecord& record, const NodeFloor& floor) {
+  const auto is_held = [](const auto& epoch) { return epoch.has_value(); };
+  if (std::none_of(record.held.begin(), record.held.end(), is_held))
+    return false;
+  for (auto run = floor.runs.rbegin(); run != floor.runs.rend(); ++run) {
+    if (run->id == record.run) return false;
+    if (run->first_clock < record.table.clock) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
-RecordMachine::RecordMachine(const ShardOptions& options, std::string id)
+RecordMachine::RecordMachine(const ShardOptions& options, std::string id,
+                             uint64_t run)
     : table_(options.table),
       id_(std::move(id)),
+      run_(run),
       is_unsaved_(options.shards, true) {}
 
 void RecordMachine::Follow(const ClusterHead& head) {
@@ -50,6 +66,7 @@ void RecordMachine::Follow(const ClusterHead& head) {
   cluster_ = head.cluster;
   era_ = head.era;
   floor_.reset();
+  is_forked_ = false;
   floor_error_ = absl::OkStatus();
   is_outdated_ = !IsLocalStep();
 }
@@ -91,9 +108,15 @@ void RecordMachine::ChooseStep(const StepContext& context) {
     step_ = Step::kReadFloor;
   } else if (is_any_unsaved_ && context.me != kNoMember &&
              !is_ahead_of_floor()) {
-    next_ = {cluster_, context.table, wanted_};
-    step_ = *floor_ < next_.table.clock ? Step::kWriteFloor  // S33
-                                        : Step::kWriteRecord;
+    next_ = {cluster_, context.table, wanted_, run_};
+    next_floor_ = {std::max(floor_->clock, next_.table.clock), floor_->runs};
+    std::vector<NodeFloor::Run>& runs = next_floor_.runs;
+    const bool is_new_run = runs.empty() || runs.back().id != run_;
+    if (is_new_run) runs.push_back({run_, next_.table.clock});
+    if (runs.size() > NodeFloor::kRunsMax) runs.erase(runs.begin());
+    step_ = is_new_run || floor_->clock < next_.table.clock
+                ? Step::kWriteFloor  // S33
+                : Step::kWriteRecord;
   }
 }
 
@@ -103,7 +126,7 @@ ShardEffects::RegisterCall RecordMachine::NextCall() const {
   if (step_ == Step::kReadMark) call.key = kLocalMarkKey;
   if (!call.is_local) call.key = FloorKey(table_, era_, id_);
   if (step_ == Step::kWriteFloor)
-    call.write = {floor_version_, EncodeFloor(next_.table.clock)};
+    call.write = {floor_version_, EncodeFloor(next_floor_)};
   if (step_ == Step::kForget || step_ == Step::kWriteRecord)
     call.write = {saved_version_, EncodeRecord(next_)};
   return call;
@@ -151,11 +174,11 @@ void RecordMachine::OnFloor(MonotonicTime now,
   const bool was_writing =
       std::exchange(step_, Step::kIdle) == Step::kWriteFloor;
   if (std::exchange(is_outdated_, false)) return;
-  absl::StatusOr<uint64_t> floor = next_.table.clock;
+  absl::StatusOr<NodeFloor> floor = next_floor_;
   if (!result.ok()) floor = result.status();
   if (result.ok() && !was_writing) floor = DecodeFloor(*result);
   if (result.ok() && absl::IsDataLoss(floor.status()))
-    floor = 0;  // As if lost.
+    floor = NodeFloor();  // As if lost.
   floor_error_ = absl::IsAborted(floor.status())
                      ? absl::OkStatus()
                      : OfRegister(FloorKey(table_, era_, id_), floor.status());
@@ -164,7 +187,8 @@ void RecordMachine::OnFloor(MonotonicTime now,
     if (!floor_error_.ok()) retry_at_ = now + kStoreRetry;
     return;
   }
-  floor_ = *floor;
+  is_forked_ = saved_.run != run_ && IsOfOtherHistory(saved_, *floor);
+  floor_ = *std::move(floor);
   floor_version_ = result->version;
   if (was_writing) step_ = Step::kWriteRecord;
 }

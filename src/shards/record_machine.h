@@ -2,7 +2,8 @@
 //
 // RecordMachine: keeps the node's record on its disk, and its floor in the
 // store. The record has the latest table that the node has acted on, and the
-// copies that the disk holds. The floor is that table's clock.
+// copies that the disk holds. The floor has that table's clock, and the
+// processes that have saved records.
 //
 //   step          the call               then
 //   kReadMark     read the disk's mark   kReadRecord
@@ -42,7 +43,7 @@ namespace internal {
 
 class TRIVET_EXPORT RecordMachine {
  public:
-  RecordMachine(const ShardOptions& options, std::string id);
+  RecordMachine(const ShardOptions& options, std::string id, uint64_t run);
 
   // A head without a cluster stops all calls of the store.
   void Follow(const ClusterHead& head);
@@ -64,10 +65,13 @@ class TRIVET_EXPORT RecordMachine {
   const absl::Status& owner() const { return owner_; }
   bool has_floor() const { return floor_.has_value(); }
   // Whether a process with this id has saved a table, on whatever disk.
-  bool has_served() const { return floor_.value_or(0) > 0; }
+  bool has_served() const { return floor_.has_value() && floor_->clock > 0; }
   bool is_ahead_of_floor() const {
-    return floor_.value_or(UINT64_MAX) < saved_.table.clock;
+    return floor_.has_value() && floor_->clock < saved_.table.clock;
   }
+  // Whether a process that this store does not know has saved the disk's
+  // copies. One of the two is then a copy that went its own way.
+  bool is_forked() const { return is_forked_; }
 
   // Why the record cannot be read or saved.
   absl::Status Health(const ShardOptions& options, MonotonicTime now) const;
@@ -93,6 +97,7 @@ class TRIVET_EXPORT RecordMachine {
 
   const std::string table_;
   const std::string id_;
+  const uint64_t run_;  // Names this process.
   Step step_ = Step::kReadMark;
   std::optional<MonotonicTime> calling_since_;  // While a call is outstanding.
   absl::Status owner_;
@@ -108,7 +113,9 @@ class TRIVET_EXPORT RecordMachine {
   uint64_t cluster_ = 0;
   uint64_t era_ = 0;
   bool is_outdated_ = false;  // The call of the floor began before Follow.
-  std::optional<uint64_t> floor_;
+  std::optional<NodeFloor> floor_;
+  NodeFloor next_floor_;  // While it is written.
+  bool is_forked_ = false;
   uint64_t floor_version_ = 0;
   absl::Status floor_error_;
   MonotonicTime retry_at_ = MonotonicTime::InfinitePast();

@@ -101,7 +101,8 @@ class RecoveryPlanner {
     for (size_t shard = 0; shard < copies.size(); ++shard)
       copies[shard] = ChooseCopies(shard);
     if (absl::Status status = CheckComplete(); !status.ok()) return status;
-    const ClusterHead head = {view_.head.cluster, random_.Next()};  // S41
+    ClusterHead head = {view_.head.cluster, random_.Next()};  // S41
+    head.marked = view_.head.marked;
     Recovery recovery = {NewTable(copies), {}, {}};
     recovery.repairs = Repairs(name, recovery.table, head.era);
     recovery.head = {HeadKey(name), view_.head_version, EncodeHead(head)};
@@ -344,7 +345,7 @@ class RecoveryPlanner {
       const bool has_answered = answered_.count(id) > 0;
       if (has_answered) {
         writes.push_back({FloorKey(name, era, id), 0,
-                          EncodeFloor(node.answer.record.table.clock)});
+                          EncodeFloor({node.answer.record.table.clock})});
       }
       const MemberIndex member = table.Find(id);
       const bool has_left =

@@ -80,10 +80,10 @@ TEST_F(ShardNodeFormatTest, HasTheGoldenKeysAndBytesOfTheCluster) {
   EXPECT_EQ(internal::FloorKey("t", 0xAB, "a"), "t/floor/00000000000000ab/a");
   EXPECT_EQ(internal::AnswerKey("t", "a"), "t/answer/a");
   EXPECT_STREQ(internal::kLocalRecordKey, "shard-record");
-  EXPECT_EQ(internal::EncodeHead({3, 5, 7, "why", {"a", "b"}}), head);
-  EXPECT_EQ(internal::EncodeFloor(300), floor);
+  EXPECT_EQ(internal::EncodeHead({3, 5, 7, "why", {"a", "b"}, {"c"}}), head);
+  EXPECT_EQ(internal::EncodeFloor({300, {{9, 2}, {11, 200}}}), floor);
   const internal::NodeRecord saved = {
-      3, TableOf({"ab", "b>a", "c"}), {1, 0, std::nullopt}};
+      3, TableOf({"ab", "b>a", "c"}), {1, 0, std::nullopt}, 11};
   EXPECT_EQ(internal::EncodeRecord(saved), record);
   EXPECT_EQ(internal::EncodeAnswer(
                 {9, 3, 2, true, false, 7, 11, {"t", "a", 7, 300}, saved}),

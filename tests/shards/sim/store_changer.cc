@@ -55,9 +55,9 @@ bool StoreChanger::AwaitAgeOf(const Snapshot& snapshot) {
   if (!old.ok()) return false;
   const uint64_t era = Head().era;
   const auto is_above = [&](const internal::ShardMember& member) {
-    return *internal::DecodeFloor(
-               audit_.registers[internal::FloorKey("shards", era, member.id)]) >
-           old->clock;
+    return internal::DecodeFloor(
+               audit_.registers[internal::FloorKey("shards", era, member.id)])
+               ->clock > old->clock;
   };
   const auto has_gone_on = [&](const std::string& id) {
     const auto then = snapshot.registers.find(internal::MarkKey("shards", id));
