@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/internal/shard_mark_key.h"
 #include "src/shards/cluster_format.h"
 #include "src/shards/node_format.h"
 #include "src/shards/shard_effects.h"

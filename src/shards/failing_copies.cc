@@ -35,6 +35,7 @@ void FailingCopies::OnWrite(MonotonicTime now, ShardId shard,
   constexpr int kSuccessesPerFailure = 3;
   constexpr int kSuccessesMax = 64;
   if (result.ok()) {
+    succeeded_at_[node] = now;
     const auto found = streaks_.find(node);
     if (found != streaks_.end() &&
         (--found->second.successes_needed <= 0 ||
@@ -61,6 +62,7 @@ void FailingCopies::Observe(const ShardTable& table) {
     if (known == 0) known = session;
     at = session == 0 || session != known ? streaks_.erase(at) : std::next(at);
   }
+  if (streaks_.empty()) succeeded_at_.clear();
 }
 
 bool FailingCopies::Evict(const StepContext& context, ShardTable* next) const {
@@ -82,6 +84,21 @@ bool FailingCopies::Evict(const StepContext& context, ShardTable* next) const {
     }
   }
   return is_found;
+}
+
+bool FailingCopies::IsCutOff(const StepContext& context) const {
+  const std::string& self = context.table.members[context.me].id;
+  for (const auto& [id, at] : succeeded_at_) {
+    if (id != self && context.now < at + evict_after_ / 2) return false;
+  }
+  size_t failing = 0;
+  bool is_due = false;
+  for (const auto& [id, streak] : streaks_) {
+    if (id == self || context.now > streak.last + context.options.ttl) continue;
+    ++failing;
+    is_due = is_due || streak.last >= streak.first + evict_after_;
+  }
+  return is_due && failing >= 2;
 }
 
 std::vector<ShardHostError> FailingCopies::Errors(MonotonicTime now) const {

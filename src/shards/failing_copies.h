@@ -35,12 +35,17 @@ class TRIVET_EXPORT FailingCopies {
   // Call it with each new table. A new process of a node starts clean.
   void Observe(const ShardTable& table);
 
+  void Clear() { streaks_.clear(); }
   bool empty() const { return streaks_.empty(); }
 
   // Removes the nodes that have failed for long from the shards that
   // `context.me` leads, down to min_copies. Returns whether it found any. With
   // a null `next` it only looks.
   bool Evict(const StepContext& context, ShardTable* next) const;
+
+  // Whether this node itself is the likely cause: its writes have failed for
+  // long on several nodes, and have succeeded on none.
+  bool IsCutOff(const StepContext& context) const;
 
   // One for each node.
   std::vector<ShardHostError> Errors(MonotonicTime now) const;
@@ -59,6 +64,7 @@ class TRIVET_EXPORT FailingCopies {
   const absl::Duration evict_after_;
   const absl::Duration shown_for_;
   std::map<std::string, Streak> streaks_;
+  std::map<std::string, MonotonicTime> succeeded_at_;  // During streaks.
 };
 
 }  // namespace internal

@@ -270,7 +270,7 @@ absl::Status GuardMachine::Health(const ShardOptions& options,
   absl::Status status = record_.Health(options, now);
   status.Update(answer_error);
   status.Update(floors_.error());
-  if (is_halted() || head_.cluster == 0) status.Update(write_error_);
+  if (is_halted() || !is_marked()) status.Update(write_error_);
   if (!is_halted()) return status;
   const std::string text = AlarmText(head_.alarm != 0 ? head_.cause : finding_);
   // A program may exit on kDataLoss, so that must wait for the answer.

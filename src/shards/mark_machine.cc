@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/quoted.h"
+#include "src/internal/shard_mark_key.h"
 #include "src/internal/status.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node_format.h"

@@ -72,7 +72,6 @@ struct NodeStatus {
 using NodeZones = std::map<std::string, std::string>;
 inline constexpr size_t kZoneSizeMax = 255;
 
-inline constexpr char kLocalMarkKey[] = "shard-mark";
 TRIVET_EXPORT std::string MarkKey(const std::string& table,
                                   const std::string& id);
 TRIVET_EXPORT std::string StatusKey(const std::string& table,

@@ -222,6 +222,14 @@ void OperatorCalls::WriteCopies(uint32_t copies, Done done) const {
 void OperatorCalls::Create(const ShardOptions& options, Done done) const {
   if (absl::Status valid = options.Validate(); !valid.ok())
     return std::move(done)(std::move(valid));
+  // Some stores count their versions in microseconds, and a table can move.
+  constexpr uint64_t kLargeVersion = uint64_t{1} << 52;
+  if (const absl::Status fits = CheckRecordFits(options, {}, kLargeVersion);
+      !fits.ok()) {
+    return std::move(done)(
+        OfTable(name, absl::InvalidArgumentError(
+                          absl::StrCat(fits.message(), "; use fewer shards"))));
+  }
   ReadTable([calls = *this, value = EncodeShardTable(NewShardTable(options)),
              done = std::move(done)](
                 const absl::StatusOr<ClusterView>& view) mutable {

@@ -23,6 +23,8 @@
 #include "src/shards/message_text.h"
 #include "src/shards/node_format.h"
 #include "src/shards/shard_table.h"
+#include "src/shards/table_format.h"
+#include "trivet/shards/shard_options.h"
 #include "trivet/shards/shard_router.h"
 
 namespace trivet {
@@ -97,6 +99,7 @@ class RecoveryPlanner {
 
   absl::StatusOr<Recovery> Plan(const std::string& name) {
     if (absl::Status status = ChooseLayout(); !status.ok()) return status;
+    if (absl::Status status = CheckStoreFits(); !status.ok()) return status;
     std::vector<std::vector<std::string>> copies(newest_->rows.size());
     for (size_t shard = 0; shard < copies.size(); ++shard)
       copies[shard] = ChooseCopies(shard);
@@ -136,6 +139,23 @@ class RecoveryPlanner {
         "no node has answered with a saved table; start the nodes with their "
         "disks and this store's URL, and try again. A node that last ran an "
         "earlier release has none; first run it once on its old store");
+  }
+
+  // Epochs exceed the store's versions, so they may grow by a move. A table
+  // that is above the default limit already has nodes with a higher one.
+  absl::Status CheckStoreFits() const {
+    ShardOptions layout;
+    layout.shards = static_cast<uint32_t>(newest_->rows.size());
+    layout.replicas = newest_->replicas;
+    const absl::Status fits =
+        CheckRecordFits(layout, newest_->members, view_.head_version);
+    if (fits.ok() ||
+        !CheckRecordFits(layout, newest_->members, newest_->clock).ok())
+      return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat(
+        "this store has larger version numbers than the last one, so ",
+        fits.message(),
+        "; nothing was changed. Recover on the last store, or on etcd"));
   }
 
   std::optional<uint64_t> Held(const std::string& id, size_t shard) const {

@@ -115,7 +115,7 @@ void ShardLeases::Update() {
   auto state = state_;
   if (state.error.ok() && node_.waiting.has_value()) {
     const absl::Status attempt = node_.waiting->status();
-    if (absl::IsUnavailable(attempt)) state.error = attempt;
+    if (!absl::IsDeadlineExceeded(attempt)) state.error = attempt;
   }
   report_(std::move(state));
 }

@@ -18,6 +18,7 @@
 #include "src/internal/quoted.h"
 #include "src/shards/cluster_format.h"
 #include "src/shards/guard_machine.h"
+#include "src/shards/keeper.h"
 #include "src/shards/node_format.h"
 #include "src/shards/shard_effects.h"
 #include "src/shards/shard_machine.h"
@@ -126,12 +127,12 @@ bool ShardMachine::Believes(const GuardMachine::Read& read) {
 
 // The rows stay, so that the copies can close.
 void ShardMachine::ForgetTable() {
+  keeper_ = ShardKeeper(/*is_after_recovery=*/true);
   if (!std::exchange(has_table_, false)) return;
   table_.version = self_.session = 0;
   has_entered_ = may_report_ = any_move_ = awaits_peer_ = false;
   write_.reset();
   write_error_ = absl::OkStatus();
-  keeper_ = {};
   mark_.OnNewLease();
   answer_.Forget();
 }

@@ -91,6 +91,9 @@ std::string ShardMachine::WhyNoMember() const {
     return "has an accepted disk, and first leaves shards to their live copies";
   if (status_.is_in_crash_loop())
     return "has restarted too often, and first leaves its shards to others";
+  if (gives_way_)
+    return "reaches no other node, and leaves its shards to them; check its "
+           "network";
   return "is joining";
 }
 
@@ -208,10 +211,14 @@ std::vector<NodeStatus::Note> ShardMachine::Notes() const {
   if (!stopped_.ok()) {
     notes.push_back(
         {kNotJoinedNote, absl::StrCat("has stopped: ", stopped_.message())});
+  } else if (!HasLease()) {
+    notes.push_back({kNotJoinedNote,
+                     absl::StrCat("has lost its lease, and serves nothing: ",
+                                  leases_.error.message())});
   } else if (!disk.ok()) {
     notes.push_back({IsMember() ? kHostErrorNote : kNotJoinedNote,
                      absl::StrCat("cannot raise its mark: ", disk.message())});
-  } else if (mark_.is_behind() || mark_.must_yield() ||
+  } else if (mark_.is_behind() || mark_.must_yield() || gives_way_ ||
              status_.is_in_crash_loop()) {
     notes.push_back({kNotJoinedNote, WhyNoMember()});
   }

@@ -41,7 +41,7 @@ class TRIVET_EXPORT StatusMachine {
   enum class Role {
     kNone,     // The process has no lease.
     kTwin,     // It has waited for so long that another must have its id.
-    kWaiting,  // It has the lease, but an unproven disk, or has stopped.
+    kWaiting,  // It has an unproven disk, has stopped, or is refused its lease.
     kReady,    // It could enter.
     kMember
   };

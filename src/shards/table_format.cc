@@ -123,6 +123,18 @@ size_t ShardTableSizeMax(const ShardOptions& options,
   return size;
 }
 
+absl::Status CheckRecordFits(const ShardOptions& options,
+                             const std::vector<ShardMember>& members,
+                             uint64_t version) {
+  const size_t size =
+      ShardTableSizeMax(options, members, version) + options.shards;
+  if (size <= options.table_size_max) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat("with ", options.shards, " shards and ", options.replicas,
+                   " copies it could reach ", size, " bytes, and the limit is ",
+                   options.table_size_max));
+}
+
 ShardTable NewShardTable(const ShardOptions& options) {
   return {0,
           options.replicas,

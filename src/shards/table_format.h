@@ -43,6 +43,12 @@ TRIVET_EXPORT size_t ShardTableSizeMax(const ShardOptions& options,
                                        uint64_t version);
 
 // A table without members.
+// Fails if a node's record of the table could outgrow `table_size_max`, on a
+// store whose versions are as large as `version`.
+absl::Status CheckRecordFits(const ShardOptions& options,
+                             const std::vector<ShardMember>& members,
+                             uint64_t version);
+
 TRIVET_EXPORT ShardTable NewShardTable(const ShardOptions& options);
 
 // For a table that is missing beside its head.

@@ -147,6 +147,7 @@ ADDRESS(MonotonicTime::InfinitePast);
 ADDRESS(Transport::CheckRoute);
 ADDRESS(Transport::Diagnose);
 ADDRESS(Transport::Send);
+ADDRESS(VersionedStore::CheckMedium);
 ADDRESS(VersionedStore::CompareAndSet);
 ADDRESS(VersionedStore::Get);
 
@@ -485,6 +486,7 @@ ADDRESS(FileLogStore::RecordSizeMax);
 ADDRESS(FileLogStore::Trim);
 ADDRESS(FileLogStore::id);
 ADDRESS(FileLogStore::stats);
+ADDRESS(FileVersionedStore::CheckMedium);
 ADDRESS(FileVersionedStore::CompareAndSet);
 ADDRESS(FileVersionedStore::Create);
 ADDRESS(FileVersionedStore::Get);

@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "gtest/gtest.h"
+#include "src/internal/shard_mark_key.h"
 #include "src/shards/cluster_format.h"
 #include "src/shards/frame.h"
 #include "tests/shards/table_text.h"

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
@@ -48,6 +49,11 @@ class TRIVET_EXPORT VersionedStore {
   // error, the write may or may not have happened.
   virtual void CompareAndSet(std::string key, uint64_t expected_version,
                              std::string value, Done<uint64_t> done) = 0;
+
+  // For a store on a local disk: fails once its files are no longer the ones
+  // that it has opened, as after a late mount. A ShardNode asks its `local`
+  // store before each request, so this must be thread-safe and must not wait.
+  virtual absl::Status CheckMedium() const { return absl::OkStatus(); }
 };
 
 TRIVET_NAMESPACE_END

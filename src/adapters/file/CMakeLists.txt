@@ -5,7 +5,7 @@ trivet_library(
           file_log_store.cc
           file_ops.cc
           file_versioned_store.cc
-          log_files.cc
+          folder_watch.cc log_files.cc
           log_writer.cc
           register_record.cc
           segment.cc

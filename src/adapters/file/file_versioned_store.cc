@@ -2,34 +2,29 @@
 
 #include "trivet/adapters/file/file_versioned_store.h"
 
-#include <dirent.h>
-#include <sys/stat.h>
-#include <sys/types.h>
-
-#include <cerrno>
 #include <cstddef>
 #include <cstdint>
-#include <filesystem>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/synchronization/mutex.h"
 #include "src/adapters/file/file_log_factory.h"
 #include "src/adapters/file/file_ops.h"
+#include "src/adapters/file/folder_watch.h"
+#include "src/adapters/file/log_files.h"
 #include "src/adapters/file/register_record.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/shard_mark_key.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/versioned_store.h"
@@ -57,6 +52,31 @@ absl::Status StoreError(const absl::Status& error) {
   return absl::Status(code, error.message());
 }
 
+// The newest segment outlives a backup that is unpacked over it, which the
+// node's other files do not. Any other store is right to go on from there.
+absl::Status CheckNoBackupUnderMark(const std::string& directory) {
+  internal::FileOps* const ops = internal::FileOps::Posix();
+  const std::string old = internal::LogFiles::FindReturned(ops, directory);
+  if (old.empty()) return absl::OkStatus();
+  bool has_mark = false;
+  internal::LogFiles::Read(
+      ops, directory,
+      [&](LogIndex, std::string_view record) {
+        const auto found = internal::DecodeRegister(record);
+        has_mark = has_mark ||
+                   (found.has_value() && found->key == internal::kLocalMarkKey);
+        return absl::OkStatus();
+      })
+      .IgnoreError();  // Open reports it.
+  if (!has_mark) return absl::OkStatus();
+  return absl::DataLossError(
+      "'" + old +
+      "' is from a backup that was unpacked over a shard node's "
+      "later files, so the node's data may be older than its mark; empty the "
+      "node's folder, and restore the backup again. If the backup itself has "
+      "this file beside a later one, delete the file");
+}
+
 }  // namespace
 
 // Each operation is applied in memory at once, as if all earlier writes were
@@ -67,10 +87,9 @@ absl::Status StoreError(const absl::Status& error) {
 class FileVersionedStore::Impl {
  public:
   absl::Status Start(std::unique_ptr<FileLogStore> log);
-  void Watch(const std::string& directory) {
-    std::error_code unknown;
-    path_ = std::filesystem::absolute(directory, unknown).string();
-    if (!unknown) directory_.reset(opendir(directory.c_str()));
+  void Watch(const std::string& directory) { watch_.emplace(directory); }
+  absl::Status CheckMedium() const {
+    return watch_.has_value() ? watch_->CheckPath() : absl::OkStatus();
   }
   void Get(std::string_view key, Done<VersionedValue> done);
   void CompareAndSet(std::string key, uint64_t expected_version,
@@ -78,8 +97,9 @@ class FileVersionedStore::Impl {
 
  private:
   absl::Status Replay(LogIndex index, std::string_view record);
-  absl::Status CheckFolder();
-  bool HasReplacedFile();
+  absl::Status CheckFolder() {
+    return watch_.has_value() ? watch_->CheckFiles() : absl::OkStatus();
+  }
 
   // Calls `done` with `result` once everything issued so far is durable.
   template <typename T>
@@ -96,9 +116,7 @@ class FileVersionedStore::Impl {
   size_t live_bytes_ ABSL_GUARDED_BY(mu_) = 0;
   size_t logged_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // Since the last Compact.
   Epoch epoch_ = 0;
-  std::string path_;
-  std::map<std::string, ino_t> files_ ABSL_GUARDED_BY(mu_);
-  std::unique_ptr<DIR, int (*)(DIR*)> directory_{nullptr, closedir};
+  std::optional<internal::FolderWatch> watch_;
 
   // Declared last to be destroyed first, because its destructor runs the
   // pending callbacks.
@@ -152,41 +170,6 @@ void FileVersionedStore::Impl::CompleteWhenDurable(
                  if (!last.ok()) result = StoreError(last.status());
                  std::move(done)(std::move(result));
                });
-}
-
-// The log never gives one name to two files.
-bool FileVersionedStore::Impl::HasReplacedFile() {
-  const internal::MutexLock lock(&mu_);
-  std::map<std::string, ino_t> files;
-  rewinddir(directory_.get());
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): `mu_` guards this stream.
-  while (const dirent* const entry = readdir(directory_.get())) {
-    if (!absl::EndsWith(entry->d_name, ".log")) continue;
-    struct stat info = {};
-    if (fstatat(dirfd(directory_.get()), entry->d_name, &info, 0) != 0)
-      continue;
-    const auto before = files_.find(entry->d_name);
-    if (before != files_.end() && before->second != info.st_ino) return true;
-    files[entry->d_name] = info.st_ino;
-  }
-  files_ = std::move(files);
-  return false;
-}
-
-// Its open file would go on working, as if nothing had happened to the volume.
-absl::Status FileVersionedStore::Impl::CheckFolder() {
-  struct stat opened = {};
-  struct stat now = {};
-  if (directory_ == nullptr || fstat(dirfd(directory_.get()), &opened) != 0)
-    return absl::OkStatus();
-  const bool is_gone =
-      stat(path_.c_str(), &now) == 0
-          ? now.st_dev != opened.st_dev || now.st_ino != opened.st_ino
-          : errno == ENOENT;
-  if (!is_gone && !HasReplacedFile()) return absl::OkStatus();
-  return absl::DataLossError(
-      "the store's folder was deleted, moved, restored or mounted over: " +
-      path_);
 }
 
 void FileVersionedStore::Impl::Get(std::string_view key,
@@ -285,6 +268,8 @@ absl::StatusOr<std::unique_ptr<FileVersionedStore>> FileVersionedStore::Create(
 
 absl::StatusOr<std::unique_ptr<FileVersionedStore>> FileVersionedStore::Open(
     std::string directory) {  // NOLINT(performance-unnecessary-value-param)
+  if (absl::Status mixed = CheckNoBackupUnderMark(directory); !mixed.ok())
+    return mixed;
   auto store = internal::FileVersionedFactory::Open(internal::FileOps::Posix(),
                                                     directory);
   if (store.ok()) (*store)->impl_->Watch(directory);
@@ -302,6 +287,10 @@ FileVersionedStore::FileVersionedStore(std::unique_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
 FileVersionedStore::~FileVersionedStore() = default;
+
+absl::Status FileVersionedStore::CheckMedium() const {
+  return impl_->CheckMedium();
+}
 
 void FileVersionedStore::Get(std::string key, Done<VersionedValue> done) {
   absl::Status checked = internal::CheckRegister<FileVersionedStore>(key);

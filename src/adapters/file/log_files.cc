@@ -161,6 +161,24 @@ absl::Status LogFiles::Read(FileOps* ops, std::string path,
   return status;
 }
 
+std::string LogFiles::FindReturned(FileOps* ops, std::string path) {
+  auto directory = Directory::Open(ops, std::move(path));
+  if (!directory.ok()) return "";
+  const LogFiles log(*std::move(directory), 0);
+  const auto numbers = log.SegmentNumbers();
+  const auto live = log.OpenSegments();
+  if (!numbers.ok() || !live.ok() || numbers->size() <= live->size()) return "";
+  const auto older =
+      log.OpenSegment((*numbers)[numbers->size() - live->size() - 1]);
+  if (!older.ok()) return "";
+  // A claim that crashed leaves a segment too, but the log ends where it does.
+  const absl::StatusOr<Scan> then = log.ReadAll({*older}, /*check_tail=*/false);
+  const absl::StatusOr<Scan> now = log.ReadAll(*live, /*check_tail=*/false);
+  return then.ok() && now.ok() && then->next_index < now->next_index
+             ? older->file->path()
+             : "";
+}
+
 absl::StatusOr<std::vector<uint64_t>> LogFiles::SegmentNumbers() const {
   absl::StatusOr<std::vector<std::string>> names = directory_->List();
   if (!names.ok()) return names.status();

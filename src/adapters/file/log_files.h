@@ -55,6 +55,10 @@ class TRIVET_EXPORT LogFiles {
   static absl::Status Read(FileOps* ops, std::string path,
                            LogStore::Visitor visit);
 
+  // Returns the path of a segment that a claim had replaced, and that has come
+  // back, as from a backup. Returns "" if there is none, or after an error.
+  static std::string FindReturned(FileOps* ops, std::string path);
+
   // The records that a claim retained.
   struct TRIVET_EXPORT Retained {
     std::shared_ptr<const File> file;

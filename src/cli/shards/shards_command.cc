@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <future>
 #include <ostream>
 #include <string>
 #include <utility>
@@ -21,6 +22,7 @@
 #include "trivet/adapters/backends/open_versioned_store.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"
+#include "trivet/host/versioned_store.h"
 #include "trivet/shards/shard_options.h"
 #include "trivet/shards/shard_report.h"
 #include "trivet/shards/shard_router.h"
@@ -64,11 +66,34 @@ absl::Status AwaitDrain(const ShardRouter& router, const std::string& id,
   return absl::OkStatus();
 }
 
-absl::Status ShowStatus(const ShardRouter& router, bool json,
+// Nodes cannot report that the store refuses their writes. This write expects a
+// register that never exists, so it changes nothing.
+absl::Status CheckStoreHasRoom(VersionedStore* store,
+                               const std::string& table) {
+  std::promise<absl::Status> refusal;
+  store->CompareAndSet(table + "/none", /*expected_version=*/1, "",
+                       [&](const absl::StatusOr<uint64_t>& result) {
+                         refusal.set_value(result.status());
+                       });
+  absl::Status status = refusal.get_future().get();
+  return absl::IsResourceExhausted(status) ? status : absl::OkStatus();
+}
+
+absl::Status ShowStatus(VersionedStore* store, const ShardsCommand& command,
                         std::ostream& out) {
-  const absl::StatusOr<ShardReport> report = router.Diagnose(kFuture).get();
-  if (report.ok()) (json ? PrintShardsJson : PrintShardsText)(*report, out);
-  return report.status();
+  absl::StatusOr<ShardReport> report =
+      ShardRouter(store, command.table).Diagnose(kFuture).get();
+  if (!report.ok()) return report.status();
+  const absl::Status room = CheckStoreHasRoom(store, command.table);
+  for (const ShardReport::Member& node : report->nodes) {
+    if (room.ok() || !node.is_live) continue;
+    report->notes.push_back(
+        {node.id, "store_full",
+         absl::StrCat("cannot serve or report while the store is full: ",
+                      room.message())});
+  }
+  (command.json ? PrintShardsJson : PrintShardsText)(*report, out);
+  return absl::OkStatus();
 }
 
 // Prints each new reason for which `attempt` has to be repeated.
@@ -227,7 +252,7 @@ absl::Status RunShards(ShardsVerb verb, const ShardsCommand& command,
     case ShardsVerb::kStatus:
       break;
   }
-  return ShowStatus(router, command.json, out);
+  return ShowStatus(store->get(), command, out);
 }
 
 }  // namespace cli

@@ -283,7 +283,9 @@ TEST(FileVersionedStorePosix, AWriteFailsOnceTheFolderIsDeleted) {
   TempDir dir;
   const auto store = FileVersionedStore::OpenOrCreate(dir.Sub("mark")).value();
   EXPECT_EQ(*Set(store.get(), "a", 0, "one"), 1U);
+  EXPECT_EQ(store->CheckMedium(), absl::OkStatus());
   std::filesystem::remove_all(dir.Sub("mark"));
+  EXPECT_TRUE(absl::IsDataLoss(store->CheckMedium()));
   EXPECT_TRUE(absl::IsDataLoss(Set(store.get(), "a", 1, "two").status()));
   std::filesystem::create_directory(dir.Sub("mark"));  // As by a late mount.
   EXPECT_TRUE(absl::IsDataLoss(Get(store.get(), "a").status()));
@@ -297,6 +299,29 @@ TEST(FileVersionedStoreFolderTest, FailsOnceABackupHasReplacedItsFiles) {
   for (const auto& file : std::filesystem::directory_iterator(dir.Sub("backup")))
     std::filesystem::rename(file, dir.Sub("mark") / file.path().filename());
   EXPECT_TRUE(absl::IsDataLoss(Set(store.get(), "a", 1, "two").status()));
+}
+
+// Returns what Open says after a backup was unpacked over a write of `key`.
+absl::Status OpenAfterUnpacking(const std::string& key, bool writes_later) {
+  TempDir dir;
+  const std::string path = dir.Sub("mark");
+  EXPECT_TRUE(Set(FileVersionedStore::Create(path)->get(), key, 0, "1").ok());
+  std::filesystem::copy(path, dir.Sub("backup"));
+  auto store = FileVersionedStore::Open(path).value();
+  EXPECT_TRUE(!writes_later || Set(store.get(), key, 1, "2").ok());
+  store = nullptr;
+  std::filesystem::copy(dir.Sub("backup"), path,
+                        std::filesystem::copy_options::overwrite_existing);
+  const absl::Status first = FileVersionedStore::Open(path).status();
+  EXPECT_EQ(FileVersionedStore::Open(path).status(), first);
+  return first;
+}
+
+TEST(FileVersionedStoreFolderTest, RefusesABackupThatWasUnpackedOverAMark) {
+  EXPECT_TRUE(absl::IsDataLoss(OpenAfterUnpacking("shard-mark", true)));
+  // A crash during Open leaves the same files.
+  EXPECT_EQ(OpenAfterUnpacking("shard-mark", false), absl::OkStatus());
+  EXPECT_EQ(OpenAfterUnpacking("lease", true), absl::OkStatus());
 }
 
 }  // namespace

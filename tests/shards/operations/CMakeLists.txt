@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_test(NAME shards_operations_test
             SOURCES checks_test.cc cluster.cc copies_test.cc disks_test.cc drain_test.cc
-                    stalls_test.cc tables_test.cc
+                    mistakes_test.cc stalls_test.cc tables_test.cc
             DEPS trivet::shards trivet::testkit)
 
 if(NOT TARGET trivet_mutants)
   return()
 endif()
-add_executable(shards_operations_mutants checks_test.cc cluster.cc tables_test.cc
+add_executable(shards_operations_mutants checks_test.cc cluster.cc mistakes_test.cc tables_test.cc
                ${PROJECT_SOURCE_DIR}/tests/adapters/databases/servers/planted_main.cc)
 target_include_directories(shards_operations_mutants PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(shards_operations_mutants PRIVATE trivet_mutants GTest::gmock)
@@ -32,3 +32,7 @@ trivet_shards_bug(48 AnEmptyDiskDoesNotReplaceAStruckCopy)
 trivet_shards_bug(49 ADeadPeerThatIsStillListedGivesNoProof)
 trivet_shards_bug(50 ANodeThatReturnsKeepsTheLastCopies)
 trivet_shards_bug(51 AnswersFromAMoveThatWasCalledOffDoNotCount)
+trivet_shards_bug(52 TheStoreOfARehearsalDeletesNothing)
+trivet_shards_bug(53 AnEmptyDiskIsNoticedWithoutItsRegisters)
+trivet_shards_bug(54 AVolumeThatIsMountedLateReachesNoOtherCopy)
+trivet_shards_bug(55 ALeaderThatReachesNoPeerGivesWay)

@@ -171,6 +171,8 @@ class Process final : public ShardHost {
     for (const std::string& id : to) {
       Process* const peer = test_.Serving(id);
       if (peer == nullptr) return absl::UnavailableError(id + " is down");
+      if (machine_.is_cut_off || peer->machine_.is_cut_off)
+        return absl::UnavailableError("no route to " + id);
       if (peer->machine_.is_full)
         return absl::ResourceExhaustedError("the disk of " + id + " is full");
       const auto pass = peer->node_->Admit(stamp);

@@ -37,7 +37,9 @@ struct Registers : VersionedStore {
   void Get(std::string key, Done<VersionedValue> done) override;
   void CompareAndSet(std::string key, uint64_t expected, std::string value,
                      Done<uint64_t> done) override;
+  absl::Status CheckMedium() const override { return medium; }
 
+  absl::Status medium;
   std::map<std::string, VersionedValue> values;
   absl::Status write_error;
   bool hangs = false;
@@ -63,9 +65,10 @@ struct Machine {
   bool is_old = false;
   std::function<void(ShardOptions*)> configure;
   Volume volume;
-  bool is_full = false;  // Refuses data from other nodes.
-  bool is_slow = false;  // Its writes time out, but it takes whole shards.
-  int slow_every = 1;    // With `is_slow`: only each nth write times out.
+  bool is_full = false;     // Refuses data from other nodes.
+  bool is_cut_off = false;  // It reaches the store, but no other node.
+  bool is_slow = false;     // Its writes time out, but it takes whole shards.
+  int slow_every = 1;       // With `is_slow`: only each nth write times out.
   int writes = 0;
   Process* process = nullptr;
 };

@@ -19,6 +19,7 @@
 #include "src/shards/cluster_view.h"
 #include "src/shards/recovery.h"
 #include "src/shards/shard_table.h"
+#include "src/shards/table_format.h"
 #include "tests/shards/operations/cluster.h"
 #include "tests/shards/table_text.h"
 #include "trivet/host/completion.h"
@@ -94,6 +95,28 @@ TEST_F(ShardTableLossTest, ARouterGivesNoRouteDuringAnAlarm) {
   EXPECT_EQ(router.Diagnose(kFuture).get().value().answered,
             (std::vector<std::string>{"a", "b"}));
   ExpectRecovery("ab", 1);
+}
+
+TEST_F(ShardTableLossTest, CopiesAreRebuiltAtOnceAfterARecovery) {
+  Found("abc", 2);
+  Kill("a");
+  store().values.clear();
+  ExpectAlarm("bc");
+  ASSERT_EQ(Recover({{"a"}}), absl::OkStatus());
+  Wait(options.steady);
+  EXPECT_EQ(Write(2), kKeys);
+}
+
+TEST_F(ShardTableLossTest, RecoverRefusesAStoreOnWhichTheTableWouldNotFit) {
+  options.shards = 30000;
+  internal::ClusterView view;
+  view.head = {1, 1, 3, "", {"a"}};
+  view.head_version = uint64_t{1} << 52;
+  internal::NodeAnswer& answer = view.nodes["a"].answer;
+  answer.alarm = 3;
+  answer.record.table = internal::NewShardTable(options);
+  EXPECT_THAT(internal::PlanRecovery("t", view, {}, 1).status().ToString(),
+              HasSubstr("this store has larger version numbers"));
 }
 
 TEST_F(ShardTableLossTest, ADeletedTableIsRebuilt) {
@@ -365,7 +388,10 @@ TEST_F(ShardTableLossTest, AnswersFromAMoveThatWasCalledOffDoNotCount) {
   restart("bc", "a", "new");
   EXPECT_THAT(Recover().ToString(), HasSubstr("no answer yet"));
   Start("bc");
-  ExpectRecovery("abc", 2);
+  ASSERT_EQ(Recover(), absl::OkStatus());
+  Wait(absl::Minutes(1));  // Until then, a keeps its unlisted copies.
+  ExpectAllCopies("abc", 2);
+  Fill(3);
 }
 
 TEST_F(ShardTableLossTest, BackupsOfGoneNodesBeatAnOlderCopy) {

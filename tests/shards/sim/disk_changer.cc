@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "src/internal/shard_mark_key.h"
 #include "src/shards/node_format.h"
 #include "trivet/host/versioned_store.h"
 

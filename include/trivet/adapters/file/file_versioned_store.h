@@ -31,6 +31,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
 #include "trivet/host/versioned_store.h"
@@ -55,7 +56,8 @@ class TRIVET_EXPORT FileVersionedStore : public VersionedStore {
 
   // Opens the store in `directory`. Fails like FileLogStore::Open, with any
   // error from reading the log, or with kDataLoss if its records are not
-  // registers.
+  // registers. Also kDataLoss if it is the `local` store of a shard node, and a
+  // backup was unpacked over it: the node's data is then older than its mark.
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> Open(
       std::string directory);
 
@@ -71,6 +73,10 @@ class TRIVET_EXPORT FileVersionedStore : public VersionedStore {
   void Get(std::string key, Done<VersionedValue> done) override;
   void CompareAndSet(std::string key, uint64_t expected_version,
                      std::string value, Done<uint64_t> done) override;
+
+  // Fails with kDataLoss once the directory was deleted, moved or mounted over.
+  // It costs one call of stat(2).
+  absl::Status CheckMedium() const override;
 
  private:
   friend class internal::FileVersionedFactory;
