@@ -67,7 +67,16 @@ void DatabaseRecovery::Scan() {
 
 absl::Status DatabaseRecovery::ScanOne(Database* database) {
   const absl::Status admitted = databases_.Admit(database);
+  const Clock::time_point asked = Clock::now();
   const auto prepared = admitted.ok() ? database->ListPrepared() : admitted;
+  // The server measured the ages before this.
+  const Clock::time_point answered = Clock::now();
+  BranchHistory& history = histories_[database];
+  if (prepared.ok()) {
+    history.OnListed(asked, answered, database->generation(), *prepared);
+  } else {
+    history.OnGap();
+  }
   // If only the list is locked, the receipts in the decisions still work.
   if (!prepared.ok() &&
       RetryCauseOf(prepared.status()) != RetryCause::kLockTimeout)
@@ -81,6 +90,8 @@ absl::Status DatabaseRecovery::ScanOne(Database* database) {
     sighting.age = std::max(sighting.age, branch.age.value_or(sighting.age));
     sighting.prepared[database->id()] = "";
     sighting.is_due = true;
+    if (history.HasReturned(branch, answered))
+      sighting.returned_in = database->display_name();
   }
   const auto rows = database->ReadDecisions(nullptr);
   if (!rows.ok()) return rows.status();
@@ -118,6 +129,7 @@ absl::Status DatabaseRecovery::Recover(const TxnId& id, Sighting* sighting) {
   // A dump gives a PostgreSQL database a new id, and takes its rows along.
   if (commit_point == nullptr) commit_point = databases_.Find(sighting->row_in);
   absl::Status status = CheckReachable(commit_point, CommitPointOf(id));
+  if (status.ok()) status = CheckHasDecision(commit_point, id, *sighting);
   if (!status.ok()) return fail(status);
   const absl::StatusOr<Database::DecisionRow> row = SettleIn(commit_point, id);
   if (!row.ok()) return fail(row.status());
@@ -134,6 +146,19 @@ absl::Status DatabaseRecovery::Recover(const TxnId& id, Sighting* sighting) {
   if (!status.ok())
     Report(id, Unfinished::kUnapplied, commit_point->id(), status);
   return status;
+}
+
+absl::Status DatabaseRecovery::CheckHasDecision(
+    Database* commit_point, const TxnId& id, const Sighting& sighting) const {
+  if (sighting.returned_in.empty()) return absl::OkStatus();
+  const auto rows = commit_point->ReadDecisions(&id);
+  if (!rows.ok() || !rows->empty()) return rows.status();
+  return absl::FailedPreconditionError(absl::StrCat(
+      sighting.returned_in, ": the branch of ", Quoted(id.ToString(), 200),
+      " had ended, and is prepared again after a restore or a fail-over. Its "
+      "decision was deleted. If the server is replaying its log, wait. "
+      "Otherwise commit the branch by hand if the other databases have the "
+      "transaction's changes, and else roll it back"));
 }
 
 absl::Status DatabaseRecovery::Finish(const TxnId& id, Decision decision,

@@ -17,6 +17,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/databases/branch_history.h"
 #include "src/databases/database_set.h"
 #include "src/databases/decision_format.h"
 #include "trivet/adapters/databases/database.h"
@@ -55,6 +56,7 @@ class DatabaseRecovery {
     Receipts prepared;   // The databases that list it as old enough.
     std::string row_in;  // The database that has its unfinished commit.
     bool is_due = false;
+    std::string returned_in;  // A database in which it had already ended.
     // By database. The evidence in the database may not last.
     std::map<std::string, absl::Status> lost;
   };
@@ -63,6 +65,8 @@ class DatabaseRecovery {
   absl::Status ScanOne(Database* database);
   Sighting& See(const TxnId& id);
   absl::Status Recover(const TxnId& id, Sighting* sighting);
+  absl::Status CheckHasDecision(Database* commit_point, const TxnId& id,
+                                const Sighting& sighting) const;
   absl::Status Finish(const TxnId& id, Decision decision,
                       const Receipts& branches, Sighting* sighting);
   absl::Status CheckReachable(Database* database, const std::string& id) const;
@@ -72,6 +76,8 @@ class DatabaseRecovery {
   DatabaseSet& databases_;
   const absl::Duration patience_;
   std::map<TxnId, Sighting> previous_;  // With ages as of the current run.
+
+  std::map<const Database*, BranchHistory> histories_;
 
   // Of the current run.
   std::map<TxnId, Sighting> sightings_;

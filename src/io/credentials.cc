@@ -20,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
@@ -93,6 +94,12 @@ absl::StatusOr<std::string> ReadCredentialFile(const char* option,
   }
   // MySQL ends the PEM files that it generates with a NUL.
   if (!text.empty() && text.back() == '\0') text.pop_back();
+  if (absl::StrContains(text, absl::string_view("\0-----BEGIN", 11))) {
+    return FileError(option, path,
+                     "joins several of MySQL's own ca.pem files, which cannot "
+                     "be told apart; "
+                     "give all servers certificates from one authority");
+  }
   if (absl::StrContains(text, '\0')) {
     return FileError(option, path,
                      "is UTF-16 or binary; save it as UTF-8 text");

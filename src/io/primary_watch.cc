@@ -106,6 +106,14 @@ absl::Status PrimaryWatch::Admit(const ServerView& own, const Probes& others) {
   return Judge(own);
 }
 
+std::string PrimaryWatch::FirstUnseen(const Probes& servers) {
+  const PlainLock lock(&mu_);
+  for (const Probe& server : servers) {
+    if (seen_.count(server.name) == 0) return server.name;
+  }
+  return "";
+}
+
 void PrimaryWatch::Note(const ServerView& own) {
   const PlainLock lock(&mu_);
   See(own);

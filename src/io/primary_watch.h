@@ -73,6 +73,9 @@ class TRIVET_EXPORT PrimaryWatch {
   // kUnavailable: the connection must not be used.
   absl::Status Admit(const ServerView& own, const Probes& others);
 
+  // Returns the first of these servers that the last look has missed, or "".
+  std::string FirstUnseen(const Probes& servers);
+
   // Records the generation that an admitted server has just begun.
   void Note(const ServerView& own);
   uint64_t LatestGeneration(const std::string& family);

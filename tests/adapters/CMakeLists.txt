@@ -21,7 +21,8 @@ add_executable(
   databases/servers/planted_main.cc kubernetes/kubernetes_mock_test.cc
   kubernetes/kubernetes_peers_test.cc kubernetes/kubernetes_store_test.cc
   mysql/mysql_and_postgres.cc mysql/mysql_database_test.cc mysql/mysql_store_test.cc
-  mysql/mysql_administration_test.cc s3/s3_store_test.cc)
+  mysql/mysql_administration_test.cc mysql/mysql_replica_test.cc
+  s3/s3_store_test.cc)
 target_include_directories(store_mutants PRIVATE ${PROJECT_SOURCE_DIR})
 target_compile_definitions(store_mutants PRIVATE TRIVET_LEADER="$<TARGET_FILE:leader>")
 target_compile_options(store_mutants PRIVATE ${TRIVET_TEST_OPTIONS})
@@ -54,4 +55,6 @@ trivet_store_bug(mysql_read_only_unchecked FollowsAPlannedFailOverEvenAsAnAdmini
 trivet_store_bug(mysql_copy_is_same ACopyThatTakesOverTheAddressIsAnotherServer/MariaDb)
 trivet_store_bug(mysql_settles_on_old_server ACopyThatTakesOverTheAddressIsAnotherServer/MariaDb)
 trivet_store_bug(mysql_any_writable_is_primary TheOldPrimaryDoesNotComeBack/MariaDb)
+trivet_store_bug(mysql_replica_counts_as_promoted AWritableReplicaServesOnlyAfterItsPromotion/MariaDb)
+trivet_store_bug(db_returned_branch_aborts RecoveryLeavesABranchThatARestoreReplays/MariaDb)
 trivet_store_bug(mysql_killed_wait_unnoticed AKilledWaitForTheReplicaIsNoPlainCommit)

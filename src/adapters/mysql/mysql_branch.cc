@@ -84,6 +84,7 @@ class MysqlBranch final : public DatabaseBranch {
   MysqlBranch(MYSQL* connection, MysqlOwnConnection& own)
       : own_(own),
         database_(own.identity()),
+        is_mariadb_(mariadb_connection(connection) != 0),
         tables_("`" + own.target().options.database + "`."),
         query_(connection, own.target().options.answer_timeout) {}
 
@@ -177,7 +178,7 @@ class MysqlBranch final : public DatabaseBranch {
     // With a binary log, MariaDB answers before InnoDB has this commit on disk,
     // and a crash leaves it prepared.
     SendCommit(Xa("XA COMMIT") + " ONE PHASE",
-               database_.is_mariadb && has_binary_log_
+               is_mariadb_ && has_binary_log_
                    ? "trivet_decision SET settled = settled + 1 WHERE txn = " +
                          MysqlBytes(id.ToString())
                    : "");
@@ -225,11 +226,10 @@ class MysqlBranch final : public DatabaseBranch {
     query_.Send(absl::StrCat(
         "SELECT ", kMysqlInstance, ", ", kMysqlNow, ", ", kMysqlIsWritable,
         ", ", kMysqlIsDurable, ", @@log_bin, ",
-        database_.is_mariadb ? "@@rpl_semi_sync_master_enabled" : "0",
+        is_mariadb_ ? "@@rpl_semi_sync_master_enabled" : "0",
         ", @@autocommit, ",
-        database_.is_mariadb
-            ? "@@rpl_semi_sync_master_wait_point = 'AFTER_COMMIT'"
-            : "0",
+        is_mariadb_ ? "@@rpl_semi_sync_master_wait_point = 'AFTER_COMMIT'"
+                    : "0",
         " LIMIT 1"));
     // An older transaction could overturn an abort whose row has expired.
     query_.Send(absl::StrCat(
@@ -316,6 +316,7 @@ class MysqlBranch final : public DatabaseBranch {
 
   MysqlOwnConnection& own_;
   const MysqlIdentity& database_;
+  const bool is_mariadb_;
   const std::string tables_;  // The connection may have another default.
   const std::string word_ = UniqueId();
   MysqlQuery query_;
@@ -335,9 +336,12 @@ class MysqlBranch final : public DatabaseBranch {
 
 absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginMysqlBranch(
     MYSQL* connection, MysqlOwnConnection& own) {
-  auto branch = std::make_unique<MysqlBranch>(connection, own);
   absl::Status status = CheckCallersConnection(connection);
-  if (status.ok()) status = branch->Begin();
+  std::unique_ptr<MysqlBranch> branch;
+  if (status.ok()) {
+    branch = std::make_unique<MysqlBranch>(connection, own);
+    status = branch->Begin();
+  }
   if (!status.ok()) return WithContext(own.target().name, Unmarked(status));
   return branch;
 }

@@ -109,8 +109,10 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
   }
 
   absl::Status Expire() override {
-    const absl::Status status = own_.DeleteOld(kDecisionTable, "finished");
-    return status.ok() ? ExpireMysqlBranches(own_) : status;
+    absl::Status status = own_.DeleteOld(kDecisionTable, "finished");
+    if (status.ok()) status = ExpireMysqlBranches(own_);
+    // Commits fail meanwhile, so Health must say it. Recovery goes on.
+    return status.ok() ? own_.CheckDurable() : status;
   }
 
   absl::StatusOr<std::vector<std::string>> ListNeighbors() {

@@ -113,12 +113,21 @@ MysqlReply MysqlOwnConnection::RunAtCurrentAddress(const std::string& sql) {
 
 absl::Status MysqlOwnConnection::CheckIdentity() {
   const auto check = [&](MysqlConnection& mysql) {
-    MysqlReply row = mysql.Read(kReadIdentity);
+    MysqlReply row =
+        mysql.Read(absl::StrCat("SELECT id, ", kMysqlIsDurable,
+                                " FROM trivet_identity WHERE name = 'id'"));
+    if (!row.rows.empty()) is_durable_ = row.Number(1) == 1;
     if (!row.status.ok() || row.Text(0) == identity().stored) return row;
     mysql.Close();
     return mysql.Read("DO 0");  // SetUpIdentity has the error.
   };
   return InLane(check).status;
+}
+
+absl::Status MysqlOwnConnection::CheckDurable() const {
+  if (is_durable_ || !create_) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat(target_->name, ": ", kMysqlNotDurable));
 }
 
 bool MysqlOwnConnection::IsAt(const std::string& instance) {
@@ -206,6 +215,7 @@ absl::Status MysqlOwnConnection::DeleteOld(const MysqlTable& table,
 }
 
 absl::Status MysqlOwnConnection::SetUp(MysqlQuery& query, bool is_durable) {
+  is_mariadb_ = mariadb_connection(query.connection()) != 0;
   // The tool must be able to look at such a server.
   if (!is_durable && create_)
     return Permanent(absl::FailedPreconditionError(kMysqlNotDurable));
@@ -239,8 +249,7 @@ absl::Status MysqlOwnConnection::SetUpIdentity(MysqlQuery& query) {
   }
   if (!row.status.ok()) return row.status;
   if (!is_identified_ && !row.rows.empty()) {
-    identity_ = {row.Text(0), "mysql." + row.Text(0) + IdSuffix(row.Text(1)),
-                 mariadb_connection(query.connection()) != 0};
+    identity_ = {row.Text(0), "mysql." + row.Text(0) + IdSuffix(row.Text(1))};
     is_identified_ = true;
   }
   is_replaced_ = !is_identified_ || row.Text(0) != identity_.stored;

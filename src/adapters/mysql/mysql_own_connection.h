@@ -38,7 +38,6 @@ struct MysqlIdentity {
   // "mysql.STORED.HASH", with a hash of the database's name. XA RECOVER covers
   // the whole server, so a copy beside its original needs another id.
   std::string id;
-  bool is_mariadb = false;
 };
 
 // Returns ".HASH", which ends the id of a database with that name.
@@ -54,6 +53,9 @@ class MysqlOwnConnection {
   const MysqlIdentity& identity() const;
   const MysqlTarget& target() const { return *target_; }
 
+  // Of the latest connection. A move can change the product.
+  bool is_mariadb() const { return is_mariadb_; }
+
   // See MysqlConnection.
   uint64_t generation() const { return generation_; }
   MysqlReply Run(const std::string& sql);
@@ -62,6 +64,8 @@ class MysqlOwnConnection {
 
   // Fails if trivet_identity has changed.
   absl::Status CheckIdentity();
+  // Fails if the server did not sync its commits at the last CheckIdentity.
+  absl::Status CheckDurable() const;
 
   // Fails unless this connection leads to the server with that kMysqlInstance,
   // and has found the known identity there.
@@ -90,6 +94,8 @@ class MysqlOwnConnection {
   std::atomic<bool> is_identified_{false};
   std::atomic<bool> is_replaced_{false};  // The server has another identity.
   std::atomic<bool> has_lost_write_{false};
+  std::atomic<bool> is_mariadb_{false};
+  std::atomic<bool> is_durable_{true};
   std::atomic<uint64_t> generation_{0};
   PlainMutex mu_;
   ServerView view_ ABSL_GUARDED_BY(mu_);  // Of the last answer.

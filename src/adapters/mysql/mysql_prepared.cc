@@ -57,14 +57,24 @@ absl::Status ErrorOfList(const MysqlReply& reply) {
                         RetryCause::kLockTimeout);
 }
 
-absl::StatusOr<Branches> FindBranches(MysqlOwnConnection& own) {
+// Sets `orphan` to the command that ends a branch under an earlier id of this
+// database, if there is one.
+absl::StatusOr<Branches> FindBranches(MysqlOwnConnection& own,
+                                      std::string* orphan = nullptr) {
   Branches branches;
   // Its columns are the format, the sizes of the two halves, and both halves.
   MysqlReply reply = own.Read("XA RECOVER");
   if (!reply.status.ok()) return ErrorOfList(reply);
   for (const std::vector<std::string>& xid : reply.rows) {
     const std::string word = xid.back().substr(0, kWordSize);
-    if (xid.back() == word + own.identity().id) branches[word];
+    const std::string id = xid.back().substr(word.size());
+    if (id == own.identity().id) {
+      branches[word];
+    } else if (orphan != nullptr && absl::StartsWith(id, "mysql.") &&
+               absl::EndsWith(id, own.identity().id.substr(
+                                      own.identity().id.rfind('.')))) {
+      *orphan = XaSql("XA ROLLBACK", word, {"", id});
+    }
   }
   reply = own.Read("SELECT xid FROM trivet_branch WHERE xid LIKE '!%'");
   if (!reply.status.ok()) return ErrorOfList(reply);
@@ -169,8 +179,7 @@ absl::Status FinishMysqlBranch(MysqlOwnConnection& own, const TxnId& txn,
   const MysqlReply row = own.Run(absl::StrCat(
       "SELECT COUNT(*), ", kMysqlNow,
       " FROM trivet_branch WHERE xid = ", MysqlBytes(word),
-      own.identity().is_mariadb ? " LOCK IN SHARE MODE" : " FOR SHARE",
-      " NOWAIT"));
+      own.is_mariadb() ? " LOCK IN SHARE MODE" : " FOR SHARE", " NOWAIT"));
   if (row.error == ER_LOCK_WAIT_TIMEOUT || row.error == kLockedInMysql8)
     return StillPrepared(own, word, finished.status.ok());
   if (!row.status.ok()) return row.status;
@@ -191,7 +200,8 @@ absl::Status FinishMysqlBranch(MysqlOwnConnection& own, const TxnId& txn,
 // No decision names a branch without a row: trivet prepares only after the row.
 // MariaDB leaves one if it crashes during a commit point's XA COMMIT ONE PHASE.
 absl::Status ExpireMysqlBranches(MysqlOwnConnection& own) {
-  const absl::StatusOr<Branches> found = FindBranches(own);
+  std::string orphan;
+  const absl::StatusOr<Branches> found = FindBranches(own, &orphan);
   if (!found.ok()) return found.status();
   for (const auto& [word, branch] : *found) {
     if (branch.has_value()) continue;
@@ -202,7 +212,14 @@ absl::Status ExpireMysqlBranches(MysqlOwnConnection& own) {
                               : undone.status;
     if (!status.ok()) return status;
   }
-  return own.DeleteOld(kBranchTable, "prepared");
+  absl::Status status = own.DeleteOld(kBranchTable, "prepared");
+  if (!status.ok() || orphan.empty()) return status;
+  return absl::FailedPreconditionError(
+      absl::StrCat(own.target().name,
+                   ": a branch from before this database got a new id keeps "
+                   "its rows locked. "
+                   "Only the original has its decision, so end it by hand: ",
+                   orphan));
 }
 
 }  // namespace internal

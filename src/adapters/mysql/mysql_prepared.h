@@ -50,7 +50,8 @@ absl::Status FinishMysqlBranch(MysqlOwnConnection& own, const TxnId& txn,
 absl::StatusOr<std::vector<std::string>> ListMysqlNeighbors(
     MysqlOwnConnection& own);
 
-// Deletes old rows, and rolls back the branches that have no row.
+// Deletes old rows, and rolls back the branches that have no row. Reports a
+// branch that a copy has kept under the id of its original.
 absl::Status ExpireMysqlBranches(MysqlOwnConnection& own);
 
 }  // namespace internal

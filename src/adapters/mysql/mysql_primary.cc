@@ -58,6 +58,43 @@ absl::StatusOr<ServerView> LookAt(const MysqlTarget& target,
   return ViewMysqlServer(query, endpoint);
 }
 
+// performance_schema needs a right. Without it, MySQL's wait for a position
+// tells, unless the source gives its logs another name than this server does.
+absl::StatusOr<bool> IsReplicating(MysqlQuery& query) {
+  if (mariadb_connection(query.connection()) != 0) {
+    const MysqlReply threads =
+        query.Run("SHOW GLOBAL STATUS LIKE 'Slaves_running'");
+    if (threads.is_lost) return threads.status;
+    return threads.Number(1) > 0;
+  }
+  MysqlReply running = query.Run(
+      "SELECT COUNT(*) FROM performance_schema.replication_applier_status "
+      "WHERE service_state = 'ON' AND channel_name NOT LIKE "
+      "'group_replication%'");
+  if (!running.is_lost && running.Number(0) == 0) {
+    running = query.Run(
+        "SELECT SOURCE_POS_WAIT(CONCAT(SUBSTRING_INDEX(@@log_bin_basename, "
+        "'/', -1), "
+        "'.000001'), 4, 0.01) IS NOT NULL");
+  }
+  if (running.is_lost) return running.status;
+  return running.Number(0) > 0;
+}
+
+// A primary that does not answer may be only slow, and a replica may have lost
+// its read_only in a restart. Only a promotion stops the replication.
+absl::Status CheckWasPromoted(MysqlQuery& query, const ServerView& view,
+                              const std::string& unseen) {
+  if (unseen.empty() || view.primary.empty() || view.primary == view.self)
+    return absl::OkStatus();
+  const absl::StatusOr<bool> is_replica = IsReplicating(query);
+  if (!is_replica.value_or(false)) return is_replica.status();
+  return absl::UnavailableError(absl::StrCat(
+      view.name, " accepts writes, but still replicates, and ", unseen,
+      " does not answer; set read_only on it, or run STOP REPLICA there to "
+      "make it the primary"));
+}
+
 }  // namespace
 
 absl::StatusOr<ServerView> ViewMysqlServer(MysqlQuery& query,
@@ -96,6 +133,8 @@ absl::Status AdmitMysqlPrimary(const MysqlTarget& target,
     if (probe.name != view->name) others.push_back(std::move(probe));
   }
   absl::Status status = target.watch->Admit(*view, others);
+  if (status.ok())
+    status = CheckWasPromoted(query, *view, target.watch->FirstUnseen(others));
   const uint64_t latest = target.watch->LatestGeneration(view->family);
   if (!status.ok() || target.use != MysqlTarget::Use::kStore ||
       (view->primary == view->self && view->generation >= latest))

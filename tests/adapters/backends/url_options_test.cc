@@ -119,6 +119,7 @@ TEST(UrlOptionsTest, AnUnusablePasswordFileIsNamed) {
       {"\n", "one line"},
       {"me\ns3cret\n", "one line"},
       {std::string("\xFF\xFEp\0w\0", 6), "UTF-16"},
+      {std::string("-----\n\0-----BEGIN", 17), "MySQL's own ca.pem"},
       {std::string(5 << 20, 'x'), "4 MiB"}};
   for (const auto& [text, cause] : causes) {
     std::ofstream(file) << text;

@@ -14,12 +14,13 @@ endif()
 trivet_test(NAME mysql_servers_test
             SOURCES mysql_administration_test.cc
                     mysql_and_postgres.cc mysql_crash_test.cc mysql_database_test.cc
-                    mysql_guide_test.cc mysql_store_test.cc mysql_tool_test.cc
+                    mysql_guide_test.cc mysql_replica_test.cc mysql_store_test.cc mysql_tool_test.cc
                     ../databases/servers/two_servers.cc
             DEPS ${deps} trivet_cli_txn PostgreSQL::PostgreSQL SQLite3::SQLite3
                  ${CMAKE_DL_LIBS}
             LABELS servers TIMEOUT 900
             LONG */MysqlCrashTest.* MysqlGuideTest.* */MysqlAdministrationTest.*/Mysql
+                 */MysqlReplicaTest.*/Mysql MysqlMoveTest.*
                  *.APlannedFailOverDuringACommitLosesNothing/Mysql
                  *.APromotedReplicaFinishesItsBranchOrReportsItLost/Mysql)
 target_compile_definitions(mysql_servers_test

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Replicas and copies that are not what they seem.
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/mysql/mysql_and_postgres.h"
+#include "tests/adapters/mysql/mysql_session.h"
+#include "tests/servers/mysql_server.h"
+#include "tests/servers/store_at_url.h"
+#include "tests/support/real_time.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/mysql/mysql_database.h"
+#include "trivet/adapters/mysql/mysql_options.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace mysql_replica_test {
+namespace {
+
+using ::testing::HasSubstr;
+
+struct MysqlReplicaTest : ::testing::TestWithParam<MysqlServer::Product>,
+                          MysqlAndPostgres {
+  MysqlReplicaTest() : MysqlAndPostgres(GetParam()) {}
+};
+INSTANTIATE_TEST_SUITE_P(On, MysqlReplicaTest, BothProducts(), NameOfProduct);
+
+TEST_P(MysqlReplicaTest, AWritableReplicaServesOnlyAfterItsPromotion) {
+  const MysqlServer replica(GetParam(), WithBinaryLog());
+  Follow(replica, mysql);
+  const std::string url =
+      absl::StrCat("mysql://app:secret@127.0.0.1:", mysql.port(),
+                   ",127.0.0.1:", replica.port(), "/shop");
+  ASSERT_TRUE(StoreClient(url).Take("before").ok());
+  AwaitReplica(replica, mysql);
+  MysqlSession(replica).Must("SET GLOBAL read_only = 0");
+  mysql.Kill();
+  StoreClient client(url);
+  EXPECT_THAT(client.Take("job").status().ToString(),
+              HasSubstr("still replicates"));
+  Promote(replica);
+  Eventually([&] { return client.Take("job").ok(); });
+}
+
+TEST_P(MysqlReplicaTest, HealthShowsABranchUnderTheOriginalsId) {
+  CrashBefore("XA COMMIT");
+  ASSERT_EQ(Root("UPDATE trivet_identity SET id = 'copy'"), "");
+  const auto copy = MysqlDatabase::Open(OptionsFor(mysql)).value();
+  Databases all({copy.get()}, {absl::InfiniteDuration(), {}});
+  const std::string error(all.Recover().message());
+  ASSERT_THAT(error, HasSubstr("XA ROLLBACK"));
+  MysqlSession(mysql).Must(error.substr(error.find("XA ROLLBACK")));
+  EXPECT_EQ(all.Recover(), absl::OkStatus());
+}
+
+TEST_P(MysqlReplicaTest, HealthShowsThatTheServerHasStoppedSyncing) {
+  Bank bank(*this);
+  ASSERT_EQ(Root("SET GLOBAL sync_binlog = 0"), "");
+  EXPECT_THAT(bank.all.Recover().ToString(), HasSubstr("sync_binlog"));
+  ASSERT_EQ(Root("SET GLOBAL sync_binlog = 1"), "");
+  EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
+}
+
+TEST_P(MysqlReplicaTest, RecoveryLeavesABranchThatARestoreReplays) {
+  Bank bank(*this);
+  const Outcome paid = bank.Move().value();
+  ASSERT_EQ(bank.all.Recover(), absl::OkStatus());  // It deletes the decision.
+  mysql.Stop();
+  ASSERT_FALSE(bank.all.Recover().ok());
+  mysql.Start();
+  const std::string xid =
+      absl::StrCat("'", std::string(32, 'a'), "', '", bank.my_db->id(), "'");
+  MysqlSession(mysql).Must(absl::StrCat(
+      "DELETE FROM trivet_branch; XA START ", xid,
+      "; INSERT INTO trivet_branch VALUES ('", std::string(32, 'a'), "', '",
+      paid.id.ToString(), "', (UNIX_TIMESTAMP() - 3600) * 1000000); XA END ",
+      xid, "; XA PREPARE ", xid));
+  absl::Status health;
+  Eventually([&] {
+    health = bank.all.Recover();
+    return !absl::IsUnavailable(health);
+  });
+  EXPECT_THAT(health.ToString(), HasSubstr("is prepared again"));
+  Eventually([&] { return Root("XA COMMIT " + xid).empty(); });
+  EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
+}
+
+TEST(MysqlMoveTest, AServiceFollowsAMoveFromMariaDbToMysql) {
+  const MysqlAndPostgres old(MysqlServer::Product::kMariaDb);
+  const MysqlAndPostgres moved(MysqlServer::Product::kMysql);
+  ASSERT_TRUE(MysqlDatabase::Open(OptionsFor(old.mysql)).ok());
+  ASSERT_TRUE(MysqlDatabase::Open(OptionsFor(moved.mysql)).ok());
+  MysqlSession(moved.mysql)
+      .Must("UPDATE trivet_identity SET id = '" +
+            old.Root("SELECT id FROM trivet_identity") +
+            "'; DELETE FROM trivet_primary; SET GLOBAL read_only = 1");
+  MysqlOptions options = OptionsFor(old.mysql);
+  options.endpoints.push_back(OptionsFor(moved.mysql).endpoints[0]);
+  Bank bank(moved, options);
+  ASSERT_EQ(old.Root("SET GLOBAL read_only = 1"), "");
+  ASSERT_EQ(moved.Root("SET GLOBAL read_only = 0"), "");
+  Eventually([&] { return bank.Move().value().decision == Decision::kCommit; });
+  moved.ExpectMoved(1);
+}
+
+// A primary that waits for a semi-synchronous replica, and has none.
+struct MariaDbWithoutReplicaTest : ::testing::Test, MysqlAndPostgres {
+  MariaDbWithoutReplicaTest()
+      : MysqlAndPostgres(MysqlServer::Product::kMariaDb) {
+    options.answer_timeout = absl::Seconds(2);
+  }
+  void RequireReplica(const char* wait_point) const {
+    MysqlSession(mysql).Must(absl::StrCat(
+        "SET GLOBAL rpl_semi_sync_master_wait_point = ", wait_point,
+        ", GLOBAL rpl_semi_sync_master_timeout = 100000000, GLOBAL "
+        "rpl_semi_sync_master_enabled = 1"));
+  }
+  void ExpectAbortedAfterTheWait(Bank& bank) const {
+    MysqlSession(mysql).Must("SET GLOBAL rpl_semi_sync_master_enabled = 0");
+    Eventually(
+        [&] { return bank.all.Recover().ok() && Root("XA RECOVER").empty(); });
+    ExpectMoved(0);
+  }
+
+  MysqlOptions options = OptionsFor(mysql);
+};
+
+TEST_F(MariaDbWithoutReplicaTest, APrepareThatNoReplicaHasDoesNotCount) {
+  Bank bank(*this, options);
+  RequireReplica("AFTER_COMMIT");
+  EXPECT_EQ(bank.Move().value().decision, Decision::kAbort);
+  ExpectAbortedAfterTheWait(bank);
+}
+
+TEST_F(MariaDbWithoutReplicaTest, NoWriteStartsBehindOneThatWaits) {
+  StoreClient client(mysql.Url() + "?answer_timeout=2s");
+  ASSERT_TRUE(client.Take("before").ok());
+  RequireReplica("AFTER_SYNC");
+  Eventually([&] {
+    return absl::StrContains(client.Take("job").status().message(),
+                             "an earlier commit still waits");
+  });
+  MysqlSession(mysql).Must("SET GLOBAL rpl_semi_sync_master_enabled = 0");
+  Eventually([&] { return client.Take("after").ok(); });
+}
+
+}  // namespace
+}  // namespace mysql_replica_test
+}  // namespace trivet
