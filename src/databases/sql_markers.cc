@@ -193,9 +193,17 @@ std::optional<TxnNumber> SqlMarkers::LastMarker() {
 }
 
 void SqlMarkers::AddMarker(TxnNumber number) {
+  InsertMarker(number, dialect_.now);
+}
+
+void SqlMarkers::AddMarkerOfLoss(TxnNumber number) {
+  InsertMarker(number, absl::StrCat(dialect_.from_unix, "(253370764800)"));
+}
+
+void SqlMarkers::InsertMarker(TxnNumber number, const std::string& time) {
   Run(absl::StrCat("INSERT INTO {schema}trivet_marker VALUES ({participant}, "
                    "{coordinator}, $1, $2, ",
-                   dialect_.now, ") ON CONFLICT DO NOTHING"),
+                   time, ") ON CONFLICT DO NOTHING"),
       {number.epoch, number.sequence});
 }
 

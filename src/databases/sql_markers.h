@@ -67,6 +67,12 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables {
   // Returns nullopt if the branch has no marker. REQUIRES: Of was called.
   std::optional<absl::Duration> AgeOfMarker(TxnNumber number);
 
+  // The marker of an accepted loss is dated in the year 9999. It is deleted
+  // with the next one that expires.
+  static bool IsAgeOfLoss(absl::Duration age) {
+    return age < -absl::Hours(24 * 365 * 1000);
+  }
+
   // Chooses the coordinator for the methods of MarkerTables.
   MarkerTables* Of(const std::string& coordinator) {
     coordinator_ = coordinator;
@@ -83,6 +89,8 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables {
   bool HasMarker(TxnNumber number) override;
   std::optional<TxnNumber> LastMarker() override;
   void AddMarker(TxnNumber number) override;
+  void AddMarkerOfLoss(TxnNumber number) override;
+  void InsertMarker(TxnNumber number, const std::string& time);
 
   // In `text`, {schema} is the prefix, {participant} and {coordinator} are
   // literals, and {own} selects their rows.

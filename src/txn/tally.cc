@@ -159,7 +159,7 @@ absl::StatusOr<Difference> CompareAgain(const Tally& tally,
 }
 
 void Accept(const Difference& difference, Tally* tally, MarkerTables* tables) {
-  for (const TxnNumber lost : difference.lost) tables->AddMarker(lost);
+  for (const TxnNumber lost : difference.lost) tables->AddMarkerOfLoss(lost);
   if (tally->count) *tally->count += difference.missing;
   tally->finding.clear();
 }
@@ -306,7 +306,7 @@ absl::StatusOr<Review> ReviewAgainstLogs(const std::string& coordinator,
     // The participant looks for this marker whenever it gets no count.
     if (account.last_commit && *account.last_commit >= tally.horizon &&
         !tables->HasMarker(*account.last_commit)) {
-      tables->AddMarker(*account.last_commit);
+      tables->AddMarkerOfLoss(*account.last_commit);
       if (tally.count) --*tally.count;
     }
     tables->WriteTally(tally);

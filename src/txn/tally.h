@@ -50,6 +50,8 @@ class MarkerTables {
   virtual bool HasMarker(TxnNumber number) = 0;
   virtual std::optional<TxnNumber> LastMarker() = 0;
   virtual void AddMarker(TxnNumber number) = 0;
+  // For a branch whose loss was accepted. It counts like any other marker.
+  virtual void AddMarkerOfLoss(TxnNumber number) { AddMarker(number); }
 
  protected:
   ~MarkerTables() = default;

@@ -102,7 +102,9 @@ class ResourceSource final : public TxnSource {
             return absl::OkStatus();
           }
           report->has_marker = true;
-          branch.state = "committed";
+          branch.state = internal::SqlMarkers::IsAgeOfLoss(*age)
+                             ? "lost, and accepted"
+                             : "committed";
           branch.is_prepared = branch.is_open_in_log = false;
           branch.decision = report->decision = Decision::kCommit;
           return absl::OkStatus();
