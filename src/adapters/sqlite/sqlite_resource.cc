@@ -27,6 +27,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
+#include "src/adapters/sqlite/slow_requests.h"
 #include "src/adapters/sqlite/sqlite_markers.h"
 #include "src/adapters/sqlite/sqlite_session.h"
 #include "src/adapters/sqlite/tables.h"
@@ -285,6 +286,8 @@ class SqliteResourceImpl final : public SqliteResource {
           "enforced; use SqliteResourceOptions.foreign_keys"));
     }
     if (worker_->IsForked()) return warnings;
+    if (std::string slow = slow_.Warning(); !slow.empty())
+      warnings.push_back(std::move(slow));
     const PlainLock lock(&mu_);
     if (!sweep_warning_.empty()) warnings.push_back(sweep_warning_);
     return warnings;
@@ -391,7 +394,7 @@ class SqliteResourceImpl final : public SqliteResource {
 
   absl::StatusOr<Vote> Reserve(SqlSession& sql, const TxnId& id,
                                const SqlValue& key, const SqlValue& work,
-                               absl::Duration queued) const {
+                               absl::Duration queued) {
     const SqlValue txn = SqlValue::Blob(id.ToString());
     auto rows = sql.Run(
         "SELECT txn, result FROM trivet_branch WHERE txn = $1 OR key = $2",
@@ -409,7 +412,11 @@ class SqliteResourceImpl final : public SqliteResource {
       return VoteTooLate();
     if (!sql.status().ok()) return sql.status();
     if (!key.is_null() && queued > kPatience) return VoteOverloaded(kPatience);
+    if (std::string why = slow_.WhyWait(key.text); !why.empty())
+      return VoteAgainst(Vote::kOverload, std::move(why));
+    const auto began = SlowRequests::Clock::now();
     absl::StatusOr<std::string> result = options_.reserve(sql, work.text);
+    if (!key.is_null()) slow_.OnTried(key.text, began);
     if (!result.ok()) return result.status();
     sql.Run("INSERT INTO trivet_branch VALUES ($1, $2, $3, $4)",
             {txn, key, work, SqlValue::Blob(*result)});
@@ -477,6 +484,7 @@ class SqliteResourceImpl final : public SqliteResource {
 
   const SqliteResourceOptions options_;
   ExpiryClock expiry_;
+  SlowRequests slow_{kPatience};
   mutable PlainMutex mu_;
   std::string marking_for_ ABSL_GUARDED_BY(mu_);  // Empty without markers.
   std::string sweep_warning_ ABSL_GUARDED_BY(mu_);

@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -125,6 +126,26 @@ struct SqliteResourceTest : ::testing::Test {
   std::unique_ptr<SqliteResource> east =
       SqliteResource::Open(path, Options()).value();
 };
+
+TEST_F(SqliteResourceTest, TheRetryOfSlowSqlGivesWay) {
+  int slow_runs = 0;
+  SqliteResourceOptions options = Options();
+  options.reserve =
+      [&](SqlSession&, const std::string& work) -> absl::StatusOr<std::string> {
+    if (work != "slow") return "";
+    ++slow_runs;
+    absl::SleepFor(absl::Milliseconds(2600));  // This is the fault.
+    return absl::DeadlineExceededError("a bad plan");
+  };
+  east = SqliteResource::Open(path, options).value();
+  ASSERT_TRUE(east->Fence("east", 2).ok());
+  EXPECT_EQ(VoteOf(*east, 1, "slow", "big").kind, Vote::kNo);
+  EXPECT_THAT(VoteOf(*east, 2, "slow", "big").reason, HasSubstr("give way"));
+  EXPECT_EQ(slow_runs, 1);
+  EXPECT_EQ(VoteOf(*east, 3, "fast", "small").kind, Vote::kYes);
+  EXPECT_THAT(east->SafetyWarnings(),
+              ElementsAre(HasSubstr("request \"big\" took")));
+}
 
 TEST_F(SqliteResourceTest, EnforcesForeignKeysOnRequest) {
   SqliteResourceOptions options = Options();
