@@ -12,6 +12,7 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <ctime>
 #include <memory>
@@ -25,6 +26,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/grpc/own_certificate.h"
+#include "src/internal/quoted.h"
 #include "src/io/credentials.h"
 
 namespace trivet {
@@ -65,6 +67,13 @@ absl::Time TimeOf(const ASN1_TIME* time) {
 std::string TextOf(const ASN1_TIME* time) {
   return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", TimeOf(time),
                           absl::UTCTimeZone());
+}
+
+std::string NameOf(const X509* certificate) {
+  std::array<char, 256> name = {};
+  X509_NAME_oneline(X509_get_subject_name(certificate), name.data(),
+                    static_cast<int>(name.size()));
+  return Quoted(name.data(), name.size());
 }
 
 // `subject` precedes the verb in the message.
@@ -123,7 +132,13 @@ absl::Status InspectIssuers(Chain* presented, const Chain* authorities,
   for (int i = 0; i < sk_X509_num(chain); ++i) {
     const X509* const link = sk_X509_value(chain, i);
     own->expiry = std::min(own->expiry, TimeOf(X509_get0_notAfter(link)));
-    status.Update(CheckValidNow(link, i == 0 ? "" : "has an issuer that "));
+    const absl::Status valid =
+        CheckValidNow(link, i == 0 ? "" : "has an issuer that ");
+    status.Update(valid.ok() || i == 0
+                      ? valid
+                      : absl::InvalidArgumentError(absl::StrCat(
+                            valid.message(), ". That is the authority ",
+                            NameOf(link), ", usually in the ca file")));
   }
   return status;
 }

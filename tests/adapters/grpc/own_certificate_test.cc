@@ -62,6 +62,7 @@ TEST_F(OwnCertificateTest, RefusesUnfitFilesAndKeepsTheOldOnes) {
   files.Reissue("a", "DNS:a", "serverAuth,clientAuth");
   files.Expire("ca");
   ExpectRefused("has an issuer that expired");
+  ExpectRefused("That is the authority \"/CN=");
   std::filesystem::rename(files.File("b.key"), files.File("a.key"));
   ExpectRefused("the key matches");
 }
