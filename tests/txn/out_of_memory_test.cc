@@ -303,6 +303,10 @@ constexpr int kLived = 42;        // It came to its end; was there enough?
   } catch (const std::bad_alloc&) {
     _exit(kOutOfMemory);
   }
+  // If an exception leaves a destructor after a clean-up, g++ terminates without
+  // making it the current one.
+  if (std::uncaught_exceptions() > 0 && allocations_left <= 0)
+    _exit(kOutOfMemory);
   std::abort();
 }
 
