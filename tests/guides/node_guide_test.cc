@@ -12,6 +12,7 @@
 #include "gtest/gtest.h"
 #include "tests/guides/account.h"
 #include "tests/support/temp_dir.h"
+#include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/adapters/node/node.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
@@ -27,6 +28,7 @@ struct Flags {
   std::string accounts_address;  // Such as "127.0.0.1:7001".
   std::string directory;         // For the logs of this process.
   bool is_first_start = false;
+  std::string tls = {};  // A folder with PEM files, or empty.
 };
 
 NodeOptions OptionsFor(const Flags& flags, const std::string& own_address) {
@@ -37,6 +39,11 @@ NodeOptions OptionsFor(const Flags& flags, const std::string& own_address) {
   options.net.peers = {{"bank", flags.bank_address},
                        {"alice", flags.accounts_address},
                        {"bob", flags.accounts_address}};
+  if (!flags.tls.empty()) {
+    options.net.tls = TlsFiles{/*ca=*/flags.tls + "/ca.pem",
+                               /*certificate=*/flags.tls + "/own.pem",
+                               /*key=*/flags.tls + "/own.key"};
+  }
   return options;
 }
 // [/options]

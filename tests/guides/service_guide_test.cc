@@ -22,7 +22,6 @@ namespace trivet {
 namespace service_guide_test {
 namespace {
 
-// [sqlite]
 // The work is a number of cents to add, such as "-40". A debit is held from the
 // vote until the decision.
 std::unique_ptr<SqliteResource> OpenAccount(const std::string& path) {
@@ -52,7 +51,6 @@ std::unique_ptr<SqliteResource> OpenAccount(const std::string& path) {
   };
   return SqliteResource::Open(path, options).value();
 }
-// [/sqlite]
 
 // [request]
 std::string Pay(ElectedCoordinator& bank, const std::string& request_id,

@@ -65,12 +65,10 @@ struct TxnGuideTest : ::testing::Test {
   }
 
   void ReopenBank() {
-    // [reopen]
     bank_log = FileLogStore::Open(dir + "/bank").value();
     bank = Coordinator::Open(executor.get(), &net, bank_log.get(), "bank", {})
                .value();
     Route("bank", bank.get());
-    // [/reopen]
   }
 
   // Commits a transfer of 40, but cuts bob off after the prepare request and
@@ -145,14 +143,12 @@ TEST_F(TxnGuideTest, StandbyFencesThePreviousCoordinator) {
   // After a read-only transaction, the coordinator has no append in flight.
   ASSERT_EQ(bank->Run({{"alice", "0"}}).value().decision, Decision::kCommit);
   const uint64_t token = 7;
-  // [standby]
   CoordinatorOptions options;
   options.epoch = token;  // lease.fencing_token().value
   const std::unique_ptr<Coordinator> standby =
       Coordinator::Open(executor.get(), &net, bank_log.get(), "bank", options)
           .value();
   Route("bank", standby.get());
-  // [/standby]
 
   // The previous coordinator is still running, but cannot log a commit.
   Route("bank", bank.get());
