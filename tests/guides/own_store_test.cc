@@ -37,7 +37,6 @@ class EmptyTable {
   trivet::TempDir folder_;
 };
 
-// [suite]
 class TableRegisters final : public trivet::testing::VersionedStoreSubject {
  public:
   TableRegisters() { Restart(); }
@@ -60,7 +59,6 @@ class TableRegisters final : public trivet::testing::VersionedStoreSubject {
 using trivet::testing::VersionedStoreSuite;
 TRIVET_TEST_CONFORMANCE(Table, VersionedStoreSuite,
                         [] { return std::make_unique<TableRegisters>(); });
-// [/suite]
 
 class TableLocks final : public trivet::testing::LockBackendSubject {
  public:
