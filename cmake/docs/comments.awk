@@ -1,18 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Doxygen's input filter. The headers have plain "//" comments; this turns them
-# into Doxygen's, and keeps indented examples and diagrams verbatim. A class
-# without a comment gets the overview of its file, if that names it.
+# into Doxygen's, and keeps indented examples and diagrams verbatim. A file's
+# overview also goes to the class that it begins with, as in "Node: ...", and
+# comes before that class's own comment.
 
 function escaped(text) {
   gsub(/[\\@<>#%&"]/, "\\\\&", text)
   return text
 }
 
-function emit(line) {
-  print line
-  if (in_overview) overview = overview line "\n"
-}
+function emit(line) { comment = comment line "\n" }
 
 function end_verbatim() {
   if (verbatim) emit("@endverbatim")
@@ -21,22 +19,24 @@ function end_verbatim() {
 
 function end_comment() {
   end_verbatim()
-  if (in_comment) print "*/"
-  in_comment = in_overview = 0
+  if (in_overview) overview = comment
+  if (comment != "") printf "/**%s\n%s*/\n", in_overview ? " @file" : "", comment
+  comment = ""
+  in_overview = 0
 }
 
 /SPDX-License-Identifier/ {
-  print "namespace std {}\n/** @file"
-  in_comment = in_overview = 1
+  print "namespace std {}"
+  in_overview = 1
   next
 }
 
-# Drop the inline namespace, other libraries' types, and section markers.
-/^inline namespace|^struct [a-z_0-9]+;|\/\/ namespace v[0-9]|^ *\/\/ (---|NOLINT|lib.*own name)/ { next }
+# Drop the inline namespace, section markers, and declarations of types that
+# are defined elsewhere.
+/^inline namespace|\/\/ namespace v[0-9]|^ *\/\/ (---|NOLINT|lib.*own name)/ { next }
+/^(class|struct) [A-Za-z_0-9]+;/ { next }
 
 sub(/^ *\/\/ ?/, "") {
-  if (!in_comment) print "/**"
-  in_comment = 1
   if (/^  / && !verbatim) {
     emit("@verbatim")
     verbatim = 1
@@ -46,9 +46,16 @@ sub(/^ *\/\/ ?/, "") {
   next
 }
 
-/^(class|struct) .*[^;]$/ && !in_comment && previous !~ /^template/ {
+/^(class|struct) / && previous !~ /^template/ {
   name = $2 == "TRIVET_EXPORT" ? $3 : $2
-  if (index(overview, name) > 0) printf "/**%s*/\n", overview
+  if (overview ~ "^\n" name "[: ]") comment = overview "\n" comment
+  if (comment == "" && overview ~ "^\n[A-Za-z]+ and " name ":") comment = overview
+}
+
+# A comment behind the opening brace describes the struct, not its first field.
+/^ *struct / && match($0, /[{]  \/\/ /) {
+  emit(escaped(substr($0, RSTART + RLENGTH)))
+  $0 = substr($0, 1, RSTART)
 }
 
 {
