@@ -226,6 +226,8 @@ docs() {
   deps doxygen mkdocs mkdocs-material
   mkdocs build --strict --config-file cmake/docs/mkdocs.yml
   doxygen cmake/docs/Doxyfile
+  awk -f cmake/docs/overviews.awk build/docs/api/annotated.html >&2 ||
+    fail "docs: the API reference is incomplete"
   say "the site is build/docs; its search needs a server, such as: python3 -m http.server -b 127.0.0.1"
 }
 

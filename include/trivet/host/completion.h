@@ -32,6 +32,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// The type of kFuture, which makes an asynchronous call return a std::future.
 struct FutureToken {
   using IsCompletionToken = void;
 

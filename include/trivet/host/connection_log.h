@@ -19,6 +19,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// A connection that was made or lost, or a server that was changed or skipped.
 struct ConnectionEvent {
   enum class Kind {
     kConnected,      // For the first time, or to the same server as before.

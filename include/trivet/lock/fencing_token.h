@@ -104,6 +104,7 @@ class TRIVET_EXPORT FencingGate {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
+// Lets a FencingToken be the key of an unordered container.
 template <>
 struct std::hash<trivet::FencingToken> {
   size_t operator()(trivet::FencingToken token) const noexcept {

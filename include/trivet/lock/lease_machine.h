@@ -72,6 +72,7 @@ TRIVET_EXPORT std::string_view ToString(LeaseState state);
 class TRIVET_EXPORT LeaseMachine {
  public:
   // --- Events ----------------------------------------------------------------
+  // The client asks for the lock.
   struct Started {  // REQUIRES: is the first event, and occurs once.
     MonotonicTime give_up_at;
     bool wait = true;                   // If false, makes one attempt only.
@@ -80,30 +81,37 @@ class TRIVET_EXPORT LeaseMachine {
   };
   struct Cancelled {};         // Stops acquiring; keeps a held lease.
   struct ReleaseRequested {};  // Stops acquiring, or releases.
+  // Time has passed. Deliver it at NextWakeup().
   struct Ticked {};
+  // The backend's reply to Acquire.
   struct Acquired {
     uint64_t request;
     absl::StatusOr<std::optional<LeaseGrant>> reply;
   };
+  // The backend's reply to Renew.
   struct Renewed {
     uint64_t request;
     absl::StatusOr<std::optional<LeaseGrant>> reply;
   };
+  // The backend's reply to Release.
   struct Released {
     uint64_t request;
     absl::StatusOr<bool> reply;
   };
+  // AwaitRelease has completed, so the lock may be free.
   struct MaybeFreed {};
   using Event = std::variant<Started, Cancelled, ReleaseRequested, Ticked,
                              Acquired, Renewed, Released, MaybeFreed>;
 
   // --- Effects ---------------------------------------------------------------
   enum class Method { kAcquire, kRenew, kRelease, kAwaitRelease };
+  // A call of the backend to make. Its reply must carry `id`.
   struct Request {
     uint64_t id;
     Method method;
     MonotonicTime deadline;  // The deadline to pass to the backend.
   };
+  // What the driver must do after a step.
   struct Effects {
     std::vector<Request> requests;      // Pass to the backend.
     std::optional<LeaseState> entered;  // The new state, if it changed.

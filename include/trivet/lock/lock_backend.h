@@ -60,6 +60,7 @@ struct LeaseKey {
   std::string owner;
 };
 
+// A lease that a backend has granted or renewed.
 struct LeaseGrant {
   FencingToken token;          // As reliable as Traits().fence states.
   absl::Duration granted_ttl;  // May exceed the requested ttl.
@@ -79,6 +80,7 @@ struct LeaseHolder {
   std::string foreign_name = {};
 };
 
+// A held lock and its holder, from LockBackend::ListHeld.
 struct HeldLease {
   std::string lock;
   LeaseHolder holder;

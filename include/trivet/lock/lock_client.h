@@ -149,6 +149,7 @@ class TRIVET_EXPORT Lease {
   std::shared_ptr<Session> session_;
 };
 
+// The timing of a client's leases, its required fence and its observer.
 struct LockClientOptions {
   LeaseOptions lease;
 

@@ -103,6 +103,8 @@ class TRIVET_EXPORT BoundedLoad {
   std::deque<std::string> ids_;  // By counter. A deque keeps addresses stable.
 };
 
+// One unit of work, which counts toward its node's load until Finish.
+//
 // Move-only. Do not finish a moved-from Unit or call its id().
 //
 // node() is an index into the ring that was current at Assign. The result of

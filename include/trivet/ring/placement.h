@@ -30,6 +30,7 @@ TRIVET_NAMESPACE_BEGIN
 // A position on the circle. Arithmetic wraps.
 using Token = uint64_t;
 
+// A member of a ring.
 struct RingNode {
   // Determines the node's points, and must be unique within a ring. 1 to 255
   // arbitrary bytes, compared and hashed without normalisation.
@@ -135,6 +136,7 @@ enum class KeyHash {
   kOneAtATime,
 };
 
+// How a ring places nodes and keys. All processes must use the same options.
 struct HashRingOptions {
   Placement placement = Placement::kTrivet;
 

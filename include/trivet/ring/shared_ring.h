@@ -72,6 +72,7 @@ class TRIVET_EXPORT SharedRing {
   const std::atomic<uint64_t>* version_;  // In impl_; incremented by Update.
 };
 
+// Gives one thread the current ring without a lock.
 class SharedRing::Reader {
  public:
   explicit Reader(const SharedRing& shared)

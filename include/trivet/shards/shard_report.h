@@ -21,6 +21,7 @@ TRIVET_NAMESPACE_BEGIN
 
 // A summary of the table.
 struct ShardReport {
+  // A node, and the number of shards that it has and leads.
   struct Member {
     std::string id;
     uint32_t weight = 0;
@@ -29,6 +30,7 @@ struct ShardReport {
     size_t leads = 0;
     std::string zone = {};  // Empty if it has published none.
   };
+  // A shard that is moving between two nodes.
   struct Move {
     ShardId shard = 0;
     std::string from;
@@ -89,6 +91,7 @@ struct ShardHostError {
   absl::Status status;
 };
 
+// A node's shards and its calls of the host, for monitoring.
 struct ShardCounters {
   // The node's copies in the table, and those of them that it leads.
   size_t copies = 0;

@@ -56,6 +56,7 @@ struct FaultFilter {
 using ScriptSink =
     std::function<void(const std::string& script, std::string_view text)>;
 
+// The seed of one simulation run, and what to suppress and record in it.
 struct TRIVET_EXPORT HistoryOptions {
   uint64_t seed = 0;
   FaultFilter faults;

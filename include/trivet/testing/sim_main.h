@@ -65,6 +65,7 @@ struct TRIVET_EXPORT Scenario {
 // Deliberate bugs that prove that the checkers work. `--bug NAME` activates
 // one, and succeeds if some history fails with the bug and passes without it.
 struct TRIVET_EXPORT PlantedBugs {
+  // One planted bug, and where to search for it.
   struct Bug {
     std::string name;
     std::string scenario;        // The scenario to search in.

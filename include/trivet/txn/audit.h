@@ -30,6 +30,8 @@ struct CommitStatement {
   uint64_t acknowledged = 0;              // The number of all other commits.
 };
 
+// What Resource::Audit compares with its markers.
+//
 // Its numbers are those of one coordinator.
 struct AuditRequest {
   TxnNumber horizon;  // The coordinator's.
@@ -45,6 +47,7 @@ struct AuditRequest {
   std::optional<TxnNumber> last_commit;
 };
 
+// What Resource::Audit has found.
 struct AuditResult {
   // False if the statement is older than the data, and so proves nothing.
   bool is_conclusive = false;

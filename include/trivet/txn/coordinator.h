@@ -51,6 +51,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// The time-out and the request key of one transaction.
 struct RunOptions {
   // Overrides CoordinatorOptions::prepare_timeout for this transaction.
   std::optional<absl::Duration> prepare_timeout;

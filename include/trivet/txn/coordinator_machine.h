@@ -60,6 +60,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// A coordinator's epoch, time-outs and limits.
 struct TRIVET_EXPORT CoordinatorOptions {
   // The epoch at which to claim the log. nullopt means the last epoch plus one.
   // If several processes share the log, pass the value of a lease's fencing
@@ -93,6 +94,7 @@ class TRIVET_EXPORT CoordinatorMachine {
   };
 
   // --- Events ---------------------------------------------------------------
+  // A caller starts a transaction.
   struct Begun {
     uint64_t call = 0;  // Chosen by the caller; echoed in Finished or Refused.
     MonotonicTime deadline;
@@ -100,11 +102,14 @@ class TRIVET_EXPORT CoordinatorMachine {
     std::string key = {};  // This and the next: see RunOptions.
     bool is_look_up = false;
   };
+  // A caller asks to abort its transaction.
+  //
   // Ignored once all votes are in. Takes time linear in the number of
   // transactions.
   struct AbortRequested {
     uint64_t call = 0;
   };
+  // Releases a recovered commit.
   struct ForgetRequested {  // See Coordinator::Forget.
     TxnNumber number;
   };
@@ -113,6 +118,7 @@ class TRIVET_EXPORT CoordinatorMachine {
                              Appended, Ticked>;
 
   // --- Effects --------------------------------------------------------------
+  // The outcome to report to a caller.
   struct Finished {
     uint64_t call = 0;
     TxnNumber number;
@@ -125,10 +131,12 @@ class TRIVET_EXPORT CoordinatorMachine {
     bool key_has_committed = false;
     Vote::Obstacle obstacle = Vote::kNoObstacle;
   };
+  // A transaction that never began.
   struct Refused {
     uint64_t call = 0;
     absl::Status status;  // Why it never began; see Coordinator::RunAsync.
   };
+  // What the driver must do after a step.
   struct TRIVET_EXPORT Effects : TxnEffects {
     std::vector<Finished> finished;
     std::vector<Refused> refused;

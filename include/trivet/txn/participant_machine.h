@@ -60,6 +60,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// A participant's retry intervals and limits.
 struct TRIVET_EXPORT ParticipantOptions {
   // Bounds of the backoff for asking a coordinator for a decision or a horizon.
   absl::Duration inquire_min = absl::Milliseconds(500);
@@ -95,6 +96,7 @@ class TRIVET_EXPORT ParticipantMachine {
     TxnKey txn;
     absl::Status status;
   };
+  // The host answered Audit.
   struct Audited {
     PeerId coordinator{};
     absl::StatusOr<AuditResult> result;
@@ -117,21 +119,25 @@ class TRIVET_EXPORT ParticipantMachine {
                    ForgetRequested, Appended, Ticked>;
 
   // --- Effects --------------------------------------------------------------
+  // A call of Resource::Prepare to make.
   struct Prepare {
     TxnKey txn;
     std::string work;
     std::string key = {};     // If not empty, see Resource::PrepareOnce.
     bool is_look_up = false;  // Run no work; see RunOptions.
   };
+  // A call of Resource::Apply to make.
   struct Apply {
     TxnKey txn;
     Decision decision = Decision::kAbort;
     std::string work;  // As prepared; empty when aborting an unknown id.
   };
+  // A call of Resource::Audit to make.
   struct Audit {  // Only with RoleIdentity::has_markers.
     PeerId coordinator{};
     AuditRequest request;
   };
+  // What the driver must do after a step.
   struct TRIVET_EXPORT Effects : TxnEffects {
     std::vector<Prepare> prepares;   // See Resource::Prepare.
     std::vector<Apply> applies;      // See Resource::Apply.

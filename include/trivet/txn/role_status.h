@@ -20,6 +20,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// A branch that a role has not finished, with its age and last error.
 struct UnfinishedBranch {
   enum State {
     kInDoubt,         // The participant voted yes and awaits the decision.

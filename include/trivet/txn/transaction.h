@@ -80,6 +80,7 @@ struct Branch {
   std::string work;
 };
 
+// A resource's answer to Prepare.
 struct Vote {
   enum Kind {
     kYes,       // Prepared: will commit or abort on demand, even after a crash.
@@ -160,6 +161,7 @@ struct TRIVET_EXPORT Outcome {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
+// Lets a TxnId be the key of an unordered container.
 template <>
 struct std::hash<trivet::TxnId> {
   std::size_t operator()(const trivet::TxnId& id) const {

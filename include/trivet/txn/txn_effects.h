@@ -81,6 +81,7 @@ struct Appended {
   absl::StatusOr<LogIndex> index;
 };
 
+// Time has passed. Deliver it at NextWakeup().
 struct Ticked {};
 
 // --- Effects of both roles ---------------------------------------------------
@@ -93,11 +94,13 @@ struct LogWrite {
   TxnRecord record;
 };
 
+// A message to send.
 struct Outgoing {
   PeerId to{};
   TxnMessage message;
 };
 
+// The effects that both machines have: what to write, send and trim.
 struct TRIVET_EXPORT TxnEffects {
   std::vector<LogWrite> writes;
   std::vector<Outgoing> messages;

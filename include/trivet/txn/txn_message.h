@@ -108,6 +108,7 @@ struct HorizonRequest {
   // this one have been issued.
   std::optional<TxnNumber> seen = std::nullopt;
 };
+// Announces a coordinator's horizon, with a statement if one was requested.
 struct HorizonNotice {
   PeerId coordinator{};
   TxnNumber horizon;

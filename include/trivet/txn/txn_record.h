@@ -54,6 +54,8 @@ TRIVET_NAMESPACE_BEGIN
 struct LogIdentity {
   std::string id;
 };
+// The coordinator's decision to commit. The transaction has committed once this
+// record is durable.
 struct CommitDecided {
   TxnKey txn;
   std::vector<PeerId> yes_voters;
@@ -61,12 +63,15 @@ struct CommitDecided {
   // record stores how many commits each participant has had.
   std::vector<uint64_t> counts = {};
 };
+// Every yes-voter has acknowledged the commit, so the coordinator may drop it.
 struct Ended {
   TxnKey txn;
 };
+// The host has forgotten a coordinator's commit or a participant's verdict.
 struct Forgotten {
   TxnKey txn;
 };
+// A participant's yes vote, with the work that it must apply.
 struct Prepared {
   TxnKey txn;
   std::string work;
@@ -76,9 +81,11 @@ struct Resolved {  // The coordinator's decision.
   TxnKey txn;
   Decision decision = Decision::kAbort;
 };
+// The participant's resource has applied the decision.
 struct Applied {
   TxnKey txn;
 };
+// A horizon that a coordinator has sent, or that a participant has shown it.
 struct HorizonPassed {
   PeerId coordinator{};
   TxnNumber horizon;

@@ -79,6 +79,7 @@ class TRIVET_EXPORT HeldLock {
   internal::StopState& stop_;
 };
 
+// The holder's name, the timing of leases, and a log of connections.
 struct LocksOptions {
   std::string owner;  // Shown to other clients. Empty: "HOST:PID".
   LockClientOptions client;

@@ -56,10 +56,12 @@ class TRIVET_EXPORT DatabaseBranch {
 // describe one that can neither prepare nor decide. Thread-safe.
 class TRIVET_EXPORT Database {
  public:
+  // A branch that awaits its decision. `age` is unset if it is unknown.
   struct PreparedBranch {
     TxnId id;
     std::optional<absl::Duration> age;
   };
+  // A stored decision.
   struct DecisionRow {
     TxnId id;
     std::optional<std::string> parts;  // nullopt records an abort.

@@ -35,6 +35,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// The timing of recovery.
 struct DatabasesOptions {
   // Recovery runs at the start and then this often, at least 1 ms apart. If
   // infinite, there is no thread and you call Recover.
@@ -54,6 +55,7 @@ struct LostBranch {
 
 // What the latest recovery could not finish.
 struct DatabasesStatus {
+  // A branch that recovery could not finish, with the cause.
   struct UnfinishedBranch {
     enum State {
       kInDoubt,    // It is prepared, and its decision cannot be read.
@@ -74,6 +76,7 @@ struct DatabasesStatus {
   std::vector<UnfinishedBranch> unfinished;
 };
 
+// Totals since the Databases was created.
 struct DatabaseCounters {
   uint64_t commits = 0;
   uint64_t aborts = 0;

@@ -77,6 +77,7 @@ struct RoleNetwork {
   }
 };
 
+// Where a role's lease and log are, and the timing of its election.
 struct ElectedOptions {
   // Where the lease and the log are:
   //   postgres://..., etcd://...  both; for candidates on any machines

@@ -52,6 +52,7 @@ namespace internal {
 class FileLogFactory;
 }  // namespace internal
 
+// The sizes of a log's files and records.
 struct FileLogOptions {
   // The size of a segment file in bytes: a multiple of 4096, from 4 KiB to 1
   // GiB. Each segment is filled with zeros before use. May differ from run to

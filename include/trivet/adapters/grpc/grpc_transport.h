@@ -51,6 +51,8 @@ struct TlsFiles {
   std::string key;
 };
 
+// A transport's addresses, TLS and limits.
+//
 // An address is "HOST:PORT", "[IPV6]:PORT" or "unix:PATH".
 struct GrpcTransportOptions {
   // Port 0 picks a free one. Empty: no server of its own; see AddTo.
@@ -102,6 +104,8 @@ struct GrpcPeerState {
   std::string last_error;
 };
 
+// Totals since the transport was created.
+//
 // All but `received` count dropped envelopes.
 struct GrpcTransportCounters {
   uint64_t received = 0;

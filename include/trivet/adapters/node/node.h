@@ -42,6 +42,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// A node's logs, network and threads.
 struct NodeOptions {
   // Each role's log is in DIRECTORY/ROLE. Not needed if you supply all logs.
   std::string directory;

@@ -30,6 +30,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// The concurrency, time-outs and key retention of a PostgresResource.
 struct PostgresResourceOptions {
   // How many branches run your function at once, 1 to 256. With 1, all
   // participants lock rows in the coordinator's order, which avoids deadlocks

@@ -56,6 +56,8 @@ struct ElectedMetricSource {
   std::function<TxnCounters()> counters;
 };
 
+// The objects whose metrics NewTxnMetrics exports.
+//
 // The keys become the values of the label "name".
 struct TxnMetricSources {
   std::map<std::string, const Coordinator*> coordinators;

@@ -16,6 +16,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// The keys that sign a request.
 struct S3Credentials {
   std::string access_key_id;
   std::string secret_access_key;

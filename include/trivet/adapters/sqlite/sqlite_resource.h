@@ -32,6 +32,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// The schema, the three functions and the settings of a SqliteResource.
 struct SqliteResourceOptions {
   using Finish = std::function<void(SqlSession& sql, const std::string& work)>;
 

@@ -33,6 +33,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// The size of the thread pool.
 struct ThreadExecutorOptions {
   int threads = 2;  // Workers, 1 to 1024. Timers use one more thread.
 };

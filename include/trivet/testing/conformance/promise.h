@@ -54,12 +54,15 @@ struct TRIVET_EXPORT Finding {
   }
 };
 
+// One named test of a conformance suite.
 template <typename Subject>
 struct Promise {
   std::string_view name;
   Finding (*check)(Subject& subject);
 };
 
+// A promise that a subject is known to break, and why. The promise must then
+// fail.
 struct ExpectedFailure {
   std::string promise;
   std::string reason;
@@ -80,6 +83,7 @@ Finding TryPromise(const Promise<Subject>& promise,
   return promise.check(*subject);
 }
 
+// A promise's name and its result, from TryAll.
 struct TriedPromise {
   std::string_view name;
   Finding finding;
