@@ -2,12 +2,12 @@
 
 #include "src/ring/key_hash.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
 
 #include "src/ring/crc32.h"
+#include "src/ring/fnv.h"
 #include "src/ring/instruction_set.h"
 #include "src/ring/md5.h"
 #include "trivet/ring/placement.h"
@@ -17,56 +17,6 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 namespace {
-
-uint32_t SignExtended(char byte) {
-  return static_cast<uint32_t>(int32_t{static_cast<signed char>(byte)});
-}
-
-// Fowler, Noll and Vo. The programs keep the low half of the 64-bit variants,
-// which depends only on the low halves of their constants.
-template <uint32_t Start, uint32_t Prime, bool XorsFirst>
-struct Fnv {
-  static uint32_t Step(uint32_t state, char byte) {
-    return XorsFirst ? (state ^ SignExtended(byte)) * Prime
-                     : (state * Prime) ^ SignExtended(byte);
-  }
-
-  static uint32_t Of(std::string_view key, uint32_t state = Start) {
-    size_t at = 0;
-    for (; at + 4 <= key.size(); at += 4) {
-      state = Step(Step(state, key[at]), key[at + 1]);
-      state = Step(Step(state, key[at + 2]), key[at + 3]);
-    }
-    for (; at < key.size(); ++at) state = Step(state, key[at]);
-    return state;
-  }
-
-  // Each step waits for a multiplication, so four keys take little longer than
-  // one.
-  static void OfEach(const std::string_view* keys, size_t count,
-                     uint32_t* words) {
-    for (; count >= 4; count -= 4, keys += 4, words += 4) {
-      const size_t common = std::min(
-          {keys[0].size(), keys[1].size(), keys[2].size(), keys[3].size()});
-      uint32_t states[4] = {Start, Start, Start, Start};
-      for (size_t at = 0; at < common; ++at) {
-        states[0] = Step(states[0], keys[0][at]);
-        states[1] = Step(states[1], keys[1][at]);
-        states[2] = Step(states[2], keys[2][at]);
-        states[3] = Step(states[3], keys[3][at]);
-      }
-      words[0] = Of(keys[0].substr(common), states[0]);
-      words[1] = Of(keys[1].substr(common), states[1]);
-      words[2] = Of(keys[2].substr(common), states[2]);
-      words[3] = Of(keys[3].substr(common), states[3]);
-    }
-    for (size_t i = 0; i < count; ++i) words[i] = Of(keys[i]);
-  }
-};
-template <bool XorsFirst>
-using Fnv64 = Fnv<0x84222325, 0x1b3, XorsFirst>;
-template <bool XorsFirst>
-using Fnv32 = Fnv<0x811c9dc5, 0x1000193, XorsFirst>;
 
 uint32_t LittleEndianWord(std::string_view bytes) {
   uint32_t word = 0;

@@ -19,6 +19,7 @@
 
 #include "absl/status/status.h"
 #include "src/ring/compatible_placement.h"
+#include "src/ring/fnv.h"
 #include "src/ring/members.h"
 #include "src/ring/rep_pool.h"
 #include "src/ring/token.h"
@@ -44,10 +45,12 @@ struct HashRing::Rep {
   absl::Status FillCompatible(const internal::Members& members);
 
   Token TokenOf(std::string_view key) const {
-    return options.placement == Placement::kTrivet
-               ? hash.OfKey(key)
-               : internal::CompatibleTokenOf(options.placement, key,
-                                             options.key_hash);
+    if (options.placement == Placement::kTrivet) return hash.OfKey(key);
+    // twemproxy's default is cheap enough for three calls to show.
+    if (options.key_hash == KeyHash::kFnv1a64)
+      return internal::Widened(internal::Fnv64<true>::Of(key));
+    return internal::CompatibleTokenOf(options.placement, key,
+                                       options.key_hash);
   }
 
   // Whether tokens are UnkeyedTokenOf, and owners have 16 bits.
