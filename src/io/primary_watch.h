@@ -4,7 +4,7 @@
 //
 // A server that accepts writes proves little: a former primary forgets its
 // demotion when it restarts, and a copy may take over an address. So each new
-// connection also looks at the other listed servers, and once a minute all
+// connection also looks at the other listed servers, and every 10 s all
 // addresses are looked at again, in the background. A server that is silent for
 // 1 s is left out.
 //
@@ -61,7 +61,7 @@ class TRIVET_EXPORT PrimaryWatch {
   };
   using Probes = std::vector<Probe>;
 
-  static constexpr absl::Duration kRecheckEvery = absl::Minutes(1);
+  static constexpr absl::Duration kRecheckEvery = absl::Seconds(10);
 
   // `way_back` says how to use a former primary on purpose. Watches with the
   // same `servers`, if not empty, share the latest generation that any has
