@@ -100,6 +100,18 @@ TEST_F(CasTakeoverTest, ARestoreRestartsTheWatch) {
   EXPECT_NE(Try(waiter, "b"), 0U);
 }
 
+TEST_F(CasTakeoverTest, ARestoredFreeRegisterComesBackAsHeldForOneTtl) {
+  store.Put(lock_key, internal::EncodeCasRegister({}));
+  const VersionedValue backup = store.Now(lock_key);
+  ASSERT_NE(Try(holder, "a"), 0U);
+  ASSERT_EQ(Try(waiter, "b"), 0U);
+  store.Replace(lock_key, backup);
+  EXPECT_EQ(Try(waiter, "b"), 0U);
+  EXPECT_EQ(TryInNewProcess(), 0U);
+  executor.AdvanceBy(kTtl);
+  EXPECT_NE(Try(waiter, "b"), 0U);
+}
+
 TEST_F(CasTakeoverTest, AnotherLeaseAtTheSameVersionRestartsEveryWatch) {
   ASSERT_NE(Try(holder, "a"), 0U);
   ASSERT_EQ(Try(waiter, "b"), 0U);

@@ -26,7 +26,8 @@
 // Delete a lock's register, "trivet/lock/NAME", only while it is free.
 // Otherwise a process that has lately seen it held recreates it as held for one
 // ttl, but any other gets the lock at once. Tokens still rise if the store's
-// versions do, as in etcd, PostgreSQL and SQLite.
+// versions do, as in etcd, PostgreSQL and SQLite. A free register that has gone
+// back to an earlier version is treated like a deleted one.
 //
 // A register that holds anything but a trivet lease is never overwritten.
 // Requests for that lock fail with kDataLoss, or with kUnimplemented if a newer

@@ -119,7 +119,8 @@ class CasLockBackend::Impl
   void Read(const CallPtr& call);
   void OnRead(const CallPtr& call, uint64_t read,
               const absl::StatusOr<VersionedValue>& content);
-  void Create(const CallPtr& call);
+  CasRegister ErasedHolder(const Call& call, uint64_t version);
+  void Create(const CallPtr& call, uint64_t replaced, const CasRegister& first);
   void ReadNote(const CallPtr& call, const Seen& seen);
   void OnNote(const CallPtr& call, const Seen& seen, const std::string& clock,
               const VersionedValue& content);
@@ -222,7 +223,12 @@ void CasLockBackend::Impl::OnRead(
     return Write(call, version, *lease);
   }
   const bool acquires = call->method == Method::kAcquire;
-  if (version == 0) return acquires ? Create(call) : Finish(call, std::nullopt);
+  if (acquires && lease->IsFree()) {
+    // A grant at version 0 would have the token 1, also after a deletion.
+    const CasRegister erased = ErasedHolder(*call, version);
+    if (version == 0 || !erased.IsFree()) return Create(call, version, erased);
+  }
+  if (version == 0) return Finish(call, std::nullopt);
   // The ttl of a holder whose record was erased is unknown; the caller's is the
   // best guess.
   if (acquires && lease->lease_id == internal::kDeletedLeaseId &&
@@ -251,24 +257,28 @@ void CasLockBackend::Impl::OnRead(
   ReadNote(call, {version, *std::move(lease), now});
 }
 
-// A grant at version 0 would have the token 1, also after a deletion. A
-// register that was lately seen held comes back as held. A job's mark does not:
-// it excludes nothing, and would block its name for days.
-void CasLockBackend::Impl::Create(const CallPtr& call) {
+// A register that was lately seen held comes back as held if it was deleted, or
+// has gone back to an earlier `version`. A job's mark does not: it excludes
+// nothing, and would block its name for days.
+CasRegister CasLockBackend::Impl::ErasedHolder(const Call& call,
+                                               uint64_t version) {
   const MonotonicTime now = executor_->Now();
-  CasRegister first;
-  if (!internal::IsMarkName(call->key.lock)) {
-    const internal::MutexLock lock(&mu_);
-    const CasWatch* const watch = watches_.Find(call->store_key);
-    if (watch != nullptr && !watch->lease_id.empty() &&
-        now - watch->read_at < watch->ttl + kRemembersHolderFor) {
-      first = {internal::kDeletedLeaseId, internal::kDeletedOwner,
-               std::max(watch->ttl, call->ttl), watch->token};
-    }
-  }
+  const internal::MutexLock lock(&mu_);
+  const CasWatch* const watch = watches_.Find(call.store_key);
+  if (watch == nullptr || watch->lease_id.empty() ||
+      version >= watch->version ||
+      now - watch->read_at >= watch->ttl + kRemembersHolderFor ||
+      internal::IsMarkName(call.key.lock))
+    return {};
+  return {internal::kDeletedLeaseId, internal::kDeletedOwner,
+          std::max(watch->ttl, call.ttl), watch->token};
+}
+
+void CasLockBackend::Impl::Create(const CallPtr& call, uint64_t replaced,
+                                  const CasRegister& first) {
   const std::string value = internal::EncodeCasRegister(first);
   store_->CompareAndSet(
-      call->store_key, 0, value,
+      call->store_key, replaced, value,
       WhileOpen([this, call, value](const absl::StatusOr<uint64_t>& version) {
         if (!version.ok()) return OnWriteFailed(call, version.status());
         OnRead(call, ++last_read_, VersionedValue{value, *version});
