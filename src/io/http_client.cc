@@ -136,6 +136,11 @@ class Transfer {
     SetUnlessEmpty(CURLOPT_AWS_SIGV4, request_.sigv4);
     SetUnlessEmpty(CURLOPT_USERNAME, request_.user);
     SetUnlessEmpty(CURLOPT_PASSWORD, request_.password);
+    if (request_.is_cancelled != nullptr) {
+      Set(CURLOPT_XFERINFODATA, this);
+      Set(CURLOPT_XFERINFOFUNCTION, &IsCancelled);
+      Set(CURLOPT_NOPROGRESS, 0L);
+    }
     if (std::string_view(request_.method) == "GET") return;
     Set(CURLOPT_CUSTOMREQUEST, request_.method);
     Set(CURLOPT_POSTFIELDSIZE, static_cast<long>(request_.body.size()));
@@ -155,6 +160,11 @@ class Transfer {
   static int OnConnected(void* self, char*, char*, int, int) {
     ++static_cast<Transfer*>(self)->sends_;
     return CURL_PREREQFUNC_OK;
+  }
+
+  static int IsCancelled(void* self, curl_off_t, curl_off_t, curl_off_t,
+                         curl_off_t) {
+    return *static_cast<Transfer*>(self)->request_.is_cancelled ? 1 : 0;
   }
 
   static size_t OnBody(char* data, size_t, size_t size, void* self) {

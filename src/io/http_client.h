@@ -66,6 +66,9 @@ struct HttpRequest {
   std::string password = {};
 
   absl::Duration body_delay = {};  // Between the headers and the body.
+
+  // If it becomes true, the request fails within a second.
+  const std::atomic<bool>* is_cancelled = nullptr;
 };
 
 struct HttpReply {

@@ -41,6 +41,16 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// What a call that may wait for long needs to know about its Lanes.
+struct LaneSignals {
+  std::atomic<bool> is_closing{false};  // The call should give up.
+
+  // Pending releases of locks. A process that exits waits for them as long as
+  // there is progress, so a mere wait must not count as that.
+  std::atomic<int> releases{0};
+};
+inline thread_local const LaneSignals* signals_of_this_lane = nullptr;
+
 template <typename Session>
 class Lanes : public ForkGuard {
  public:
@@ -56,7 +66,7 @@ class Lanes : public ForkGuard {
   ~Lanes() {
     {
       const PlainLock lock(&mu_);
-      is_closing_ = true;
+      signals_.is_closing = true;
     }
     for (Lane& lane : lanes_) {
       lane.thread.Push([&lane] { lane.session = nullptr; });
@@ -92,6 +102,7 @@ class Lanes : public ForkGuard {
   }
 
   uint64_t progress() const { return progress_.count(); }
+  LaneSignals& signals() { return signals_; }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -135,10 +146,11 @@ class Lanes : public ForkGuard {
   }
 
   absl::Status StartLane(Lane* lane) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    if (is_closing_) return Closing();
+    if (signals_.is_closing) return Closing();
     if (lane->session != nullptr) return absl::OkStatus();
     absl::Status started = lane->thread.Start([this](std::vector<Task>* batch) {
       const ProgressCounter::Scope scope(progress_);
+      signals_of_this_lane = &signals_;
       for (Task& task : *batch) std::move(task)();
     });
     if (started.ok()) lane->session = make_();
@@ -151,7 +163,7 @@ class Lanes : public ForkGuard {
     return [this, lane, outages = lane->outages.load(), queued = Clock::now(),
             call = std::move(call), done = std::move(done)]() mutable {
       auto result = [&]() -> decltype(call(*lane->session)) {
-        if (is_closing_) return Closing();
+        if (signals_.is_closing) return Closing();
         if (outages != lane->outages) return lane->outage;
         if (absl::FromChrono(Clock::now() - queued) > wait_max_)
           return TooSlow();
@@ -172,7 +184,7 @@ class Lanes : public ForkGuard {
   const size_t count_;  // Of the ordinary lanes, and of the spare ones.
   ProgressCounter progress_;
   PlainMutex mu_;  // Orders each Push before the destructor's.
-  std::atomic<bool> is_closing_{false};
+  LaneSignals signals_;
   std::vector<Lane> lanes_;
 };
 

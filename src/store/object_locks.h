@@ -93,7 +93,13 @@ class ObjectLocks final : public Backend {
   void Release(const LeaseKey& key, MonotonicTime deadline,
                LockBackend::Done<bool> done) override {
     if (lanes_.IsForked()) return std::move(done)(lanes_.CheckNotForked());
-    leases_.Release(key, deadline, std::move(done));
+    ++lanes_.signals().releases;
+    leases_.Release(
+        key, deadline,
+        [this, done = std::move(done)](absl::StatusOr<bool> reply) mutable {
+          --lanes_.signals().releases;
+          std::move(done)(std::move(reply));
+        });
   }
 
   void Inspect(const LeaseKey& key, MonotonicTime deadline,

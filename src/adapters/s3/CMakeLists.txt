@@ -2,7 +2,7 @@
 trivet_library(
   NAME s3
   SOURCES aws_credentials.cc aws_profile.cc s3_probe.cc s3_requests.cc
-          s3_settings.cc s3_store.cc
+          s3_settings.cc s3_store.cc shell_output.cc
   PRIVATE_LIBRARIES io http_store
   HEADERS adapters/s3
   PUBLIC_DEPS trivet::lock

@@ -2,17 +2,10 @@
 
 #include "src/adapters/s3/aws_credentials.h"
 
-#include <fcntl.h>
-#include <spawn.h>
 #include <sys/poll.h>
-#include <sys/types.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
-#include <csignal>
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -23,6 +16,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -31,6 +25,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/adapters/s3/aws_profile.h"
+#include "src/adapters/s3/shell_output.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/progress_counter.h"
 #include "src/internal/quoted.h"
@@ -39,6 +34,7 @@
 #include "src/io/credentials.h"
 #include "src/io/http_client.h"
 #include "src/io/poll_loop.h"
+#include "src/store/lanes.h"
 #include "src/store/object_session.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -55,7 +51,8 @@ struct Fetched {
   S3Credentials credentials;
   absl::Duration lifetime;
 };
-using Fetch = std::function<absl::StatusOr<Fetched>()>;
+using Flag = std::atomic<bool>;
+using Fetch = std::function<absl::StatusOr<Fetched>(const Flag& is_cancelled)>;
 
 // Returns the string `name` of a flat reply in JSON or XML, or "".
 std::string FieldOf(const std::string& text, const std::string& name) {
@@ -87,7 +84,9 @@ absl::StatusOr<Fetched> ParseFetched(const std::string& text, absl::Time now) {
   const std::string expiration = FieldOf(text, "Expiration");
   if (expiration.empty()) return fetched;
   absl::Time end;
-  if (!absl::ParseTime(absl::RFC3339_full, expiration, &end, nullptr))
+  const std::string strict = absl::StrReplaceAll(
+      expiration, {{" UTC", "Z"}, {"UTC", "Z"}, {" +", "+"}, {" ", "T"}});
+  if (!absl::ParseTime(absl::RFC3339_full, strict, &end, nullptr))
     return absl::UnauthenticatedError("its Expiration is " +
                                       Quoted(expiration) + "; use RFC 3339");
   fetched.lifetime = end - (now == absl::InfinitePast() ? absl::Now() : now);
@@ -95,61 +94,32 @@ absl::StatusOr<Fetched> ParseFetched(const std::string& text, absl::Time now) {
 }
 
 absl::StatusOr<Fetched> FetchFrom(
-    const std::shared_ptr<const HttpTarget>& target,
-    const HttpRequest& request) {
+    const std::shared_ptr<const HttpTarget>& target, HttpRequest request,
+    const Flag& is_cancelled) {
+  request.is_cancelled = &is_cancelled;
   const absl::StatusOr<HttpReply> reply = HttpClient(target).Send(request);
   if (!reply.ok()) return reply.status();
   if (reply->status == 200) return ParseFetched(reply->body, reply->date);
   const std::string& body = reply->body;
   const std::string code = FieldOf(body, "Code") + FieldOf(body, "code");
-  const std::string message =
-      FieldOf(body, "Message") + FieldOf(body, "message");
-  const absl::Status error = HttpError(
-      reply->status,
-      absl::CHexEscape(absl::StrCat(code, ": ", message).substr(0, 300)));
+  std::string message = FieldOf(body, "Message") + FieldOf(body, "message");
+  if (body.find_first_of("<{") == std::string::npos)  // It is plain text.
+    message = std::string(absl::StripAsciiWhitespace(body));
+  if (!code.empty()) message = absl::StrCat(code, ": ", message);
+  const absl::Status error =
+      HttpError(reply->status, absl::CHexEscape(message.substr(0, 300)));
   const bool passes = absl::IsUnavailable(error) || code == "Throttling" ||
                       code == "IDPCommunicationError";
   return passes ? absl::UnavailableError(error.message())
                 : absl::UnauthenticatedError(error.message());
 }
 
-absl::StatusOr<Fetched> RunProcess(std::string command) {
-  std::array<int, 2> ends = {};
-  if (pipe2(ends.data(), O_CLOEXEC) != 0)
-    return absl::UnavailableError("cannot create a pipe");
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
-  posix_spawn_file_actions_adddup2(&actions, ends[1], 1);
-  std::string shell = "/bin/sh";
-  std::string flag = "-c";
-  std::array<char*, 4> words = {shell.data(), flag.data(), command.data(),
-                                nullptr};
-  pid_t child = 0;
-  const int error =
-      posix_spawn(&child, words[0], &actions, nullptr, words.data(), environ);
-  posix_spawn_file_actions_destroy(&actions);
-  close(ends[1]);
-  const MonotonicTime end = PollLoop::Now() + 2 * kFetchTimeout;
-  std::string output;
-  std::array<char, 4096> bytes = {};
-  ssize_t got = 1;
-  while (got > 0 && output.size() < 65536 &&
-         PollLoop::Block({ends[0], POLLIN, end})) {
-    got = read(ends[0], bytes.data(), bytes.size());
-    output.append(bytes.data(), static_cast<size_t>(std::max<ssize_t>(got, 0)));
-  }
-  close(ends[0]);
-  if (error != 0) return absl::UnavailableError("cannot start /bin/sh");
-  if (got != 0) kill(child, SIGKILL);
-  int status = 0;  // It stays 0 if the program reaps its children itself.
-  while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
-  }
-  if (got != 0)
-    return absl::UnavailableError("it took over 20 s, or printed over 64 KiB");
-  if (status != 0)
-    return absl::UnauthenticatedError("it failed; run it by hand to see why");
-  return ParseFetched(output, absl::InfinitePast());
+absl::StatusOr<Fetched> RunProcess(const std::string& command,
+                                   const Flag& is_cancelled) {
+  const auto output = ShellOutput(command, 2 * kFetchTimeout, is_cancelled);
+  if (output.ok()) return ParseFetched(*output, absl::InfinitePast());
+  if (!absl::IsUnknown(output.status())) return output.status();
+  return absl::UnauthenticatedError(output.status().message());
 }
 
 // Renews after half of the lifetime, and meanwhile serves what it has.
@@ -157,6 +127,7 @@ class CredentialCache {
  public:
   CredentialCache(std::string source, Fetch fetch)
       : source_(std::move(source)), fetch_(std::move(fetch)) {}
+  ~CredentialCache() { is_cancelled_ = true; }
 
   absl::StatusOr<S3Credentials> Get() {
     const MutexLock lock(&mu_);
@@ -165,14 +136,19 @@ class CredentialCache {
     if (call_ == nullptr && PollLoop::Now() >= fetch_at_) {
       began_ = PollLoop::Now();
       call_ = std::make_unique<Call>("cannot fetch credentials",
-                                     Call::OnDestroy::kWait, fetch_);
+                                     Call::OnDestroy::kWait,
+                                     [this] { return fetch_(is_cancelled_); });
     }
+    const LaneSignals* const lane = signals_of_this_lane;
     // Waiting counts as progress, because the fetch has a time-out of its own.
     while (call_ != nullptr && PollLoop::Now() >= valid_until_ &&
            !call_->result().has_value()) {
+      if (lane != nullptr && lane->is_closing)
+        return absl::UnavailableError("the store is being destroyed");
       PollLoop::Block(
-          {call_->fd(), POLLIN, PollLoop::Now() + absl::Milliseconds(500)});
-      ProgressCounter::AddForThisThread();
+          {call_->fd(), POLLIN, PollLoop::Now() + absl::Milliseconds(100)});
+      if (lane != nullptr && lane->releases == 0)
+        ProgressCounter::AddForThisThread();
     }
     if (call_ != nullptr) Collect();
     if (PollLoop::Now() < valid_until_) return credentials_;
@@ -198,6 +174,7 @@ class CredentialCache {
 
   const std::string source_;
   const Fetch fetch_;
+  Flag is_cancelled_{false};
   absl::Mutex mu_;
   std::unique_ptr<Call> call_ ABSL_GUARDED_BY(mu_);
   S3Credentials credentials_ ABSL_GUARDED_BY(mu_);
@@ -262,13 +239,15 @@ absl::StatusOr<S3CredentialsFunction> WebIdentity(const S3Options& options,
       role.empty() ? "" : "&RoleArn=", PercentEncoded(role),
       "&RoleSessionName=", PercentEncoded(session.empty() ? "trivet" : session),
       "&WebIdentityToken=");
-  return Cached(
-      "the web identity at " + url,
-      [target = *target, form, file]() -> absl::StatusOr<Fetched> {
-        const absl::StatusOr<std::string> token = ReadToken(file);
-        if (!token.ok()) return token.status();
-        return FetchFrom(target, {"POST", "", form + PercentEncoded(*token)});
-      });
+  return Cached("the web identity at " + url,
+                [target = *target, form,
+                 file](const Flag& stop) -> absl::StatusOr<Fetched> {
+                  const absl::StatusOr<std::string> token = ReadToken(file);
+                  if (!token.ok()) return token.status();
+                  return FetchFrom(target,
+                                   {"POST", "", form + PercentEncoded(*token)},
+                                   stop);
+                });
 }
 
 absl::StatusOr<S3CredentialsFunction> Container(const std::string& url) {
@@ -279,14 +258,15 @@ absl::StatusOr<S3CredentialsFunction> Container(const std::string& url) {
       "the container's credentials endpoint",
       [target = *target,
        file = Environment("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"),
-       fixed = Environment(
-           "AWS_CONTAINER_AUTHORIZATION_TOKEN")]() -> absl::StatusOr<Fetched> {
+       fixed = Environment("AWS_CONTAINER_AUTHORIZATION_TOKEN")](
+          const Flag& stop) -> absl::StatusOr<Fetched> {
         const absl::StatusOr<std::string> token =
             file.empty() ? fixed : ReadToken(file);
         if (!token.ok()) return token.status();
         if (token->find_first_of("\r\n") != std::string::npos)
           return absl::UnauthenticatedError("the token has a line break");
-        return FetchFrom(target, {"GET", "", "", {"Authorization: " + *token}});
+        return FetchFrom(target, {"GET", "", "", {"Authorization: " + *token}},
+                         stop);
       });
 }
 
@@ -309,8 +289,9 @@ absl::StatusOr<S3CredentialsFunction> FindTemporaryCredentials(
   }
   if (const std::string command = profile["credential_process"];
       !command.empty())
-    return Cached("credential_process",
-                  [command] { return RunProcess(command); });
+    return Cached("credential_process", [command](const Flag& stop) {
+      return RunProcess(command, stop);
+    });
   if (!reads_environment) return nullptr;
   if (const std::string file = Environment("AWS_WEB_IDENTITY_TOKEN_FILE");
       !file.empty())

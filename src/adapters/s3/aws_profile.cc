@@ -16,6 +16,16 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+namespace {
+
+absl::string_view Unquoted(absl::string_view text) {
+  text = absl::StripAsciiWhitespace(text);
+  const bool is_quoted = text.size() >= 2 && text.front() == text.back() &&
+                         (text[0] == '"' || text[0] == '\'');
+  return is_quoted ? text.substr(1, text.size() - 2) : text;
+}
+
+}  // namespace
 
 absl::StatusOr<AwsProfile> ReadAwsProfile(const char* option,
                                           const std::string& path,
@@ -35,7 +45,7 @@ absl::StatusOr<AwsProfile> ReadAwsProfile(const char* option,
     if (absl::ConsumePrefix(&line, "[")) {
       line = absl::StripAsciiWhitespace(line.substr(0, line.find(']')));
       is_inside = line == name || (absl::ConsumePrefix(&line, "profile ") &&
-                                   absl::StripAsciiWhitespace(line) == name);
+                                   Unquoted(line) == name);
     } else if (is_inside) {
       const std::pair<absl::string_view, absl::string_view> field =
           absl::StrSplit(line, absl::MaxSplits('=', 1));

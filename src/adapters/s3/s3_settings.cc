@@ -101,6 +101,8 @@ absl::Status CheckPlace(const S3Options& options) {
 
 std::string DefaultFile(const char* variable, const char* name) {
   const std::string path = Environment(variable);
+  // No shell expands the variables of a crontab or a manifest.
+  if (absl::StartsWith(path, "~/")) return Environment("HOME") + path.substr(1);
   return path.empty() ? Environment("HOME") + "/.aws/" + name : path;
 }
 
@@ -121,9 +123,13 @@ absl::StatusOr<bool> ChooseLaterSource(S3Options* options, AwsProfile config,
   if (!profile["aws_access_key_id"].empty()) return false;
   const bool has_keys = !config["aws_access_key_id"].empty();
   profile.merge(config);
-  auto function = FindTemporaryCredentials(
-      *options, profile,
-      !is_named && !has_keys && options->profile == "default");
+  // A mistyped profile must not lead to the environment's identity.
+  const bool exists =
+      options->profile == "default" ||
+      std::any_of(profile.begin(), profile.end(),
+                  [](const auto& field) { return !field.second.empty(); });
+  auto function = FindTemporaryCredentials(*options, profile,
+                                           !is_named && !has_keys && exists);
   if (!function.ok()) return function.status();
   if (*function == nullptr && !has_keys) return false;
   options->credentials_function = *std::move(function);
@@ -163,6 +169,13 @@ absl::Status ChooseCredentials(S3Options* options, const AwsProfile& config) {
         ChooseLaterSource(options, uses_default_file ? config : AwsProfile(),
                           has_profile || !uses_default_file);
     if (!found.ok() || *found) return found.status();
+  }
+  if (uses_default_file && options->profile != "default") {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "S3 has no credentials in the profile ", Quoted(options->profile),
+        "; check that name, and its section in ",
+        Quoted(DefaultFile("AWS_CONFIG_FILE", "config"), 512), ": ",
+        loaded.message()));
   }
   return absl::InvalidArgumentError(
       absl::StrCat(uses_default_file && !has_profile

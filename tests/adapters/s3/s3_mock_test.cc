@@ -3,8 +3,11 @@
 // What needs no S3 server: the options, the stored objects, and odd replies.
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <functional>
 #include <regex>
@@ -30,7 +33,9 @@
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/adapters/s3/s3_versioned_store.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
+#include "trivet/lock/lock_backend.h"
 
 namespace trivet {
 namespace s3_mock_test {
@@ -53,7 +58,8 @@ struct S3MockTest : ::testing::Test {
           "AWS_PROFILE", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_ENDPOINT_URL",
           "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL_STS", "AWS_CA_BUNDLE",
           "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_FULL_URI",
-          "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"})
+          "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+          "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"})
       SetVariable(name, "");
     SetVariable("AWS_SHARED_CREDENTIALS_FILE", folder.Sub("credentials"));
     SetVariable("AWS_CONFIG_FILE", folder.Sub("config"));
@@ -473,6 +479,108 @@ TEST_F(S3CredentialsTest, AProfileOfTheConfigurationRunsAProcess) {
   EXPECT_EQ(Loaded(), "cd");
   EXPECT_TRUE(Says(configure("sso_session=x"), Code::kInvalidArgument,
                    {"SSO", "credential_process"}));
+}
+
+TEST_F(S3CredentialsTest, RefusedCredentialsAreFetchedAgain) {
+  state.Update([&] {
+    refusal = HttpAnswer(200, R"({"AccessKeyId":"a","SecretAccessKey":"b"})");
+    to_get = S3Failure(403, "InvalidAccessKeyId");
+  });
+  SetVariable("AWS_CONTAINER_CREDENTIALS_FULL_URI", issuer_url);
+  StoreClient client("s3://locks/app?endpoint=" + endpoint);
+  size_t fetches = 0;
+  Eventually([&] {  // These credentials never expire.
+    EXPECT_TRUE(absl::IsUnauthenticated(client.Get("key").status()));
+    state.Update([&] { fetches = asked.size(); });
+    return fetches > 1;
+  });
+}
+
+TEST_F(S3CredentialsTest, ClosingTheStoreEndsAHungProcessAndItsChildren) {
+  std::ofstream(folder.Sub("config"))
+      << "[default]\ncredential_process = sleep 300 & echo $! >"
+      << folder.Sub("pid") << "; wait";
+  const LeaseKey key = {"job", "lease", "host"};
+  Awaiter<Granted> answer;
+  int pid = 0;
+  {
+    const StoreClient client("s3://locks/app?endpoint=" + endpoint);
+    LockBackend& locks = *client.locks();
+    locks.Acquire(key, absl::Minutes(1), MonotonicTime::InfiniteFuture(),
+                  answer.Done());
+    Eventually(
+        [&] { return !(std::ifstream(folder.Sub("pid")) >> pid).fail(); });
+    Eventually([&] { return locks.Progress() > 0; });
+    // Locks would wait for this release as long as there is progress.
+    locks.Release(key, MonotonicTime::InfiniteFuture(), [](const auto&) {});
+    const uint64_t progress = locks.Progress();
+    LetTimePass(absl::Milliseconds(500));
+    EXPECT_LE(locks.Progress(), progress + 1);
+  }
+  EXPECT_TRUE(absl::IsUnavailable(answer.Wait().status()));
+  Eventually([&] {  // A zombie has no program.
+    return !std::filesystem::exists(absl::StrCat("/proc/", pid, "/exe"));
+  });
+}
+
+TEST_F(S3CredentialsTest, ClosingTheStoreEndsTheWaitForAHungAgent) {
+  std::atomic<bool> is_asked{false};
+  const NonsenseServer agent(
+      1,
+      [&](auto*, int, std::string_view) {
+        is_asked = true;
+        return std::string();
+      },
+      /*hangs_up=*/false);
+  SetVariable("AWS_CONTAINER_CREDENTIALS_FULL_URI",
+              absl::StrCat("http://127.0.0.1:", agent.port()));
+  S3Options given;
+  given.bucket = "locks";
+  given.endpoint = endpoint;
+  auto store = S3VersionedStore::Open(given).value();
+  Awaiter<absl::StatusOr<VersionedValue>> answer;
+  store->Get("key", answer.Done());
+  Eventually([&] { return is_asked.load(); });
+  store = nullptr;
+  EXPECT_TRUE(Says(answer.Wait().status(), Code::kUnavailable, {"destroyed"}));
+}
+
+TEST_F(S3CredentialsTest, ReadsTheFormsThatAmazonsLibrariesRead) {
+  SetVariable("HOME", folder.path());
+  SetVariable("AWS_CONFIG_FILE", "~/config");
+  SetVariable("AWS_PROFILE", "my p");
+  for (const char* const end :
+       {"2999-01-01T00:00:00UTC", "2999-01-01 00:00:00+00:00"}) {
+    std::ofstream(folder.Sub("config"))
+        << "[profile \"my p\"]\ncredential_process = echo '"
+        << R"({"AccessKeyId":"a","SecretAccessKey":"b","Token":"t",)"
+        << R"("SessionToken":"t","Expiration":")" << end << "\"}'";
+    ASSERT_EQ(Complete(), absl::OkStatus());
+    EXPECT_EQ(Loaded(), "abt");
+  }
+}
+
+TEST_F(S3CredentialsTest, OnlyAProfileThatExistsFallsBackOnTheEnvironment) {
+  std::ofstream(folder.Sub("config")) << "[profile prod]\nregion = a\n";
+  SetVariable("AWS_CONTAINER_CREDENTIALS_FULL_URI", issuer_url);
+  SetVariable("AWS_PROFILE", "prd");
+  EXPECT_TRUE(Says(Complete(), Code::kInvalidArgument,
+                   {"the profile \"prd\"", folder.Sub("config")}));
+  SetVariable("AWS_PROFILE", "prod");
+  ASSERT_EQ(Complete(), absl::OkStatus());
+  state.Update([&] { refusal = HttpAnswer(400, "the token is empty\n"); });
+  EXPECT_TRUE(absl::StrContains(Loaded(), "HTTP 400: the token is empty"))
+      << Loaded();
+}
+
+TEST_F(S3CredentialsTest, TheAuthorityComesFromTheEnvironmentOrTheProfile) {
+  options.bucket = "locks";
+  options.region = "a";
+  options.credentials = {"key", "secret"};
+  std::ofstream(folder.Sub("config")) << "[default]\nca_bundle = a.pem\n";
+  EXPECT_EQ(internal::CompleteS3Options(options).value().ca_file, "a.pem");
+  SetVariable("AWS_CA_BUNDLE", "b.pem");
+  EXPECT_EQ(internal::CompleteS3Options(options).value().ca_file, "b.pem");
 }
 
 TEST_F(S3CredentialsTest, AProfilesEndpointCountsOnlyByOption) {
