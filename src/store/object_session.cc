@@ -21,6 +21,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/internal/percent.h"
 #include "src/internal/quoted.h"
@@ -43,6 +44,9 @@ constexpr size_t kKnownMax = 1024;
 
 // How long a request that has worked may be refused before that ends a wait.
 constexpr absl::Duration kRefusalGrace = absl::Minutes(1);
+
+// One check of the Date serves a whole list of ended leases.
+constexpr absl::Duration kDateCheckLasts = absl::Seconds(10);
 
 bool IsLabel(const std::string& text) {
   return !text.empty() && text.front() != '-' && text.back() != '-' &&
@@ -101,11 +105,24 @@ std::string Environment(const char* name) {
 }
 
 absl::StatusOr<VersionedValue> ObjectSession::Get(const std::string& key) {
+  absl::StatusOr<Object> read = Fetch(key);
+  if (!read.ok()) return read.status();
+  const absl::StatusOr<absl::Duration> age = CheckedAge(key, *read);
+  if (!age.ok()) return WithContext(http_.target()->name, age.status());
+  read->content.age = *age;
+  return std::move(read->content);
+}
+
+absl::StatusOr<ObjectSession::Object> ObjectSession::Fetch(
+    const std::string& key) {
   absl::StatusOr<Object> read = Read(key);
+  const auto known = known_.find(key);
+  if (read.ok() && known != known_.end() && !read->essence.empty() &&
+      read->essence == known->second.latest.essence)
+    read->content.version = known->second.latest.content.version;
   if (absl::Status status = Record(key, kRead, read); !status.ok())
     return status;
-  read->content.age = SureAge(read->content);
-  return std::move(read->content);
+  return read;
 }
 
 // The server's times are rounded to seconds. Any age above 0 keeps
@@ -126,33 +143,42 @@ bool ObjectSession::IsExpiredLease(const std::string& key,
   return lease.ok() && !lease->IsFree() && SureAge(content) >= lease->ttl;
 }
 
-// A reverse proxy writes its own Date. If that is wrong, the caller must read
-// again, and then gets no age.
-absl::Status ObjectSession::CheckDate(const std::string& key,
-                                      const Object& before) {
-  const absl::StatusOr<absl::Duration> lead = MeasureDateLead(key, before);
-  if (!lead.ok()) return WithContext(http_.target()->name, lead.status());
-  // The measurement takes time, and both clocks are rounded.
-  if (*lead <= std::max(clock_skew_, absl::Seconds(3))) return absl::OkStatus();
-  http_.target()->has_wrong_date = true;
-  return Conflict({});
+// A reverse proxy writes its own Date, so that alone ends no lease.
+absl::StatusOr<absl::Duration> ObjectSession::CheckedAge(const std::string& key,
+                                                         const Object& object) {
+  if (!IsExpiredLease(key, object.content) ||
+      PollLoop::Now() < trusts_date_until_)
+    return SureAge(object.content);
+  const absl::StatusOr<absl::Duration> lead = MeasureDateLead(key, object);
+  if (absl::IsUnavailable(lead.status())) return lead;
+  // An account that may only read has no other clock than this machine's.
+  const bool is_right = lead.value_or(object.date - absl::Now()) <=
+                        std::max(clock_skew_, kDateError);
+  if (lead.ok() && !is_right) http_.target()->has_wrong_date = true;
+  if (!is_right || absl::IsAborted(lead.status()))
+    return std::min(SureAge(object.content), absl::Nanoseconds(1));
+  if (lead.ok()) trusts_date_until_ = PollLoop::Now() + kDateCheckLasts;
+  return SureAge(object.content);
 }
 
 absl::StatusOr<std::vector<HeldLease>> ObjectSession::ListHeld(
     const std::string& prefix) {
   std::vector<HeldLease> held;
   ListLimit limit;
-  const absl::Status status = VisitLocks(
-      prefix, [&](const std::string& lock, const VersionedValue& content) {
+  const absl::Status status =
+      VisitLocks(prefix, [&](const std::string& lock, const Object& object) {
         if (!absl::StartsWith(lock, prefix)) return absl::OkStatus();
-        const absl::StatusOr<CasRegister> lease = DecodeCasRegister(content);
+        const auto lease = DecodeCasRegister(object.content);
         if (!lease.ok()) return WithContext(Quoted(lock), lease.status());
-        if (lease->IsFree() || SureAge(content) >= lease->ttl)
-          return absl::OkStatus();
+        if (lease->IsFree()) return absl::OkStatus();
+        const auto age = CheckedAge(CasRegisterKey(lock), object);
+        if (!age.ok() || *age >= lease->ttl) return age.status();
         if (!limit.Admit(lock)) return limit.status();
         held.push_back({lock, lease->Holder()});
-        held.back().holder.remaining = std::clamp(
-            lease->ttl - content.age, absl::ZeroDuration(), lease->ttl);
+        const absl::Duration passed =
+            http_.target()->has_wrong_date ? *age : object.content.age;
+        held.back().holder.remaining =
+            std::clamp(lease->ttl - passed, absl::ZeroDuration(), lease->ttl);
         return absl::OkStatus();
       });
   if (!status.ok()) return WithContext(http_.target()->name, status);
@@ -160,9 +186,8 @@ absl::StatusOr<std::vector<HeldLease>> ObjectSession::ListHeld(
 }
 
 absl::StatusOr<absl::Time> ObjectSession::ReadClock(const std::string& key) {
-  const absl::StatusOr<Object> read = Read(key);
-  if (absl::Status status = Record(key, kRead, read); !status.ok())
-    return status;
+  const absl::StatusOr<Object> read = Fetch(key);
+  if (!read.ok()) return read.status();
   if (read->date == absl::InfinitePast() || http_.target()->has_wrong_date)
     return absl::UnimplementedError("the server's replies have no usable Date");
   return read->date;
@@ -175,17 +200,13 @@ absl::StatusOr<uint64_t> ObjectSession::CompareAndSet(
   // A new object may start at the server's time, so that must be recent.
   if (expected_version == 0 || known == known_.end() ||
       known->second.latest.content.version != expected_version) {
-    if (absl::Status read = Record(key, kRead, Read(key)); !read.ok())
-      return read;
+    if (absl::Status read = Fetch(key).status(); !read.ok()) return read;
   }
   const Object& before = known_[key].latest;
   if (before.content.version != expected_version) return Conflict({});
   if (before.date == absl::InfinitePast()) {
     return absl::UnimplementedError(http_.target()->name +
                                     ": the server's replies have no Date");
-  }
-  if (known_[key].is_expired_lease) {
-    if (absl::Status right = CheckDate(key, before); !right.ok()) return right;
   }
   const absl::StatusOr<Object> after = Write(key, before, value);
   const Action action = expected_version == 0 ? kCreate : kUpdate;
@@ -220,7 +241,7 @@ absl::Status ObjectSession::Record(const std::string& key, Action action,
     known.latest.content.version = result->content.version;
     known.latest.handle = result->handle;
     known.latest.date = result->date;
-    known.is_expired_lease = IsExpiredLease(key, result->content);
+    known.latest.essence = result->essence;
     refused_since = MonotonicTime::InfiniteFuture();
     return status;
   }

@@ -48,6 +48,10 @@ std::optional<std::string> LockOfRegister(const std::string& key);
 // Returns "" if the environment has no such variable.
 std::string Environment(const char* name);
 
+// A Date that is this far ahead of another clock may still be right: the
+// comparison takes time, and both clocks are rounded.
+inline constexpr absl::Duration kDateError = absl::Seconds(3);
+
 class ObjectSession {
  public:
   // `clock_skew` is how far the server's clock may jump.
@@ -73,6 +77,10 @@ class ObjectSession {
     VersionedValue content;  // Its age is the difference of the server's times.
     std::string handle;      // What the next write needs, such as an ETag.
     absl::Time date;  // The server's time at the reply, in whole seconds.
+
+    // While this stays the same, and is not empty, no client has written the
+    // register. The object then keeps its version, whatever else has changed.
+    std::string essence;
   };
 
   // An object of version 0, as far as `reply` tells.
@@ -88,13 +96,13 @@ class ObjectSession {
 
   // Calls `visit` for at least those locks whose names start with `prefix`, and
   // stops at the first error.
-  using LockVisitor = absl::FunctionRef<absl::Status(const std::string& lock,
-                                                     const VersionedValue&)>;
+  using LockVisitor =
+      absl::FunctionRef<absl::Status(const std::string& lock, const Object&)>;
   virtual absl::Status VisitLocks(const std::string& prefix,
                                   LockVisitor visit) = 0;
 
   // Returns how far the Date of a reply is ahead of the clock that stamps the
-  // objects. It is called only before a lease is taken because of its age.
+  // objects. It is called only for a lease that has ended by its age.
   virtual absl::StatusOr<absl::Duration> MeasureDateLead(
       const std::string& key, const Object& before) = 0;
 
@@ -106,21 +114,23 @@ class ObjectSession {
   struct Known {
     // Its version and handle, so that a write after a read is one request.
     Object latest;
-    bool is_expired_lease = false;  // By its age.
     // For each action that has worked: since when it is refused, or never.
     std::optional<MonotonicTime> refused_since[kActions];
   };
 
+  absl::StatusOr<Object> Fetch(const std::string& key);
   absl::Duration SureAge(const VersionedValue& content) const;
+  absl::StatusOr<absl::Duration> CheckedAge(const std::string& key,
+                                            const Object& object);
   bool IsExpiredLease(const std::string& key,
                       const VersionedValue& content) const;
-  absl::Status CheckDate(const std::string& key, const Object& before);
   absl::Status Record(const std::string& key, Action action,
                       const absl::StatusOr<Object>& result);
 
   HttpClient http_;
   const absl::Duration clock_skew_;
   std::map<std::string, Known> known_;
+  MonotonicTime trusts_date_until_ = MonotonicTime::InfinitePast();
 };
 
 }  // namespace internal

@@ -20,6 +20,8 @@
 #include "tests/support/fork.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/lock/once_options.h"
 
 namespace trivet {
 
@@ -37,6 +39,24 @@ inline void ExpectDeletionIsSurvived(const std::string& url,
   LetTimePass(absl::Seconds(1));  // S3's first version counts whole seconds.
   erase();
   EXPECT_GT(TokenOf(StoreClient(url).Take("job")), first);
+}
+
+// `clean_up` deletes the objects of free locks, and returns their number.
+inline void ExpectAJobOutlivesACleanUp(const std::string& url,
+                                       absl::FunctionRef<int()> clean_up) {
+  const auto locks = Locks::Open(url).value();
+  const auto run = [&](int day) {
+    OnceOptions options;
+    options.at = absl::UnixEpoch() + day * absl::Hours(24);
+    return locks->RunOncePer(
+        "job", absl::Hours(24), kPatience,
+        [](const HeldLock&) { return absl::OkStatus(); }, options);
+  };
+  for (int day = 1; day <= 4; ++day) {
+    EXPECT_TRUE(run(day).value());
+    EXPECT_GT(clean_up(), 0);
+    EXPECT_FALSE(run(day).value());
+  }
 }
 
 inline void ExpectTakeOverAtTheFirstTry(const std::string& url) {

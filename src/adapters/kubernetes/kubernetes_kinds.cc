@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -70,7 +71,8 @@ CasRegister StoredRegister(const Json& lease) {
 // trivet and client-go both release a Lease like this.
 bool IsReleased(const Json& lease) {
   return TextAt(lease, {"spec", "holderIdentity"}).empty() &&
-         SpecNumber(lease, "leaseDurationSeconds", 0) == 1;
+         SpecNumber(lease, "leaseDurationSeconds", 0) == 1 &&
+         !TextAt(lease, {"spec", "renewTime"}).empty();
 }
 
 std::string HolderIdentity(const CasRegister& lease) {
@@ -179,22 +181,18 @@ void NoteReplacedVersion(Json* object) {
   if (offset > 0) annotations[kOffset] = absl::StrCat(offset);
 }
 
-// The server lists who has last changed each field. A new copy had no holder.
-void BlankIfOverwritten(Json* object) {
+// The server lists which program has last changed each field.
+bool IsOverwrittenLease(const Json& object) {
   const std::string field = absl::StrCat("f:", kRegister);
-  const std::string created =
-      TextAt(*object, {"metadata", "creationTimestamp"});
-  const Json& writers = JsonAt(*object, {"metadata", "managedFields"});
+  const Json& writers = JsonAt(object, {"metadata", "managedFields"});
   const auto has_overwritten = [&](const Json& writer) {
     return TextAt(writer, {"manager"}) != "trivet" &&
-           TextAt(writer, {"time"}) != created &&
            !JsonAt(writer,
                    {"fieldsV1", "f:metadata", "f:annotations", field.c_str()})
                 .is_null();
   };
-  if (IsReleased(*object) && StoredRegister(*object).IsFree() &&
-      std::any_of(writers.begin(), writers.end(), has_overwritten))
-    (*object)["spec"].erase("leaseDurationSeconds");
+  return IsReleased(object) && StoredRegister(object).IsFree() &&
+         std::any_of(writers.begin(), writers.end(), has_overwritten);
 }
 
 bool IsBlankLease(const Json& object) {
@@ -203,19 +201,49 @@ bool IsBlankLease(const Json& object) {
          !IsReleased(object) && StoredRegister(object).IsFree();
 }
 
-// A Lease that was replaced by its manifest looks like one that was never used.
-std::string HolderOfBlankLease(const Json& object, absl::Time now) {
-  const absl::Time created =
-      ParseTimestamp(TextAt(object, {"metadata", "creationTimestamp"}));
-  const bool is_new =
-      Annotation(object, kRegister).empty() &&
-      TextAt(object, {"spec", "renewTime"}).empty() &&
-      (created == absl::InfinitePast() || now < created + absl::Seconds(10));
-  if (is_new) return "";
+// The token is below the next one. Without any, the holder would be shown as a
+// client other than trivet.
+std::string ErasedHolderOf(const Json& object) {
   return EncodeCasRegister(
-      {kDeletedLeaseId, "a holder whose Lease was reset",
+      {kDeletedLeaseId, "a possible holder of a new or reset Lease",
        absl::Seconds(std::max(SpecNumber(object, "leaseDurationSeconds", 0),
-                              kUsualSeconds))});
+                              kUsualSeconds)),
+       VersionOf(object)});
+}
+
+bool HasWrittenRegister(const Json& writer) {
+  const Json& fields = JsonAt(writer, {"fieldsV1"});
+  return fields.contains("f:spec") || fields.contains("f:binaryData") ||
+         absl::StrContains(fields.dump(), "\"f:trivet/");
+}
+
+std::string EssenceOf(const Json& object) {
+  if (TextAt(object, {"spec", "holderIdentity"}).empty()) return "";
+  std::string writes;
+  for (const Json& writer : JsonAt(object, {"metadata", "managedFields"})) {
+    if (HasWrittenRegister(writer))
+      absl::StrAppend(&writes, TextAt(writer, {"manager"}),
+                      TextAt(writer, {"time"}));
+  }
+  if (writes.empty()) return "";
+  return absl::StrCat(writes, TextAt(object, {"metadata", "uid"}),
+                      JsonAt(object, {"spec"}).dump(),
+                      Annotation(object, kRegister));
+}
+
+// The server keeps the entries that an update omits. For a Lease that was
+// created with only a name, it records none until an update brings one.
+void ResetManagedFields(Json* object) {
+  Json& metadata = (*object)["metadata"];
+  if (metadata.erase("managedFields") > 0 ||
+      TextAt(*object, {"kind"}) != LeaseKind().name)
+    return;
+  metadata["managedFields"].push_back(
+      {{"manager", "trivet"},
+       {"operation", "Update"},
+       {"apiVersion", LeaseKind().api_version},
+       {"fieldsType", "FieldsV1"},
+       {"fieldsV1", {{"f:spec", Json::object()}}}});
 }
 
 absl::Time ParseTimestamp(const std::string& text) {

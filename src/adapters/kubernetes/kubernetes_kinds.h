@@ -41,16 +41,28 @@ uint64_t VersionOf(const nlohmann::json& object);
 // Records in `object` the version that the next write replaces.
 void NoteReplacedVersion(nlohmann::json* object);
 
-// Makes a free Lease blank if another program has written its register, as when
-// an old export is applied.
-void BlankIfOverwritten(nlohmann::json* object);
+// Whether `object` is a free Lease whose register another program has written,
+// as when an old export is applied.
+bool IsOverwrittenLease(const nlohmann::json& object);
 
-// Whether `object` is a Lease that shows neither a holder nor a release.
+// Whether `object` is a Lease that shows neither a holder nor a release. One
+// that was replaced by its manifest looks like one that was never used.
 bool IsBlankLease(const nlohmann::json& object);
 
-// Returns the register of a holder that a blank Lease may have had, or "" if
-// the Lease is new. `now` is the server's time.
-std::string HolderOfBlankLease(const nlohmann::json& object, absl::Time now);
+// Returns the register of the holder that either of them may have had.
+std::string ErasedHolderOf(const nlohmann::json& object);
+
+// Whether `writer`, an entry of managedFields, has set more than labels and the
+// annotations of other programs.
+bool HasWrittenRegister(const nlohmann::json& writer);
+
+// Returns a text that changes with each renewal of a held Lease, also if that
+// is undone, but not with its labels or the annotations of other programs.
+// Returns "" if `object` has no such text.
+std::string EssenceOf(const nlohmann::json& object);
+
+// Prepares `object`, as the server sent it, for being sent back.
+void ResetManagedFields(nlohmann::json* object);
 
 // Returns InfinitePast for any other text than RFC 3339.
 absl::Time ParseTimestamp(const std::string& text);

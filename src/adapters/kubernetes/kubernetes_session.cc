@@ -21,7 +21,6 @@
 #include "src/lock/cas/cas_register.h"
 #include "src/lock/once_mark.h"
 #include "src/store/object_session.h"
-#include "trivet/host/versioned_store.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -46,15 +45,25 @@ bool HasUsualShape(const nlohmann::json& object) {
   const auto fits = [](const nlohmann::json& member) {
     return member.is_null() || member.is_object();
   };
-  return fits(JsonAt(object, {"spec"})) &&
+  return VersionOf(object) != 0 && fits(JsonAt(object, {"spec"})) &&
          fits(JsonAt(object, {"metadata", "annotations"}));
 }
 
 absl::Time LatestStamp(const nlohmann::json& object) {
   absl::Time latest = absl::InfinitePast();
-  for (const auto& entry : JsonAt(object, {"metadata", "managedFields"}))
-    latest = std::max(latest, ParseTimestamp(TextAt(entry, {"time"})));
+  for (const auto& entry : JsonAt(object, {"metadata", "managedFields"})) {
+    if (HasWrittenRegister(entry))
+      latest = std::max(latest, ParseTimestamp(TextAt(entry, {"time"})));
+  }
   return latest;
+}
+
+// The inverse of ObjectName.
+std::string FullNameOf(const nlohmann::json& object) {
+  std::string name;
+  absl::CUnescape(TextAt(object, {"metadata", "annotations", kName}), &name);
+  const std::string stored = TextAt(object, {"metadata", "name"});
+  return ObjectName(name) == stored ? name : stored;
 }
 
 // The API server stamps managedFields, except in an object that was created
@@ -122,16 +131,16 @@ absl::Status KubernetesSession::VisitLocks(const std::string&,
     const nlohmann::json page = ParseReply(reply->body);
     if (TextAt(page, {"kind"}) != "LeaseList")
       return ErrorOf(*reply, "the verb list");
-    for (const nlohmann::json& lease : JsonAt(page, {"items"})) {
-      std::string name;
-      absl::CUnescape(TextAt(lease, {"metadata", "annotations", kName}), &name);
-      if (ObjectName(name) != TextAt(lease, {"metadata", "name"}))
-        name = TextAt(lease, {"metadata", "name"});
-      const absl::StatusOr<std::string> value = kind_.decode(lease);
+    for (nlohmann::json lease : JsonAt(page, {"items"})) {
+      const std::string name = FullNameOf(lease);
+      if (!absl::StartsWith(name, options_.prefix) || !HasUsualShape(lease))
+        continue;
+      lease["apiVersion"] = kind_.api_version;  // A list omits these two.
+      lease["kind"] = kind_.name;
+      const auto object = Decode(std::move(lease), reply->date);
       // The API server assigns some Leases itself.
-      if (!absl::StartsWith(name, options_.prefix) || !value.ok()) continue;
-      status.Update(visit(name.substr(options_.prefix.size()),
-                          {*value, 1, AgeOf(lease, reply->date)}));
+      if (object.ok())
+        status.Update(visit(name.substr(options_.prefix.size()), *object));
     }
     next = TextAt(page, {"metadata", "continue"});
     if (next.empty()) break;
@@ -159,7 +168,7 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Write(
   const std::string holder = !creates && IsBlankLease(object) &&
                                      !IsMarkName(FullName(key)) &&
                                      value == EncodeCasRegister({})
-                                 ? HolderOfBlankLease(object, before.date)
+                                 ? ErasedHolderOf(object)
                                  : "";
   NoteReplacedVersion(&object);
   kind_.encode(holder.empty() ? value : holder, before.date, &object);
@@ -258,20 +267,28 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Interpret(
   if (verb == "get" && is_absent) return object;
   if (verb != "get" && (is_absent || reply.status == 409))
     return Conflict(reply);
-  object.content.version = VersionOf(json);
   if (reply.status / 100 != 2 || TextAt(json, {"kind"}) != kind_.name ||
-      !HasUsualShape(json) || object.content.version == 0) {
+      !HasUsualShape(json)) {
     return ErrorOf(reply, "the verbs get, create and update");
   }
+  return Decode(std::move(json), reply.date);
+}
+
+absl::StatusOr<ObjectSession::Object> KubernetesSession::Decode(
+    nlohmann::json json, absl::Time date) const {
   absl::StatusOr<std::string> value = kind_.decode(json);
   if (!value.ok()) return value.status();
-  object.content.value = *std::move(value);
-  object.content.age = AgeOf(json, reply.date);
-  BlankIfOverwritten(&json);
-  // It may have replaced a held Lease, so it counts as deleted.
-  if (IsBlankLease(json)) object.content = VersionedValue();
-  json["metadata"].erase("managedFields");  // The server keeps them.
-  json.erase("binaryData");                 // Each write replaces it.
+  // Either kind of Lease may have replaced a held one. A blank one has no age,
+  // and counts as deleted.
+  if (IsOverwrittenLease(json) && !IsMarkName(FullNameOf(json)))
+    value = ErasedHolderOf(json);
+  Object object;
+  if (!IsBlankLease(json))
+    object.content = {*std::move(value), VersionOf(json), AgeOf(json, date)};
+  object.date = date;
+  object.essence = EssenceOf(json);
+  ResetManagedFields(&json);
+  json.erase("binaryData");  // Each write replaces it.
   object.handle = json.dump();
   return object;
 }

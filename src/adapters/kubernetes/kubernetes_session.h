@@ -8,6 +8,7 @@
 #define TRIVET_SRC_ADAPTERS_KUBERNETES_KUBERNETES_SESSION_H_
 
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <string>
 
 #include "absl/status/status.h"
@@ -53,6 +54,7 @@ class KubernetesSession final : public ObjectSession {
   absl::StatusOr<Object> Interpret(const std::string& verb,
                                    const std::string& name,
                                    const HttpReply& reply) const;
+  absl::StatusOr<Object> Decode(nlohmann::json json, absl::Time date) const;
 
   const KubernetesOptions options_;
   const KubernetesKind& kind_;

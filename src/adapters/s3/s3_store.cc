@@ -85,8 +85,7 @@ class S3Session final : public ObjectSession {
         const absl::StatusOr<Object> object = ReadAt(kLocksFolder + name, &key);
         if (absl::IsDataLoss(object.status())) continue;  // It is no lock.
         if (!object.ok()) return object.status();
-        absl::Status status =
-            visit(LockOfRegister(key).value_or(""), object->content);
+        absl::Status status = visit(LockOfRegister(key).value_or(""), *object);
         if (!status.ok()) return status;
       }
       after = names->back();

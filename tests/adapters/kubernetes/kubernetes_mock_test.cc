@@ -2,6 +2,7 @@
 //
 // What needs no API server: the options, the stored objects, and odd replies.
 
+#include <atomic>
 #include <cstddef>
 #include <cstdlib>
 #include <fstream>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -25,6 +27,7 @@
 #include "tests/support/nonsense_server.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -33,19 +36,14 @@ namespace {
 
 using Code = absl::StatusCode;
 
-// Answers each GET with `object`, and each write with what was written. It
-// raises only the version 40.
+// Answers each GET with `object`, and each write with what was written.
 struct Mock {
   std::string Answer(const std::string& request) {
     std::string answer;
     state.Update([&] {
       path = request.substr(0, request.find(" HTTP/"));
       written = request.substr(request.find("\r\n\r\n") + 4);
-      answer = HttpAnswer(
-          status, written.empty()
-                      ? object
-                      : absl::StrReplaceAll(written, {{R"(Version":"40")",
-                                                       R"(Version":"41")"}}));
+      answer = HttpAnswer(status, written.empty() ? object : written);
     });
     return answer;
   }
@@ -96,7 +94,12 @@ TEST(KubernetesFormatTest, WritesAndReadsTheGoldenObjects) {
   Mock mock;
   StoreClient client(mock.url);
   mock.Serve(
-      200, absl::StrReplaceAll(Golden("empty-lease"), {{"\"41\"", "\"40\""}}));
+      200,
+      absl::StrReplaceAll(
+          Golden("empty-lease"),
+          {{R"("metadata":{)",
+            R"("spec":{"leaseDurationSeconds":1,"renewTime":"2026-12-26T11:00:00Z"},)"
+            R"("metadata":{"managedFields":[],)"}}));
   const LeaseKey key = {"Job 1", "lease-1", "pod-\xff"};
   EXPECT_EQ(TokenOf(Acquire(client.locks(), key, absl::Milliseconds(2500))),
             42U);
@@ -219,7 +222,57 @@ TEST(KubernetesReplyTest, AnOldLeaseThatIsBlankMayHaveBeenReplaced) {
       R"({"kind":"Lease","metadata":{"resourceVersion":"9","creationTimestamp":"2026-12-01T00:00:00Z"}})");
   EXPECT_FALSE(StoreClient(mock.url).Take("job").ok())
       << "the mock stores nothing";
-  EXPECT_TRUE(absl::StrContains(mock.Written(), "whose Lease was reset"));
+  EXPECT_TRUE(absl::StrContains(mock.Written(), "new or reset Lease"));
+}
+
+// By the Date of the replies, 12:00, the holder has been silent for an hour.
+TEST(KubernetesReplyTest, ADryRunShowsWhetherTheDateIsRight) {
+  const auto lease_at = [](const char* time) {
+    return absl::StrCat(
+        R"({"kind":"Lease","spec":{"holderIdentity":"other"},"metadata":{)"
+        R"("name":"job","resourceVersion":"9","managedFields":[{)"
+        R"("fieldsV1":{"f:spec":{}},"time":"2026-12-26T)",
+        time, R"(:00Z"}]}})");
+  };
+  for (const bool is_right : {false, true}) {
+    const NonsenseServer server(
+        1,
+        [&](auto*, int, std::string_view said) {
+          if (absl::StrContains(std::string(said), "?limit="))
+            return HttpAnswer(200, R"({"kind":"LeaseList","items":[)" +
+                                       lease_at("11:00") + "]}");
+          const bool is_dry =
+              absl::StrContains(std::string(said), "?dryRun=All ");
+          return HttpAnswer(200,
+                            lease_at(is_dry && is_right ? "12:00" : "11:00"));
+        },
+        /*hangs_up=*/false);
+    const std::string url =
+        absl::StrCat("kubernetes+http://127.0.0.1:", server.port(), "/shop");
+    EXPECT_EQ(StoreClient(url).Take("job").value().has_value(), is_right);
+    EXPECT_NE(HolderOf(StoreClient(url).locks(), "job").value().has_value(),
+              is_right);
+    const StoreClient client(url);
+    Awaiter<absl::StatusOr<std::vector<HeldLease>>> held;
+    client.locks()->ListHeld("", MonotonicTime::InfiniteFuture(), held.Done());
+    EXPECT_EQ(held.Wait().value().empty(), is_right);
+  }
+}
+
+TEST(KubernetesReplyTest, A429WithAShortRetryAfterIsRepeatedOnce) {
+  std::atomic<int> refusals{1};
+  const NonsenseServer server(
+      1,
+      [&](auto*, int, std::string_view) {
+        return refusals-- > 0 ? HttpAnswer(429, "", "Retry-After: 1\r\n")
+                              : HttpAnswer(200, Golden("configmap"));
+      },
+      /*hangs_up=*/false);
+  StoreClient client(
+      absl::StrCat("kubernetes+http://127.0.0.1:", server.port(), "/shop"));
+  EXPECT_EQ(client.Get("key").status(), absl::OkStatus());
+  refusals = 2;
+  EXPECT_TRUE(Says(client.Get("key").status(), Code::kUnavailable, {"429"}));
 }
 
 }  // namespace

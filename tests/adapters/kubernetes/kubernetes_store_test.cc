@@ -2,6 +2,7 @@
 //
 // The rules of the Kubernetes store, on a real API server.
 
+#include <atomic>
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
@@ -10,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
@@ -26,6 +28,8 @@
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/connection_log.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/leader_election.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 
@@ -52,18 +56,99 @@ TEST_F(KubernetesTest, AnOldLeaseIsTakenAtTheFirstTry) {
   ExpectTakeOverAtTheFirstTry(url);
 }
 
-// kubectl replace --force does this with a manifest's Lease.
-TEST_F(KubernetesTest, ALeaseThatComesBackEmptyCountsAsDeleted) {
-  ExpectDeletionIsSurvived(url, [&] {
-    EXPECT_EQ(server.Call("DELETE", job).status, 200);
-    EXPECT_EQ(server.Call("POST", leases, "metadata: {name: job}").status, 201);
+// As kubectl replace does, without and with --force. Each Lease is new.
+TEST_F(KubernetesTest, ALeaseThatItsManifestReplacesCountsAsHeld) {
+  int count = 0;
+  for (const char* const spec : {"{}", "{leaseDurationSeconds: 1}"}) {
+    for (const bool is_forced : {false, true}) {
+      const std::string name = absl::StrCat("job", ++count);
+      const std::string path = absl::StrCat(leases, "/", name);
+      StoreClient holder(url);
+      const uint64_t token = TokenOf(holder.Take(name));
+      const auto held = nlohmann::json::parse(
+          server.Call(is_forced ? "DELETE" : "GET", path).body);
+      const std::string manifest = absl::StrCat(
+          "metadata: {name: ", name, ", resourceVersion: '",
+          held["metadata"].value("resourceVersion", ""), "'}\nspec: ", spec);
+      ASSERT_EQ(is_forced ? server.Call("POST", leases, manifest).status
+                          : server.Call("PUT", path, manifest).status,
+                is_forced ? 201 : 200);
+      EXPECT_EQ(TokenOf(StoreClient(url).Take(name)), 0U) << manifest;
+      EXPECT_EQ(TokenOf(holder.Keep(name)), 0U);
+      EXPECT_GT(HolderOf(holder.locks(), name)
+                    .value()
+                    .value_or(LeaseHolder())
+                    .token.value,
+                token);
+    }
+  }
+}
+
+// The server keeps no managedFields for such a Lease, unless trivet asks.
+TEST_F(KubernetesTest, AnOldLeaseFromAManifestIsTakenAtTheFirstTry) {
+  ASSERT_EQ(server.Call("POST", leases, "metadata: {name: job}").status, 201);
+  StoreClient first(url);
+  Eventually([&] { return TokenOf(first.Take("job", absl::Seconds(1))) > 0; });
+  ASSERT_EQ(first.Free("job"), absl::OkStatus());
+  EXPECT_TRUE(absl::StrContains(server.Call("GET", job).body, "managedFields"));
+  ExpectTakeOverAtTheFirstTry(url);
+}
+
+TEST_F(KubernetesTest, AnnotationsDoNotKeepADeadHoldersLease) {
+  int count = 0;
+  const auto annotate = [&] {
+    const std::string patch = absl::StrCat(
+        R"({"metadata":{"annotations":{"scan":")", ++count, R"("}}})");
+    EXPECT_EQ(server.Call("PATCH", job, patch).status, 200);
+  };
+  const absl::Duration ttl = absl::Seconds(1);
+  const uint64_t dead = TokenOf(StoreClient(url).Take("job", ttl));
+  StoreClient waiter(url + "&clock_skew=inf");
+  uint64_t second = 0;
+  Eventually([&] {
+    annotate();
+    second = TokenOf(waiter.Take("job", ttl));
+    return second > 0;
+  });
+  EXPECT_GT(second, dead);
+  Eventually([&] {  // Each client is new, so it needs the age.
+    annotate();
+    return TokenOf(StoreClient(url + "&clock_skew=0").Take("job")) > second;
   });
 }
 
-// The server keeps no managedFields for such a Lease.
-TEST_F(KubernetesTest, AnOldLeaseFromAManifestIsTakenAtTheFirstTry) {
-  ASSERT_EQ(server.Call("POST", leases, "metadata: {name: job}").status, 201);
-  ExpectTakeOverAtTheFirstTry(url);
+// The waiter always reads the same spec and the same annotations.
+TEST_F(KubernetesTest, AToolThatUndoesRenewalsDoesNotEndTheLease) {
+  const absl::Duration ttl = absl::Seconds(2);
+  StoreClient holder(url);
+  StoreClient waiter(url);
+  ASSERT_GT(TokenOf(holder.Take("job", ttl)), 0U);
+  nlohmann::json exported = nlohmann::json::parse(server.Call("GET", job).body);
+  exported["metadata"] = {{"annotations", exported["metadata"]["annotations"]}};
+  for (int round = 0; round < 4; ++round) {
+    LetTimePass(ttl / 2);
+    ASSERT_GT(TokenOf(holder.Keep("job", ttl)), 0U);
+    ASSERT_EQ(server.Call("PATCH", job, exported.dump()).status, 200);
+    ASSERT_EQ(TokenOf(waiter.Take("job", ttl)), 0U);
+  }
+}
+
+TEST_F(KubernetesTest, AJobOutlivesTheDeletionOfItsFreeLeases) {
+  ExpectAJobOutlivesACleanUp(url, [&] {
+    const auto list = nlohmann::json::parse(server.Call("GET", leases).body);
+    int deleted = 0;
+    for (const nlohmann::json& lease : list["items"]) {
+      if (!lease["spec"].value("holderIdentity", "").empty()) continue;
+      const nlohmann::json& metadata = lease["metadata"];
+      const nlohmann::json options = {
+          {"preconditions",
+           {{"resourceVersion", metadata["resourceVersion"]}}}};
+      const std::string path = leases + "/" + metadata.value("name", "");
+      deleted +=
+          server.Call("DELETE", path, options.dump()).status == 200 ? 1 : 0;
+    }
+    return deleted;
+  });
 }
 
 TEST_F(KubernetesTest, AMissingNamespaceDoesNotReadAsFree) {
@@ -128,16 +213,14 @@ TEST_F(KubernetesTest, AnOldExportOfTheFreeLeaseFreesNothing) {
   nlohmann::json exported = nlohmann::json::parse(server.Call("GET", job).body);
   exported["metadata"] = {{"annotations", exported["metadata"]["annotations"]}};
   ASSERT_GT(TokenOf(holder.Take("job")), 0U);
-  // A write in the second of its creation could be the creation of a copy.
-  Eventually([&] {
-    const auto now = nlohmann::json::parse(server.Call("GET", job).body);
-    return holder.Keep("job").ok() &&
-           now["metadata"]["creationTimestamp"] !=
-               now["metadata"]["managedFields"][0]["time"];
-  });
   ASSERT_EQ(server.Call("PATCH", job + "?fieldManager=kubectl", exported.dump())
                 .status,
             200);
+  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 0U);
+
+  ASSERT_EQ(server.Call("DELETE", job).status, 200);  // As with --force.
+  exported["metadata"]["name"] = "job";
+  ASSERT_EQ(server.Call("POST", leases, exported.dump()).status, 201);
   EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 0U);
 }
 
@@ -158,7 +241,7 @@ TEST_F(KubernetesTest, AnotherClientIsNamedAndKeepsAResetLease) {
       server.Call("PATCH", job, R"({"spec":{"holderIdentity":""}})").status,
       200);
   EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 0U);
-  EXPECT_EQ(holder().owner, "a holder whose Lease was reset");
+  EXPECT_EQ(holder().owner, "a possible holder of a new or reset Lease");
 }
 
 // The annotation is as a cluster with far more writes has left it.
@@ -264,6 +347,48 @@ TEST_F(KubernetesTest, AWaitOutlastsARestartOfTheServer) {
   server.Start();
   Eventually([&] { return holder.Free("job").ok(); });
   EXPECT_GT(lease.Wait().value().fencing_token().value, token);
+}
+
+struct Candidate : LeaderEvents {
+  void OnElected(FencingToken) override { is_elected = true; }
+  void OnDeposed(absl::Status) override {}
+  void OnCampaignFailed(absl::Status why) override { ADD_FAILURE() << why; }
+  void OnCampaignError(absl::Status why) override {
+    state.Update([&] { error = why; });
+  }
+  void AwaitError(const char* words) {
+    Eventually([&] {
+      bool has_come = false;
+      state.Update(
+          [&] { has_come = absl::StrContains(error.message(), words); });
+      return has_come;
+    });
+  }
+
+  SharedState state;
+  absl::Status error;
+  std::atomic<bool> is_elected{false};
+};
+
+TEST_F(KubernetesTest, ACampaignOutlastsARestartALateCaFileAndARefusal) {
+  const Certificates other;
+  const std::string ca = server.files().File("ca.pem");
+  const std::string late_ca = other.File("ca.pem");
+  const auto locks = Locks::Open(absl::StrReplaceAll(server.Url(0, "nobody"),
+                                                     {{ca, late_ca}}) +
+                                 "&wait_for_server=true")
+                         .value();
+  server.Kill();
+  Candidate candidate;
+  LeaderElection election(locks->client(), "job", &candidate);
+  election.Campaign();
+  server.Start();
+  candidate.AwaitError("certificate");
+  std::filesystem::copy(ca, other.File("new"));
+  std::filesystem::rename(other.File("new"), late_ca);
+  candidate.AwaitError("403");
+  server.Grant("nobody", "[get, create, update]");
+  Eventually([&] { return candidate.is_elected.load(); });
 }
 
 TEST_F(KubernetesTest, AClientCertificateWorksAndMayBeReplaced) {
