@@ -14,6 +14,7 @@
 #include "src/internal/random.h"
 #include "src/io/background_thread.h"
 #include "src/io/http_client.h"
+#include "src/store/object_session.h"
 #include "trivet/adapters/s3/s3_options.h"
 
 namespace trivet {
@@ -43,6 +44,16 @@ absl::StatusOr<HttpReply> ReadProbe(HttpClient& http, const S3Options& options,
     read = SendToS3(http, options, {"GET", name});
   }
   if (read.ok() && read->status != 200) return S3Error(*read);
+  // The probe writes only a UniqueId.
+  if (read.ok() &&
+      (read->body.size() != UniqueId().size() ||
+       read->body.find_first_not_of("0123456789abcdef") != std::string::npos) &&
+      !read->body.empty()) {
+    return absl::DataLossError(
+        name +
+        " is not trivet's, and will not be overwritten; use another "
+        "prefix");
+  }
   return read;
 }
 
@@ -98,16 +109,17 @@ absl::Status S3Probe::Probe(HttpClient& http, const S3Options& options) {
     const std::string etag = read->etag;
     const absl::StatusOr<bool> has_won =
         Race(http, options, name, Condition(etag));
-    if (!has_won.ok() || *has_won) return has_won.status();
+    if (!has_won.ok()) return has_won.status();
     read = ReadProbe(http, options, name);
+    if (*has_won) return NoteDateLead(read);
     if (read.ok() && read->etag != etag) {  // Another process probes too.
       name = absl::StrCat(kProbeName, ".", RandomSeed() % kSpareNames);
       read = ReadProbe(http, options, name);
     } else if (read.ok() && drops_quotes_.exchange(true)) {
       return absl::UnimplementedError(
           "the server refuses each If-Match, with or without quotes, so it can "
-          "never grant a lock; use a server with conditional writes, such as "
-          "MinIO");
+          "never grant a lock; check that no proxy caches its replies, or use "
+          "a server with conditional writes, such as MinIO");
     }
     status = read.status();
   }
@@ -116,19 +128,48 @@ absl::Status S3Probe::Probe(HttpClient& http, const S3Options& options) {
   return status;
 }
 
+absl::Status S3Probe::NoteDateLead(
+    const absl::StatusOr<HttpReply>& just_written) {
+  if (just_written.ok() && just_written->date != absl::InfinitePast() &&
+      just_written->last_modified != absl::InfinitePast()) {
+    date_lead_seconds_ =
+        absl::ToInt64Seconds(just_written->date - just_written->last_modified);
+  }
+  return just_written.status();
+}
+
+// It measures again, because the proxy's clock may have been set since.
+absl::StatusOr<absl::Time> S3Probe::StoreTime(HttpClient& http,
+                                              const S3Options& options,
+                                              absl::Time date) const {
+  if (date_lead_seconds_ >= 0 &&
+      absl::Seconds(date_lead_seconds_.load()) <= kDateError)
+    return date;
+  const absl::StatusOr<HttpReply> read = Touch(http, options);
+  if (!read.ok()) return read.status();
+  return read->last_modified == absl::InfinitePast() ? date
+                                                     : read->last_modified;
+}
+
 std::string S3Probe::Condition(const std::string& etag) const {
   return drops_quotes_ ? absl::StrReplaceAll(etag, {{"\"", ""}}) : etag;
 }
 
-// If the write loses, another process has just written.
-absl::StatusOr<absl::Duration> S3Probe::MeasureDateLead(
-    HttpClient& http, const S3Options& options) const {
-  absl::StatusOr<HttpReply> read = ReadProbe(http, options, kProbeName);
+// Writes the object and reads it. If the write loses, another process has just
+// written.
+absl::StatusOr<HttpReply> S3Probe::Touch(HttpClient& http,
+                                         const S3Options& options) const {
+  const absl::StatusOr<HttpReply> read = ReadProbe(http, options, kProbeName);
   if (!read.ok()) return read.status();
   const absl::StatusOr<bool> written =
       TryWrite(http, options, kProbeName, Condition(read->etag));
   if (!written.ok()) return written.status();
-  read = ReadProbe(http, options, kProbeName);
+  return ReadProbe(http, options, kProbeName);
+}
+
+absl::StatusOr<absl::Duration> S3Probe::MeasureDateLead(
+    HttpClient& http, const S3Options& options) const {
+  const absl::StatusOr<HttpReply> read = Touch(http, options);
   if (!read.ok()) return read.status();
   return read->date - read->last_modified;
 }

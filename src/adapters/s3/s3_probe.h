@@ -9,7 +9,9 @@
 #ifndef TRIVET_SRC_ADAPTERS_S3_S3_PROBE_H_
 #define TRIVET_SRC_ADAPTERS_S3_S3_PROBE_H_
 
+#include <algorithm>
 #include <atomic>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -40,12 +42,27 @@ class S3Probe {
   absl::StatusOr<absl::Duration> MeasureDateLead(
       HttpClient& http, const S3Options& options) const;
 
+  // Returns the store's time at a reply with that Date. It makes requests only
+  // if the probe has found the Date wrong. REQUIRES: Check was OK.
+  absl::StatusOr<absl::Time> StoreTime(HttpClient& http,
+                                       const S3Options& options,
+                                       absl::Time date) const;
+
+  // How far the Date was behind the store's clock during the probe, or 0.
+  absl::Duration DateLag() const {
+    return absl::Seconds(std::max<int64_t>(-date_lead_seconds_, 0));
+  }
+
  private:
   absl::Status Probe(HttpClient& http, const S3Options& options);
+  absl::Status NoteDateLead(const absl::StatusOr<HttpReply>& just_written);
+  absl::StatusOr<HttpReply> Touch(HttpClient& http,
+                                  const S3Options& options) const;
 
   absl::Mutex mu_;
   std::optional<absl::Status> verdict_ ABSL_GUARDED_BY(mu_);
   std::atomic<bool> drops_quotes_{false};
+  std::atomic<int64_t> date_lead_seconds_{0};
 };
 
 }  // namespace internal

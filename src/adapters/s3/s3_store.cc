@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Registers and locks in objects. The names and the bodies are stored formats;
-// tests/golden/s3_objects_v1.txt has examples.
+// tests/golden/s3_objects_v*.txt have examples.
 //
 //   PREFIX/locks/NAME       for the key of a lock's register
 //   PREFIX/registers/NAME   for any other key
@@ -9,8 +9,9 @@
 // NAME is the ObjectName of the lock or the key. A body is the line
 // "trivet1 VERSION NONCE KEY", with KEY escaped as in C, and then the value. An
 // ETag is a hash of the body, so the version and the nonce keep it from
-// returning to an earlier one.
+// returning to an earlier one. A lock's NONCE ends in "@" and the Unix time.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -26,12 +27,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "src/adapters/s3/s3_lock_history.h"
 #include "src/adapters/s3/s3_probe.h"
 #include "src/adapters/s3/s3_requests.h"
 #include "src/adapters/s3/s3_settings.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/io/http_client.h"
+#include "src/lock/cas/cas_register.h"
 #include "src/store/object_locks.h"
 #include "src/store/object_session.h"
 #include "trivet/adapters/s3/s3_lock_backend.h"
@@ -69,7 +72,9 @@ class S3Session final : public ObjectSession {
  private:
   absl::StatusOr<Object> Read(const std::string& key) override {
     std::string stored_key;
-    return ReadAt(PathOf(key), &stored_key);
+    absl::StatusOr<Object> object = ReadAt(PathOf(key), &stored_key);
+    if (object.ok() && object->content.version == 0) Remember(key, 0);
+    return object;
   }
 
   absl::Status VisitLocks(const std::string& prefix,
@@ -115,6 +120,9 @@ class S3Session final : public ObjectSession {
     object.content.value = reply->body.substr(end + 1);
     if (reply->last_modified != absl::InfinitePast())
       object.content.age = reply->date - reply->last_modified;
+    const std::optional<std::string> lock = LockOfRegister(*key);
+    if (lock.has_value() && PathOf(*key) == path)
+      history_.Judge(*lock, words[2], reply->last_modified, &object.content);
     return object;
   }
 
@@ -122,23 +130,70 @@ class S3Session final : public ObjectSession {
                                const std::string& value) override {
     if (absl::Status fit = probe_->Check(http(), options_); !fit.ok())
       return fit;
-    const bool creates = before.content.version == 0;
-    // With the server's time, versions also rise across a deletion.
-    const uint64_t version =
-        creates ? static_cast<uint64_t>(absl::ToUnixMicros(before.date))
-                : before.content.version + 1;
-    const auto reply =
-        PutIf(http(), options_, PathOf(key),
-              creates ? "" : probe_->Condition(before.handle),
-              absl::StrCat("trivet1 ", version, " ", UniqueId(), " ",
-                           absl::CHexEscape(key), "\n", value));
+    if (before.content.version == 0) return Create(key, before, value);
+    absl::StatusOr<Object> after =
+        Put(key, before, before.content.version + 1, value);
+    if (!after.ok() || !LockOfRegister(key).has_value() ||
+        after->date <= before.date + S3LockHistory::kWriteTimeMax)
+      return after;
+    return RepeatLateWrite(key, *after, value);
+  }
+
+  // With the server's time, versions also rise across a deletion.
+  absl::StatusOr<Object> Create(const std::string& key, const Object& before,
+                                const std::string& value) {
+    const auto now = probe_->StoreTime(http(), options_, before.date);
+    if (!now.ok()) return now.status();
+    return Put(key, before,
+               LockOfRegister(key).has_value()
+                   ? S3LockHistory::VersionAbove(*now)
+                   : static_cast<uint64_t>(absl::ToUnixMicros(*now)),
+               value);
+  }
+
+  // A late release would look like a copy. A late grant may have a used token:
+  // MinIO accepts any If-Match for an object that was deleted meanwhile.
+  absl::StatusOr<Object> RepeatLateWrite(const std::string& key,
+                                         const Object& late,
+                                         const std::string& value) {
+    const uint64_t version = late.content.version;
+    absl::StatusOr<CasRegister> lease = DecodeCasRegister({value, version});
+    if (lease.ok() && lease->IsFree())
+      return Put(key, late, version + 1, value).value_or(late);
+    if (!lease.ok() || lease->token != version) return late;  // No grant.
+    const auto now = probe_->StoreTime(http(), options_, late.date);
+    if (!now.ok()) return now.status();
+    lease->token = std::max(version + 1, S3LockHistory::VersionAbove(*now));
+    const absl::StatusOr<Object> raised =
+        Put(key, late, lease->token, EncodeCasRegister(*lease));
+    // The caller reads again, and finds its own lease with the new token.
+    return raised.ok() ? Conflict({}) : raised.status();
+  }
+
+  absl::StatusOr<Object> Put(const std::string& key, const Object& before,
+                             uint64_t version, const std::string& value) {
+    const std::string nonce =
+        LockOfRegister(key).has_value()
+            ? S3LockHistory::NonceAt(before.date + probe_->DateLag())
+            : UniqueId();
+    const auto reply = PutIf(
+        http(), options_, PathOf(key),
+        before.content.version == 0 ? "" : probe_->Condition(before.handle),
+        absl::StrCat("trivet1 ", version, " ", nonce, " ",
+                     absl::CHexEscape(key), "\n", value));
     if (!reply.ok()) return reply.status();
     if (reply->status == 412 || IsNoSuchKey(*reply)) return Conflict(*reply);
     if (reply->status != 200)
       return WithContext("PUT " + PathOf(key), S3Error(*reply));
+    Remember(key, version);
     Object after = ObjectOf(*reply);
     after.content.version = version;
     return after;
+  }
+
+  void Remember(const std::string& key, uint64_t stored) {
+    const std::optional<std::string> lock = LockOfRegister(key);
+    if (lock.has_value()) history_.Record(*lock, stored);
   }
 
   absl::StatusOr<absl::Duration> MeasureDateLead(const std::string&,
@@ -150,6 +205,7 @@ class S3Session final : public ObjectSession {
 
   const S3Options options_;
   const std::shared_ptr<S3Probe> probe_;
+  S3LockHistory history_;
 };
 
 absl::StatusOr<std::shared_ptr<ObjectLanes>> OpenS3(const S3Options& given) {

@@ -50,6 +50,31 @@ std::string S3Failure(int status, const std::string& code) {
                                 "</Code><Token-0>secret</Token-0></Error>");
 }
 
+std::string BodyOf(const std::string& request) {
+  return request.substr(request.find("\r\n\r\n") + 4);
+}
+
+// The Date of each reply is 12:00:00, unless a test sends another.
+constexpr int64_t kNoon = 1798286400;
+constexpr uint64_t kNoonVersion = uint64_t{kNoon} * 1'000'000;
+
+std::string TimeHeader(const char* name, int seconds_after_noon) {
+  return name +
+         absl::FormatTime(": %a, %d %b %Y %H:%M:%S GMT\r\n",
+                          absl::FromUnixSeconds(kNoon + seconds_after_noon),
+                          absl::UTCTimeZone());
+}
+
+// The answer for the lock "job". `modified` counts seconds from noon.
+std::string LockObject(int version, const std::string& nonce, int modified,
+                       const internal::CasRegister& lease = {}) {
+  return HttpAnswer(
+      200,
+      absl::StrCat("trivet1 ", version, " ", nonce, " trivet/lock/job\n",
+                   internal::EncodeCasRegister(lease)),
+      kEtag + TimeHeader("Last-Modified", modified));
+}
+
 struct S3MockTest : ::testing::Test {
   // No test may find the credentials or the endpoint of the machine's user.
   S3MockTest() {
@@ -78,14 +103,16 @@ struct S3MockTest : ::testing::Test {
     state.Update([&] {
       ++requests;
       if (absl::StrContains(request, "/_probe ")) {
-        answer = is_get ? HttpAnswer(200, "", kEtag + probe_headers)
+        answer = is_get ? HttpAnswer(200, probe_body, kEtag + probe_headers)
                         : AnswerProbe(request);
       } else if (is_get) {
         answer = to_get;
       } else {
         puts.push_back(request);
         answer = conflicts-- > 0 ? S3Failure(409, "ConditionalRequestConflict")
-                                 : HttpAnswer(200, "", kEtag);
+                                 : HttpAnswer(200, "", kEtag + put_headers);
+        if (reads_writes)
+          to_get = HttpAnswer(200, BodyOf(request), kEtag + put_headers);
       }
     });
     return answer;
@@ -116,6 +143,9 @@ struct S3MockTest : ::testing::Test {
       AcceptsEveryOther("If-Match: \"e\"");
   std::vector<int> probe_errors;
   std::string probe_headers;
+  std::string probe_body;
+  std::string put_headers;
+  bool reads_writes = false;
   int requests = 0;
   int conflicts = 0;
   std::vector<std::string> puts;
@@ -350,11 +380,105 @@ TEST_F(S3MockTest, ADateThatIsAheadOfTheStoreEndsNoLease) {
     to_get = HttpAnswer(200, lease, kEtag + written);
   });
   EXPECT_FALSE(StoreClient(url).Take("job").value().has_value());
+  EXPECT_TRUE(HolderOf(StoreClient(url).locks(), "job").value().has_value());
   state.Update([&] {
     probe_headers = "Last-Modified: Sat, 26 Dec 2026 12:00:00 GMT\r\n";
     probe_accepts = AcceptsEveryOther("If-Match: \"e\"");
   });
   EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 6U);
+}
+
+TEST_F(S3MockTest, WritesAndReadsTheGoldenLock) {
+  std::ifstream file("tests/golden/s3_objects_v2.txt");
+  std::string golden;
+  for (std::string line; std::getline(file, line);)
+    ASSERT_TRUE(absl::CUnescape(line, &golden));
+  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), kNoonVersion + 500'001);
+  state.Update([&] {
+    EXPECT_EQ(std::regex_replace(BodyOf(puts.at(0)), std::regex("[0-9a-f]{32}"),
+                                 "0123456789abcdef0123456789abcdef"),
+              golden);
+    to_get = HttpAnswer(200, golden, kEtag + TimeHeader("Last-Modified", 0));
+  });
+  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), kNoonVersion + 500'001);
+}
+
+TEST_F(S3MockTest, ACycleTakesFourRequests) {
+  state.Update([&] { reads_writes = true; });
+  StoreClient client(url);
+  for (int cycle = 0; cycle < 2; ++cycle) {  // The first one probes.
+    state.Update([&] { requests = 0; });
+    ASSERT_GT(TokenOf(client.Take("job")), 0U);
+    ASSERT_EQ(client.Free("job"), absl::OkStatus());
+  }
+  state.Update([&] { EXPECT_EQ(requests, 4); });
+}
+
+TEST_F(S3MockTest, AFreeCopyIsHeldUntilItIsOld) {
+  const auto take = [&](int written, int modified) {
+    state.Update([&] {
+      probe_headers = TimeHeader("Last-Modified", 0);
+      to_get = LockObject(5, absl::StrCat("n@", kNoon + written), modified);
+    });
+    return TokenOf(StoreClient(url).Take("job", absl::Seconds(30)));
+  };
+  EXPECT_EQ(take(-2, 0), kNoonVersion + 6) << "an ordinary write";
+  EXPECT_EQ(take(-3, 0), 0U);
+  EXPECT_EQ(take(-999, -90), 0U) << "the contender's ttl counts";
+  EXPECT_GT(take(-999, -91), kNoonVersion - 91'000'000);
+}
+
+// These objects have no time inside, as those of release 0.7.
+TEST_F(S3MockTest, AWaiterDoesNotBelieveAnEarlierVersion) {
+  StoreClient waiter(url);
+  state.Update([&] {
+    to_get = LockObject(6, "n", -1, {"other", "host", absl::Seconds(15), 6});
+  });
+  ASSERT_EQ(TokenOf(waiter.Take("job")), 0U);
+  state.Update([&] { to_get = LockObject(5, "n", 0); });
+  for (int poll = 0; poll < 2; ++poll)
+    EXPECT_EQ(TokenOf(waiter.Take("job")), 0U);
+  state.Update([&] { to_get = LockObject(7, "n", 0); });
+  EXPECT_EQ(TokenOf(waiter.Take("job")), kNoonVersion + 8);
+}
+
+TEST_F(S3MockTest, ALateGrantGetsANewTokenAndALateReleaseANewTime) {
+  state.Update([&] {
+    to_get = LockObject(5, "n", 0);
+    reads_writes = true;
+    put_headers = TimeHeader("Date", 3);
+  });
+  StoreClient client(url);
+  EXPECT_EQ(TokenOf(client.Take("job")), kNoonVersion + 3'500'000);
+  state.Update([&] { put_headers = TimeHeader("Date", 6); });
+  ASSERT_EQ(client.Free("job"), absl::OkStatus());
+  state.Update([&] {
+    EXPECT_TRUE(absl::StrContains(puts.back(), absl::StrCat("@", kNoon + 6)));
+  });
+}
+
+TEST_F(S3MockTest, AWrongDateSetsNoVersionAndMakesNoCopy) {
+  for (const int store_time : {-300, 300}) {
+    state.Update(
+        [&] { probe_headers = TimeHeader("Last-Modified", store_time); });
+    EXPECT_EQ(TokenOf(StoreClient(url).Take("job")),
+              static_cast<uint64_t>(kNoon + store_time) * 1'000'000 + 500'001);
+  }
+  state.Update([&] {
+    EXPECT_TRUE(absl::StrContains(puts.back(), absl::StrCat("@", kNoon + 300)));
+  });
+}
+
+TEST_F(S3MockTest, TheProbeLeavesAForeignObjectAlone) {
+  state.Update([&] {
+    probe_body = "mine";
+    probe_accepts = [](const std::string& request) {
+      ADD_FAILURE() << request;
+      return false;
+    };
+  });
+  EXPECT_TRUE(
+      Says(ErrorOfWait(url), Code::kDataLoss, {"_probe is not trivet's"}));
 }
 
 // A token service or an agent. Its credentials last for `lifetime` seconds.

@@ -23,12 +23,10 @@
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/s3/s3_lock_backend.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/lock/lock_backend.h"
-#include "trivet/lock/once_options.h"
 
 namespace trivet {
 namespace s3_store_test {
@@ -80,26 +78,38 @@ TEST_F(S3Test, ADeletedObjectKeepsExcludingAndTokensRise) {
   });
 }
 
+TEST_F(S3Test, ACopyThatIsPutBackFreesNothingAndTokensRise) {
+  const std::string job = "/locks/app/locks/job";
+  StoreClient holder(url);
+  ASSERT_GT(TokenOf(holder.Take("job")), 0U);
+  ASSERT_EQ(holder.Free("job"), absl::OkStatus());
+  // A register's value has zero bytes, which no argument of curl can have.
+  std::ofstream(folder.Sub("copy")) << server.Call("GET", job).body;
+  LetTimePass(absl::Seconds(3));  // A younger copy looks like a slow write.
+  const uint64_t token = TokenOf(holder.Take("job"));
+  ASSERT_GT(token, 0U);
+  ASSERT_EQ(server.Call("PUT", job, "@" + folder.Sub("copy")).status, 200);
+  StoreClient next(url);
+  EXPECT_EQ(TokenOf(next.Take("job", absl::Seconds(1))), 0U);
+  EXPECT_EQ(TokenOf(holder.Keep("job")), 0U);
+  uint64_t next_token = 0;
+  Eventually([&] {
+    next_token = TokenOf(next.Take("job", absl::Seconds(1)));
+    return next_token > 0;
+  });
+  EXPECT_GT(next_token, token);
+}
+
 TEST_F(S3Test, AJobOutlivesTheDeletionOfItsFreeObjects) {
-  const auto locks = Locks::Open(url).value();
-  const auto run = [&](int day) {
-    OnceOptions options;
-    options.at = absl::UnixEpoch() + day * absl::Hours(24);
-    return locks->RunOncePer(
-        "job", absl::Hours(24), kPatience,
-        [](const HeldLock&) { return absl::OkStatus(); }, options);
-  };
-  for (int day = 1; day <= 4; ++day) {
-    EXPECT_TRUE(run(day).value());
+  ExpectAJobOutlivesACleanUp(url, [&] {
     int deleted = 0;
     for (const std::string& object : Objects()) {
       const std::string no_lease_id("\nTRVL\1\0", 7);
       if (absl::StrContains(server.Call("GET", object).body, no_lease_id))
         deleted += server.Call("DELETE", object).status == 204 ? 1 : 0;
     }
-    EXPECT_GT(deleted, 0);
-    EXPECT_FALSE(run(day).value());
-  }
+    return deleted;
+  });
 }
 
 TEST_F(S3Test, AListSkipsAStrayObjectBelowAnUnusualPrefix) {
@@ -166,6 +176,16 @@ TEST_F(S3Test, TheManualsRightsSufficeAndAFileMayBeReplaced) {
   EXPECT_FALSE(client.Take("job").ok());
   IssueCredentials(R"("s3:GetObject","s3:PutObject")");
   EXPECT_GT(TokenOf(client.Take("job")), 0U);
+}
+
+TEST_F(S3Test, AnAccountThatOnlyReadsSeesThatALeaseHasEnded) {
+  ASSERT_GT(TokenOf(StoreClient(url).Take("job", absl::Seconds(1))), 0U);
+  IssueCredentials(R"("s3:GetObject")");
+  const StoreClient reader(
+      absl::StrCat("s3://locks/app?clock_skew=0&endpoint=", server.Endpoint(),
+                   "&credentials_file=", folder.Sub("credentials")));
+  Eventually(
+      [&] { return !HolderOf(reader.locks(), "job").value().has_value(); });
 }
 
 TEST_F(S3Test, EachRequestCallsTheCredentialsFunction) {

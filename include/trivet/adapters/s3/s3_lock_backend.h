@@ -14,8 +14,9 @@
 // conditions of a write, so the backend probes the server before its first
 // write, which takes 0.3 s. It is tested on MinIO, and not on Amazon S3.
 //
-// Fence strength: kMonotonic, unless an older version of an object is restored.
-// Never delete an object that is held. See src/manual/stores/s3.md.
+// Fence strength: kMonotonic, also if an older version of an object is
+// restored. Never delete an object that is held. src/manual/stores/s3.md has
+// the limits.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range, the region is wrong, or

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// S3LockHistory: keeps a lock safe when an old copy of its object is put back.
+// Such a copy has an old version and an old time inside, and a new
+// Last-Modified. See DESIGN.md.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_ADAPTERS_S3_S3_LOCK_HISTORY_H_
+#define TRIVET_SRC_ADAPTERS_S3_S3_LOCK_HISTORY_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class S3LockHistory {
+ public:
+  // An object that arrives later than this after its time looks like a copy.
+  static constexpr absl::Duration kWriteTimeMax = absl::Seconds(2);
+
+  // Returns a version above those that a lock has had until `now`.
+  static uint64_t VersionAbove(absl::Time now);
+
+  // Returns the nonce for a write at `now`.
+  static std::string NonceAt(absl::Time now);
+
+  // Records the version in the object of `lock`, or 0 if there is no object.
+  // Returns the higher version from which the object has gone back, or 0.
+  uint64_t Record(const std::string& lock, uint64_t stored);
+
+  // Changes `content`, which was read with that nonce and Last-Modified. Raises
+  // its version, and makes a free copy held.
+  void Judge(const std::string& lock, const std::string& nonce,
+             absl::Time modified, VersionedValue* content);
+
+ private:
+  struct Latest {
+    uint64_t stored = 0;
+    uint64_t undone = 0;  // The result of Record.
+  };
+
+  std::map<std::string, Latest> latest_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_S3_S3_LOCK_HISTORY_H_
