@@ -21,7 +21,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/internal/percent.h"
 #include "src/internal/quoted.h"
@@ -151,13 +150,17 @@ absl::StatusOr<absl::Duration> ObjectSession::CheckedAge(const std::string& key,
     return SureAge(object.content);
   const absl::StatusOr<absl::Duration> lead = MeasureDateLead(key, object);
   if (absl::IsUnavailable(lead.status())) return lead;
-  // An account that may only read has no other clock than this machine's.
-  const bool is_right = lead.value_or(object.date - absl::Now()) <=
-                        std::max(clock_skew_, kDateError);
-  if (lead.ok() && !is_right) http_.target()->has_wrong_date = true;
-  if (!is_right || absl::IsAborted(lead.status()))
-    return std::min(SureAge(object.content), absl::Nanoseconds(1));
-  if (lead.ok()) trusts_date_until_ = PollLoop::Now() + kDateCheckLasts;
+  if (absl::IsPermissionDenied(lead.status())) {
+    // An account that may only read cannot check, and must then not write.
+    if (const auto known = known_.find(key); known != known_.end())
+      known->second.date_refusal = lead.status();
+  } else if (!lead.ok()) {
+    return absl::Nanoseconds(1);
+  } else if (*lead > std::max(clock_skew_, kDateError)) {
+    http_.target()->has_wrong_date = true;
+  } else {
+    trusts_date_until_ = PollLoop::Now() + kDateCheckLasts;
+  }
   return SureAge(object.content);
 }
 
@@ -208,7 +211,9 @@ absl::StatusOr<uint64_t> ObjectSession::CompareAndSet(
     return absl::UnimplementedError(http_.target()->name +
                                     ": the server's replies have no Date");
   }
-  const absl::StatusOr<Object> after = Write(key, before, value);
+  const absl::Status& refusal = known_[key].date_refusal;
+  const absl::StatusOr<Object> after =
+      refusal.ok() ? Write(key, before, value) : refusal;
   const Action action = expected_version == 0 ? kCreate : kUpdate;
   if (absl::Status status = Record(key, action, after); !status.ok())
     return status;
@@ -242,6 +247,7 @@ absl::Status ObjectSession::Record(const std::string& key, Action action,
     known.latest.handle = result->handle;
     known.latest.date = result->date;
     known.latest.essence = result->essence;
+    known.date_refusal = absl::OkStatus();
     refused_since = MonotonicTime::InfiniteFuture();
     return status;
   }

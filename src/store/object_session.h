@@ -114,6 +114,7 @@ class ObjectSession {
   struct Known {
     // Its version and handle, so that a write after a read is one request.
     Object latest;
+    absl::Status date_refusal;  // Why its age could not be checked.
     // For each action that has worked: since when it is refused, or never.
     std::optional<MonotonicTime> refused_since[kActions];
   };

@@ -225,26 +225,27 @@ TEST(KubernetesReplyTest, AnOldLeaseThatIsBlankMayHaveBeenReplaced) {
   EXPECT_TRUE(absl::StrContains(mock.Written(), "new or reset Lease"));
 }
 
+std::string LeaseWrittenAt(const char* time) {
+  return absl::StrCat(
+      R"({"kind":"Lease","spec":{"holderIdentity":"other"},"metadata":{)"
+      R"("name":"job","resourceVersion":"9","managedFields":[{)"
+      R"("fieldsV1":{"f:spec":{}},"time":"2026-12-26T)",
+      time, R"(:00Z"}]}})");
+}
+
 // By the Date of the replies, 12:00, the holder has been silent for an hour.
 TEST(KubernetesReplyTest, ADryRunShowsWhetherTheDateIsRight) {
-  const auto lease_at = [](const char* time) {
-    return absl::StrCat(
-        R"({"kind":"Lease","spec":{"holderIdentity":"other"},"metadata":{)"
-        R"("name":"job","resourceVersion":"9","managedFields":[{)"
-        R"("fieldsV1":{"f:spec":{}},"time":"2026-12-26T)",
-        time, R"(:00Z"}]}})");
-  };
   for (const bool is_right : {false, true}) {
     const NonsenseServer server(
         1,
         [&](auto*, int, std::string_view said) {
           if (absl::StrContains(std::string(said), "?limit="))
             return HttpAnswer(200, R"({"kind":"LeaseList","items":[)" +
-                                       lease_at("11:00") + "]}");
+                                       LeaseWrittenAt("11:00") + "]}");
           const bool is_dry =
               absl::StrContains(std::string(said), "?dryRun=All ");
-          return HttpAnswer(200,
-                            lease_at(is_dry && is_right ? "12:00" : "11:00"));
+          return HttpAnswer(
+              200, LeaseWrittenAt(is_dry && is_right ? "12:00" : "11:00"));
         },
         /*hangs_up=*/false);
     const std::string url =
@@ -257,6 +258,21 @@ TEST(KubernetesReplyTest, ADryRunShowsWhetherTheDateIsRight) {
     client.locks()->ListHeld("", MonotonicTime::InfiniteFuture(), held.Done());
     EXPECT_EQ(held.Wait().value().empty(), is_right);
   }
+}
+
+// A restarting API server may refuse one request and allow the next.
+TEST(KubernetesReplyTest, ALeaseIsNotTakenAfterARefusedDryRun) {
+  const NonsenseServer server(
+      1,
+      [](auto*, int, std::string_view said) {
+        if (absl::StrContains(std::string(said), "?dryRun=All "))
+          return HttpAnswer(403, R"({"kind":"Status"})");
+        return HttpAnswer(200, LeaseWrittenAt("11:00"));
+      },
+      /*hangs_up=*/false);
+  StoreClient client(
+      absl::StrCat("kubernetes+http://127.0.0.1:", server.port(), "/shop"));
+  EXPECT_TRUE(absl::IsPermissionDenied(client.Take("job").status()));
 }
 
 TEST(KubernetesReplyTest, A429WithAShortRetryAfterIsRepeatedOnce) {
