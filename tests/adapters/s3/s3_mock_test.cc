@@ -3,8 +3,11 @@
 // What needs no S3 server: the options, the stored objects, and odd replies.
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <functional>
 #include <regex>
@@ -30,7 +33,9 @@
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/adapters/s3/s3_versioned_store.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
+#include "trivet/lock/lock_backend.h"
 
 namespace trivet {
 namespace s3_mock_test {
@@ -45,6 +50,31 @@ std::string S3Failure(int status, const std::string& code) {
                                 "</Code><Token-0>secret</Token-0></Error>");
 }
 
+std::string BodyOf(const std::string& request) {
+  return request.substr(request.find("\r\n\r\n") + 4);
+}
+
+// The Date of each reply is 12:00:00, unless a test sends another.
+constexpr int64_t kNoon = 1798286400;
+constexpr uint64_t kNoonVersion = uint64_t{kNoon} * 1'000'000;
+
+std::string TimeHeader(const char* name, int seconds_after_noon) {
+  return name +
+         absl::FormatTime(": %a, %d %b %Y %H:%M:%S GMT\r\n",
+                          absl::FromUnixSeconds(kNoon + seconds_after_noon),
+                          absl::UTCTimeZone());
+}
+
+// The answer for the lock "job". `modified` counts seconds from noon.
+std::string LockObject(int version, const std::string& nonce, int modified,
+                       const internal::CasRegister& lease = {}) {
+  return HttpAnswer(
+      200,
+      absl::StrCat("trivet1 ", version, " ", nonce, " trivet/lock/job\n",
+                   internal::EncodeCasRegister(lease)),
+      kEtag + TimeHeader("Last-Modified", modified));
+}
+
 struct S3MockTest : ::testing::Test {
   // No test may find the credentials or the endpoint of the machine's user.
   S3MockTest() {
@@ -53,7 +83,8 @@ struct S3MockTest : ::testing::Test {
           "AWS_PROFILE", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_ENDPOINT_URL",
           "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL_STS", "AWS_CA_BUNDLE",
           "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_FULL_URI",
-          "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"})
+          "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+          "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"})
       SetVariable(name, "");
     SetVariable("AWS_SHARED_CREDENTIALS_FILE", folder.Sub("credentials"));
     SetVariable("AWS_CONFIG_FILE", folder.Sub("config"));
@@ -72,14 +103,16 @@ struct S3MockTest : ::testing::Test {
     state.Update([&] {
       ++requests;
       if (absl::StrContains(request, "/_probe ")) {
-        answer = is_get ? HttpAnswer(200, "", kEtag + probe_headers)
+        answer = is_get ? HttpAnswer(200, probe_body, kEtag + probe_headers)
                         : AnswerProbe(request);
       } else if (is_get) {
         answer = to_get;
       } else {
         puts.push_back(request);
         answer = conflicts-- > 0 ? S3Failure(409, "ConditionalRequestConflict")
-                                 : HttpAnswer(200, "", kEtag);
+                                 : HttpAnswer(200, "", kEtag + put_headers);
+        if (reads_writes)
+          to_get = HttpAnswer(200, BodyOf(request), kEtag + put_headers);
       }
     });
     return answer;
@@ -110,6 +143,9 @@ struct S3MockTest : ::testing::Test {
       AcceptsEveryOther("If-Match: \"e\"");
   std::vector<int> probe_errors;
   std::string probe_headers;
+  std::string probe_body;
+  std::string put_headers;
+  bool reads_writes = false;
   int requests = 0;
   int conflicts = 0;
   std::vector<std::string> puts;
@@ -344,11 +380,105 @@ TEST_F(S3MockTest, ADateThatIsAheadOfTheStoreEndsNoLease) {
     to_get = HttpAnswer(200, lease, kEtag + written);
   });
   EXPECT_FALSE(StoreClient(url).Take("job").value().has_value());
+  EXPECT_TRUE(HolderOf(StoreClient(url).locks(), "job").value().has_value());
   state.Update([&] {
     probe_headers = "Last-Modified: Sat, 26 Dec 2026 12:00:00 GMT\r\n";
     probe_accepts = AcceptsEveryOther("If-Match: \"e\"");
   });
   EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 6U);
+}
+
+TEST_F(S3MockTest, WritesAndReadsTheGoldenLock) {
+  std::ifstream file("tests/golden/s3_objects_v2.txt");
+  std::string golden;
+  for (std::string line; std::getline(file, line);)
+    ASSERT_TRUE(absl::CUnescape(line, &golden));
+  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), kNoonVersion + 500'001);
+  state.Update([&] {
+    EXPECT_EQ(std::regex_replace(BodyOf(puts.at(0)), std::regex("[0-9a-f]{32}"),
+                                 "0123456789abcdef0123456789abcdef"),
+              golden);
+    to_get = HttpAnswer(200, golden, kEtag + TimeHeader("Last-Modified", 0));
+  });
+  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), kNoonVersion + 500'001);
+}
+
+TEST_F(S3MockTest, ACycleTakesFourRequests) {
+  state.Update([&] { reads_writes = true; });
+  StoreClient client(url);
+  for (int cycle = 0; cycle < 2; ++cycle) {  // The first one probes.
+    state.Update([&] { requests = 0; });
+    ASSERT_GT(TokenOf(client.Take("job")), 0U);
+    ASSERT_EQ(client.Free("job"), absl::OkStatus());
+  }
+  state.Update([&] { EXPECT_EQ(requests, 4); });
+}
+
+TEST_F(S3MockTest, AFreeCopyIsHeldUntilItIsOld) {
+  const auto take = [&](int written, int modified) {
+    state.Update([&] {
+      probe_headers = TimeHeader("Last-Modified", 0);
+      to_get = LockObject(5, absl::StrCat("n@", kNoon + written), modified);
+    });
+    return TokenOf(StoreClient(url).Take("job", absl::Seconds(30)));
+  };
+  EXPECT_EQ(take(-2, 0), kNoonVersion + 6) << "an ordinary write";
+  EXPECT_EQ(take(-3, 0), 0U);
+  EXPECT_EQ(take(-999, -90), 0U) << "the contender's ttl counts";
+  EXPECT_GT(take(-999, -91), kNoonVersion - 91'000'000);
+}
+
+// These objects have no time inside, as those of release 0.7.
+TEST_F(S3MockTest, AWaiterDoesNotBelieveAnEarlierVersion) {
+  StoreClient waiter(url);
+  state.Update([&] {
+    to_get = LockObject(6, "n", -1, {"other", "host", absl::Seconds(15), 6});
+  });
+  ASSERT_EQ(TokenOf(waiter.Take("job")), 0U);
+  state.Update([&] { to_get = LockObject(5, "n", 0); });
+  for (int poll = 0; poll < 2; ++poll)
+    EXPECT_EQ(TokenOf(waiter.Take("job")), 0U);
+  state.Update([&] { to_get = LockObject(7, "n", 0); });
+  EXPECT_EQ(TokenOf(waiter.Take("job")), kNoonVersion + 8);
+}
+
+TEST_F(S3MockTest, ALateGrantGetsANewTokenAndALateReleaseANewTime) {
+  state.Update([&] {
+    to_get = LockObject(5, "n", 0);
+    reads_writes = true;
+    put_headers = TimeHeader("Date", 3);
+  });
+  StoreClient client(url);
+  EXPECT_EQ(TokenOf(client.Take("job")), kNoonVersion + 3'500'000);
+  state.Update([&] { put_headers = TimeHeader("Date", 6); });
+  ASSERT_EQ(client.Free("job"), absl::OkStatus());
+  state.Update([&] {
+    EXPECT_TRUE(absl::StrContains(puts.back(), absl::StrCat("@", kNoon + 6)));
+  });
+}
+
+TEST_F(S3MockTest, AWrongDateSetsNoVersionAndMakesNoCopy) {
+  for (const int store_time : {-300, 300}) {
+    state.Update(
+        [&] { probe_headers = TimeHeader("Last-Modified", store_time); });
+    EXPECT_EQ(TokenOf(StoreClient(url).Take("job")),
+              static_cast<uint64_t>(kNoon + store_time) * 1'000'000 + 500'001);
+  }
+  state.Update([&] {
+    EXPECT_TRUE(absl::StrContains(puts.back(), absl::StrCat("@", kNoon + 300)));
+  });
+}
+
+TEST_F(S3MockTest, TheProbeLeavesAForeignObjectAlone) {
+  state.Update([&] {
+    probe_body = "mine";
+    probe_accepts = [](const std::string& request) {
+      ADD_FAILURE() << request;
+      return false;
+    };
+  });
+  EXPECT_TRUE(
+      Says(ErrorOfWait(url), Code::kDataLoss, {"_probe is not trivet's"}));
 }
 
 // A token service or an agent. Its credentials last for `lifetime` seconds.
@@ -473,6 +603,108 @@ TEST_F(S3CredentialsTest, AProfileOfTheConfigurationRunsAProcess) {
   EXPECT_EQ(Loaded(), "cd");
   EXPECT_TRUE(Says(configure("sso_session=x"), Code::kInvalidArgument,
                    {"SSO", "credential_process"}));
+}
+
+TEST_F(S3CredentialsTest, RefusedCredentialsAreFetchedAgain) {
+  state.Update([&] {
+    refusal = HttpAnswer(200, R"({"AccessKeyId":"a","SecretAccessKey":"b"})");
+    to_get = S3Failure(403, "InvalidAccessKeyId");
+  });
+  SetVariable("AWS_CONTAINER_CREDENTIALS_FULL_URI", issuer_url);
+  StoreClient client("s3://locks/app?endpoint=" + endpoint);
+  size_t fetches = 0;
+  Eventually([&] {  // These credentials never expire.
+    EXPECT_TRUE(absl::IsUnauthenticated(client.Get("key").status()));
+    state.Update([&] { fetches = asked.size(); });
+    return fetches > 1;
+  });
+}
+
+TEST_F(S3CredentialsTest, ClosingTheStoreEndsAHungProcessAndItsChildren) {
+  std::ofstream(folder.Sub("config"))
+      << "[default]\ncredential_process = sleep 300 & echo $! >"
+      << folder.Sub("pid") << "; wait";
+  const LeaseKey key = {"job", "lease", "host"};
+  Awaiter<Granted> answer;
+  int pid = 0;
+  {
+    const StoreClient client("s3://locks/app?endpoint=" + endpoint);
+    LockBackend& locks = *client.locks();
+    locks.Acquire(key, absl::Minutes(1), MonotonicTime::InfiniteFuture(),
+                  answer.Done());
+    Eventually(
+        [&] { return !(std::ifstream(folder.Sub("pid")) >> pid).fail(); });
+    Eventually([&] { return locks.Progress() > 0; });
+    // Locks would wait for this release as long as there is progress.
+    locks.Release(key, MonotonicTime::InfiniteFuture(), [](const auto&) {});
+    const uint64_t progress = locks.Progress();
+    LetTimePass(absl::Milliseconds(500));
+    EXPECT_LE(locks.Progress(), progress + 1);
+  }
+  EXPECT_TRUE(absl::IsUnavailable(answer.Wait().status()));
+  Eventually([&] {  // A zombie has no program.
+    return !std::filesystem::exists(absl::StrCat("/proc/", pid, "/exe"));
+  });
+}
+
+TEST_F(S3CredentialsTest, ClosingTheStoreEndsTheWaitForAHungAgent) {
+  std::atomic<bool> is_asked{false};
+  const NonsenseServer agent(
+      1,
+      [&](auto*, int, std::string_view) {
+        is_asked = true;
+        return std::string();
+      },
+      /*hangs_up=*/false);
+  SetVariable("AWS_CONTAINER_CREDENTIALS_FULL_URI",
+              absl::StrCat("http://127.0.0.1:", agent.port()));
+  S3Options given;
+  given.bucket = "locks";
+  given.endpoint = endpoint;
+  auto store = S3VersionedStore::Open(given).value();
+  Awaiter<absl::StatusOr<VersionedValue>> answer;
+  store->Get("key", answer.Done());
+  Eventually([&] { return is_asked.load(); });
+  store = nullptr;
+  EXPECT_TRUE(Says(answer.Wait().status(), Code::kUnavailable, {"destroyed"}));
+}
+
+TEST_F(S3CredentialsTest, ReadsTheFormsThatAmazonsLibrariesRead) {
+  SetVariable("HOME", folder.path());
+  SetVariable("AWS_CONFIG_FILE", "~/config");
+  SetVariable("AWS_PROFILE", "my p");
+  for (const char* const end :
+       {"2999-01-01T00:00:00UTC", "2999-01-01 00:00:00+00:00"}) {
+    std::ofstream(folder.Sub("config"))
+        << "[profile \"my p\"]\ncredential_process = echo '"
+        << R"({"AccessKeyId":"a","SecretAccessKey":"b","Token":"t",)"
+        << R"("SessionToken":"t","Expiration":")" << end << "\"}'";
+    ASSERT_EQ(Complete(), absl::OkStatus());
+    EXPECT_EQ(Loaded(), "abt");
+  }
+}
+
+TEST_F(S3CredentialsTest, OnlyAProfileThatExistsFallsBackOnTheEnvironment) {
+  std::ofstream(folder.Sub("config")) << "[profile prod]\nregion = a\n";
+  SetVariable("AWS_CONTAINER_CREDENTIALS_FULL_URI", issuer_url);
+  SetVariable("AWS_PROFILE", "prd");
+  EXPECT_TRUE(Says(Complete(), Code::kInvalidArgument,
+                   {"the profile \"prd\"", folder.Sub("config")}));
+  SetVariable("AWS_PROFILE", "prod");
+  ASSERT_EQ(Complete(), absl::OkStatus());
+  state.Update([&] { refusal = HttpAnswer(400, "the token is empty\n"); });
+  EXPECT_TRUE(absl::StrContains(Loaded(), "HTTP 400: the token is empty"))
+      << Loaded();
+}
+
+TEST_F(S3CredentialsTest, TheAuthorityComesFromTheEnvironmentOrTheProfile) {
+  options.bucket = "locks";
+  options.region = "a";
+  options.credentials = {"key", "secret"};
+  std::ofstream(folder.Sub("config")) << "[default]\nca_bundle = a.pem\n";
+  EXPECT_EQ(internal::CompleteS3Options(options).value().ca_file, "a.pem");
+  SetVariable("AWS_CA_BUNDLE", "b.pem");
+  EXPECT_EQ(internal::CompleteS3Options(options).value().ca_file, "b.pem");
 }
 
 TEST_F(S3CredentialsTest, AProfilesEndpointCountsOnlyByOption) {
