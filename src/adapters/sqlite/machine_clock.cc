@@ -2,6 +2,9 @@
 
 #include "src/adapters/sqlite/machine_clock.h"
 
+#include <sys/syscall.h>
+#include <unistd.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <ctime>
@@ -29,7 +32,13 @@ class BootClock final : public MachineClock {
   std::string name() const override { return name_; }
   absl::Duration Now() const override {
     timespec now{};
+#if defined(__LP64__)  // Elsewhere the kernel's timespec may be another type.
+    // libfaketime shifts the C library's clock for one process, which would
+    // then take the live leases of the others for expired.
+    syscall(SYS_clock_gettime, CLOCK_BOOTTIME, &now);
+#else
     clock_gettime(CLOCK_BOOTTIME, &now);
+#endif
     return absl::DurationFromTimespec(now);
   }
 

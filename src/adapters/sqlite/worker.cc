@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/file_checks.h"
@@ -94,7 +95,10 @@ bool SqliteWorker::HandleBusy(int times) {
       absl::Milliseconds(1 << std::min(times, 3)), busy_timeout_ - waited_);
   if (wait <= absl::ZeroDuration()) return false;
   waited_ += wait;
-  return !closing_.WaitForNotificationWithTimeout(wait);
+  // A wait with a time-out ends at a time of day, which libfaketime can move
+  // years away.
+  if (!closing_.HasBeenNotified()) absl::SleepFor(wait);
+  return !closing_.HasBeenNotified();
 }
 
 // Runs all requests in one transaction. If a statement fails, the batch is

@@ -1,16 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Cron jobs in the tool: intervals, the last run, and clocks set by
-// libfaketime.
+// Cron jobs in the tool: intervals, skips and the last run.
 
 #include <csignal>
 #include <memory>
 #include <string>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/time/civil_time.h"
-#include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/cli/lock/lock_run_fixture.h"
@@ -110,58 +106,6 @@ TEST_F(LockJobsTest, AfterSigtermTheLockLastsUntilTheDescendantsHaveEnded) {
   Lock({"run", "-n", "job", "true"}, 75);
   run->Send(SIGTERM);
   EXPECT_EQ(run->Status(), 128 + SIGTERM);
-}
-
-class FakeTimeTest : public LockToolTest {
- protected:
-  void SetUp() override {
-    if (std::string(TRIVET_LIBFAKETIME).empty())
-      GTEST_SKIP() << "libfaketime is missing, or this build has sanitizers";
-  }
-
-  std::unique_ptr<Process> StartAt(absl::CivilSecond utc, Words words) const {
-    const std::string time = absl::FormatTime(
-        "%Y-%m-%d %H:%M:%S", absl::FromCivil(utc, absl::UTCTimeZone()),
-        absl::UTCTimeZone());
-    words.insert(words.begin(),
-                 {"/usr/bin/env", "TZ=UTC", "FAKETIME=@" + time,
-                  absl::StrCat("LD_PRELOAD=", TRIVET_LIBFAKETIME), TRIVET_TOOL,
-                  "lock", "run", "--backend", backend_});
-    return std::make_unique<Process>(std::move(words));
-  }
-};
-
-// Two hosts start a job around midnight in UTC, and an hour earlier from the
-// third day on.
-TEST_F(FakeTimeTest, OneSettingServesADailyJob) {
-  for (int day = 1; day <= 4; ++day) {
-    std::string said;
-    for (const int minute : {-2, 3}) {
-      const auto host =
-          StartAt(absl::CivilSecond(2027, 3, day, day < 3 ? 0 : -1, minute, 0),
-                  {"--at-most-every", "20h", "job", "echo", "ran"});
-      EXPECT_EQ(host->Status(), 0);
-      said += host->said();
-    }
-    EXPECT_EQ(said, "ran\n") << day;
-  }
-}
-
-TEST_F(FakeTimeTest, OnlyTheLatestWaiterRunsAfterAHungRun) {
-  const auto hung = RunShell("echo began; exec sleep 1000", {"--ttl", "60s"});
-  hung->AwaitSaying("began");
-  std::unique_ptr<Process> latest;
-  for (int hour = 1; hour <= 5; ++hour) {
-    const auto earlier = std::exchange(
-        latest, StartAt(absl::CivilSecond(2027, 3, 1, hour, 0, 0),
-                        {"--once-per", "1h", "job", "echo", "ran"}));
-    if (earlier == nullptr) continue;
-    EXPECT_EQ(earlier->Status(), 0);
-    EXPECT_EQ(earlier->said(), "");
-  }
-  hung->Send(SIGTERM);
-  EXPECT_EQ(latest->Status(), 0);
-  EXPECT_EQ(latest->said(), "ran\n");
 }
 
 }  // namespace
