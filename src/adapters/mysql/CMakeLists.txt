@@ -4,6 +4,8 @@ trivet_library(
   SOURCES libmariadb.cc
           mysql_connection.cc
           mysql_fence.cc
+          mysql_lease_batch.cc
+          mysql_lease_queue.cc
           mysql_lease_sql.cc
           mysql_lock_backend.cc
           mysql_primary.cc

@@ -3,8 +3,15 @@
 #include "src/adapters/mysql/mysql_lease_sql.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <set>
 #include <string>
+#include <vector>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/substitute.h"
 #include "absl/time/time.h"
@@ -44,8 +51,16 @@ UPDATE trivet_lease SET lease_id = '', owner = '', expires = 0
 WHERE name = $1 AND lease_id = $2)sql";
 
 constexpr char kSelectLease[] =
-    "SELECT expires > $0, owner, token, lease_id, expires - $0, name "
-    "FROM trivet_lease WHERE ";
+    "SELECT owner, token, lease_id, expires - $0, name "
+    "FROM trivet_lease WHERE expires > $0 AND ";
+enum LeaseColumn : size_t {
+  kOwnerColumn,  // In the head, which has no name: the note.
+  kTokenColumn,  // In the head: the time.
+  kLeaseIdColumn,
+  kLeftColumn,
+  kNameColumn,
+  kLeaseColumns
+};
 
 constexpr char kBreakLease[] =
     "UPDATE trivet_lease SET lease_id = $2 "
@@ -77,14 +92,22 @@ std::string MysqlRenewSql(const LeaseKey& key, absl::Duration ttl) {
 std::string MysqlReleaseSql(const LeaseKey& key) {
   return LeaseSql(kReleaseLease, key);
 }
-std::string MysqlInspectSql(const LeaseKey& key) {
-  return LeaseSql(absl::StrCat(kSelectLease, "name = $1"), key);
+std::string MysqlReadSql(const std::set<std::string>& locks,
+                         const std::string& note) {
+  std::string sql =
+      absl::StrCat("SELECT ", note, ", ", kMysqlNow, ", '', 0, ''");
+  if (locks.empty()) return sql;
+  absl::StrAppend(&sql, " UNION ALL ", LeaseSql(kSelectLease, {}), "name IN (");
+  for (const std::string& lock : locks)
+    absl::StrAppend(&sql, MysqlBytes(lock), ",");
+  sql.back() = ')';
+  return sql;
 }
 std::string MysqlListSql(const std::string& prefix) {
   std::string last = prefix;
   last.resize(std::max(last.size(), kLeaseTable.key_size), '\xff');
   return LeaseSql(absl::StrCat(kSelectLease,
-                               "expires > $0 AND name BETWEEN $1 AND $2 ORDER "
+                               "name BETWEEN $1 AND $2 ORDER "
                                "BY LOCATE('#once.', name) > 0 LIMIT ",
                                2 * LockBackend::kListedMax + 1),
                   {prefix, last, ""});
@@ -95,6 +118,38 @@ std::string MysqlBreakSql(const std::string& lock, FencingToken token) {
 }
 std::string MysqlAddLockSql(const LeaseKey& key) {
   return LeaseSql(kAddLock, key);
+}
+
+MysqlReadHead MysqlHeadIn(const MysqlReply& reply) {
+  for (const std::vector<std::string>& row : reply.rows) {
+    int64_t now = 0;
+    if (row.size() == kLeaseColumns && row[kNameColumn].empty() &&
+        absl::SimpleAtoi(row[kTokenColumn], &now))
+      return {absl::FromUnixMicros(now), row[kOwnerColumn]};
+  }
+  return {};
+}
+
+absl::StatusOr<std::vector<HeldLease>> MysqlHeldIn(const MysqlReply& reply) {
+  if (!reply.status.ok()) return reply.status;
+  ListLimit limit;
+  std::vector<HeldLease> held;
+  for (const std::vector<std::string>& row : reply.rows) {
+    uint64_t token = 0;
+    int64_t left = 0;
+    if (row.size() != kLeaseColumns ||
+        !absl::SimpleAtoi(row[kTokenColumn], &token) ||
+        !absl::SimpleAtoi(row[kLeftColumn], &left))
+      return absl::DataLossError("trivet_lease has an invalid row");
+    if (left <= 0 || !limit.Admit(row[kNameColumn])) continue;
+    held.push_back({row[kNameColumn],
+                    {row[kOwnerColumn],
+                     {0, token},
+                     row[kLeaseIdColumn] == kBrokenLeaseId,
+                     absl::Microseconds(left)}});
+  }
+  if (!limit.status().ok()) return limit.status();
+  return held;
 }
 
 }  // namespace internal

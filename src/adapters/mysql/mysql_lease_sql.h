@@ -6,9 +6,13 @@
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_LEASE_SQL_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_LEASE_SQL_H_
 
+#include <set>
 #include <string>
+#include <vector>
 
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/adapters/mysql/mysql_query.h"
 #include "trivet/config.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -24,10 +28,19 @@ std::string MysqlRenewSql(const LeaseKey& key, absl::Duration ttl);
 TRIVET_EXPORT std::string MysqlReleaseSql(const LeaseKey& key);
 std::string MysqlBreakSql(const std::string& lock, FencingToken token);
 
-// A row has: whether the lock is held, the owner, the token, the lease id, the
-// remaining microseconds and the lock. A list has only held locks.
-std::string MysqlInspectSql(const LeaseKey& key);
+// Both select held locks. The first also selects a head, with the server's time
+// and the value of the expression `note`.
+std::string MysqlReadSql(const std::set<std::string>& locks,
+                         const std::string& note);
 std::string MysqlListSql(const std::string& prefix);
+
+// These read the replies.
+struct MysqlReadHead {
+  absl::Time now;
+  std::string note;
+};
+MysqlReadHead MysqlHeadIn(const MysqlReply& reply);
+absl::StatusOr<std::vector<HeldLease>> MysqlHeldIn(const MysqlReply& reply);
 
 // Adds the row of a free lock, unless there is one.
 std::string MysqlAddLockSql(const LeaseKey& key);

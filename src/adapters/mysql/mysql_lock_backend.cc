@@ -2,7 +2,9 @@
 
 #include "trivet/adapters/mysql/mysql_lock_backend.h"
 
+#include <algorithm>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -13,14 +15,15 @@
 #include "absl/functional/bind_front.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/adapters/mysql/mysql_connection.h"
+#include "src/adapters/mysql/mysql_lease_batch.h"
+#include "src/adapters/mysql/mysql_lease_queue.h"
 #include "src/adapters/mysql/mysql_lease_sql.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/adapters/mysql/mysql_target.h"
+#include "src/internal/fork_generation.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/lease_timing.h"
 #include "trivet/adapters/mysql/mysql_options.h"
@@ -35,43 +38,26 @@ namespace {
 
 using Grant = std::optional<LeaseGrant>;
 
-absl::StatusOr<Grant> GrantOf(const MysqlReply& reply, absl::Duration ttl) {
-  if (!reply.status.ok()) return reply.status;
-  if (reply.changed == 0) return std::nullopt;
-  return LeaseGrant{{0, reply.insert_id}, ttl};
+using LeaseRequestKind = MysqlLeaseRequest::Kind;
+
+// Calls `done` with the error, or with `convert(answer)`.
+template <typename T, typename Convert>
+LockBackend::Done<MysqlLeaseAnswer> ThenConvert(LockBackend::Done<T> done,
+                                                Convert convert) {
+  return [done = std::move(done),
+          convert](const absl::StatusOr<MysqlLeaseAnswer>& answer) mutable {
+    if (!answer.ok()) return std::move(done)(answer.status());
+    std::move(done)(convert(*answer));
+  };
 }
 
-absl::StatusOr<Grant> AcquireOn(MysqlConnection& mysql, const LeaseKey& key,
-                                absl::Duration ttl) {
-  const std::string acquire = MysqlAcquireSql(key, ttl);
-  absl::StatusOr<Grant> grant = GrantOf(mysql.Run(acquire), ttl);
-  if (!grant.ok() || grant->has_value()) return grant;
-  const MysqlReply row = mysql.Run(MysqlInspectSql(key));
-  if (!row.status.ok()) return row.status;
-  if (row.Number(0) == 1) return std::nullopt;
-  return GrantOf(mysql.Run(MysqlAddLockSql(key) + "; " + acquire), ttl);
-}
-
-// Reads the rows of MysqlInspectSql or MysqlListSql.
-absl::StatusOr<std::vector<HeldLease>> HeldIn(const MysqlReply& reply) {
-  if (!reply.status.ok()) return reply.status;
-  ListLimit limit;
-  std::vector<HeldLease> held;
-  for (const std::vector<std::string>& row : reply.rows) {
-    uint64_t token = 0;
-    int64_t left = 0;
-    if (row.size() != 6 || !absl::SimpleAtoi(row[2], &token) ||
-        !absl::SimpleAtoi(row[4], &left))
-      return absl::DataLossError("trivet_lease has an invalid row");
-    if (left <= 0 || !limit.Admit(row[5])) continue;
-    held.push_back({row[5],
-                    {row[1],
-                     {0, token},
-                     row[3] == kBrokenLeaseId,
-                     absl::Microseconds(left)}});
-  }
-  if (!limit.status().ok()) return limit.status();
-  return held;
+LockBackend::Done<MysqlLeaseAnswer> ThenGrant(LockBackend::Done<Grant> done,
+                                              absl::Duration ttl) {
+  return ThenConvert(std::move(done),
+                     [ttl](const MysqlLeaseAnswer& answer) -> Grant {
+                       if (!answer.written.has_value()) return std::nullopt;
+                       return LeaseGrant{{0, *answer.written}, ttl};
+                     });
 }
 
 class MysqlLocks final : public MysqlLockBackend {
@@ -92,91 +78,81 @@ class MysqlLocks final : public MysqlLockBackend {
     return traits;
   }
 
+  // The read tells a held lock from one that has no row yet.
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime,
                Done<Grant> done) override {
-    Add(CheckLease(Traits(), key, ttl), key, std::move(done),
-        [&key, ttl](MysqlConnection& mysql) {
-          return AcquireOn(mysql, key, ttl);
-        });
+    if (absl::Status valid = CheckLease(Traits(), key, ttl); !valid.ok())
+      return std::move(done)(valid);
+    queue_.Add({LeaseRequestKind::kAcquire,
+                key.lock,
+                MysqlAcquireSql(key, ttl),
+                {key.lock},
+                ThenGrant(std::move(done), ttl)});
   }
 
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime,
              Done<Grant> done) override {
     if (absl::Status valid = CheckLease(Traits(), key, ttl); !valid.ok())
       return std::move(done)(valid);
-    lanes_.AddUrgent(
-        key.lock,
-        [&key, ttl](MysqlConnection& mysql) {
-          mysql.ShortenTimeout(RenewalTimeoutFor(ttl));
-          return GrantOf(mysql.Run(MysqlRenewSql(key, ttl)), ttl);
-        },
-        std::move(done));
+    queue_.Add({LeaseRequestKind::kRenew,
+                key.lock,
+                MysqlRenewSql(key, ttl),
+                {},
+                ThenGrant(std::move(done), ttl),
+                RenewalTimeoutFor(ttl)});
   }
 
   void Release(const LeaseKey& key, MonotonicTime, Done<bool> done) override {
-    Add(CheckLease(Traits(), key, kStoreTtlMax), key, std::move(done),
-        [&key](MysqlConnection& mysql) -> absl::StatusOr<bool> {
-          const MysqlReply reply = mysql.Run(MysqlReleaseSql(key));
-          if (!reply.status.ok()) return reply.status;
-          return true;
-        });
+    if (absl::Status valid = CheckLease(Traits(), key, kStoreTtlMax);
+        !valid.ok())
+      return std::move(done)(valid);
+    End(key.lock, MysqlReleaseSql(key),
+        ThenConvert(std::move(done),
+                    [](const MysqlLeaseAnswer&) { return true; }));
   }
 
   void Inspect(const LeaseKey& key, MonotonicTime,
                Done<std::optional<LeaseHolder>> done) override {
-    Add(CheckLockName(Traits(), key.lock), key, std::move(done),
-        [&key](MysqlConnection& mysql)
-            -> absl::StatusOr<std::optional<LeaseHolder>> {
-          const auto held = HeldIn(mysql.Run(MysqlInspectSql(key)));
-          if (!held.ok()) return held.status();
-          if (held->empty()) return std::nullopt;
-          return held->front().holder;
-        });
+    if (absl::Status valid = CheckLockName(Traits(), key.lock); !valid.ok())
+      return std::move(done)(valid);
+    Read({key.lock}, std::move(done),
+         [](const MysqlLeaseAnswer& answer) -> std::optional<LeaseHolder> {
+           if (answer.held.empty()) return std::nullopt;
+           return answer.held.front().holder;
+         });
   }
 
   void ListHeld(const std::string& prefix, MonotonicTime,
                 Done<std::vector<HeldLease>> done) override {
-    lanes_.AddSlow(
-        [prefix](MysqlConnection& mysql) {
-          return HeldIn(mysql.Run(MysqlListSql(prefix)));
-        },
-        std::move(done));
+    queue_.List(prefix, std::move(done));
   }
 
   void BreakLease(const LeaseKey& key, FencingToken token, MonotonicTime,
                   Done<bool> done) override {
-    Add(CheckLockName(Traits(), key.lock), key, std::move(done),
-        [&key, token](MysqlConnection& mysql) -> absl::StatusOr<bool> {
-          const MysqlReply reply = mysql.Run(MysqlBreakSql(key.lock, token));
-          if (!reply.status.ok()) return reply.status;
-          return reply.changed > 0;
-        });
+    if (absl::Status valid = CheckLockName(Traits(), key.lock); !valid.ok())
+      return std::move(done)(valid);
+    End(key.lock, MysqlBreakSql(key.lock, token),
+        ThenConvert(std::move(done), [](const MysqlLeaseAnswer& answer) {
+          return answer.written.has_value();
+        }));
   }
 
   void FindHeld(const std::string& prefix, int count, MonotonicTime,
                 Done<std::vector<int>> done) override {
-    // In the lane of the gate, whose connection is open.
-    lanes_.Add(
-        prefix.substr(0, prefix.size() - 1),
-        [prefix](MysqlConnection& mysql) {
-          return HeldIn(mysql.Run(MysqlListSql(prefix)));
-        },
-        ThenNumbers(prefix, count, std::move(done)));
+    std::vector<std::string> locks;
+    locks.reserve(static_cast<size_t>(std::max(count, 0)));
+    for (int i = 0; i < count; ++i) locks.push_back(absl::StrCat(prefix, i));
+    Read(std::move(locks), ThenNumbers(prefix, count, std::move(done)),
+         [](const MysqlLeaseAnswer& answer) { return answer.held; });
   }
 
-  void ReadClock(const LeaseKey& key, MonotonicTime,
+  void ReadClock(const LeaseKey&, MonotonicTime,
                  Done<absl::Time> done) override {
-    lanes_.Add(
-        key.lock,
-        [](MysqlConnection& mysql) -> absl::StatusOr<absl::Time> {
-          const MysqlReply now = mysql.Run(absl::StrCat("SELECT ", kMysqlNow));
-          if (!now.status.ok()) return now.status;
-          return absl::FromUnixMicros(static_cast<int64_t>(now.Number(0)));
-        },
-        std::move(done));
+    Read({}, std::move(done),
+         [](const MysqlLeaseAnswer& answer) { return answer.now; });
   }
 
-  uint64_t Progress() const override { return lanes_.progress(); }
+  uint64_t Progress() const override { return queue_.progress(); }
 
   std::vector<std::string> SafetyWarnings() const override {
     if (is_durable_) return {};
@@ -184,11 +160,16 @@ class MysqlLocks final : public MysqlLockBackend {
   }
 
  private:
-  template <typename T, typename Call>
-  void Add(const absl::Status& valid, const LeaseKey& key, Done<T> done,
-           Call call) {
-    if (!valid.ok()) return std::move(done)(valid);
-    lanes_.Add(key.lock, std::move(call), std::move(done));
+  template <typename T, typename Convert>
+  void Read(std::vector<std::string> locks, Done<T> done, Convert convert) {
+    queue_.Add({LeaseRequestKind::kRead, "", "", std::move(locks),
+                ThenConvert(std::move(done), convert)});
+  }
+
+  void End(const std::string& lock, std::string sql,
+           Done<MysqlLeaseAnswer> done) {
+    queue_.Add(
+        {LeaseRequestKind::kEnd, lock, std::move(sql), {}, std::move(done)});
   }
 
   absl::Status SetUp(MysqlQuery& query, bool is_durable) {
@@ -199,9 +180,9 @@ class MysqlLocks final : public MysqlLockBackend {
 
   const std::shared_ptr<const MysqlTarget> target_;
   std::atomic<bool> is_durable_{true};
-  const std::shared_ptr<MysqlLanes> owner_ =
-      MakeMysqlLanes(4, target_, absl::bind_front(&MysqlLocks::SetUp, this));
-  MysqlLanes& lanes_ = *owner_;  // For callbacks at its end.
+  const std::shared_ptr<MysqlLeaseQueue> owner_ = MakeForkSafe<MysqlLeaseQueue>(
+      target_, absl::bind_front(&MysqlLocks::SetUp, this));
+  MysqlLeaseQueue& queue_ = *owner_;  // For callbacks at its end.
 };
 
 }  // namespace

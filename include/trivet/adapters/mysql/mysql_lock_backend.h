@@ -10,8 +10,9 @@
 //   if (!backend.ok()) return backend.status();
 //
 // Each lock is a row in the table trivet_lease, which is created if it is
-// missing. A grant, a renewal and a release take one round trip each. Waiters
-// poll, in no particular order. A ttl is 1 ms to 1 year.
+// missing. A grant, a renewal and a release take one round trip each, and
+// concurrent requests share one. Waiters poll, in no particular order. A ttl is
+// 1 ms to 1 year.
 //
 // Fence strength: kMonotonic. A fail-over to a lagging replica can lose a
 // grant, so that two clients hold the lock. Tokens follow the server's clock,

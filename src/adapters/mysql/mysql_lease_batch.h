@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// MysqlLeaseBatch: requests for leases that share one round trip and one
+// commit. The writes run in the order of their locks, so that two batches do
+// not deadlock. One SELECT after the commit serves all reads.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_LEASE_BATCH_H_
+#define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_LEASE_BATCH_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/adapters/mysql/mysql_connection.h"
+#include "src/adapters/mysql/mysql_query.h"
+#include "trivet/config.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+struct MysqlLeaseAnswer {
+  // Set if the write has changed its row. It is the token of a grant.
+  std::optional<uint64_t> written;
+  std::vector<HeldLease> held;  // Among the request's `reads`.
+  absl::Time now;               // On the server, for a request without a write.
+};
+
+struct MysqlLeaseRequest {
+  enum class Kind { kRead, kAcquire, kRenew, kEnd };
+
+  Kind kind = Kind::kRead;
+  std::string lock;   // Whose row it writes.
+  std::string write;  // From mysql_lease_sql.h. Empty for kRead.
+  std::vector<std::string> reads;
+  LockBackend::Done<MysqlLeaseAnswer> done;
+  absl::Duration timeout = absl::InfiniteDuration();  // See AnswerTimeout.
+
+  // Why it is being repeated.
+  bool adds_row = false;
+  bool was_rolled_back = false;
+};
+
+class MysqlLeaseBatch {
+ public:
+  bool empty() const { return requests_.empty(); }
+  const std::vector<MysqlLeaseRequest>& requests() const { return requests_; }
+
+  bool HasRoomFor(const MysqlLeaseRequest& request) const;
+  void Add(MysqlLeaseRequest request);
+
+  // Returns an error only if the connection is lost.
+  absl::Status Run(MysqlConnection& mysql);
+
+  // After Run: its result, and the lock whose row another transaction has kept
+  // locked, or "".
+  const absl::Status& status() const { return status_; }
+  const std::string& blocked_lock() const { return blocked_lock_; }
+
+  // Answers the requests, except those that it returns. These must run again,
+  // before any later request.
+  std::vector<MysqlLeaseRequest> Finish();
+
+ private:
+  std::string Sql() const;
+  absl::Status Parse(const MysqlReply& reply);
+  void FindBlockedLock(MysqlConnection& mysql);
+  MysqlLeaseAnswer AnswerTo(size_t request) const;
+
+  std::vector<MysqlLeaseRequest> requests_;
+  std::multimap<std::string, size_t> writes_;  // Into requests_, by lock.
+  std::set<std::string> reads_;
+  size_t size_ = 0;  // About that of the statements, in bytes.
+
+  absl::Status status_;
+  std::string blocked_lock_;
+  std::map<size_t, uint64_t> written_;
+  std::map<std::string, LeaseHolder> held_;
+  absl::Time now_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_LEASE_BATCH_H_

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/adapters/mysql/mysql_lease_queue.h"
+
+#include <cstddef>
+#include <deque>
+#include <iterator>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/adapters/mysql/mysql_connection.h"
+#include "src/adapters/mysql/mysql_lease_batch.h"
+#include "src/adapters/mysql/mysql_lease_sql.h"
+#include "src/internal/plain_mutex.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// A lock that is never used again would be remembered for ever.
+constexpr size_t kBlockedLocksMax = 1024;
+
+}  // namespace
+
+void MysqlLeaseQueue::Add(MysqlLeaseRequest request) {
+  if (IsForked()) return std::move(request.done)(CheckNotForked());
+  Line* line = nullptr;
+  {
+    const PlainLock lock(&mu_);
+    line = LineOf(request);
+    line->waiting.push_back(std::move(request));
+  }
+  Schedule(line);
+}
+
+void MysqlLeaseQueue::List(const std::string& prefix,
+                           LockBackend::Done<std::vector<HeldLease>> done) {
+  lanes_.AddSlow(
+      [prefix](MysqlConnection& mysql) {
+        return MysqlHeldIn(mysql.Run(MysqlListSql(prefix)));
+      },
+      std::move(done));
+}
+
+MysqlLeaseQueue::Line* MysqlLeaseQueue::LineOf(
+    const MysqlLeaseRequest& request) {
+  if (blocked_locks_.count(request.lock) > 0) return &blocked_;
+  return request.kind == MysqlLeaseRequest::Kind::kRenew ? &renewals_
+                                                         : &ordinary_;
+}
+
+void MysqlLeaseQueue::Schedule(Line* line) {
+  {
+    const PlainLock lock(&mu_);
+    if (line->waiting.empty() || std::exchange(line->is_scheduled, true))
+      return;
+  }
+  const auto batch = std::make_shared<MysqlLeaseBatch>();
+  const auto run = [this, line,
+                    batch](MysqlConnection& mysql) -> absl::StatusOr<bool> {
+    Take(line, batch.get());
+    if (absl::Status lost = batch->Run(mysql); !lost.ok()) return lost;
+    return true;
+  };
+  const auto done = [this, line, batch](const absl::StatusOr<bool>& ran) {
+    if (batch->empty()) return FailAll(line, ran.status());
+    Finish(line, batch.get());
+  };
+  if (line == &renewals_) return lanes_.AddUrgent("", run, done);
+  if (line == &blocked_) return lanes_.AddSlow(run, done);
+  lanes_.Add("", run, done);
+}
+
+void MysqlLeaseQueue::Take(Line* line, MysqlLeaseBatch* batch) {
+  const PlainLock lock(&mu_);
+  line->is_scheduled = false;
+  while (!line->waiting.empty() && batch->HasRoomFor(line->waiting.front())) {
+    batch->Add(std::move(line->waiting.front()));
+    line->waiting.pop_front();
+  }
+}
+
+void MysqlLeaseQueue::Finish(Line* line, MysqlLeaseBatch* batch) {
+  NoteBlockedLocks(*batch);
+  std::vector<MysqlLeaseRequest> again = batch->Finish();
+  {
+    const PlainLock lock(&mu_);
+    line->waiting.insert(line->waiting.begin(),
+                         std::make_move_iterator(again.begin()),
+                         std::make_move_iterator(again.end()));
+  }
+  Schedule(line);
+}
+
+void MysqlLeaseQueue::NoteBlockedLocks(const MysqlLeaseBatch& batch) {
+  const PlainLock lock(&mu_);
+  if (batch.status().ok()) {
+    for (const MysqlLeaseRequest& request : batch.requests())
+      blocked_locks_.erase(request.lock);
+  } else if (!batch.blocked_lock().empty()) {
+    if (blocked_locks_.size() >= kBlockedLocksMax) blocked_locks_.clear();
+    blocked_locks_.insert(batch.blocked_lock());
+  }
+}
+
+// The lane has refused to run the batch.
+void MysqlLeaseQueue::FailAll(Line* line, const absl::Status& error) {
+  std::deque<MysqlLeaseRequest> all;
+  {
+    const PlainLock lock(&mu_);
+    line->is_scheduled = false;
+    all.swap(line->waiting);
+  }
+  for (MysqlLeaseRequest& request : all) std::move(request.done)(error);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

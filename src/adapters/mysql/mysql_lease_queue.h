@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// MysqlLeaseQueue: sends the requests that arrive during one round trip as the
+// next batch, so that the rate of requests does not depend on the distance.
+//
+// It opens up to three connections, each when it is first needed:
+//
+//   1  any request, in order
+//   2  renewals, while the first connection is busy
+//   3  lists, and writes to a row that another transaction has kept locked
+//
+// Thread safety: thread-safe. Create it with MakeForkSafe.
+
+#ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_LEASE_QUEUE_H_
+#define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_LEASE_QUEUE_H_
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "src/adapters/mysql/mysql_connection.h"
+#include "src/adapters/mysql/mysql_lease_batch.h"
+#include "src/adapters/mysql/mysql_target.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/plain_mutex.h"
+#include "trivet/config.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class MysqlLeaseQueue : public ForkGuard {
+ public:
+  // The destructor waits for the current batches, and fails the other requests.
+  MysqlLeaseQueue(const std::shared_ptr<const MysqlTarget>& target,
+                  const MysqlConnection::SetUp& set_up)
+      : owner_(MakeMysqlLanes(1, target, set_up)) {}
+
+  // Both call back on a connection's thread, or with an error inside the call.
+  void Add(MysqlLeaseRequest request);
+  void List(const std::string& prefix,
+            LockBackend::Done<std::vector<HeldLease>> done);
+
+  uint64_t progress() const { return lanes_.progress(); }
+
+ private:
+  // `mu_` guards its fields.
+  struct Line {
+    std::deque<MysqlLeaseRequest> waiting;
+    bool is_scheduled = false;  // A lane will take its next batch.
+  };
+
+  Line* LineOf(const MysqlLeaseRequest& request)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Schedule(Line* line);
+  void Take(Line* line, MysqlLeaseBatch* batch);
+  void Finish(Line* line, MysqlLeaseBatch* batch);
+  void NoteBlockedLocks(const MysqlLeaseBatch& batch);
+  void FailAll(Line* line, const absl::Status& error);
+
+  PlainMutex mu_;
+  Line ordinary_;
+  Line renewals_;
+  Line blocked_;
+  std::set<std::string> blocked_locks_ ABSL_GUARDED_BY(mu_);
+  const std::shared_ptr<MysqlLanes> owner_;
+  MysqlLanes& lanes_ = *owner_;  // For callbacks at its end.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_LEASE_QUEUE_H_
