@@ -634,6 +634,7 @@ ADDRESS(AsioExecutor::Now);
 ADDRESS(AsioExecutor::Post);
 ADDRESS(AsioExecutor::PostAt);
 ADDRESS(AsioExecutor::ending);
+ADDRESS(CloseAsioLocks);
 ADDRESS(OpenAsioLocks);
 #endif
 

@@ -5,11 +5,15 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <filesystem>
+#include <iterator>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "boost/asio/awaitable.hpp"
@@ -86,6 +90,40 @@ TEST_F(AsioShutdownTest, TheContextOwnsAClientAndReleasesItsLocks) {
     io.run();
   }
   EXPECT_TRUE(IsFree());
+}
+
+asio::awaitable<void> HoldAndClose(std::shared_ptr<LockClient> client,
+                                   asio::io_context* io) {
+  const AsioToken resume(asio::use_awaitable);
+  const auto held = co_await client->LockAsync("job", absl::Hours(1), resume);
+  absl::Status waited;
+  client->LockAsync("job", absl::Hours(1),
+                    [&](const auto& lease) { waited = lease.status(); });
+  CloseAsioLocks(*io, client);
+  CloseAsioLocks(*io, client);
+  EXPECT_TRUE(absl::IsCancelled(waited));
+  EXPECT_FALSE(held.value().CheckHeld().ok());
+  const auto later = co_await client->LockAsync("job", absl::Hours(1), resume);
+  EXPECT_TRUE(absl::IsCancelled(later.status()));
+}
+
+TEST_F(AsioShutdownTest, AClosedClientKeepsNoLockAndNoDescriptor) {
+  const auto descriptors = [] {
+    return std::distance(std::filesystem::directory_iterator("/proc/self/fd"),
+                         {});
+  };
+  asio::io_context io;
+  std::set<std::ptrdiff_t> counts;
+  for (int i = 0; i < 3; ++i) {
+    asio::co_spawn(
+        io, HoldAndClose(OpenAsioLocks(io, url, "me", options).value(), &io),
+        asio::detached);
+    io.run();
+    io.restart();
+    EXPECT_TRUE(IsFree());
+    counts.insert(descriptors());
+  }
+  EXPECT_EQ(counts.size(), 1U);
 }
 
 TEST_F(AsioShutdownTest, LocksMayOutliveTheContextOrBelongToACoroutine) {

@@ -49,8 +49,20 @@ struct AsioLocks {
         parts, parts->executor->NewWork());
     AsioLink& link = *parts->executor->link_;
     const std::lock_guard<std::mutex> lock(link.mu);
-    link.owned.push_back(parts);
+    link.owned.emplace(parts->client.get(), parts);
     return std::shared_ptr<LockClient>(handle, parts->client.get());
+  }
+
+  static void Close(boost::asio::io_context& io, const LockClient* closed) {
+    const std::shared_ptr<AsioLink> link = AsioService::LinkOf(io);
+    std::shared_ptr<AsioLocks> parts;
+    {
+      const std::lock_guard<std::mutex> lock(link->mu);
+      const auto found = link->owned.extract(closed);
+      if (found.empty()) return;
+      parts = std::static_pointer_cast<AsioLocks>(found.mapped());
+    }
+    parts->backend = nullptr;  // That shuts the client down.
   }
 
   std::unique_ptr<AsioExecutor> executor;
@@ -61,13 +73,24 @@ struct AsioLocks {
 }  // namespace internal
 
 // Opens the store at `url`, and returns a client whose callbacks run on `io`.
-// `io` owns the client, so a coroutine may keep a plain pointer to it. The
-// destructor of `io` releases its locks. run() goes on while a copy of the
-// result exists. Fails like OpenLockBackend and LockClient::Create.
+// `io` owns the client, with its threads and connections, until CloseAsioLocks,
+// so a coroutine may keep a plain pointer to it. The destructor of `io`
+// releases its locks. run() goes on while a copy of the result exists. Fails
+// like OpenLockBackend and LockClient::Create.
 inline absl::StatusOr<std::shared_ptr<LockClient>> OpenAsioLocks(
     boost::asio::io_context& io, std::string_view url, std::string owner,
     const LockClientOptions& options = {}) {
   return internal::AsioLocks::Open(io, url, std::move(owner), options);
+}
+
+// Ends the waits of a client from OpenAsioLocks with kCancelled, releases its
+// locks and closes its connections. Later calls of the client fail, and it is
+// destroyed with the last copy of `client`. Blocks until the store has
+// answered, for up to LeaseOptions.request_timeout. Does nothing if `io` does
+// not own `client`. REQUIRES: no other thread is inside a call of the client.
+inline void CloseAsioLocks(boost::asio::io_context& io,
+                           const std::shared_ptr<LockClient>& client) {
+  internal::AsioLocks::Close(io, client.get());
 }
 
 TRIVET_NAMESPACE_END

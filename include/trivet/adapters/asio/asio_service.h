@@ -11,7 +11,6 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <vector>
 
 #include "boost/asio/execution_context.hpp"
 #include "boost/asio/io_context.hpp"
@@ -27,8 +26,8 @@ namespace internal {
 struct AsioLink {
   std::mutex mu;
   bool is_open = true;
-  std::map<void*, std::shared_ptr<void>> handlers;  // Of pending calls.
-  std::vector<std::shared_ptr<void>> owned;
+  std::map<void*, std::shared_ptr<void>> handlers;     // Of pending calls.
+  std::map<const void*, std::shared_ptr<void>> owned;  // By their clients.
   Ending ending;
 };
 

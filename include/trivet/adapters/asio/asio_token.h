@@ -23,6 +23,7 @@
 #include "boost/asio/system_executor.hpp"
 #include "trivet/adapters/asio/asio_service.h"
 #include "trivet/config.h"
+#include "trivet/host/completion.h"  // IWYU pragma: export
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
