@@ -108,7 +108,7 @@ LockClient::Waiting LockClient::Impl::StartJob(
     absl::Duration timeout, TryLockDone done) {
   const auto make_group = [&](const LeaseKey& key, uint64_t seed) {
     return std::make_unique<internal::LeaseTable::Group>(
-        internal::OnceMachine(key, job, traits_.fair, options_, seed));
+        internal::OnceMachine(key, job, traits_, options_, seed));
   };
   return Start(internal::CheckJob(lock, job, traits_), lock, timeout,
                make_group,

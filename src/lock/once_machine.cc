@@ -17,6 +17,7 @@
 #include "src/internal/backoff.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
+#include "src/lock/backend_checks.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/once_mark.h"
 #include "trivet/host/monotonic_time.h"
@@ -28,11 +29,13 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-OnceMachine::OnceMachine(LeaseKey key, const Job& job, bool is_store_fair,
+OnceMachine::OnceMachine(LeaseKey key, const Job& job,
+                         const LockBackendTraits& store,
                          const LeaseOptions& options, uint64_t jitter_seed)
     : LeaseGroup(std::move(key), options, jitter_seed),
       job_(job),
-      is_store_fair_(is_store_fair) {}
+      is_store_fair_(store.fair),
+      mark_ttl_(std::min(store.ttl_max, kStoreTtlMax)) {}
 
 void OnceMachine::Step(MonotonicTime now, PartId part, Event&& event,
                        Effects* effects) {
@@ -40,7 +43,10 @@ void OnceMachine::Step(MonotonicTime now, PartId part, Event&& event,
   if (const auto* const done = std::get_if<MarkDoneRequested>(&event)) {
     OnMarkDoneRequested(done->failure);
   } else if (const auto sent = sent_.extract(part); sent.empty()) {
+    const bool was_writing = IsPending() && MayBeUsedUp();
     Deliver(part, std::move(event));
+    if (was_writing && !IsPending())
+      effects->why = absl::CancelledError(Unrecorded("cancelled").message());
   } else if (const absl::Status reply = OnReply(sent.mapped(), event);
              reply.ok()) {
     unanswered_.reset(sent.mapped());
@@ -174,13 +180,15 @@ void OnceMachine::OnPhaseFailed() {
                                   : std::string(error_.message())));
 }
 
+bool OnceMachine::MayBeUsedUp() const {
+  return (phase_ == Phase::kWrite || phase_ == Phase::kExtend) &&
+         !is_marking_done_ && !job_.until_success;
+}
+
 // A caller that retried after kUnavailable would skip its own period in
 // silence.
 absl::Status OnceMachine::Unrecorded(const std::string& why) const {
-  const bool may_be_written =
-      phase_ == Phase::kWrite || phase_ == Phase::kExtend;
-  if (!may_be_written || is_marking_done_ || job_.until_success)
-    return absl::UnavailableError(why);
+  if (!MayBeUsedUp()) return absl::UnavailableError(why);
   return absl::AbortedError(
       why + "; the period may count as done, although the job has not run");
 }
@@ -255,14 +263,16 @@ absl::Status OnceMachine::WhyNotToRun() {
   };
   if (job_.is_interval && !own_.ranges.empty()) {
     // A start far in the future is from a clock that was wrong.
-    const absl::Duration since = absl::Milliseconds(period_) -
-                                 absl::Milliseconds(own_.ranges.begin()->first);
+    const absl::Time start = absl::FromUnixMillis(own_.ranges.begin()->first);
+    const absl::Duration since = absl::FromUnixMillis(period_) - start;
     // A run that was going on at the call may have outlasted the interval.
     const absl::Duration at_the_call = since - (now() - began_);
     if (absl::AbsDuration(since) < job_.length ||
         absl::AbsDuration(at_the_call) < job_.length)
-      return Skipped("a run started less than " +
-                     absl::FormatDuration(job_.length) + " ago");
+      return Skipped(
+          absl::StrCat(job_.until_success ? "a successful run" : "a run",
+                       " started at ", UtcText(start), ", less than ",
+                       absl::FormatDuration(job_.length), " ago"));
   } else if (own_.Has(period_)) {
     return Skipped("the period from " + start_of(period_) + " is done");
   }
@@ -277,24 +287,44 @@ absl::Status OnceMachine::WhyNotToRun() {
         " has run; check the time of the call and this host's clock, or run "
         "`trivet lock reset`"));
   }
-  if (IsOvertaken()) return Skipped("a later caller waits or has run");
+  if (IsOvertaken()) return Overtaken();
   return timed_out_;
 }
 
 bool OnceMachine::IsOvertaken() {
   if (job_.is_explicit || reads_ == 0) return false;
   const int64_t own = PeriodOf(job_.at);
-  if (std::any_of(notes_.begin(), notes_.end(),
-                  [own](const auto& note) { return note > own; }))
-    return true;
+  const int64_t latest =
+      std::max_element(notes_.begin(), notes_.end())->value_or(own);
+  if (job_.is_interval) {
+    // Callers that start together find the holder's mark within a ttl.
+    return latest > own && !had_lock_ &&
+           (absl::Milliseconds(latest - own) >= job_.length ||
+            now() - began_ >= options().ttl);
+  }
+  if (latest > own) return true;
   if (!first_seen_.has_value()) first_seen_ = own_;
   // A later period that was there before is from a clock that was ahead.
   const OnceMark& before = *first_seen_;
-  return !job_.is_interval &&
-         std::any_of(own_.ranges.begin(), own_.ranges.end(),
+  return std::any_of(own_.ranges.begin(), own_.ranges.end(),
                      [&](const auto& range) {
                        return range.second > own && !before.Has(range.second);
                      });
+}
+
+// A skip would hide that the holder hangs, and that no run takes place.
+absl::Status OnceMachine::Overtaken() const {
+  std::string why =
+      "this run is missed, because a later caller waits or has run";
+  if (const std::optional<JobRun> last = JobRun::In(own_.lease_id)) {
+    const absl::Duration age = TimeNow(job_.called_at) - last->start;
+    if (job_.is_interval && absl::AbsDuration(age) < job_.length)
+      return Skipped("a later caller waits for the result of the current run");
+    absl::StrAppend(&why, "; the last run began ",
+                    absl::FormatDuration(absl::Trunc(age, absl::Seconds(1))),
+                    " ago, at ", last->Describe());
+  }
+  return absl::DeadlineExceededError(why + "; someone else held the lock");
 }
 
 absl::Status OnceMachine::Skipped(const std::string& why) const {
@@ -411,7 +441,7 @@ void OnceMachine::Send(Phase phase, size_t place) {
   sent_[Ask(method,
             {MarkName(key().lock, job_.period(), place), mark.lease_id,
              mark.Encode()},
-            is_short ? options().ttl : job_.length + kMarkRetention)] = place;
+            is_short ? options().ttl : mark_ttl_)] = place;
 }
 
 }  // namespace internal

@@ -7,7 +7,7 @@
 //        |                 |
 //        | while waiting   | the run is done, or a later caller has come
 //        v                 v
-//   read the marks ---> give up with kAlreadyExists
+//   read the marks ---> give up with kAlreadyExists, or kDeadlineExceeded
 //
 // MarkDoneRequested reads and writes again, with the run's result. With
 // `until_success`, only that write uses up the period.
@@ -65,7 +65,7 @@ class OnceMachine : public LeaseGroup {
     bool until_success;
   };
 
-  OnceMachine(LeaseKey key, const Job& job, bool is_store_fair,
+  OnceMachine(LeaseKey key, const Job& job, const LockBackendTraits& store,
               const LeaseOptions& options, uint64_t jitter_seed);
 
   // As in LeaseMachine.
@@ -93,11 +93,13 @@ class OnceMachine : public LeaseGroup {
   void Advance();
   void FollowLock();
   void OnPhaseFailed();
+  bool MayBeUsedUp() const;
   absl::Status Unrecorded(const std::string& why) const;
   void OnPhaseDone();
   void OnRead();
   absl::Status WhyNotToRun();
   bool IsOvertaken();
+  absl::Status Overtaken() const;
   absl::Status Skipped(const std::string& why) const;
   void ShowPeriod();
   void BuildMark();
@@ -115,6 +117,7 @@ class OnceMachine : public LeaseGroup {
 
   Job job_;
   bool is_store_fair_;
+  absl::Duration mark_ttl_;
   MonotonicTime began_;
   PartId lock_ = kWhole;
   bool had_lock_ = false;

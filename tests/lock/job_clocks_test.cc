@@ -23,6 +23,8 @@ namespace trivet {
 namespace job_clocks_test {
 namespace {
 
+using ::testing::HasSubstr;
+
 constexpr absl::Duration kHour = absl::Hours(1);
 
 class JobClocksTest : public ModesFixture {
@@ -53,6 +55,13 @@ class JobClocksTest : public ModesFixture {
     flaky_.clock = [this, at, since = executor_.Now()] {
       return at + (executor_.Now() - since);
     };
+  }
+  // It has called a minute after this test's callers, with an interval.
+  void ShowALaterCaller() {
+    const std::string note = internal::EncodeNote(
+        absl::ToUnixMillis(absl::Now() + absl::Minutes(1)));
+    memory_.Acquire({internal::MarkName("job", {}, 5), "id", note}, kHour, {},
+                    [](const auto&) {});
   }
 
   absl::Duration interval_ = 20 * kHour;
@@ -136,8 +145,49 @@ TEST_F(JobClocksTest, AWaiterLeavesWhenALaterCallerWaits) {
   memory_.Acquire(
       {internal::MarkName("job", kHour, 4), "id", internal::EncodeNote(later)},
       kHour, {}, [](const auto&) {});
-  EXPECT_FALSE(Await(waiter).value().has_value());
+  const absl::Status missed = Await(waiter).status();
+  EXPECT_TRUE(absl::IsDeadlineExceeded(missed));
+  EXPECT_THAT(missed.message(), HasSubstr("this run is missed"));
   EXPECT_EQ(Held().size(), 2U) << "it has removed its own note";
+}
+
+TEST_F(JobClocksTest, AWaiterBehindAHungRunReportsItsMissedRun) {
+  StartStoreClock(absl::UnixEpoch() + 5000 * kHour);
+  interval_ = absl::Minutes(10);
+  const auto hung = Await(Begin({}));
+  executor_.AdvanceBy(absl::Minutes(11));
+  const Tried waiter = Begin({});
+  executor_.RunUntilIdle();
+  ShowALaterCaller();
+  const absl::Status missed = Await(waiter).status();
+  EXPECT_TRUE(absl::IsDeadlineExceeded(missed));
+  EXPECT_THAT(missed.message(), HasSubstr("the last run began 11m"));
+}
+
+TEST_F(JobClocksTest, CallersThatStartTogetherMissNoRun) {
+  std::optional<Lease> slow_to_record = Take(*client_, "job");
+  const Tried waiter = Begin({});
+  ShowALaterCaller();
+  executor_.AdvanceBy(absl::Seconds(10));
+  slow_to_record.reset();
+  EXPECT_TRUE(Await(waiter).value().has_value());
+}
+
+TEST_F(JobClocksTest, ALaterCallerMayWaitForTheResultInPlaceOfAnEarlierOne) {
+  OnceOptions options;
+  options.until_success = true;
+  const auto running = Await(Begin({}, options));
+  const Tried waiter = Begin({}, options);
+  ShowALaterCaller();
+  EXPECT_FALSE(Await(waiter).value().has_value());
+}
+
+TEST_F(JobClocksTest, ALongerIntervalCountsFromARunWithAShorterOne) {
+  interval_ = kHour;
+  EXPECT_TRUE(RunsAt(100));
+  executor_.AdvanceBy(48 * kHour);
+  interval_ = 6 * 24 * kHour;
+  EXPECT_FALSE(RunsAt(148));
 }
 
 }  // namespace

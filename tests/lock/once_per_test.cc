@@ -105,11 +105,11 @@ TEST_F(OncePerTest, AJobUsesFourNamesHoweverLongItRuns) {
   EXPECT_THAT(Held(), SizeIs(1));
 }
 
-TEST_F(OncePerTest, TheRecordOutlastsADay) {
+TEST_F(OncePerTest, TheRecordLastsForAYear) {
   EXPECT_TRUE(Runs(100));
-  executor_.AdvanceBy(24.9 * kHour);
+  executor_.AdvanceBy(364.9 * 24 * kHour);
   EXPECT_FALSE(Runs(100));
-  executor_.AdvanceBy(kHour);
+  executor_.AdvanceBy(3 * kHour);
   EXPECT_THAT(Held(), IsEmpty());
 }
 
@@ -227,6 +227,47 @@ TEST_F(OncePerTest, CostsWhatTheGuideSays) {
               SizeIs(flaky_.traits.fair ? 9 : 7));
   EXPECT_FALSE(Runs(101));
   EXPECT_THAT(flaky_.calls, SizeIs(5));
+}
+
+TEST_F(OncePerTest, TheRequestsOfEachStepAreThoseInTheGuide) {
+  for (const bool is_fair : {false, true}) {
+    flaky_.traits.fair = is_fair;
+    const std::unique_ptr<LockClient> client = MakeClient();
+    const std::string name = is_fair ? "fair" : "unfair";
+    std::optional<Lease> lease;
+    const auto requests_to_take = [&](int hour) {
+      lease.reset();
+      executor_.RunUntilIdle();
+      flaky_.calls.clear();
+      client->LockAtMostEveryAsync(
+          name, kHour, kHour, [&](auto taken) { lease = *std::move(taken); },
+          {false, absl::UnixEpoch() + hour * kHour});
+      executor_.RunUntilIdle();
+      return std::exchange(flaky_.calls, {}).size();
+    };
+    requests_to_take(100);
+    const size_t queue = is_fair ? 2 : 0;
+    // The release of the lock, the seventh request, is still to come.
+    EXPECT_EQ(requests_to_take(102), 6 + queue);
+    ASSERT_TRUE(lease.has_value());
+    // NOLINTNEXTLINE(bugprone-unchecked-optional-access): see above.
+    EXPECT_EQ(MarkDone(*lease), absl::OkStatus());
+    EXPECT_THAT(flaky_.calls, SizeIs(5 + queue));
+    EXPECT_EQ(requests_to_take(102), 5U);
+    flaky_.clock = [] { return absl::UnixEpoch() + 102 * kHour; };
+    EXPECT_EQ(requests_to_take(102), 6U);
+    flaky_.clock = nullptr;
+  }
+}
+
+TEST_F(OncePerTest, ACancellationSaysThatThePeriodMayBeUsedUp) {
+  ForMarks(Op::kAcquire, Fate::kHoldReply);
+  const Tried call = Begin(100);
+  executor_.RunUntilIdle();
+  client_->CancelWaits();
+  const absl::Status cancelled = Await(call).status();
+  EXPECT_TRUE(absl::IsCancelled(cancelled));
+  EXPECT_THAT(cancelled.message(), HasSubstr("may count as done"));
 }
 
 TEST_F(OncePerTest, AnUnfitStoreSaysSoAtOnce) {

@@ -240,6 +240,24 @@ TEST_F(SharedLockTest, CostsWhatTheGuideSays) {
   EXPECT_EQ(requests([&] { return Write(); }), 130U);
 }
 
+TEST_F(SharedLockTest, ATakenFirstSlotCostsThreeMoreRequests) {
+  for (const int limit : {64, 4}) {
+    std::vector<Lease> leases;
+    leases.reserve(64);
+    while (static_cast<int>(leases.size()) < limit - 1)
+      leases.push_back(Await(Share(limit)).value());
+    std::set<size_t> costs;
+    for (int i = 0; i < 500; ++i) {
+      flaky_.calls.clear();
+      EXPECT_TRUE(Await(Share(limit)).ok());
+      executor_.RunUntilIdle();
+      costs.insert(flaky_.calls.size());
+    }
+    const size_t least = limit == 64 ? 4 : 6;
+    EXPECT_THAT(costs, ElementsAre(least, least + 3));
+  }
+}
+
 TEST_F(SharedLockTest, ObserversAndCountersSeeOneLease) {
   struct : LockObserver {
     void OnGrant(std::string_view lock, FencingToken, absl::Duration) override {

@@ -232,9 +232,11 @@ class TRIVET_EXPORT LockClient {
   // Takes `lock` for a job that runs once in each `period`. The result is
   // nullopt if that period is done; an observer sees a wait that gave up with
   // kAlreadyExists. The call waits up to `timeout` for the lock, but at least a
-  // second, and then up to a ttl for the job's record. A waiter also gets
-  // nullopt once a caller for a later period waits or has run, unless it has
-  // set OnceOptions::at. It fails like LockAsync, and:
+  // second, and then up to a ttl for the job's record, which lasts for a year.
+  // It fails like LockAsync, and:
+  //   kDeadlineExceeded  Also before `timeout`, once a caller for a later
+  //                      period waits or has run, unless OnceOptions::at is
+  //                      set. This run is then missed.
   //   kInvalidArgument   `period` is not whole seconds from 1 s to 364 days, or
   //                      the name ends in "#shared".
   //   kUnimplemented     The backend lacks Inspect, fencing tokens, or leases

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <istream>
 #include <memory>
 #include <ostream>
 #include <string>
@@ -58,15 +59,27 @@ std::string ShownHolder::Foreigner() const {
   return name.empty() ? "a foreign client" : "a foreign client, " + Shown(name);
 }
 
+std::string ShownHolder::State(const char* if_exclusive) const {
+  if (slot != internal::kNoSlot) return absl::StrCat("shared, slot ", slot);
+  if (!is_waiting) return if_exclusive;
+  return is_in_line ? "waiting in line" : "waiting at the gate";
+}
+
 std::string ShownHolder::Line() const {
   if (is_foreign())
     return absl::StrCat(Shown(stored.lock), ": held by ", Foreigner(), "\n");
-  const std::string state = slot != internal::kNoSlot
-                                ? absl::StrCat("shared, slot ", slot)
-                                : (is_waiting ? "waiting" : "held");
-  return absl::StrCat(Shown(lock), ": ", state, ", token ",
+  return absl::StrCat(Shown(lock), ": ", State("held"), ", token ",
                       ToString(holder.token), ", by ", Shown(holder.owner),
                       holder.is_broken ? " (broken)" : "", "\n");
+}
+
+absl::Status Confirm(const std::string& word, std::istream& in,
+                     std::ostream& err) {
+  err << "Type " << word << " to go on: " << std::flush;
+  std::string answer;
+  if (in >> answer && answer == word) return absl::OkStatus();
+  return absl::CancelledError(
+      "not confirmed, so nothing was changed; scripts can pass --yes");
 }
 
 int HolderStore::With(const StoreChoice& choice, std::ostream& out,
@@ -115,7 +128,7 @@ absl::StatusOr<std::vector<ShownHolder>> HolderStore::Of(
   const auto leases = Read([&](MonotonicTime deadline, auto done) {
     auto names = internal::LeaseNamesOf(lock, backend_->Traits());
     const bool is_shared = names.size() > 1;
-    for (int limit = 1; is_shared && limit < internal::kSlots; ++limit)
+    for (int limit = 1; is_shared && limit <= internal::kSlots; ++limit)
       names.push_back(internal::LineName(lock, limit));
     internal::InspectAll(backend_, names, deadline, std::move(done));
   });

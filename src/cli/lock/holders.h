@@ -5,6 +5,7 @@
 #ifndef TRIVET_SRC_CLI_LOCK_HOLDERS_H_
 #define TRIVET_SRC_CLI_LOCK_HOLDERS_H_
 
+#include <istream>
 #include <ostream>
 #include <string>
 #include <vector>
@@ -33,9 +34,16 @@ struct ShownHolder : internal::Holding {
   // Returns its line in `trivet lock status`.
   std::string Line() const;
 
-  bool is_waiting =
-      false;  // In a line, or at the gate while others have slots.
+  // Such as "shared, slot 3" or "waiting in line"; otherwise `if_exclusive`.
+  std::string State(const char* if_exclusive) const;
+
+  // In a line, or at the gate while others have slots.
+  bool is_waiting = false;
 };
+
+// Asks on `err` for `word`. kCancelled: `in` has another answer.
+absl::Status Confirm(const std::string& word, std::istream& in,
+                     std::ostream& err);
 
 // An open store, with blocking calls. The holders are sorted by lock and slot.
 class HolderStore {

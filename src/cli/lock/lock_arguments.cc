@@ -267,7 +267,8 @@ void AddRun(CLI::App* lock, std::vector<Subcommand>* commands) {
   command->add_flag_callback(
       "-n,--no-wait", [run] { run->wait = absl::ZeroDuration(); },
       "Exit with status 75 if the lock is held");
-  AddDuration(command, "--grace", "Time between SIGTERM and SIGKILL",
+  AddDuration(command, "--grace",
+              "Time from SIGTERM to SIGKILL after the lock is lost",
               &run->grace);
   AddModes(command, run.get());
   command->footer(std::string(kRunFooter) + StoreHelp() + kRunStatus);

@@ -39,16 +39,23 @@ absl::Status CheckBreakable(const HolderStore& store,
   return store.Break({holders.front().stored.lock, {}}).status();
 }
 
-absl::Status Confirm(const std::vector<ShownHolder>& holders, std::istream& in,
-                     std::ostream& err) {
+absl::Status ConfirmBreak(const std::vector<ShownHolder>& holders,
+                          std::istream& in, std::ostream& err) {
   for (const ShownHolder& holder : holders) err << holder.Line();
-  err << "A broken lease stops its holder's work at the next renewal.\n"
-         "Type break to go on: "
-      << std::flush;
-  std::string answer;
-  if (in >> answer && answer == "break") return absl::OkStatus();
-  return absl::CancelledError(
-      "not confirmed, so nothing was changed; scripts can pass --yes");
+  err << "A broken lease stops its holder's work at the next renewal.\n";
+  return Confirm("break", in, err);
+}
+
+// `status` shows those holders under both names. A user may lack the right to
+// read them.
+void NameSharedLock(const HolderStore& store, const std::string& lock,
+                    std::ostream& err) {
+  if (internal::IsSharedName(lock)) return;
+  const std::string shared = lock + internal::kSharedSuffix;
+  const auto holders = store.Of(shared);
+  if (holders.ok() && !holders->empty())
+    err << "trivet: note: " << Brief(shared)
+        << " is another lock, and is held; to break it, pass that name\n";
 }
 
 absl::Status BreakAll(const HolderStore& store,
@@ -89,10 +96,11 @@ int BreakLock(const LockBreak& command, std::istream& in, std::ostream& out,
       out << Shown(command.lock) << ": ";
       if (command.slot.has_value()) out << "slot " << *command.slot << " is ";
       out << "free\n";
+      NameSharedLock(store, command.lock, err);
       return absl::OkStatus();
     }
     absl::Status status = CheckBreakable(store, *holders);
-    if (status.ok() && !command.yes) status = Confirm(*holders, in, err);
+    if (status.ok() && !command.yes) status = ConfirmBreak(*holders, in, err);
     return status.ok() ? BreakAll(store, *holders, out) : status;
   });
 }

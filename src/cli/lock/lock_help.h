@@ -25,19 +25,21 @@ Pass the token to every resource that COMMAND writes to.
 
 A shared lock's name ends in #shared. A run without --shared waits for all its
 holders and admits no new ones. A shared COMMAND also receives TRIVET_SLOT, a
-number below the limit that no other holder has.
+number below the limit that no other holder has. A nested run replaces both
+variables, so copy them first.
 
 For cron, use --at-most-every with somewhat less than the schedule's interval.
 With --once-per, periods count from the start of 1970 in UTC. A job that is
-skipped exits silently with status 0; -v says why. A waiting job is also skipped
-when a later one arrives, unless it has --at. With --until-success, only a run
-counts that has exited with 0, and that trivet has not passed SIGTERM or SIGINT.
-To repeat a run, leave these options out.
+skipped exits silently with status 0; -v says why. A waiting job without --at
+reports a missed run and exits with 75 when a later one arrives. With
+--until-success, only a run counts that has exited with 0, and that trivet has
+not passed SIGTERM or SIGINT. To repeat a run, leave these options out.
 
 If the lease cannot be renewed, trivet stops COMMAND before the lease expires.
 It sends SIGTERM when the remaining time falls to --grace or a third of --ttl,
 whichever is shorter, and then SIGKILL. These and forwarded signals also go to
-COMMAND's descendants. kill -9 of trivet kills COMMAND, but not its descendants.
+COMMAND's descendants. No SIGKILL follows a forwarded signal; the lock is kept
+until all have ended. kill -9 of trivet kills COMMAND, but not its descendants.
 )";
 
 inline constexpr char kBackendsHint[] = R"(
@@ -65,9 +67,12 @@ without a renewal. With --json, each has lock, mode (exclusive, shared or
 waiting), slot, holder, token, remaining_seconds and broken; what is unknown is
 null. A name that is not UTF-8 is {"hex": "..."}. The limit is 10000 locks.
 
+A caller that waits "at the gate" of a shared lock, usually a writer, keeps new
+holders out. One that waits "in line" does not. JSON has that as waits_at.
+
 A second table has the last runs of jobs. With --jobs and --json, each has job,
 period_seconds, started, host, result (running, succeeded, failed or unknown)
-and cause. A record lasts for the period or interval, and a day.
+and cause. A record lasts for a year; `trivet lock reset` removes it.
 )";
 
 inline constexpr char kBreakFooter[] = R"(
@@ -94,8 +99,9 @@ inline constexpr char kRunStatus[] = R"(
 Exit status: that of COMMAND, or:
   1      error; the reason is on standard error
   69     the backend stayed unavailable for --wait (without --wait: for 10s or
-         --ttl, whichever is shorter)
-  75     another owner held the lock until the wait ended; see -E
+         --ttl, whichever is shorter, unless it has once found the lock held)
+  75     another owner held the lock until the wait ended, or until a job's
+         later caller arrived; see -E
   76     the lock was lost
   126    COMMAND cannot be executed
   127    COMMAND was not found

@@ -25,13 +25,8 @@ namespace {
 absl::Status ConfirmReset(const std::vector<ShownJob>& jobs, std::istream& in,
                           std::ostream& err) {
   for (const ShownJob& job : jobs) err << job.Line();
-  err << "The next caller will run the job, also in a period that is "
-         "done.\nType reset to go on: "
-      << std::flush;
-  std::string answer;
-  if (in >> answer && answer == "reset") return absl::OkStatus();
-  return absl::CancelledError(
-      "not confirmed, so nothing was changed; scripts can pass --yes");
+  err << "The next caller will run the job, also in a period that is done.\n";
+  return Confirm("reset", in, err);
 }
 
 }  // namespace
@@ -41,8 +36,8 @@ int ResetJob(const LockReset& command, std::istream& in, std::ostream& out,
   return HolderStore::With(command.store, out, [&](const HolderStore& store) {
     const auto holders = store.Of(command.lock);
     if (!holders.ok()) return holders.status();
-    if (!holders
-             ->empty()) {  // At its end, the run would write its record again.
+    // At its end, the run would write its record again.
+    if (!holders->empty()) {
       return absl::FailedPreconditionError(
           "the job " + Brief(command.lock) +
           " is running, so nothing was changed; wait for "

@@ -3,7 +3,9 @@
 #include "src/cli/lock/lock_run.h"
 
 #include <algorithm>
+#include <atomic>
 #include <csignal>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -37,34 +39,62 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
-class SkipReporter final : public LockObserver {
+// Reports skips, and wakes the main thread after each renewal.
+class RunObserver final : public LockObserver {
  public:
-  explicit SkipReporter(Reporter* reporter) : reporter_(*reporter) {}
+  RunObserver(const LockRun& run, const Signals& signals, Reporter* reporter)
+      : run_(run), signals_(signals), reporter_(*reporter) {}
 
   void OnGiveUp(std::string_view, const absl::Status& why,
                 absl::Duration) override {
-    if (absl::IsAlreadyExists(why))
+    if (run_.store.verbose && absl::IsAlreadyExists(why))
       reporter_.Print(absl::StrCat("skipped: ", why.message()));
   }
 
+  void OnRenewal(std::string_view, const absl::Status& result,
+                 absl::Duration) override {
+    if (!result.ok()) return;
+    ++renewals_;
+    signals_.Wake();
+  }
+
+  uint64_t renewals() const { return renewals_; }
+
  private:
+  const LockRun& run_;
+  const Signals& signals_;
   Reporter& reporter_;
+  std::atomic<uint64_t> renewals_{0};
 };
 
-LockClientOptions OptionsOf(const LockRun& run, LockObserver* skips) {
+LockClientOptions OptionsOf(const LockRun& run, LockObserver* observer) {
   LockClientOptions options;
-  if (run.store.verbose) options.observer = skips;
+  options.observer = observer;
   options.lease = internal::LeaseOptionsFor(run.ttl, /*polls=*/10);
   options.lease.renew_after = run.ttl / 3;
   return options;
 }
 
+void NoteDefaultStore(const LockRun& run, Reporter* reporter) {
+  if (HasEmptyUrl(run.store)) {
+    reporter->Print(
+        "note: the store's URL is empty, so this lock is in the default store, "
+        "and covers one host only; check --backend and TRIVET_LOCK_BACKEND");
+  } else if (run.store.verbose && run.is_job() && IsDefaultStore(run.store)) {
+    reporter->Print(
+        absl::StrCat("the default store ", StoreUrl(run.store),
+                     " covers one host only; for several, pass --backend"));
+  }
+}
+
 class Supervisor {
  public:
-  Supervisor(const LockRun& run, const Signals& signals, Executor* executor,
+  Supervisor(const LockRun& run, const Signals& signals,
+             const RunObserver& observer, Executor* executor,
              Reporter* reporter)
       : run_(run),
         signals_(signals),
+        observer_(observer),
         executor_(*executor),
         reporter_(*reporter),
         waiter_(run, signals, executor, reporter) {}
@@ -148,13 +178,11 @@ class Supervisor {
   int AwaitRenewal(const Lease& lease) const {
     const absl::Duration enough =
         internal::StopMarginFor(run_.ttl, run_.grace) + run_.ttl / 4;
+    const uint64_t before = observer_.renewals();
     while (lease.CheckHeld().ok() && lease.ValidFor() < enough &&
-           lease.renewal_status().ok()) {
-      const MonotonicTime before = executor_.Now() + lease.ValidFor();
-      const int signal = signals_.Next(absl::Milliseconds(20)).number;
+           observer_.renewals() == before) {
+      const int signal = signals_.Next(lease.ValidFor()).number;
       if (signal != 0 && signal != SIGCHLD) return signal;
-      if (executor_.Now() + lease.ValidFor() > before + run_.ttl / 20)
-        break;  // It was renewed.
     }
     return 0;
   }
@@ -228,6 +256,7 @@ class Supervisor {
 
   const LockRun& run_;
   const Signals& signals_;
+  const RunObserver& observer_;
   Executor& executor_;
   Reporter& reporter_;
   Waiter waiter_;
@@ -243,26 +272,29 @@ int ReportError(Reporter& reporter, const absl::Status& error) {
 }
 
 int RunUnderLock(const LockRun& run) {
+  const auto open = [&run](const LockClientOptions& options,
+                           Reporter* reporter) -> absl::StatusOr<OpenedClient> {
+    NoteDefaultStore(run, reporter);
+    auto opened = OpenLocks(run.store, options, reporter);
+    if (!opened.ok()) return opened.status();
+    const std::shared_ptr<Locks> locks = *std::move(opened);
+    return OpenedClient{locks->executor(), locks->backend(), locks->client(),
+                        locks};
+  };
+  return RunUnderLockOf(open, run);
+}
+
+int RunUnderLockOf(OpenClient open, const LockRun& run) {
   const absl::StatusOr<Signals> signals = Signals::Catch();
   Reporter reporter;
   if (!reporter.status().ok()) return ReportError(reporter, reporter.status());
   if (!signals.ok()) return ReportError(reporter, signals.status());
-  if (HasEmptyUrl(run.store)) {
-    reporter.Print(
-        "note: the store's URL is empty, so this lock is in the default store, "
-        "and covers one host only; check --backend and TRIVET_LOCK_BACKEND");
-  } else if (run.store.verbose && run.is_job() && IsDefaultStore(run.store)) {
-    reporter.Print(
-        absl::StrCat("the default store ", StoreUrl(run.store),
-                     " covers one host only; for several, pass --backend"));
-  }
-  SkipReporter skips(&reporter);
-  const absl::StatusOr<std::unique_ptr<Locks>> opened =
-      OpenLocks(run.store, OptionsOf(run, &skips), &reporter);
+  RunObserver observer(run, *signals, &reporter);
+  const absl::StatusOr<OpenedClient> opened =
+      open(OptionsOf(run, &observer), &reporter);
   if (!opened.ok()) return ReportError(reporter, opened.status());
-  const Locks& locks = **opened;
-  return Supervisor(run, *signals, locks.executor(), &reporter)
-      .Run(*locks.backend(), locks.client());
+  return Supervisor(run, *signals, observer, opened->executor, &reporter)
+      .Run(*opened->backend, opened->client);
 }
 
 }  // namespace cli

@@ -10,15 +10,21 @@
 #ifndef TRIVET_SRC_CLI_LOCK_LOCK_RUN_H_
 #define TRIVET_SRC_CLI_LOCK_LOCK_RUN_H_
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/cli/lock/reporter.h"
 #include "src/cli/lock/store.h"
 #include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
 #include "trivet/lock/once_options.h"
 
 namespace trivet {
@@ -55,6 +61,17 @@ enum LockRunStatus {
 
 // Returns the exit status. Messages go to standard error.
 int RunUnderLock(const LockRun& run);
+
+// The same on the store that `open` returns, in place of `run.store`.
+struct OpenedClient {
+  Executor* executor;
+  LockBackend* backend;
+  LockClient* client;
+  std::shared_ptr<void> owner;  // Of the three.
+};
+using OpenClient = absl::FunctionRef<absl::StatusOr<OpenedClient>(
+    const LockClientOptions&, Reporter*)>;
+int RunUnderLockOf(OpenClient open, const LockRun& run);
 
 // Prints `error` and returns the matching exit status.
 int ReportError(Reporter& reporter, const absl::Status& error);

@@ -41,9 +41,7 @@ std::string TableOf(const std::vector<ShownHolder>& holders) {
       {"LOCK", "MODE", "TOKEN", "REMAINING", "HOLDER"}};
   for (const ShownHolder& shown : holders) {
     const LeaseHolder& holder = shown.holder;
-    std::string mode = ModeOf(shown);
-    if (shown.slot != internal::kNoSlot)
-      absl::StrAppend(&mode, ", slot ", shown.slot);
+    std::string mode = shown.State("exclusive");
     if (holder.is_broken) mode += ", broken";
     rows.push_back(
         {Shown(shown.lock), mode,
@@ -70,6 +68,8 @@ std::string JsonOf(const std::vector<ShownHolder>& holders) {
                    absl::Trunc(*holder.remaining, absl::Milliseconds(1))))
              : Json()},
         {"broken", holder.is_broken}});
+    if (shown.is_waiting)
+      all.back()["waits_at"] = shown.is_in_line ? "line" : "gate";
     if (!holder.foreign_name.empty())
       all.back()["foreign_holder"] = JsonText(holder.foreign_name);
   }

@@ -97,8 +97,11 @@ TEST_P(FakeTimeTest, OnlyTheLatestWaiterRunsAfterAHungRun) {
         latest,
         StartAt(1, hour, 0, {"--once-per", "1h", "job", "echo", "ran"}));
     if (earlier == nullptr) continue;
-    EXPECT_EQ(earlier->Status(), 0);
-    EXPECT_EQ(earlier->said(), "");
+    EXPECT_EQ(earlier->Status(), 75);
+    EXPECT_THAT(earlier->said(), HasSubstr("this run is missed"));
+    // In a faked past, Abseil ends the wait for the holder's name at once.
+    if (GetParam().year == 2001) continue;
+    EXPECT_THAT(earlier->said(), HasSubstr(absl::StrCat(":", hung->pid())));
   }
   hung->Send(SIGTERM);
   EXPECT_EQ(latest->Status(), 0);

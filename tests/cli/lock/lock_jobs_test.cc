@@ -72,6 +72,13 @@ TEST_F(LockJobsTest, AnOperatorSeesTheLastRun) {
       HasSubstr("\"result\": \"failed\",\n    \"cause\": \"exit status 3\""));
 }
 
+TEST_F(LockJobsTest, ASkipNamesTheSuccessThatCounts) {
+  const Words job = {"run", "-v",  "--until-success", "--at-most-every", "1h",
+                     "job", "true"};
+  Lock(job);
+  EXPECT_THAT(Lock(job), HasSubstr("a successful run started at 2"));
+}
+
 TEST_F(LockJobsTest, AFolderAsTheCommandUsesUpNoPeriod) {
   Lock({"run", "--at-most-every", "1h", "job", "/tmp"}, 126);
   EXPECT_EQ(Lock({"run", "--at-most-every", "1h", "job", "echo", "ran"}),

@@ -14,6 +14,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/cli/lock/lock_run_fixture.h"
+#include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
 
 namespace trivet {
@@ -168,6 +169,32 @@ TEST_F(LockModesTest, EachMistakeIsNamedAndNothingRuns) {
     EXPECT_GT(process->Status(), 100);
     EXPECT_THAT(process->said(), HasSubstr(message));
   }
+}
+
+TEST_F(LockModesTest, BreakNamesTheSharedLockThatStatusShows) {
+  const auto reader = Hold({"-s", "gpu#shared"});
+  EXPECT_THAT(Lock({"break", "gpu"}),
+              HasSubstr("gpu#shared\" is another lock, and is held"));
+}
+
+TEST_F(LockModesTest, AWaitingWriterAndAWaitingPermitLookDifferent) {
+  const auto holder = Hold({"--limit", "1", "a#shared"});
+  const auto shows = [&](const char* text) {
+    return Eventually([&] {
+      return absl::StrContains(Lock({"status", "a#shared"}), text);
+    });
+  };
+  const auto permit = Start({"run", "--limit", "1", "a#shared", "true"});
+  EXPECT_TRUE(shows("waiting in line"));
+  const auto writer = Start({"run", "a#shared", "true"});
+  EXPECT_TRUE(shows(absl::StrCat(":", writer->pid()).c_str()));
+  EXPECT_THAT(Lock({"list"}), HasSubstr("waiting at the gate"));
+  EXPECT_THAT(Lock({"list", "--json"}), HasSubstr("\"waits_at\": \"gate\""));
+}
+
+TEST_F(LockModesTest, TheHelpNamesTheLimitOfReaders) {
+  EXPECT_THAT(Lock({"run", "--help"}),
+              ::testing::ContainsRegex("--shared[^\n]*\n?[^\n]*64"));
 }
 
 TEST_F(LockModesTest, BreakSparesAWaitingWriter) {
