@@ -219,7 +219,10 @@ absl::StatusOr<std::unique_ptr<RedisLockBackend>> RedisLockBackend::Open(
 RedisLockBackend::RedisLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 
-RedisLockBackend::~RedisLockBackend() { ShutDownClients(); }
+RedisLockBackend::~RedisLockBackend() {
+  ShutDownClients();
+  AwaitLastReleases();
+}
 
 uint64_t RedisLockBackend::Progress() const { return impl_->progress(); }
 

@@ -9,6 +9,14 @@ endforeach()
 trivet_test(NAME distance_test SOURCES distance_test.cc
             DEPS trivet::backends trivet_test_servers LABELS servers TIMEOUT 300)
 
+if(TARGET trivet_cli_lock)
+  trivet_test(NAME lock_tool_test SOURCES lock_tool_test.cc
+              DEPS trivet::backends trivet_test_servers PostgreSQL::PostgreSQL
+              LABELS servers TIMEOUT 300)
+  target_compile_definitions(lock_tool_test PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>")
+  add_dependencies(lock_tool_test trivet_cli)
+endif()
+
 add_executable(static_locks EXCLUDE_FROM_ALL static_locks.cc
                             ${PROJECT_SOURCE_DIR}/tests/servers/fake_dns.cc)
 trivet_compile_options(static_locks)

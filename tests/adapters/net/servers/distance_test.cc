@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -22,7 +23,10 @@
 #include "tests/servers/zookeeper_servers.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/backends/locks.h"
+#include "trivet/adapters/backends/open_lock_backend.h"
+#include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/lock/lease_options.h"
+#include "trivet/lock/lease_set.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
@@ -93,6 +97,27 @@ TEST_P(DistanceTest, TheDefaultsWork) {
                                [](const auto&) {});
   LetTimePass(LeaseOptions().ttl + absl::Seconds(1));
   EXPECT_EQ(lease.CheckHeld(), absl::OkStatus());
+}
+
+// Without the wait, the backend's end would fail the releases that it has not
+// sent yet.
+TEST_P(DistanceTest, ABackendFinishesTheReleasesOfADestroyedClient) {
+  const std::string url = StartStore();
+  const auto executor = ThreadExecutor::Create({1}).value();
+  LockClientOptions options;
+  options.lease.request_timeout = absl::Seconds(20);
+  const std::vector<std::string> names = {"a", "b", "c", "d", "e", "f"};
+  {
+    const auto backend = OpenLockBackend(url, executor.get()).value();
+    const auto client =
+        LockClient::Create(executor.get(), backend.get(), "me", options)
+            .value();
+    ASSERT_EQ(LockAll(client.get(), names, kPatience).status(),
+              absl::OkStatus());
+  }
+  const auto next = Locks::Open(url).value();
+  for (const std::string& name : names)
+    EXPECT_TRUE(next->TryLock(name).value().has_value()) << name;
 }
 
 INSTANTIATE_TEST_SUITE_P(Stores, DistanceTest,

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What an operator's `trivet lock` does to a server.
+
+#include <libpq-fe.h>
+
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/servers/mysql_server.h"
+#include "tests/servers/postgres_server.h"
+#include "tests/servers/redis_server.h"
+#include "tests/servers/store_at_url.h"
+#include "tests/support/lease_calls.h"
+#include "tests/support/process.h"
+#include "tests/support/real_time.h"
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+namespace lock_tool_test {
+namespace {
+
+using ::testing::HasSubstr;
+
+std::unique_ptr<Process> StartTool(const std::string& url, Words words) {
+  words.insert(words.begin(), {"/usr/bin/env", "TRIVET_LOCK_BACKEND=" + url,
+                               TRIVET_TOOL, "lock"});
+  return std::make_unique<Process>(std::move(words));
+}
+
+std::string RunTool(const std::string& url, Words words) {
+  const std::unique_ptr<Process> tool = StartTool(url, std::move(words));
+  EXPECT_EQ(tool->Status(), 0) << tool->said();
+  return tool->said();
+}
+
+void ExpectListBesideManyJobs(const std::string& url) {
+  const auto locks = Locks::Open(url).value();
+  LockBackend* const backend = locks->backend();
+  for (size_t job = 0; job <= LockBackend::kListedMax;) {
+    std::deque<std::pair<LeaseKey, Awaiter<Granted>>> marks(200);
+    for (auto& [key, answer] : marks) {
+      key = {absl::StrCat("invoice/", job++, "#once.86400s.0"), "id",
+             "once1 1 1 id 0 5-5"};
+      backend->Acquire(key, absl::Hours(1),
+                       locks->executor()->Now() + kPatience, answer.Done());
+    }
+    for (auto& [key, answer] : marks) EXPECT_GT(TokenOf(answer.Wait()), 0U);
+  }
+  EXPECT_GT(TokenOf(Acquire(backend, {"invoice/stuck", "id", "host"},
+                            absl::Hours(1))),
+            0U);
+  EXPECT_THAT(RunTool(url, {"list"}), HasSubstr("invoice/stuck"));
+}
+
+TEST(LockToolOnRedisTest, ListWorksBesideManyJobs) {
+  const RedisServer server;
+  ExpectListBesideManyJobs(absl::StrCat("redis://127.0.0.1:", server.port()));
+}
+
+TEST(LockToolOnMariaDbTest, ListWorksBesideManyJobs) {
+  const MysqlServer server;
+  ExpectListBesideManyJobs(server.Url());
+}
+
+struct LockToolOnPostgresTest : ::testing::Test {
+  std::string Select(const std::string& sql) const {
+    const std::unique_ptr<PGresult, void (*)(PGresult*)> result(
+        PQexec(own.get(), ("SELECT " + sql).c_str()), &PQclear);
+    return PQntuples(result.get()) == 1 ? PQgetvalue(result.get(), 0, 0)
+                                        : PQerrorMessage(own.get());
+  }
+
+  const PostgresServer server;
+  const std::string url = absl::StrCat(
+      "postgres://postgres@127.0.0.1:", server.port(), "/postgres");
+  const std::unique_ptr<PGconn, void (*)(PGconn*)> own{PQconnectdb(url.c_str()),
+                                                       &PQfinish};
+};
+
+TEST_F(LockToolOnPostgresTest, ListWorksBesideManyJobs) {
+  ExpectListBesideManyJobs(url);
+}
+
+TEST_F(LockToolOnPostgresTest, LookingCreatesNoSchema) {
+  for (const Words& words : {Words{"list"}, Words{"status", "job"},
+                             Words{"break", "--yes", "job"}}) {
+    EXPECT_THAT(RunTool(url + "?schema=typo", words),
+                HasSubstr("there is no such store"));
+  }
+  EXPECT_EQ(Select("count(*) FROM pg_namespace WHERE nspname = 'typo'"), "0");
+}
+
+TEST_F(LockToolOnPostgresTest, AWaitingToolUsesOneConnection) {
+  const auto holder = StartTool(url, {"run", "--limit", "1", "a#shared", "sh",
+                                      "-c", "echo began; exec sleep 1000"});
+  holder->AwaitSaying("began");
+  const auto waiter =
+      StartTool(url + "?application_name=waiter",
+                {"run", "--ttl", "3s", "--limit", "1", "a#shared", "true"});
+  // It has waited for long enough to renew its place in the line.
+  Eventually([&] {
+    return Select(
+               "count(*) FROM pg_stat_activity WHERE application_name = "
+               "'waiter' AND query_start > backend_start + interval '2s'") !=
+           "0";
+  });
+  EXPECT_EQ(
+      Select(
+          "count(*) FROM pg_stat_activity WHERE application_name = 'waiter'"),
+      "1");
+}
+
+TEST_F(LockToolOnPostgresTest, TheErrorForAMissingDatabaseHasNoPayload) {
+  EXPECT_THAT(ErrorOfWait(url + "x").message(), HasSubstr("does not exist"));
+}
+
+}  // namespace
+}  // namespace lock_tool_test
+}  // namespace trivet
