@@ -636,6 +636,7 @@ ADDRESS(AsioExecutor::Now);
 ADDRESS(AsioExecutor::Post);
 ADDRESS(AsioExecutor::PostAt);
 ADDRESS(AsioExecutor::ending);
+ADDRESS(CloseAsioLocks);
 ADDRESS(OpenAsioLocks);
 #endif
 
