@@ -82,8 +82,8 @@ void CompareOn(MysqlServer::Product product, const char* name) {
     status = txn.CommitOrError();
     if (!status.ok()) Fail(status);
   });
-  Hold({{name, "hand-written XA", ours, bare, 1, 100},
-        {name, "hand-written XA", ours, bare, 16, 320}});
+  bench::Hold({{name, "hand-written XA", ours, bare, 1, 100},
+               {name, "hand-written XA", ours, bare, 16, 320}});
 }
 
 }  // namespace
