@@ -2,8 +2,13 @@
 
 #include "src/adapters/sqlite/worker.h"
 
+#include <linux/futex.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstddef>
+#include <ctime>
 #include <memory>
 #include <string>
 #include <utility>
@@ -14,7 +19,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/file_checks.h"
@@ -78,7 +82,8 @@ absl::StatusOr<std::shared_ptr<SqliteWorker>> SqliteWorker::Open(
 }
 
 void SqliteWorker::Stop() {
-  if (!closing_.HasBeenNotified()) closing_.Notify();
+  closing_ = 1;
+  syscall(SYS_futex, &closing_, FUTEX_WAKE_PRIVATE, 1, nullptr, nullptr, 0);
   thread_.Stop();
 }
 
@@ -95,10 +100,11 @@ bool SqliteWorker::HandleBusy(int times) {
       absl::Milliseconds(1 << std::min(times, 3)), busy_timeout_ - waited_);
   if (wait <= absl::ZeroDuration()) return false;
   waited_ += wait;
-  // A wait with a time-out ends at a time of day, which libfaketime can move
-  // years away.
-  if (!closing_.HasBeenNotified()) absl::SleepFor(wait);
-  return !closing_.HasBeenNotified();
+  // Its time-out is relative. Those of Abseil end at a time of day, which
+  // libfaketime can move years away.
+  const timespec span = absl::ToTimespec(wait);
+  syscall(SYS_futex, &closing_, FUTEX_WAIT_PRIVATE, 0, &span, nullptr, 0);
+  return closing_ == 0;
 }
 
 // Runs all requests in one transaction. If a statement fails, the batch is

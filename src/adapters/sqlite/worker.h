@@ -10,6 +10,8 @@
 #ifndef TRIVET_SRC_ADAPTERS_SQLITE_WORKER_H_
 #define TRIVET_SRC_ADAPTERS_SQLITE_WORKER_H_
 
+#include <atomic>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -19,7 +21,6 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/internal/fork_generation.h"
@@ -85,7 +86,7 @@ class SqliteWorker : public ForkGuard {
   absl::Duration waited_;  // In the current busy wait.
   std::unique_ptr<SqliteConnection> database_;
   std::vector<std::string> warnings_;
-  absl::Notification closing_;
+  std::atomic<uint32_t> closing_{0};  // A futex.
   BatchThread<Request> thread_;
 };
 
