@@ -32,6 +32,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
@@ -190,7 +191,8 @@ void Signals::Restore() const {
 
 absl::StatusOr<Child> Child::Start(const std::vector<std::string>& words,
                                    const std::vector<std::string>& variables,
-                                   const Signals& signals) {
+                                   const Signals& signals,
+                                   absl::FunctionRef<bool()> is_in_time) {
   std::vector<std::string> texts = words;
   std::vector<std::string> all_variables = EnvironmentWith(variables);
   const std::vector<char*> argv = Pointers(&texts);
@@ -211,10 +213,9 @@ absl::StatusOr<Child> Child::Start(const std::vector<std::string>& words,
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     signals.Restore();
     signal(SIGPIPE, SIG_DFL);  // libmariadb makes its process ignore it.
-    if (getppid() == parent) {
-      execvpe(argv[0], argv.data(), environment.data());
-    }
-    const int error = errno;
+    const bool starts = getppid() == parent && is_in_time();
+    if (starts) execvpe(argv[0], argv.data(), environment.data());
+    const int error = starts ? errno : ETIME;
     [[maybe_unused]] const ssize_t written =
         write(pipe_ends[1], &error, sizeof error);
     _exit(127);
@@ -232,6 +233,7 @@ absl::StatusOr<Child> Child::Start(const std::vector<std::string>& words,
   }
   if (!failed) return Child(pid, std::move(inherited));
   waitpid(pid, nullptr, 0);
+  if (error == ETIME) return absl::DeadlineExceededError("too late");
   return CannotStart(words[0], error);
 }
 

@@ -28,6 +28,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -72,10 +73,12 @@ class Child {
   // Starts words[0], searching PATH. `variables`, each "NAME=value", override
   // the inherited environment. Returns kNotFound if the program does not exist,
   // kPermissionDenied if it cannot be executed, and kResourceExhausted if no
-  // pipe or process can be created.
+  // pipe or process can be created. The new process first calls `is_in_time`,
+  // which must be async-signal-safe; false gives kDeadlineExceeded.
   static absl::StatusOr<Child> Start(const std::vector<std::string>& words,
                                      const std::vector<std::string>& variables,
-                                     const Signals& signals);
+                                     const Signals& signals,
+                                     absl::FunctionRef<bool()> is_in_time);
 
   // Returns the error that Start would, as far as it shows without starting.
   static absl::Status CheckProgram(const std::string& program);

@@ -131,14 +131,13 @@ class Supervisor {
       variables.push_back(absl::StrCat("TRIVET_SLOT=", lease.slot()));
     if (const int signal = AwaitRenewal(lease); signal != 0)
       return 128 + signal;
-    // This process may have been paused since the grant.
-    if (const absl::Status held = lease.CheckHeld(); !held.ok()) {
-      reporter_.Print(
-          absl::StrCat(held.message(), "; the command was not started"));
-      return kLockLost;
-    }
+    // This process may be paused at any time, so the new one checks the clock.
+    const MonotonicTime now = executor_.Now();
+    const MonotonicTime valid_until = now + lease.ValidFor();
     absl::StatusOr<Child> child =
-        Child::Start(run_.command, variables, signals_);
+        Child::Start(run_.command, variables, signals_,
+                     [&] { return executor_.Now() < valid_until; });
+    if (absl::IsDeadlineExceeded(child.status())) return ReportLateStart(lease);
     int status = 0;
     if (child.ok()) {
       status = Watch(lease, *std::move(child));
@@ -161,6 +160,15 @@ class Supervisor {
                run_.once.until_success) {
       Warn("the command succeeded, but may run again", done);
     }
+  }
+
+  int ReportLateStart(const Lease& lease) const {
+    const absl::Status held = lease.CheckHeld();
+    reporter_.Print(absl::StrCat(
+        "the lock ", Brief(run_.lock),
+        " is lost: ", held.ok() ? "the lease ran out" : WithoutLockName(held),
+        "; the command was not started"));
+    return kLockLost;
   }
 
   int ReportStartError(const absl::Status& error) const {

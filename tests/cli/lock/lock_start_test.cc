@@ -2,6 +2,9 @@
 //
 // `trivet lock run` starts its command only while the lease has time left.
 
+#include <sys/types.h>
+#include <unistd.h>
+
 #include <atomic>
 #include <cstdint>
 #include <fstream>
@@ -33,6 +36,7 @@ class DelayedStore final : public Executor, public LockBackend {
   struct Delays {
     absl::Duration of_grant;
     absl::Duration after_grant;
+    absl::Duration of_fork;  // Only the new process sees it.
   };
 
   // It creates the file `renewed` before it answers a renewal.
@@ -73,7 +77,8 @@ class DelayedStore final : public Executor, public LockBackend {
 
  private:
   absl::Duration skipped() const {
-    return absl::Seconds(skipped_seconds_.load());
+    return absl::Seconds(skipped_seconds_.load()) +
+           (getpid() == pid_ ? absl::ZeroDuration() : delays_.of_fork);
   }
   void Skip(absl::Duration time) const {
     skipped_seconds_ += static_cast<uint64_t>(absl::ToInt64Seconds(time));
@@ -81,6 +86,7 @@ class DelayedStore final : public Executor, public LockBackend {
 
   const Delays delays_;
   const std::string renewed_;
+  const pid_t pid_ = getpid();
   mutable std::atomic<uint64_t> skipped_seconds_{0};
   const std::unique_ptr<Executor> threads_ = *ThreadExecutor::Create({1});
 };
@@ -116,13 +122,15 @@ TEST_F(LockStartTest, AfterAQuickGrantItWaitsForNoRenewal) {
 }
 
 TEST_F(LockStartTest, AfterASlowGrantItWaitsForARenewal) {
-  EXPECT_TRUE(EndsWith(0, {absl::Minutes(50), {}}, {"test", "-e", renewed}));
+  EXPECT_TRUE(
+      EndsWith(0, {absl::Minutes(50), {}, {}}, {"test", "-e", renewed}));
 }
 
 // A command that it tried to start would give the status 127.
 TEST_F(LockStartTest, AfterAPauseOfMoreThanTheTtlItStartsNothing) {
-  EXPECT_TRUE(
-      EndsWith(cli::kLockLost, {{}, absl::Hours(2)}, {folder.Sub("missing")}));
+  const std::string missing = folder.Sub("missing");
+  EXPECT_TRUE(EndsWith(cli::kLockLost, {{}, absl::Hours(2), {}}, {missing}));
+  EXPECT_TRUE(EndsWith(cli::kLockLost, {{}, {}, absl::Hours(2)}, {missing}));
 }
 
 }  // namespace
