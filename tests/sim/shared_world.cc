@@ -15,6 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "tests/sim/history.h"
 #include "tests/sim/modes_world.h"
 #include "trivet/host/monotonic_time.h"
@@ -48,6 +49,16 @@ class SharedWorld final : public ModesWorld {
     } else {
       process->client->LockSharedAsync(kSharedLock, DrawTimeout(), done, limit);
     }
+    MaybePauseAtTheGate(process);
+  }
+
+  // A caller has the gate for a few round trips, which random faults rarely
+  // hit.
+  void MaybePauseAtTheGate(Process* process) {
+    const absl::Duration delay = UpTo(6 * plan().faults.delay_max);
+    const absl::Duration span = plan().lease.ttl + UpTo(plan().lease.ttl);
+    if (process->host->Strikes("pause_at_gate", 0.1))
+      process->After(delay, [process, span] { process->host->Pause(span); });
   }
 
   void OnGranted(Process* process, int limit, FencingToken before) {
