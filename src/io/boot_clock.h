@@ -7,8 +7,13 @@
 #define TRIVET_SRC_IO_BOOT_CLOCK_H_
 
 #include <sys/stat.h>
+#if defined(__linux__)
+#include <sys/syscall.h>
+#include <unistd.h>
+#endif
 
 #include <cerrno>
+#include <ctime>
 #include <fstream>
 #include <string>
 
@@ -54,10 +59,26 @@ inline std::string NameOfBootClock() {
   return boot.empty() || space.empty() ? "" : boot + "/" + space;
 }
 
+// Whether a library such as libfaketime shifts the clock for this process.
+inline bool IsBootClockShifted() {
+#if defined(__linux__) && defined(__LP64__)
+  timespec before = {};
+  timespec own = {};
+  timespec after = {};
+  syscall(SYS_clock_gettime, CLOCK_BOOTTIME, &before);
+  clock_gettime(CLOCK_BOOTTIME, &own);
+  syscall(SYS_clock_gettime, CLOCK_BOOTTIME, &after);
+  return own.tv_sec < before.tv_sec || own.tv_sec > after.tv_sec;
+#else
+  return false;
+#endif
+}
+
 // Like NameOfBootClock, but also tells apart the clones of a running virtual
 // machine. They share a boot id, and their clocks have stood still for
 // different times, which shows in the wall-clock second of the boot.
 inline std::string GlobalNameOfBootClock() {
+  if (IsBootClockShifted()) return "";
   const std::string name = NameOfBootClock();
   std::ifstream file("/proc/stat");
   for (std::string line; !name.empty() && std::getline(file, line);) {
