@@ -15,7 +15,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -134,7 +133,7 @@ TEST_F(SqliteResourceTest, TheRetryOfSlowSqlGivesWay) {
       [&](SqlSession&, const std::string& work) -> absl::StatusOr<std::string> {
     if (work != "slow") return "";
     ++slow_runs;
-    absl::SleepFor(absl::Milliseconds(2600));  // This is the fault.
+    LetTimePass(absl::Milliseconds(2600));  // This is the fault.
     return absl::DeadlineExceededError("a bad plan");
   };
   east = SqliteResource::Open(path, options).value();
