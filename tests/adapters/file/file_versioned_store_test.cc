@@ -311,7 +311,7 @@ absl::Status OpenAfterUnpacking(const std::string& key, bool writes_later) {
   EXPECT_TRUE(!writes_later || Set(store.get(), key, 1, "2").ok());
   store = nullptr;
   std::filesystem::copy(dir.Sub("backup"), path,
-                        std::filesystem::copy_options::overwrite_existing);
+                        std::filesystem::copy_options::overwrite_existing | std::filesystem::copy_options::recursive);
   const absl::Status first = FileVersionedStore::Open(path).status();
   EXPECT_EQ(FileVersionedStore::Open(path).status(), first);
   return first;
