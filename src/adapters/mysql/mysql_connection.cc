@@ -35,7 +35,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Proxies forget idle connections, so an older one is replaced before its use.
+// Proxies forget idle connections, so an older one is tested before its use.
+// It is not replaced at once, because the server may refuse new logins.
 constexpr absl::Duration kIdleMax = absl::Seconds(20);
 
 // No default of the server, and no init_connect, may keep a transaction open,
@@ -156,7 +157,11 @@ void MysqlConnection::DropIfStale() {
                                  CredentialSource::Of(target_->options));
             });
   if (!fit.ok()) dialer_.Lost(fit, now);
-  if (!fit.ok() || now - used_at_ >= kIdleMax) Close();
+  const absl::Duration patience = std::min(timeout_.At(now), absl::Seconds(1));
+  if (!fit.ok() ||
+      (now - used_at_ >= kIdleMax &&
+       !MysqlQuery(mysql_.get(), patience).Run("DO 0").status.ok()))
+    Close();
 }
 
 absl::Status MysqlConnection::Connect() {

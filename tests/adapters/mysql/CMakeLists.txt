@@ -21,7 +21,7 @@ trivet_test(NAME mysql_servers_test
                  ${CMAKE_DL_LIBS}
             LABELS servers TIMEOUT 900
             LONG */MysqlCrashTest.* MysqlGuideTest.* */MysqlAdministrationTest.*/Mysql
-                 */MysqlReplicaTest.*/Mysql MysqlMoveTest.*
+                 */MysqlReplicaTest.*/Mysql MysqlMoveTest.* MysqlIdleTest.*
                  *.APlannedFailOverDuringACommitLosesNothing/Mysql
                  *.APromotedReplicaFinishesItsBranchOrReportsItLost/Mysql)
 target_compile_definitions(mysql_servers_test

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Replicas and copies that are not what they seem.
+// Replicas, copies and servers that are not what they seem.
 
+#include <cstdint>
 #include <string>
 
 #include "absl/status/status.h"
@@ -14,6 +15,7 @@
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/servers/store_at_url.h"
+#include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_database.h"
@@ -149,6 +151,16 @@ TEST_F(MariaDbWithoutReplicaTest, NoWriteStartsBehindOneThatWaits) {
   });
   MysqlSession(mysql).Must("SET GLOBAL rpl_semi_sync_master_enabled = 0");
   Eventually([&] { return client.Take("after").ok(); });
+}
+
+TEST(MysqlIdleTest, ARenewalNeedsNoNewLogin) {
+  const MysqlServer server(MysqlServer::Product::kMariaDb);
+  StoreClient client(server.Url());
+  const uint64_t token = TokenOf(client.Take("job"));
+  ASSERT_EQ(TokenOf(client.Keep("job")), token);
+  MysqlSession(server).Must("ALTER USER app ACCOUNT LOCK");
+  LetTimePass(absl::Seconds(21));
+  EXPECT_EQ(TokenOf(client.Keep("job")), token);
 }
 
 }  // namespace
