@@ -195,7 +195,8 @@ absl::Status DatabaseRecovery::CheckReachable(Database* database,
   return absl::NotFoundError(absl::StrCat(
       "an unfinished transaction involves the database ", Quoted(id, 200),
       ", which this process has not reached; start it or add it to Databases, "
-      "or, if it is lost, use trivet txn resolve"));
+      "or, if it is lost or has a new id after a dump or pg_upgrade, use "
+      "trivet txn resolve"));
 }
 
 void DatabaseRecovery::Report(const TxnId& id, Unfinished::State state,

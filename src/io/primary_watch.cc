@@ -78,6 +78,13 @@ class PrimaryWatch::Generations {
   std::map<std::string, ServerView> by_family_ ABSL_GUARDED_BY(mu_);
 };
 
+absl::Status FrozenError(const ServerView& server) {
+  return absl::UnavailableError(
+      server.name +
+      " is read-only, because ALTER DATABASE has set "
+      "default_transaction_read_only; reset that, or use the new server");
+}
+
 PrimaryWatch::PrimaryWatch(absl::Duration answer_timeout, std::string way_back,
                            const std::string& servers)
     : timeout_(std::min(answer_timeout / 2, absl::Seconds(1))),
@@ -185,16 +192,17 @@ void PrimaryWatch::See(const ServerView& view) {
 
 absl::Status PrimaryWatch::Judge(const ServerView& own) {
   if (own.instance.empty()) return absl::OkStatus();
-  if (own.is_frozen) {
-    return absl::UnavailableError(
-        own.name +
-        " is read-only, because ALTER DATABASE has set "
-        "default_transaction_read_only; reset that, or use the new server");
-  }
+  const auto is_successor = [&](const auto& other) {
+    return other.second.is_writable && !other.second.is_frozen &&
+           other.second.instance != own.instance;
+  };
+  if (own.is_frozen && (!admits_frozen_ ||
+                        std::any_of(seen_.begin(), seen_.end(), is_successor)))
+    return FrozenError(own);
   if (latest_->HasPassed(own)) {
     return absl::UnavailableError(absl::StrCat(
         own.name,
-        " was left behind by a fail-over, because clients have since used ",
+        " was left behind by a fail-over, because the primary has since been ",
         latest_->Of(own.family).name,
         "; find out which has the latest data, and make the other its "
         "replica. ",

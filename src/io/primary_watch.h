@@ -19,6 +19,7 @@
 #ifndef TRIVET_SRC_IO_PRIMARY_WATCH_H_
 #define TRIVET_SRC_IO_PRIMARY_WATCH_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -52,6 +53,8 @@ struct ServerView {
   bool is_frozen = false;    // Its database is read-only by default.
 };
 
+TRIVET_EXPORT absl::Status FrozenError(const ServerView& server);
+
 class TRIVET_EXPORT PrimaryWatch {
  public:
   // Connects to one address, and looks at the server.
@@ -68,6 +71,10 @@ class TRIVET_EXPORT PrimaryWatch {
   // seen.
   PrimaryWatch(absl::Duration answer_timeout, std::string way_back,
                const std::string& servers = "");
+
+  // Admits a frozen server while no other accepts writes, because its prepared
+  // branches must still be finished. The caller must begin nothing new there.
+  void AdmitFrozen() { admits_frozen_ = true; }
 
   // For a new connection to `own`. Blocks while it looks at the others.
   // kUnavailable: the connection must not be used.
@@ -103,6 +110,7 @@ class TRIVET_EXPORT PrimaryWatch {
   const absl::Duration timeout_;
   const std::string way_back_;
   const std::shared_ptr<Generations> latest_;
+  std::atomic<bool> admits_frozen_{false};
   PlainMutex mu_;
   std::map<std::string, ServerView> seen_ ABSL_GUARDED_BY(mu_);  // By name.
   std::string served_alone_

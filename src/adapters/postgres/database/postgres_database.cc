@@ -117,7 +117,10 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
   absl::Status Forget(const std::vector<TxnId>& txns) override {
     return table_.Forget(txns);
   }
-  absl::Status Expire() override { return table_.Expire(); }
+  absl::Status Expire() override {
+    const absl::Status current = own_->CheckCurrent();  // For Health.
+    return current.ok() ? table_.Expire() : current;
+  }
 
   uint64_t generation() override { return own_->view().generation; }
   absl::StatusOr<uint64_t> ReadGeneration() override {
@@ -161,6 +164,7 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
       if (sessions_.count(session) > 0) return absl::OkStatus();
     }
     absl::Status status = own_->CheckPeer(connection);
+    if (status.ok()) status = own_->CheckCurrent();  // It may have reconnected.
     const MutexLock lock(&sessions_mu_);
     if (sessions_.size() >= kSessionsMax) sessions_.clear();
     if (status.ok()) sessions_.insert(session);

@@ -74,7 +74,9 @@ PostgresOwnConnection::PostgresOwnConnection(PostgresTarget target)
       unknown_{"", "", "", target_.name},
       connection_(MakeForkSafe<PostgresBlockingConnection>(
           [this] { return Connect(); }, target_.answer_timeout,
-          PostgresBlockingConnection::Retry::kOnce)) {}
+          PostgresBlockingConnection::Retry::kOnce)) {
+  target_.watch->AdmitFrozen();
+}
 
 absl::Status PostgresOwnConnection::Identify() {
   return is_identified_ ? absl::OkStatus() : Run("SELECT", false).status;
@@ -102,8 +104,16 @@ absl::Status PostgresOwnConnection::CheckPeer(PGconn* other) {
 }
 
 absl::Status PostgresOwnConnection::CheckCurrent() {
-  if (IsForked() || target_.watch->Check(view()).ok()) return absl::OkStatus();
-  return Run("SELECT", false).status;
+  if (IsForked()) return absl::OkStatus();
+  const ServerView server = view();
+  if (!server.is_frozen && target_.watch->Check(server).ok())
+    return absl::OkStatus();
+  if (server.is_frozen) {  // Only a new session sees that it has thawed.
+    const MutexLock lock(&mu_);
+    connection_->Close();
+  }
+  const absl::Status status = Run("SELECT", false).status;
+  return status.ok() && view().is_frozen ? Named(FrozenError(view())) : status;
 }
 
 ServerView PostgresOwnConnection::view() {

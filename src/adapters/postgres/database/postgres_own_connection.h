@@ -63,7 +63,7 @@ class PostgresOwnConnection : ForkGuard {
   absl::Status CheckPeer(PGconn* other);
 
   // Leaves a server that the PrimaryWatch has refused. Fails if there is no
-  // other.
+  // other, or if the database is frozen.
   absl::Status CheckCurrent();
 
   ServerView view();  // Of the latest server.

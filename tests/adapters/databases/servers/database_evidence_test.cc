@@ -196,6 +196,20 @@ TEST_F(DatabaseEvidenceTest, WritesAndReadsTheGoldenReceipts) {
   EXPECT_EQ(count, 4);
 }
 
+TEST_F(DatabaseEvidenceTest, AFrozenDatabaseFinishesItsBranchesAndBeginsNone) {
+  CrashBefore("COMMIT PREPARED", [&] { New().Move().IgnoreError(); });
+  constexpr char kAlter[] =
+      "ALTER DATABASE postgres SET default_transaction_read_only = ";
+  Session admin(west);
+  ASSERT_EQ(admin.Run(std::string(kAlter) + "on"), "");
+  Service service = New();
+  EXPECT_THAT(service.all.Recover().ToString(), HasSubstr("is read-only"));
+  ExpectMoved(1);
+  EXPECT_THAT(service.Move().status().ToString(), HasSubstr("is read-only"));
+  ASSERT_EQ(admin.Run(std::string(kAlter) + "off"), "");
+  EXPECT_EQ(service.all.Recover(), absl::OkStatus());
+}
+
 }  // namespace
 }  // namespace database_evidence_test
 }  // namespace trivet
