@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/databases/branch_history.h"
 #include "src/databases/database_set.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/retry_cause.h"

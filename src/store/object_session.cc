@@ -148,7 +148,7 @@ absl::StatusOr<absl::Duration> ObjectSession::CheckedAge(const std::string& key,
   if (!IsExpiredLease(key, object.content) ||
       PollLoop::Now() < trusts_date_until_)
     return SureAge(object.content);
-  const absl::StatusOr<absl::Duration> lead = MeasureDateLead(key, object);
+  absl::StatusOr<absl::Duration> lead = MeasureDateLead(key, object);
   if (absl::IsUnavailable(lead.status())) return lead;
   if (absl::IsPermissionDenied(lead.status())) {
     // An account that may only read cannot check, and must then not write.

@@ -2,6 +2,7 @@
 //
 // Once-per-period jobs. The labels are those of once_machine.h.
 
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <set>

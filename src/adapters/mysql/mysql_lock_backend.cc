@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_lease_batch.h"
 #include "src/adapters/mysql/mysql_lease_queue.h"
 #include "src/adapters/mysql/mysql_lease_sql.h"

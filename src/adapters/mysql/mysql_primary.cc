@@ -2,6 +2,7 @@
 
 #include "src/adapters/mysql/mysql_primary.h"
 
+#include <mysql.h>
 #include <mysqld_error.h>
 
 #include <cstdint>

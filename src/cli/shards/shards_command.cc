@@ -75,7 +75,7 @@ absl::Status CheckStoreHasRoom(VersionedStore* store,
                        [&](const absl::StatusOr<uint64_t>& result) {
                          refusal.set_value(result.status());
                        });
-  absl::Status status = refusal.get_future().get();
+  const absl::Status status = refusal.get_future().get();
   return absl::IsResourceExhausted(status) ? status : absl::OkStatus();
 }
 

@@ -15,7 +15,6 @@
 #include "gtest/gtest.h"
 #include "tests/adapters/elected/account.h"
 #include "tests/adapters/elected/servers/service.h"
-#include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/cli/txn/txn_tool.h"
 #include "tests/support/real_time.h"
 #include "tests/support/resource_calls.h"

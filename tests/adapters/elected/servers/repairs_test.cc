@@ -21,7 +21,6 @@
 #include "trivet/adapters/elected/elected.h"
 #include "trivet/adapters/postgres/postgres_resource.h"
 #include "trivet/txn/coordinator.h"
-#include "trivet/txn/resource.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 
