@@ -3,6 +3,7 @@
 #include "trivet/adapters/quorum/quorum_lock_backend.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -67,6 +68,11 @@ class QuorumLockBackend::Impl
   void Start(Method method, const LeaseKey& key, absl::Duration ttl,
              MonotonicTime deadline, Done<Grant> done);
   void Close();
+
+  // Whether a majority had heard from a server at the latest release. Such
+  // members answer on their own threads. Others may need the executor, which
+  // does not run while a simulation or a stopped executor's owner waits.
+  bool is_connected() const { return is_connected_; }
 
  private:
   using Name = std::pair<std::string, std::string>;  // Lock and lease id.
@@ -136,6 +142,7 @@ class QuorumLockBackend::Impl
   const size_t majority_;
   const LockBackendTraits traits_;
   internal::CallGate gate_;
+  std::atomic<bool> is_connected_{false};
 
   absl::Mutex mu_;  // Also guards the fields of Round and Call.
   std::map<Name, RoundPtr> rounds_ ABSL_GUARDED_BY(mu_);
@@ -155,6 +162,12 @@ void QuorumLockBackend::Impl::Start(Method method, const LeaseKey& key,
   if (!valid.ok()) return std::move(done)(std::move(valid));
   const auto self = shared_from_this();  // `done` may destroy the backend.
   if (!gate_.Enter()) return std::move(done)(BackendDestroyedError());
+  if (method == Method::kRelease) {
+    const auto connected = std::count_if(
+        members_.begin(), members_.end(),
+        [](const LockBackend* member) { return member->Progress() > 0; });
+    is_connected_ = static_cast<size_t>(connected) >= majority_;
+  }
   const CallPtr call = RegisterCall(method, key, ttl, deadline, &done);
   if (call == nullptr) {
     std::move(done)(std::nullopt);
@@ -519,7 +532,9 @@ QuorumLockBackend::QuorumLockBackend(std::shared_ptr<Impl> impl)
 
 QuorumLockBackend::~QuorumLockBackend() {
   ShutDownClients();
-  if (!impl_->IsForked()) impl_->Close();
+  if (impl_->IsForked()) return;
+  if (impl_->is_connected()) AwaitLastReleases();
+  impl_->Close();
 }
 
 LockBackendTraits QuorumLockBackend::Traits() const { return impl_->traits(); }

@@ -9,7 +9,7 @@ trivet_test(
 if(TARGET trivet_thread)
   trivet_test(
     NAME quorum_thread_test
-    SOURCES quorum_thread_test.cc
+    SOURCES quorum_last_releases_test.cc quorum_thread_test.cc
     DEPS trivet::quorum trivet::memory trivet::thread)
 endif()
 if(TARGET trivet_testkit)
