@@ -5,13 +5,16 @@
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
+#include "src/internal/crc32c.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/random.h"
 #include "src/io/poll_loop.h"
@@ -39,6 +42,14 @@ int64_t LeaseIdFor(MonotonicTime ends_at) {
   return since_start << 21 | static_cast<int64_t>(RandomSeed() >> 43);
 }
 
+// Changes before the slack of a year's lease is used up. The wall clock only
+// chooses the id; etcd says how long that lease lasts.
+int64_t LeaseIdForJob(std::string_view job) {
+  const int64_t month =
+      (absl::Now() - absl::UnixEpoch()) / absl::Hours(32 * 24);
+  return int64_t{1} << 62 | (month & 0xfffff) << 32 | Crc32c(job);
+}
+
 }  // namespace
 
 absl::Duration EtcdLease::LeftAt(MonotonicTime now) const {
@@ -60,6 +71,28 @@ void EtcdLeasePool::Get(absl::Duration ttl, MonotonicTime now, Done done) {
   Grant(length);
 }
 
+void EtcdLeasePool::GetForJob(std::string_view job, absl::Duration ttl,
+                              MonotonicTime now, Done done) {
+  Done or_own = [this, ttl, now, done = std::move(done)](
+                    const absl::StatusOr<EtcdLease>& lease) mutable {
+    if (lease.ok() && lease->LeftAt(now) >= ttl) return std::move(done)(lease);
+    Get(ttl, now, std::move(done));
+  };
+  using Response = trivet_etcd::LeaseTimeToLiveResponse;
+  trivet_etcd::LeaseTimeToLiveRequest request;
+  request.set_id(LeaseIdForJob(job));
+  client_->Send<Response>(
+      EtcdClient::kLeaseTimeToLive, request,
+      [this, id = request.id(), ttl, now,
+       done = std::move(or_own)](const absl::StatusOr<Response>& time) mutable {
+        if (!time.ok()) return std::move(done)(time.status());
+        if (time->ttl() < 0)
+          return SendGrant(id, LengthFor(ttl), std::move(done));
+        const absl::Duration left = absl::Seconds(time->ttl());
+        std::move(done)(EtcdLease{id, left, now + left / kClockRate});
+      });
+}
+
 EtcdLease EtcdLeasePool::NewestOf(absl::Duration length) {
   const MutexLock lock(&mu_);
   const auto at = buckets_.find(length);
@@ -67,24 +100,28 @@ EtcdLease EtcdLeasePool::NewestOf(absl::Duration length) {
 }
 
 void EtcdLeasePool::Grant(absl::Duration length) {
-  EtcdLease lease;
-  lease.ttl = length;
-  lease.ends_at = PollLoop::Now() + length / kClockRate;
-  lease.id = LeaseIdFor(lease.ends_at);
+  SendGrant(LeaseIdFor(PollLoop::Now() + length / kClockRate), length,
+            [this, length](const absl::StatusOr<EtcdLease>& lease) {
+              HandleGrant(lease, length);
+            });
+}
+
+void EtcdLeasePool::SendGrant(int64_t id, absl::Duration length, Done done) {
+  const EtcdLease lease = {id, length, PollLoop::Now() + length / kClockRate};
   trivet_etcd::LeaseGrantRequest request;
   request.set_ttl(absl::ToInt64Seconds(length));
-  request.set_id(lease.id);
+  request.set_id(id);
   client_->Send<trivet_etcd::LeaseGrantResponse>(
       EtcdClient::kLeaseGrant, request,
-      [this,
-       lease](const absl::StatusOr<trivet_etcd::LeaseGrantResponse>& grant) {
-        if (!grant.ok()) return HandleGrant(grant.status(), lease.ttl);
+      [lease, done = std::move(done)](
+          const absl::StatusOr<trivet_etcd::LeaseGrantResponse>&
+              grant) mutable {
+        if (!grant.ok()) return std::move(done)(grant.status());
         // etcd may grant a longer ttl.
         const bool valid =
             grant->id() == lease.id && absl::Seconds(grant->ttl()) >= lease.ttl;
-        if (!valid)
-          return HandleGrant(EtcdClient::InvalidResponse(), lease.ttl);
-        HandleGrant(lease, lease.ttl);
+        if (!valid) return std::move(done)(EtcdClient::InvalidResponse());
+        std::move(done)(lease);
       });
 }
 

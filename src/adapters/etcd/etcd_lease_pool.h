@@ -27,6 +27,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string_view>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -62,6 +63,13 @@ class EtcdLeasePool {
   // much more. Passes on the client's errors.
   void Get(absl::Duration ttl, MonotonicTime now, Done done);
 
+  // Like Get, for the mark of a job, whose ttl is a year. All processes share
+  // one lease for `job` for about a month, so runs leave no leases behind. To
+  // revoke a replaced mark's lease would delete any key just attached to it.
+  // The id is larger than those from Get.
+  void GetForJob(std::string_view job, absl::Duration ttl, MonotonicTime now,
+                 Done done);
+
   // Stops handing out a lease that etcd reported as missing.
   void Forget(int64_t id);
 
@@ -78,6 +86,7 @@ class EtcdLeasePool {
 
   EtcdLease NewestOf(absl::Duration length);
   void Grant(absl::Duration length);
+  void SendGrant(int64_t id, absl::Duration length, Done done);
   void HandleGrant(const absl::StatusOr<EtcdLease>& lease,
                    absl::Duration length);
 

@@ -2,6 +2,7 @@
 
 #include "trivet/adapters/etcd/etcd_lock_backend.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -22,6 +23,7 @@
 #include "src/adapters/etcd/etcd_queue.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/poll_loop.h"
+#include "src/lock/backend_checks.h"
 #include "src/lock/lease_timing.h"
 #include "src/store/lease_checks.h"
 #include "trivet/adapters/etcd/etcd_options.h"
@@ -117,8 +119,8 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
   // `write(lease id)`. Then calls `read` with the response, the LeaseTime and
   // `done`.
   template <typename Write, typename Read>
-  void SendWithLease(absl::Duration ttl, const Write& write, const Read& read,
-                     Done<Grant> done);
+  void SendWithLease(const LeaseKey& key, absl::Duration ttl,
+                     const Write& write, const Read& read, Done<Grant> done);
   template <typename Read>
   void SendTxn(const LeaseTime& lease, const TxnRequest& txn, const Read& read,
                Done<Grant> done);
@@ -146,17 +148,23 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
 };
 
 template <typename Write, typename Read>
-void EtcdLockBackend::Impl::SendWithLease(absl::Duration ttl,
+void EtcdLockBackend::Impl::SendWithLease(const LeaseKey& key,
+                                          absl::Duration ttl,
                                           const Write& write, const Read& read,
                                           Done<Grant> done) {
   const MonotonicTime now = PollLoop::Now();
-  lease_pool_.Get(ttl, now,
-                  [this, now, write, read, done = std::move(done)](
-                      const absl::StatusOr<EtcdLease>& lease) mutable {
-                    if (!lease.ok()) return std::move(done)(lease.status());
-                    SendTxn({lease->id, lease->LeftAt(now)}, write(lease->id),
-                            read, std::move(done));
-                  });
+  auto send = [this, now, write, read, done = std::move(done)](
+                  const absl::StatusOr<EtcdLease>& lease) mutable {
+    if (!lease.ok()) return std::move(done)(lease.status());
+    SendTxn({lease->id, lease->LeftAt(now)}, write(lease->id), read,
+            std::move(done));
+  };
+  const size_t infix = key.lock.rfind(internal::kMarkInfix);
+  if (ttl < internal::kStoreTtlMax || infix == std::string::npos)
+    return lease_pool_.Get(ttl, now, std::move(send));
+  // Not one lease for all jobs: its user needs the right to write all its keys.
+  lease_pool_.GetForJob(prefix_ + key.lock.substr(0, infix), ttl, now,
+                        std::move(send));
 }
 
 template <typename Read>
@@ -190,11 +198,12 @@ void EtcdLockBackend::Impl::Acquire(const LeaseKey& key, absl::Duration ttl,
   const std::optional<EtcdTurn> turn = notifications_.TakeTurn(entry);
   if (turn.has_value()) {
     return SendWithLease(
-        ttl, [turn](int64_t lease) { return PromoteEtcdEntry(*turn, lease); },
+        key, ttl,
+        [turn](int64_t lease) { return PromoteEtcdEntry(*turn, lease); },
         PromotionHandler(turn->revision), std::move(done));
   }
   SendWithLease(
-      ttl,
+      key, ttl,
       [this, &key](int64_t lease) {
         return JoinEtcdQueue(QueueOf(key), EntryKeyOf(key), key.owner, lease);
       },
@@ -230,7 +239,7 @@ void EtcdLockBackend::Impl::Renew(const LeaseKey& key, absl::Duration ttl,
                                   Done<Grant> done) {
   client_->ShortenTimeout(internal::RenewalTimeoutFor(ttl));
   SendWithLease(
-      ttl,
+      key, ttl,
       [this, &key](int64_t lease) {
         return internal::ExtendEtcdEntry(EntryKeyOf(key), lease);
       },

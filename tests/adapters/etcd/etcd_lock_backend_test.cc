@@ -108,6 +108,34 @@ TEST_F(EtcdLockBackendTest, ALockIsOneWriteAndItsReleaseAnother) {
   EXPECT_THAT(server_.Run({"lease", "list"}), StartsWith("found 1 leases"));
 }
 
+TEST_F(EtcdLockBackendTest, TheMarksOfAJobShareALeaseAcrossProcesses) {
+  const absl::Duration year = absl::Hours(24 * 365);
+  for (int run = 0; run < 6; ++run) {
+    const auto process = Open(At(server_));
+    const LeaseKey mark = {absl::StrCat("job#once.60s.", run % 3), "id", "m"};
+    EXPECT_NE(TokenOf(Acquire(process.get(), mark, kTtl)), 0U);
+    EXPECT_GE(
+        Renew(process.get(), mark, year)->value_or(LeaseGrant()).granted_ttl,
+        year);
+    if (run < 5) {
+      EXPECT_TRUE(*Release(process.get(), mark));
+    }
+  }
+  const std::vector<std::string> leases =
+      absl::StrSplit(server_.Run({"lease", "list"}), '\n', absl::SkipEmpty());
+  std::string long_ones;
+  int count = 0;
+  for (size_t i = 1; i < leases.size(); ++i) {
+    const std::string shown =
+        server_.Run({"lease", "timetolive", "--keys", leases[i]});
+    if (!absl::StrContains(shown, "TTL(34689600s)")) continue;
+    long_ones += shown;
+    ++count;
+  }
+  EXPECT_LE(count, 2) << "the id may have changed once during the test";
+  EXPECT_THAT(long_ones, HasSubstr("job#once.60s.2"));
+}
+
 // Of one that was free and of one that was waited for, after renewals too.
 TEST_F(EtcdLockBackendTest, AnotherProcessGetsTheSameTokens) {
   const auto other = Open(At(server_));
