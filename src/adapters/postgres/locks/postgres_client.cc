@@ -82,6 +82,7 @@ PollLoop::Wait PostgresClient::Next() {
 void PostgresClient::Ready(int events) {
   PostgresConnection::Progress progress =
       connection_.Advance(events, PollLoop::Now());
+  if (observer_ != nullptr) observer_(progress);
   std::vector<Completion> completions;
   {
     const MutexLock lock(&mu_);

@@ -78,6 +78,16 @@ class PostgresClient final : public PollLoop::Client {
   // Call it before Run. See AnswerTimeout::Shorten.
   void ShortenTimeout(absl::Duration limit);
 
+  // Lets another client of the loop run transactions while the connection is
+  // idle. `observer` sees all that happens on it, on the loop's thread.
+  // REQUIRES: the loop has not started.
+  using Observer =
+      absl::AnyInvocable<void(const PostgresConnection::Progress&)>;
+  PostgresConnection* Share(Observer observer) {
+    observer_ = std::move(observer);
+    return &connection_;
+  }
+
   PollLoop::Wait Next() override;
   void Ready(int events) override;
 
@@ -102,6 +112,7 @@ class PostgresClient final : public PollLoop::Client {
 
   PollLoop* const loop_;
   PostgresConnection connection_;  // Used only by the loop's thread.
+  Observer observer_;
   absl::Mutex mu_;
   absl::Status error_ ABSL_GUARDED_BY(mu_);  // If not OK, fails all requests.
   absl::Duration limit_ ABSL_GUARDED_BY(mu_) =

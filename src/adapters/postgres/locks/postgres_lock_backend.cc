@@ -92,12 +92,12 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
   Impl(PostgresTarget target, const PostgresOptions& options)
       : LeaseChecks(FenceStrength::kMonotonic, Order::kAny, {}),
         target_(std::move(target)),
-        listens_(options.listen),
         client_(
             &target_,
             options.create_lease_table ? sql_.make_leases : sql_.find_leases,
             &loop_),
-        notifications_(&target_, &sql_.poll, &loop_) {}
+        notifications_(&target_, &sql_.poll, &loop_,
+                       options.listen ? nullptr : &client_) {}
   ~Impl() {
     loop_.Stop();
     client_.Close();
@@ -107,14 +107,12 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
 
   uint64_t progress() const { return loop_.progress().count(); }
   PostgresClient& client() { return client_; }
-  bool listens() const { return listens_; }
   const PostgresSql& sql() const { return sql_; }
   PostgresNotifications& notifications() { return notifications_; }
   const std::string& schema() const { return target_.schema; }
 
  private:
   const PostgresTarget target_;
-  const bool listens_;
   const PostgresSql sql_{target_.schema};
   internal::PollLoop loop_;
   PostgresClient client_;
@@ -196,7 +194,7 @@ void PostgresLockBackend::Release(const LeaseKey& key, MonotonicTime,
 
 void PostgresLockBackend::AwaitRelease(const LeaseKey& key,
                                        absl::AnyInvocable<void() &&> done) {
-  if (impl_->IsForked() || !impl_->listens()) return;
+  if (impl_->IsForked()) return;
   impl_->notifications().Await(key.lock, key.lease_id, std::move(done));
 }
 

@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/postgres/locks/postgres_client.h"
 #include "src/adapters/postgres/locks/postgres_connection.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
@@ -41,11 +42,16 @@ int64_t PostgresChannelOf(std::string_view schema, std::string_view lock) {
 
 PostgresNotifications::PostgresNotifications(const PostgresTarget* target,
                                              const std::string* poll_sql,
-                                             PollLoop* loop)
+                                             PollLoop* loop,
+                                             PostgresClient* host)
     : target_(*target),
       poll_sql_(*poll_sql),
       loop_(loop),
-      connection_(target, /*setup_sql=*/"") {}
+      connection_(host == nullptr
+                      ? own_connection_.emplace(target, /*setup_sql=*/"")
+                      : *host->Share([this](const auto& progress) {
+                          HandleProgress(progress);
+                        })) {}
 
 void PostgresNotifications::Await(std::string_view lock,
                                   std::string_view waiter, ReleaseHint hint) {
@@ -97,8 +103,10 @@ void PostgresNotifications::WakeFirst(LockState* state, MonotonicTime now,
 
 PollLoop::Wait PostgresNotifications::Next() {
   const MutexLock guard(&mu_);
-  if (locks_.empty() && connection_.is_down()) return {};  // Connect lazily.
-  PollLoop::Wait wait = connection_.Next();
+  PollLoop::Wait wait;
+  const bool is_needed = !locks_.empty() || !connection_.is_down();
+  if (own_connection_.has_value() && is_needed) wait = connection_.Next();
+  if (!due_.empty()) wait.until = MonotonicTime::InfinitePast();
   if (!connection_.is_idle()) return wait;
   for (const auto& [lock, state] : locks_) {
     MonotonicTime next =
@@ -110,30 +118,36 @@ PollLoop::Wait PostgresNotifications::Next() {
 }
 
 void PostgresNotifications::Ready(int events) {
+  bool is_needed = !connection_.is_down();  // It connects lazily.
   {
     const MutexLock guard(&mu_);
-    if (locks_.empty() && connection_.is_down()) return;
+    is_needed = is_needed || !locks_.empty();
   }
+  if (own_connection_.has_value() && is_needed)
+    HandleProgress(connection_.Advance(events, PollLoop::Now()));
+  {
+    const MutexLock guard(&mu_);
+    if (connection_.is_idle()) SendNext(PollLoop::Now());
+  }
+  RunHints(std::exchange(due_, {}));
+}
+
+// The outcome of a host's transaction finds `polled_locks_` empty.
+void PostgresNotifications::HandleProgress(
+    const PostgresConnection::Progress& progress) {
   const MonotonicTime now = PollLoop::Now();
-  const PostgresConnection::Progress progress =
-      connection_.Advance(events, now);
-  ReleaseHints hints;
-  {
-    const MutexLock guard(&mu_);
-    if (!progress.lost.ok()) {
-      polled_locks_.clear();
-      for (auto& [lock, state] : locks_) {
-        state.listening = false;
-        state.poll_at = now;  // Notifications may have been missed.
-      }
+  const MutexLock guard(&mu_);
+  if (!progress.lost.ok()) {
+    polled_locks_.clear();
+    for (auto& [lock, state] : locks_) {
+      state.listening = false;
+      state.poll_at = now;  // Notifications may have been missed.
     }
-    if (progress.outcome.has_value())
-      HandlePollResults(*progress.outcome, now, &hints);
-    if (!progress.notified.empty())
-      HandleNotifications(progress.notified, now, &hints);
-    if (connection_.is_idle()) SendNext(now);
   }
-  RunHints(std::move(hints));
+  if (progress.outcome.has_value())
+    HandlePollResults(*progress.outcome, now, &due_);
+  if (!progress.notified.empty())
+    HandleNotifications(progress.notified, now, &due_);
 }
 
 void PostgresNotifications::HandleNotifications(

@@ -5,10 +5,11 @@
 //   any client's Release --NOTIFY--> PostgreSQL --> first local waiter
 //   a poll finds the lock free -------------------> first local waiter
 //
-// It opens its own connection at the first wait, and listens on a lock's
-// channel until the lock has been idle for a while. Notifications can be
-// missed, and none arrive behind a pooler. So it also polls a lock when a wait
-// begins, when the lease is due to expire, and every answer_timeout.
+// It opens its own connection at the first wait, or shares that of a client. It
+// listens on a lock's channel until the lock has been idle for a while.
+// Notifications can be missed, and none arrive behind a pooler. So it also
+// polls a lock when a wait begins, when the lease is due to expire, and every
+// answer_timeout.
 //
 // Each notification wakes one waiter. No other is woken until that waiter
 // retries, gives up or times out.
@@ -20,6 +21,7 @@
 #define TRIVET_SRC_ADAPTERS_POSTGRES_LOCKS_POSTGRES_NOTIFICATIONS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,6 +29,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/adapters/postgres/locks/postgres_client.h"
 #include "src/adapters/postgres/locks/postgres_connection.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
@@ -46,8 +49,10 @@ int64_t PostgresChannelOf(std::string_view schema, std::string_view lock);
 class PostgresNotifications final : public PollLoop::Client {
  public:
   // The arguments must outlive this object. `poll_sql` is PostgresSql::poll.
+  // It uses the connection of `host`, unless that is null.
   PostgresNotifications(const PostgresTarget* target,
-                        const std::string* poll_sql, PollLoop* loop);
+                        const std::string* poll_sql, PollLoop* loop,
+                        PostgresClient* host);
 
   // Adds `waiter` to the end of the queue for `lock`.
   void Await(std::string_view lock, std::string_view waiter, ReleaseHint hint);
@@ -71,6 +76,7 @@ class PostgresNotifications final : public PollLoop::Client {
     bool listening = false;
   };
 
+  void HandleProgress(const PostgresConnection::Progress& progress);
   void WakeFirst(LockState* state, MonotonicTime now, ReleaseHints* hints);
   void HandleNotifications(const std::vector<std::string>& channels,
                            MonotonicTime now, ReleaseHints* hints)
@@ -85,7 +91,9 @@ class PostgresNotifications final : public PollLoop::Client {
   PollLoop* const loop_;
 
   // Used only by the loop's thread.
-  PostgresConnection connection_;
+  std::optional<PostgresConnection> own_connection_;
+  PostgresConnection& connection_;
+  ReleaseHints due_;
   std::vector<std::string> polled_locks_;  // In the current transaction.
 
   absl::Mutex mu_;

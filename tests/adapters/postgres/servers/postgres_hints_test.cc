@@ -66,6 +66,31 @@ TEST_F(PostgresHintsTest, AReleaseElsewhereWakes) {
   EXPECT_NE(TokenOf(Acquire(waiting_.get(), b_, kTtl)), 0U);
 }
 
+TEST_F(PostgresHintsTest, AWaiterWithOneConnectionIsWokenAlsoAfterACut) {
+  PostgresOptions options = Patient();
+  options.listen = false;
+  waiting_ = Open(options);
+  for (int round = 0; round < 2; ++round) {
+    Eventually([&] { return Acquire(holding_.get(), a_, kTtl).ok(); });
+    Eventually([&] { return Acquire(waiting_.get(), b_, kTtl).ok(); });
+    Event hint;
+    waiting_->AwaitRelease(b_, [&] { hint.Notify(); });
+    // LISTEN and the first poll each get a turn between two requests.
+    for (int i = 0; i < 10; ++i)
+      EXPECT_EQ(TokenOf(Acquire(waiting_.get(), c_, kTtl)), 0U);
+    EXPECT_FALSE(hint.HasHappened());
+    EXPECT_EQ(other_.Run("SELECT count(*) FROM pg_stat_activity WHERE "
+                         "application_name = 'trivet'"),
+              "2");
+    EXPECT_TRUE(*Release(holding_.get(), a_));
+    ASSERT_TRUE(hint.Wait(absl::Seconds(30)));
+    EXPECT_TRUE(*Release(waiting_.get(), b_));
+    other_.Run(
+        "SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity "
+        "WHERE application_name = 'trivet'");
+  }
+}
+
 TEST_F(PostgresHintsTest, OneReleaseWakesOneWaiterTheFirst) {
   EXPECT_NE(TokenOf(Acquire(holding_.get(), a_, kTtl)), 0U);
   const auto first = Listen(b_);
