@@ -131,15 +131,16 @@ void SharedMachine::Knock(Stage stage) {
   held_.reset();
   door_token_.reset();
   has_door_stalled_ = false;
-  // Callers that start together must not refuse each other.
-  const bool is_hurried =
-      limit_ != kExclusive && give_up_at() < now() + kDoorPatience;
-  look_at_ = is_hurried ? now() : MonotonicTime::InfiniteFuture();
+  // Callers that start together must not refuse each other. The first look is
+  // so early that a door that stands still is seen at the time-out.
+  const MonotonicTime patient_until =
+      std::max(stop_looking_at_, now() + kDoorPatience);
+  const bool is_hurried = limit_ != kExclusive && give_up_at() < patient_until;
+  look_at_ = is_hurried ? std::max(now(), give_up_at() - kDoorPatience)
+                        : MonotonicTime::InfiniteFuture();
   door_ = StartPart(
       stage == Stage::kLine ? LineName(key().lock, limit_) : key().lock,
-      key().owner,
-      is_hurried ? std::max(stop_looking_at_, now() + kDoorPatience)
-                 : give_up_at());
+      key().owner, is_hurried ? patient_until : give_up_at());
 }
 
 void SharedMachine::AwaitDoor() {
@@ -169,7 +170,7 @@ bool SharedMachine::IsDoorMoving() {
                             held_.count() == Bit(slots()) && now() >= look_at_))
     return false;
   if (now() >= look_at_) {
-    if (look_ != kWhole) return false;  // It has had no answer.
+    if (look_ != kWhole && !HasTimeLeft()) return false;  // No answer.
     look_ = Ask(Method::kInspect, {Of(door_).key->lock, "", ""});
     looked_at_ = now();
     look_at_ = now() + options().request_timeout;

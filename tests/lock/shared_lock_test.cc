@@ -372,6 +372,31 @@ TEST_F(SharedLockTest, ABurstOfTriesOnASlowStoreGetsAllPermits) {
   EXPECT_EQ(Held().size(), 60U);
 }
 
+TEST_F(SharedLockTest, ABurstOfReadersWithAShortTimeoutAllGetIn) {
+  flaky_.fate = [](Op) { return Fate::kHoldReply; };
+  std::vector<Locked> readers;
+  readers.reserve(30);
+  for (int i = 0; i < 30; ++i) readers.push_back(Share(64, absl::Seconds(2)));
+  for (int step = 0; step < 100; ++step) {
+    for (size_t held = flaky_.held(); held > 0; --held) flaky_.DeliverHeld();
+    executor_.AdvanceBy(absl::Milliseconds(50));
+  }
+  flaky_.fate = nullptr;
+  while (flaky_.held() > 0) flaky_.DeliverHeld();
+  for (const Locked& each : readers)
+    EXPECT_EQ(Await(each).status(), absl::OkStatus());
+}
+
+TEST_F(SharedLockTest, AReaderBehindAWriterGivesUpAtItsTimeout) {
+  const Lease writer = Await(Write()).value();
+  const Locked reader = Share(64, absl::Seconds(5));
+  executor_.AdvanceBy(absl::Milliseconds(4999));
+  EXPECT_FALSE(reader->has_value());
+  executor_.AdvanceBy(absl::Milliseconds(1));
+  ASSERT_TRUE(reader->has_value());
+  EXPECT_TRUE(absl::IsDeadlineExceeded(Await(reader).status()));
+}
+
 TEST_F(SharedLockTest, OnAStoreWithoutAQueueAHintStillWakesAWaiterAtOnce) {
   flaky_.traits.fair = false;
   const auto client = MakeClient();
