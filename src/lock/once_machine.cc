@@ -253,6 +253,7 @@ void OnceMachine::OnRead() {
   const bool may_be_short =
       has_newest && is_store_fair_ && own_.lease_id != unrenewable_;
   BuildMark();
+  own_.Shorten();  // A longer result or host name takes room too.
   if (may_be_short) return Enter(Phase::kProtect);  // O5
   TryNextPlace();
 }
@@ -284,8 +285,9 @@ absl::Status OnceMachine::WhyNotToRun() {
         "nothing was run: the job's record begins at ",
         start_of(own_.first_known),
         ", so it cannot tell whether the period from ", start_of(period_),
-        " has run; check the time of the call and this host's clock, or run "
-        "`trivet lock reset`"));
+        " has run; check the time of the call and this host's clock. To run "
+        "it anyway, take the plain lock; `trivet lock reset` forgets all "
+        "runs"));
   }
   if (IsOvertaken()) return Overtaken();
   return timed_out_;
@@ -296,14 +298,17 @@ bool OnceMachine::IsOvertaken() {
   const int64_t own = PeriodOf(job_.at);
   const int64_t latest =
       std::max_element(notes_.begin(), notes_.end())->value_or(own);
+  // A caller whose clock is ahead is not later.
+  const int64_t present = PeriodOf(job_.at + (now() - began_));
   if (job_.is_interval) {
     // Callers that start together find the holder's mark within a ttl.
-    return latest > own && !had_lock_ &&
+    return latest > own && latest <= present && !had_lock_ &&
            (absl::Milliseconds(latest - own) >= job_.length ||
             now() - began_ >= options().ttl);
   }
-  if (latest > own) return true;
   if (!first_seen_.has_value()) first_seen_ = own_;
+  if (present == own) return false;
+  if (latest > own) return true;
   // A later period that was there before is from a clock that was ahead.
   const OnceMark& before = *first_seen_;
   return std::any_of(own_.ranges.begin(), own_.ranges.end(),

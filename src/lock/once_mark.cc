@@ -166,13 +166,20 @@ void OnceMark::Add(int64_t period, bool is_present) {
   const int64_t first =
       Has(period - 1) ? std::prev(ranges.upper_bound(period))->first : period;
   ranges[first] = last;
-  if (ranges.size() <= kRangesMax) return;
-  if (is_present && ranges.begin()->first == first) {
+  while (is_present && ranges.begin()->first == first && IsTooLong())
     ranges.erase(std::next(ranges.begin()));
-    return;
+  Shorten();
+}
+
+void OnceMark::Shorten() {
+  while (IsTooLong()) {
+    first_known = ranges.begin()->second + 1;
+    ranges.erase(ranges.begin());
   }
-  first_known = ranges.begin()->second + 1;
-  ranges.erase(ranges.begin());
+}
+
+bool OnceMark::IsTooLong() const {
+  return ranges.size() > kRangesMin && Encode().size() > kLeaseFieldMax;
 }
 
 }  // namespace internal

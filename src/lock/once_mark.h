@@ -78,8 +78,8 @@ struct TRIVET_EXPORT JobRun {
 };
 
 struct TRIVET_EXPORT OnceMark {
-  // With this many, any mark fits into an owner.
-  static constexpr size_t kRangesMax = 12;
+  // With this many, any mark fits into an owner. It keeps more while they fit.
+  static constexpr size_t kRangesMin = 12;
 
   // kDataLoss: `text` is no mark. kUnimplemented: it has a newer format.
   static absl::StatusOr<OnceMark> Decode(const std::string& text);
@@ -87,10 +87,14 @@ struct TRIVET_EXPORT OnceMark {
 
   bool Has(int64_t period) const;
 
-  // If there are too many ranges, drops the first and raises `first_known`.
-  // If `is_present` and that is `period`, it drops the second instead, which a
-  // clock that was ahead has left. REQUIRES: !Has(period).
+  // Also calls Shorten. If `is_present` and the first range has `period`, it
+  // drops the next ones instead, which a clock that was ahead has left.
+  // REQUIRES: !Has(period).
   void Add(int64_t period, bool is_present = false);
+
+  // Until the mark fits, drops the first range and raises `first_known`.
+  void Shorten();
+  bool IsTooLong() const;
 
   // Two marks have one generation if a former holder's write arrived late.
   bool IsOlderThan(const OnceMark& other) const {

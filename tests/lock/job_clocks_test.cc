@@ -2,6 +2,7 @@
 //
 // Jobs with an interval, and jobs whose callers have wrong clocks.
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -56,10 +57,10 @@ class JobClocksTest : public ModesFixture {
       return at + (executor_.Now() - since);
     };
   }
-  // It has called a minute after this test's callers, with an interval.
+  // It has called just after this test's callers, with an interval.
   void ShowALaterCaller() {
-    const std::string note = internal::EncodeNote(
-        absl::ToUnixMillis(absl::Now() + absl::Minutes(1)));
+    const std::string note =
+        internal::EncodeNote(absl::ToUnixMillis(absl::Now()) + 1);
     memory_.Acquire({internal::MarkName("job", {}, 5), "id", note}, kHour, {},
                     [](const auto&) {});
   }
@@ -128,7 +129,7 @@ TEST_F(JobClocksTest, AClockThatWasAheadStopsNoOtherHost) {
   for (const bool has_clock : {false, true}) {
     const absl::Duration period = year - absl::Seconds(has_clock ? 1 : 0);
     if (has_clock) StartStoreClock(absl::Now());
-    for (int run = 1; run <= 14; ++run)
+    for (int run = 1; run <= 70; ++run)
       EXPECT_TRUE(Runs(period, {false, absl::Now() + 2 * run * year}));
     EXPECT_TRUE(Runs(period));
     EXPECT_FALSE(Runs(period));
@@ -136,19 +137,38 @@ TEST_F(JobClocksTest, AClockThatWasAheadStopsNoOtherHost) {
 }
 
 TEST_F(JobClocksTest, AWaiterLeavesWhenALaterCallerWaits) {
+  const absl::Duration period = absl::Minutes(1);
   const Lease hung = Take(*client_, "job");
-  const Tried waiter = Begin(kHour);
+  const Tried waiter = Begin(period);
   executor_.AdvanceBy(absl::Minutes(1));
   EXPECT_FALSE(waiter->has_value());
-  EXPECT_THAT(Held(), ::testing::Contains(internal::MarkName("job", kHour, 3)));
-  const auto later = (absl::Now() - absl::UnixEpoch()) / kHour + 1;
+  EXPECT_THAT(Held(),
+              ::testing::Contains(internal::MarkName("job", period, 3)));
+  const auto later = (absl::Now() - absl::UnixEpoch()) / period + 1;
   memory_.Acquire(
-      {internal::MarkName("job", kHour, 4), "id", internal::EncodeNote(later)},
+      {internal::MarkName("job", period, 4), "id", internal::EncodeNote(later)},
       kHour, {}, [](const auto&) {});
   const absl::Status missed = Await(waiter).status();
   EXPECT_TRUE(absl::IsDeadlineExceeded(missed));
   EXPECT_THAT(missed.message(), HasSubstr("this run is missed"));
   EXPECT_EQ(Held().size(), 2U) << "it has removed its own note";
+}
+
+TEST_F(JobClocksTest, AWaiterStaysBesideACallerWhoseClockIsAhead) {
+  for (const absl::Duration period : {absl::ZeroDuration(), 364 * 24 * kHour}) {
+    std::optional<Lease> busy = Take(*client_, "job");
+    const Tried waiter = Begin(period);
+    const absl::Duration unit = std::max(period, absl::Milliseconds(1));
+    const auto ahead =
+        (absl::Now() + 400 * 24 * kHour - absl::UnixEpoch()) / unit;
+    memory_.Acquire({internal::MarkName("job", period, 4), "id",
+                     internal::EncodeNote(ahead)},
+                    kHour, {}, [](const auto&) {});
+    executor_.AdvanceBy(absl::Minutes(2));
+    EXPECT_FALSE(waiter->has_value());
+    busy.reset();
+    EXPECT_TRUE(Await(waiter).value().has_value());
+  }
 }
 
 TEST_F(JobClocksTest, AWaiterBehindAHungRunReportsItsMissedRun) {

@@ -90,11 +90,24 @@ TEST_F(OncePerTest, O1_LateAndEarlyHostsNeitherRepeatNorBlockAPeriod) {
 }
 
 TEST_F(OncePerTest, O1_APeriodBeforeTheRecordIsAnError) {
-  for (int day = 1; day <= 13; ++day) EXPECT_TRUE(Runs(24 * day));
-  const absl::Status error = Await(Begin(24)).status();
+  int days = 0;
+  absl::Status error;
+  while (error.ok() && days < 100) {
+    EXPECT_TRUE(Runs(24 * ++days));
+    error = Await(Begin(24)).status();
+  }
+  EXPECT_GT(days, 12);
   EXPECT_TRUE(absl::IsOutOfRange(error));
   EXPECT_THAT(error.message(), HasSubstr("begins at 1970-01-02T01:00:00Z"));
   EXPECT_FALSE(Runs(48));
+}
+
+TEST_F(OncePerTest, O1_SixtyDaysInAScatteredOrderEachRunOnce) {
+  period_ = 24 * kHour;
+  for (const bool runs : {true, false}) {
+    for (int i = 0; i < 60; ++i)
+      EXPECT_EQ(Runs(24 * (20'800 + i * 23 % 60)), runs) << i;
+  }
 }
 
 TEST_F(OncePerTest, AJobUsesFourNamesHoweverLongItRuns) {

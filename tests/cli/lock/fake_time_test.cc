@@ -88,6 +88,7 @@ TEST_P(FakeTimeTest, AWaitForABusyDatabaseEnds) {
   close(writing);
 }
 
+// The period is short, because a waiter stays until its own has ended.
 TEST_P(FakeTimeTest, OnlyTheLatestWaiterRunsAfterAHungRun) {
   const auto hung = RunShell("echo began; exec sleep 1000", {"--ttl", "60s"});
   hung->AwaitSaying("began");
@@ -95,7 +96,7 @@ TEST_P(FakeTimeTest, OnlyTheLatestWaiterRunsAfterAHungRun) {
   for (int hour = 1; hour <= 3; ++hour) {
     const auto earlier = std::exchange(
         latest,
-        StartAt(1, hour, 0, {"--once-per", "1h", "job", "echo", "ran"}));
+        StartAt(1, hour, 0, {"--once-per", "1s", "job", "echo", "ran"}));
     if (earlier == nullptr) continue;
     EXPECT_EQ(earlier->Status(), 75);
     EXPECT_THAT(earlier->said(), HasSubstr("this run is missed"));
