@@ -14,11 +14,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "src/adapters/redis/redis_keys.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_router.h"
 #include "src/adapters/redis/redis_scripts.h"
+#include "src/internal/status.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -27,13 +29,22 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
+// Redis 7.0 does not say which command a script may not run.
+absl::Status WithRight(const absl::Status& error) {
+  if (!absl::StrContains(error.message(), "run this command") &&
+      !absl::StrContains(error.message(), "'scan' command"))
+    return error;
+  return WithContext("to list locks, the user needs the right +scan", error);
+}
+
 // Scans one master after the other.
 struct RedisScan : std::enable_shared_from_this<RedisScan> {
   void ReadPage(const std::string& cursor) {
     router->Run(ScanScript(), {keys->PrefixIn(slots[master])},
                 {/*lease_id=*/"", cursor, pattern}, absl::InfiniteDuration(),
                 [self = shared_from_this()](absl::StatusOr<RedisReply> page) {
-                  if (!page.ok()) return std::move(self->done)(page.status());
+                  if (!page.ok())
+                    return std::move(self->done)(WithRight(page.status()));
                   self->OnPage(**page);
                 });
   }

@@ -22,6 +22,7 @@
 #include "src/cli/lock/reporter.h"
 #include "src/cli/lock/store.h"
 #include "src/cli/text.h"
+#include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "src/lock/inspect_all.h"
 #include "src/lock/once_mark.h"
@@ -34,6 +35,37 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace cli {
+namespace {
+
+std::vector<std::string> PartsOf(const std::string& lock,
+                                 const LockBackendTraits& traits) {
+  std::vector<std::string> names = internal::LeaseNamesOf(lock, traits);
+  const bool is_shared = names.size() > 1;
+  for (int limit = 1; is_shared && limit <= internal::kSlots; ++limit)
+    names.push_back(internal::LineName(lock, limit));
+  return names;
+}
+
+// A mark's name has its period, so only a list can find every job.
+std::vector<std::string> UsualNamesUnder(const std::string& lock,
+                                         const LockBackendTraits& traits) {
+  std::vector<std::string> names =
+      PartsOf(lock + internal::kSharedSuffix, traits);
+  for (const int minutes : {0, 1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 240, 360,
+                            480, 720, 1440, 10080}) {
+    for (size_t place = 0; place < internal::kMarkPlaces; ++place)
+      names.push_back(internal::MarkName(lock, absl::Minutes(minutes), place));
+  }
+  const auto is_too_long = [&](const std::string& name) {
+    return name.size() > traits.lock_name_max;
+  };
+  names.erase(std::remove_if(names.begin(), names.end(), is_too_long),
+              names.end());
+  return names;
+}
+
+}  // namespace
+
 std::vector<ShownHolder> HolderStore::HoldersIn(
     const std::vector<HeldLease>& leases) {
   std::vector<ShownHolder> all;
@@ -93,8 +125,9 @@ int HolderStore::With(const StoreChoice& choice, std::ostream& out,
   absl::Status missing = backend.status();
   if (!backend.ok() && !(absl::IsNotFound(missing) && choice.may_be_missing()))
     return ReportError(reporter, missing);
-  absl::Status status = use(HolderStore(backend.ok() ? backend->get() : nullptr,
-                                        executor->get(), &missing));
+  absl::Status status = use(HolderStore(
+      backend.ok() ? backend->get() : nullptr, executor->get(), &reporter,
+      &missing, absl::StartsWithIgnoreCase(StoreUrl(choice), "redis")));
   if (backend.ok()) reporter.PrintWarnings(**backend);
   if (!missing.ok())
     reporter.Print(
@@ -126,11 +159,8 @@ absl::StatusOr<std::vector<HeldLease>> HolderStore::Read(Start start) const {
 absl::StatusOr<std::vector<ShownHolder>> HolderStore::Of(
     const std::string& lock) const {
   const auto leases = Read([&](MonotonicTime deadline, auto done) {
-    auto names = internal::LeaseNamesOf(lock, backend_->Traits());
-    const bool is_shared = names.size() > 1;
-    for (int limit = 1; is_shared && limit <= internal::kSlots; ++limit)
-      names.push_back(internal::LineName(lock, limit));
-    internal::InspectAll(backend_, names, deadline, std::move(done));
+    internal::InspectAll(backend_, PartsOf(lock, backend_->Traits()), deadline,
+                         std::move(done));
   });
   if (!leases.ok()) return leases.status();
   if (internal::IsMarkName(lock))
@@ -143,6 +173,37 @@ absl::StatusOr<std::vector<HeldLease>> HolderStore::Under(
   return Read([&](MonotonicTime deadline, auto done) {
     backend_->ListHeld(prefix, deadline, std::move(done));
   });
+}
+
+absl::StatusOr<std::vector<HeldLease>> HolderStore::UnderUnlessSlow(
+    const std::string& prefix) const {
+  if (!scans_ || !missing_->ok()) return Under(prefix);
+  const absl::Duration limit = absl::Seconds(3);
+  return internal::BlockUpTo<absl::StatusOr<std::vector<HeldLease>>>(
+             limit,
+             [&](auto done) {
+               backend_->ListHeld(prefix, executor_->Now() + limit,
+                                  std::move(done));
+             })
+      .value_or(absl::DeadlineExceededError(
+          "the scan of all keys takes more than 3s; `trivet lock list --jobs` "
+          "waits for it"));
+}
+
+absl::StatusOr<HolderStore::Related> HolderStore::RelatedTo(
+    const std::string& lock) const {
+  const auto listed = UnderUnlessSlow(lock + "#");
+  if (listed.ok()) return Related{*listed, absl::OkStatus()};
+  if (absl::IsUnimplemented(listed.status())) return Related();
+  const auto usual = Read([&](MonotonicTime deadline, auto done) {
+    internal::InspectAll(backend_, UsualNamesUnder(lock, backend_->Traits()),
+                         deadline, std::move(done));
+  });
+  if (!usual.ok()) return usual.status();
+  return Related{*usual, internal::WithContext(
+                             "a job " + Brief(lock) +
+                                 " with an unusual --once-per may be missed",
+                             listed.status())};
 }
 
 absl::Status HolderStore::Release(const LeaseKey& key) const {

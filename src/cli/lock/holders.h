@@ -13,6 +13,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "src/cli/lock/reporter.h"
 #include "src/cli/lock/store.h"
 #include "src/lock/shared_names.h"
 #include "trivet/config.h"
@@ -58,6 +59,20 @@ class HolderStore {
   // The leases whose names start with `prefix`, as they are stored.
   absl::StatusOr<std::vector<HeldLease>> Under(const std::string& prefix) const;
 
+  // The leases named `lock`#...: the marks of that job, and the parts of that
+  // shared lock. If listing fails, or is slow on Redis, it reads the usual
+  // names instead, and `gap` says what it may have missed, and why.
+  struct Related {
+    std::vector<HeldLease> leases;
+    absl::Status gap;
+  };
+  absl::StatusOr<Related> RelatedTo(const std::string& lock) const;
+
+  // Prints a line on standard error.
+  void Note(const std::string& text) const {
+    reporter_->Print("note: " + text);
+  }
+
   // Leaves out the marks of jobs, which are no locks.
   static std::vector<ShownHolder> HoldersIn(
       const std::vector<HeldLease>& leases);
@@ -67,8 +82,16 @@ class HolderStore {
   absl::Status Release(const LeaseKey& key) const;
 
  private:
-  HolderStore(LockBackend* backend, Executor* executor, absl::Status* missing)
-      : backend_(backend), executor_(executor), missing_(missing) {}
+  HolderStore(LockBackend* backend, Executor* executor, Reporter* reporter,
+              absl::Status* missing, bool scans)
+      : backend_(backend),
+        executor_(executor),
+        reporter_(reporter),
+        missing_(missing),
+        scans_(scans) {}
+
+  absl::StatusOr<std::vector<HeldLease>> UnderUnlessSlow(
+      const std::string& prefix) const;
 
   // A store that does not exist yet has no leases.
   template <typename Start>
@@ -79,7 +102,9 @@ class HolderStore {
 
   LockBackend* const backend_;  // May be null if the store is missing.
   Executor* const executor_;
+  Reporter* const reporter_;
   absl::Status* const missing_;  // Says what is, if anything.
+  const bool scans_;  // A list reads all keys, also those of applications.
 };
 
 }  // namespace cli

@@ -22,6 +22,33 @@ namespace cli {
 
 namespace {
 
+std::vector<HeldLease> MarksIn(const std::vector<HeldLease>& leases,
+                               const std::string& lock) {
+  std::vector<HeldLease> marks;
+  for (const HeldLease& lease : leases) {
+    const auto place = internal::ParseMarkName(lease.lock);
+    if (place.has_value() && place->lock == lock &&
+        place->place < internal::kMarkPlaces)
+      marks.push_back(lease);
+  }
+  return marks;
+}
+
+// Only a complete list proves that no run is recorded.
+absl::StatusOr<std::vector<HeldLease>> FindMarks(const HolderStore& store,
+                                                 const std::string& lock) {
+  const auto related = store.RelatedTo(lock);
+  if (!related.ok()) return related.status();
+  std::vector<HeldLease> marks = MarksIn(related->leases, lock);
+  if (!marks.empty()) {
+    if (!related->gap.ok()) store.Note(std::string(related->gap.message()));
+    return marks;
+  }
+  const auto all = store.Under(lock + internal::kMarkInfix);
+  if (!all.ok()) return all.status();
+  return MarksIn(*all, lock);
+}
+
 absl::Status ConfirmReset(const std::vector<ShownJob>& jobs, std::istream& in,
                           std::ostream& err) {
   for (const ShownJob& job : jobs) err << job.Line();
@@ -43,15 +70,9 @@ int ResetJob(const LockReset& command, std::istream& in, std::ostream& out,
           " is running, so nothing was changed; wait for "
           "it, or stop it with `trivet lock break`");
     }
-    const auto leases = store.Under(command.lock + internal::kMarkInfix);
-    if (!leases.ok()) return leases.status();
-    std::vector<HeldLease> marks;
-    for (const HeldLease& lease : *leases) {
-      const auto place = internal::ParseMarkName(lease.lock);
-      if (place.has_value() && place->lock == command.lock &&
-          place->place < internal::kMarkPlaces)
-        marks.push_back(lease);
-    }
+    const auto found = FindMarks(store, command.lock);
+    if (!found.ok()) return found.status();
+    const std::vector<HeldLease>& marks = *found;
     absl::Status status = command.yes || marks.empty()
                               ? absl::OkStatus()
                               : ConfirmReset(JobsIn(marks), in, err);

@@ -126,8 +126,11 @@ absl::Status ShowLock(const HolderStore& store, const std::string& lock,
   if (holders->empty()) out << Shown(lock) << ": free\n";
   for (const ShownHolder& holder : *holders) out << holder.Line();
   if (internal::IsSharedName(lock)) return absl::OkStatus();
+  const auto found = store.RelatedTo(lock);
+  const absl::Status gap = found.ok() ? found->gap : found.status();
+  if (!gap.ok()) store.Note(std::string(gap.message()));
   std::vector<HeldLease> related =
-      store.Under(lock + "#").value_or(std::vector<HeldLease>());
+      found.value_or(HolderStore::Related()).leases;
   for (const ShownHolder& holder : HolderStore::HoldersIn(related)) {
     if (holder.lock == lock + internal::kSharedSuffix) out << holder.Line();
   }
