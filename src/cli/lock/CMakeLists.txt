@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_cli_library(
   trivet_cli_lock
-  SOURCES child.cc holders.cc jobs.cc lock_break.cc lock_reset.cc lock_run.cc
-          lock_status.cc reporter.cc store.cc waiter.cc
+  SOURCES child.cc guard.cc holders.cc jobs.cc lock_break.cc lock_reset.cc
+          lock_run.cc lock_status.cc reporter.cc store.cc waiter.cc
   DEPS trivet_cli_text trivet::lock
   PRIVATE_DEPS trivet::backends trivet::thread absl::strings
                nlohmann_json::nlohmann_json)

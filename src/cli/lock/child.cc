@@ -10,22 +10,17 @@
 #include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <sys/types.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstddef>
 #include <cstdint>
 #include <cstdlib>
 #include <ctime>
-#include <filesystem>
-#include <fstream>
 #include <map>
 #include <optional>
 #include <set>
-#include <sstream>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -39,20 +34,20 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "src/cli/lock/guard.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
-// Returns SIGCHLD and every signal that ends a process and can be caught. If
-// one of them ended trivet, the command's children would go on without the
-// lock.
+// Returns SIGCHLD and every signal that ends or stops a process and can be
+// caught. If one of them did that to trivet, the command's children would go on
+// without the lock.
 sigset_t SignalsToCatch() {
   sigset_t signals;
   sigfillset(&signals);
-  for (const int number : {SIGKILL, SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT,
-                           SIGURG, SIGWINCH}) {
+  for (const int number : {SIGKILL, SIGSTOP, SIGCONT, SIGURG, SIGWINCH}) {
     sigdelset(&signals, number);
   }
   // Leave out signals that nohup or a shell set to be ignored. Blocking them
@@ -99,33 +94,6 @@ std::vector<std::string> EnvironmentWith(
   return all;
 }
 
-// Maps each process to its parent. The map is empty if /proc is not usable.
-std::map<pid_t, pid_t> Parents() {
-  std::map<pid_t, pid_t> parents;
-  std::error_code missing;
-  // In a container, /proc may be the host's, which has different pids.
-  if (std::filesystem::read_symlink("/proc/self", missing) !=
-      std::to_string(getpid())) {
-    return parents;
-  }
-  for (const auto& process :
-       std::filesystem::directory_iterator("/proc", missing)) {
-    std::ifstream file(process.path() / "stat");
-    std::string stat;
-    std::getline(file, stat, '\0');
-    // "PID (NAME) STATE PARENT ...", and a name may have any bytes.
-    const size_t name_end = stat.rfind(')');
-    pid_t pid = 0;
-    pid_t parent = 0;
-    char state = 0;
-    if (name_end != stat.npos && std::istringstream(stat) >> pid &&
-        std::istringstream(stat.substr(name_end + 1)) >> state >> parent) {
-      parents.emplace(pid, parent);
-    }
-  }
-  return parents;
-}
-
 absl::Status CannotStart(const std::string& program, int error) {
   const bool absent = error == ENOENT || error == ENOTDIR;
   return Failed(absent ? absl::StatusCode::kNotFound
@@ -159,7 +127,27 @@ Signals::~Signals() {
   if (wake_ >= 0) close(wake_);
 }
 
+bool Signals::Signal::stops() const {
+  return number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
+}
+
 Signals::Signal Signals::Next(absl::Duration timeout) const {
+  const Signal signal = NextOrStop(timeout);
+  if (!signal.stops()) return signal;
+  Suspend(signal);
+  return {};
+}
+
+void Signals::Suspend(Signal signal) {
+  sigset_t one;
+  sigemptyset(&one);
+  sigaddset(&one, signal.number);
+  raise(signal.number);
+  pthread_sigmask(SIG_UNBLOCK, &one, nullptr);
+  pthread_sigmask(SIG_BLOCK, &one, nullptr);
+}
+
+Signals::Signal Signals::NextOrStop(absl::Duration timeout) const {
   std::array<pollfd, 2> fds = {pollfd{signals_, POLLIN, 0},
                                pollfd{wake_, POLLIN, 0}};
   const timespec limit =
@@ -197,42 +185,32 @@ absl::StatusOr<Child> Child::Start(const std::vector<std::string>& words,
   std::vector<std::string> all_variables = EnvironmentWith(variables);
   const std::vector<char*> argv = Pointers(&texts);
   const std::vector<char*> environment = Pointers(&all_variables);
-  const pid_t parent = getpid();
-  std::set<pid_t> inherited;
-  for (const auto& [process, its_parent] : Parents()) {
-    if (its_parent == parent) inherited.insert(process);
-  }
+  const std::vector<pid_t> inherited = Descendants(0, {});
   int pipe_ends[2];
   if (pipe2(pipe_ends, O_CLOEXEC) != 0) {
     return Failed(absl::StatusCode::kResourceExhausted, "cannot create a pipe",
                   errno);
   }
   prctl(PR_SET_CHILD_SUBREAPER, 1);
-  const pid_t pid = fork();
-  if (pid == 0) {
+  absl::StatusOr<Guard> guard = Guard::Start([&] {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     signals.Restore();
     signal(SIGPIPE, SIG_DFL);  // libmariadb makes its process ignore it.
-    const bool starts = getppid() == parent && is_in_time();
+    const bool starts = is_in_time();
     if (starts) execvpe(argv[0], argv.data(), environment.data());
     const int error = starts ? errno : ETIME;
     [[maybe_unused]] const ssize_t written =
         write(pipe_ends[1], &error, sizeof error);
     _exit(127);
-  }
-  const int fork_error = errno;
+  });
   close(pipe_ends[1]);
   int error = 0;
   // The child writes errno if exec fails. A successful exec closes the pipe.
   const bool failed =
-      pid > 0 && read(pipe_ends[0], &error, sizeof error) == sizeof error;
+      guard.ok() && read(pipe_ends[0], &error, sizeof error) == sizeof error;
   close(pipe_ends[0]);
-  if (pid < 0) {
-    return Failed(absl::StatusCode::kResourceExhausted, "cannot fork",
-                  fork_error);
-  }
-  if (!failed) return Child(pid, std::move(inherited));
-  waitpid(pid, nullptr, 0);
+  if (!guard.ok()) return guard.status();
+  if (!failed) return Child(*std::move(guard), inherited);
   if (error == ETIME) return absl::DeadlineExceededError("too late");
   return CannotStart(words[0], error);
 }
@@ -269,32 +247,30 @@ std::optional<pid_t> Child::Send(Signals::Signal signal) const {
   return out_of_reach;
 }
 
-std::optional<int> Child::TryWait(bool all) {
-  siginfo_t info{};
-  while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG) == 0 && info.si_pid != 0) {
-    inherited_.erase(info.si_pid);
-    if (info.si_pid != pid_) continue;
-    status_ =
-        info.si_code == CLD_EXITED ? info.si_status : 128 + info.si_status;
+void Child::Stop() const {
+  std::set<pid_t> stopped;
+  // A process may have forked just before it was stopped.
+  for (bool is_complete = false; !is_complete;) {
+    is_complete = true;
+    for (const pid_t process : Running()) {
+      if (stopped.insert(process).second && kill(process, SIGSTOP) == 0)
+        is_complete = false;
+    }
   }
-  return all && !Running().empty() ? std::nullopt : status_;
+}
+
+std::optional<int> Child::TryWait(bool all) {
+  for (const pid_t ended : guard_.Reap()) inherited_.erase(ended);
+  return all && !Running().empty() ? std::nullopt : guard_.status();
 }
 
 // Parents come first, so they are signalled first. A shell that outlived its
 // child would start its next command.
 std::vector<pid_t> Child::Running() const {
-  std::map<pid_t, pid_t> parents = Parents();
-  const pid_t self = getpid();
-  if (!status_.has_value()) parents[pid_] = self;
-  std::vector<pid_t> running = {self};
-  for (size_t i = 0; i < running.size(); ++i) {
-    for (const auto& [process, parent] : parents) {
-      if (parent == running[i] && inherited_.count(process) == 0) {
-        running.push_back(process);
-      }
-    }
-  }
-  running.erase(running.begin());
+  std::vector<pid_t> running = Descendants(
+      guard_.status().has_value() ? 0 : guard_.command(), inherited_);
+  running.erase(std::remove(running.begin(), running.end(), guard_.pid()),
+                running.end());
   return running;
 }
 

@@ -2,14 +2,10 @@
 //
 // Child runs the command of `trivet lock run`.
 //
-// Signals are sent to the command and all its descendants. This process is a
-// subreaper, so it adopts orphaned descendants and can still find them:
-//
-//   trivet --- sh --- rsync      sh ends:      trivet --- rsync
-//
+// Signals are sent to the command and all its descendants, also orphaned ones.
 // The command stays in trivet's process group, so Ctrl-Z stops both and the
-// command can prompt for a password. If trivet dies for any reason, the kernel
-// kills the command, but not its descendants.
+// command can prompt for a password. If trivet dies for any reason, a Guard
+// kills the command and its descendants.
 //
 // The class Signals receives terminating signals through Next instead of
 // handlers. Signals that were ignored at startup stay ignored.
@@ -32,6 +28,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/cli/lock/guard.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -41,6 +38,8 @@ namespace cli {
 class Signals {
  public:
   struct Signal {
+    bool stops() const;  // As Ctrl-Z does.
+
     int number = 0;            // 0: none.
     bool by_terminal = false;  // The whole process group received it.
   };
@@ -52,8 +51,14 @@ class Signals {
   Signals& operator=(Signals&&) = delete;
   ~Signals();
 
-  // Waits for a signal. Returns number 0 after Wake or the timeout.
+  // Waits for a signal. Returns number 0 after Wake or the timeout, and after a
+  // signal has suspended this process.
   Signal Next(absl::Duration timeout) const;
+
+  // Also returns a signal that stops a process. Pass that one to Suspend, which
+  // returns when this process is continued.
+  Signal NextOrStop(absl::Duration timeout) const;
+  static void Suspend(Signal signal);
 
   // Interrupts Next. Thread-safe.
   void Wake() const;
@@ -85,8 +90,10 @@ class Child {
 
   // Signals the command and its descendants. If one cannot be signalled because
   // it runs as another user (sudo), returns its pid.
-  // REQUIRES: TryWait has not returned a status.
   std::optional<pid_t> Send(Signals::Signal signal) const;
+
+  // Stops the command and its descendants, in any process group, until SIGCONT.
+  void Stop() const;
 
   // Returns the command's exit status, or 128 + N if signal N ended it. Returns
   // nullopt while the command runs, and with `all` also while a descendant
@@ -94,17 +101,17 @@ class Child {
   std::optional<int> TryWait(bool all);
 
  private:
-  Child(pid_t pid, std::set<pid_t> inherited)
-      : pid_(pid), inherited_(std::move(inherited)) {}
+  Child(Guard guard, const std::vector<pid_t>& inherited)
+      : guard_(std::move(guard)),
+        inherited_(inherited.begin(), inherited.end()) {}
 
   // Returns the command and its descendants.
   std::vector<pid_t> Running() const;
 
-  pid_t pid_;
-  // Children inherited from a shell that started trivet with "exec". They are
-  // not signalled. Their orphans, however, count as the command's descendants.
+  Guard guard_;
+  // Descendants inherited from a shell that started trivet with "exec". They
+  // are not signalled. Later orphans of theirs count as the command's.
   std::set<pid_t> inherited_;
-  std::optional<int> status_;  // Set when the command has exited.
 };
 
 }  // namespace cli

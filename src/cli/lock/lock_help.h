@@ -33,13 +33,14 @@ With --once-per, periods count from the start of 1970 in UTC. A job that is
 skipped exits silently with status 0; -v says why. A waiting job without --at
 reports a missed run and exits with 75 when a later one arrives. With
 --until-success, only a run counts that has exited with 0, and that trivet has
-not passed SIGTERM or SIGINT. To repeat a run, leave these options out.
+not passed SIGTERM, SIGINT, SIGHUP or SIGQUIT. To repeat a run, leave these
+options out.
 
 If the lease cannot be renewed, trivet stops COMMAND before the lease expires.
 It sends SIGTERM when the remaining time falls to --grace or a third of --ttl,
 whichever is shorter, and then SIGKILL. These and forwarded signals also go to
 COMMAND's descendants. No SIGKILL follows a forwarded signal; the lock is kept
-until all have ended. kill -9 of trivet kills COMMAND, but not its descendants.
+until all have ended. kill -9 of trivet kills COMMAND and its descendants.
 )";
 
 inline constexpr char kBackendsHint[] = R"(

@@ -105,7 +105,7 @@ class Supervisor {
       const absl::Status found = Child::CheckProgram(run_.command[0]);
       if (!found.ok()) return ReportStartError(found);
     }
-    Waiter::Taken taken = waiter_.Take(locks);
+    Waiter::Taken taken = waiter_.Take(locks, &backend);
     reporter_.PrintWarnings(backend);
     if (waiter_.ended_by() != 0)
       return 128 + waiter_.ended_by();  // ~Locks cancels.
@@ -204,7 +204,8 @@ class Supervisor {
     while (true) {
       // A shell ends at a signal, while its children may still be finishing.
       const std::optional<int> ended =
-          child.TryWait(kill_at.has_value() || was_interrupted_);
+          child.TryWait(kill_at.has_value() || was_signalled_);
+      if (ended.has_value() && is_stopped_) child.Send({SIGCONT, false});
       if (ended.has_value() && kill_at.has_value()) return kLockLost;
       if (ended.has_value()) return CheckLeaseAfterExit(lease, *ended);
       const MonotonicTime now = executor_.Now();
@@ -240,11 +241,24 @@ class Supervisor {
           timeout = absl::InfiniteDuration();
         }
       }
-      const Signals::Signal signal = signals_.Next(timeout);
-      if (signal.number != 0 && signal.number != SIGCHLD) child.Send(signal);
-      if (signal.number == SIGTERM || signal.number == SIGINT)
-        was_interrupted_ = true;
+      ForwardNextSignal(timeout, child);
     }
+  }
+
+  void ForwardNextSignal(absl::Duration timeout, const Child& child) {
+    // Only now, so that a command whose lease was lost has its SIGTERM first.
+    if (std::exchange(is_stopped_, false)) child.Send({SIGCONT, false});
+    const Signals::Signal signal = signals_.NextOrStop(timeout);
+    if (signal.stops()) {
+      child.Stop();
+      is_stopped_ = true;
+      return Signals::Suspend(signal);
+    }
+    if (signal.number == 0 || signal.number == SIGCHLD) return;
+    child.Send(signal);
+    was_signalled_ = true;
+    for (const int number : {SIGHUP, SIGINT, SIGQUIT, SIGTERM})
+      was_interrupted_ = was_interrupted_ || signal.number == number;
   }
 
   // The lease may have expired while trivet was suspended and the command ran.
@@ -268,6 +282,8 @@ class Supervisor {
   Executor& executor_;
   Reporter& reporter_;
   Waiter waiter_;
+  bool is_stopped_ = false;  // The command is, by Child::Stop.
+  bool was_signalled_ = false;
   // The command may then exit with 0 before its work is done.
   bool was_interrupted_ = false;
 };

@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <csignal>
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/function_ref.h"
@@ -17,7 +19,10 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/mutex_lock.h"
+#include "src/lock/inspect_all.h"
+#include "src/lock/once_mark.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
@@ -72,10 +77,46 @@ absl::Status Waiter::AwaitStatus(Start start) {
       .value_or(absl::UnavailableError("the backend does not answer"));
 }
 
+// Where waiters poll, a loop over past periods would take the lock again before
+// the scheduled run sees it free. So a run with --at leaves a free lock to a
+// caller that has shown its period in a note.
+void Waiter::GiveWay(LockBackend* backend, MonotonicTime until) {
+  if (!run_.once_per.has_value() || run_.once.at == run_.once.default_at ||
+      backend->Traits().fair)
+    return;
+  std::vector<std::string> names = {run_.lock};
+  for (size_t note = 0; note < internal::kNotePlaces; ++note) {
+    names.push_back(internal::MarkName(run_.lock, *run_.once_per,
+                                       internal::kMarkPlaces + note));
+  }
+  const auto step = [&] {
+    return std::min(until - executor_.Now(), absl::Seconds(2));
+  };
+  const auto read = [&](auto done) {
+    internal::InspectAll(backend, names, until, std::move(done));
+  };
+  while (ended_by_ == 0 && executor_.Now() < until) {
+    const auto held =
+        Await<absl::StatusOr<std::vector<HeldLease>>>(step(), read, [] {});
+    if (!held.has_value() || !held->ok() || (*held)->empty() ||
+        (*held)->front().lock == run_.lock)
+      return;
+    Await<bool>(
+        step(), [](const auto&) {}, [] {});
+  }
+}
+
 // An unlimited wait applies only to a held lock. The backend must first answer
 // once, so that an unreachable backend is reported.
-Waiter::Taken Waiter::Take(LockClient* locks) {
-  if (run_.wait < absl::InfiniteDuration()) return TakeWithin(locks, run_.wait);
+Waiter::Taken Waiter::Take(LockClient* locks, LockBackend* backend) {
+  const MonotonicTime began = executor_.Now();
+  GiveWay(backend, began + std::min(run_.wait, run_.ttl));
+  if (ended_by_ != 0) return absl::CancelledError();
+  if (run_.wait < absl::InfiniteDuration()) {
+    const absl::Duration spent =
+        absl::Trunc(executor_.Now() - began, absl::Seconds(1));
+    return TakeWithin(locks, std::max(run_.wait - spent, absl::ZeroDuration()));
+  }
   Taken lease = TakeWithin(locks, absl::ZeroDuration());
   if (absl::IsUnavailable(lease.status()))
     lease = TakeWithin(locks, BackendTimeout());

@@ -20,6 +20,7 @@
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
@@ -38,7 +39,7 @@ class Waiter {
         reporter_(*reporter) {}
 
   // Waits for the lock. The result is nullopt if the period is done.
-  Taken Take(LockClient* locks);
+  Taken Take(LockClient* locks, LockBackend* backend);
 
   // As in Lease. Both fail if the store does not answer in time.
   absl::Status MarkDone(Lease* lease);
@@ -54,6 +55,7 @@ class Waiter {
                          absl::FunctionRef<void()> poll);
   template <typename Start>
   absl::Status AwaitStatus(Start start);
+  void GiveWay(LockBackend* backend, MonotonicTime until);
   Taken TakeWithin(LockClient* locks, absl::Duration wait);
   LockClient::Waiting StartTaking(LockClient* locks, absl::Duration wait,
                                   LockClient::TryLockDone done) const;

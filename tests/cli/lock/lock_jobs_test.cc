@@ -115,6 +115,22 @@ TEST_F(LockJobsTest, AfterSigtermTheLockLastsUntilTheDescendantsHaveEnded) {
   EXPECT_EQ(run->Status(), 128 + SIGTERM);
 }
 
+TEST_F(LockJobsTest, AfterAnySignalTheLockLastsUntilTheDescendantsHaveEnded) {
+  for (const int number : {SIGHUP, SIGUSR1}) {
+    const auto before = signal(number, SIG_DFL);
+    const auto run = RunShell(
+        "sh -c 'trap \"echo saving\" HUP USR1; echo began; "
+        "while :; do sleep 0.1; done'; echo not reached");
+    signal(number, before);
+    run->AwaitSaying("began");
+    run->Send(number);
+    run->AwaitSaying("saving");
+    Lock({"run", "-n", "job", "true"}, 75);
+    run->Send(SIGTERM);
+    EXPECT_EQ(run->Status(), 128 + number);
+  }
+}
+
 }  // namespace
 }  // namespace lock_jobs_test
 }  // namespace trivet

@@ -15,12 +15,14 @@
 #include <fstream>
 #include <iterator>
 #include <memory>
+#include <sstream>
 #include <string>
 #include <utility>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/cli/lock/lock_run_fixture.h"
+#include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
 
 namespace trivet {
@@ -122,6 +124,35 @@ TEST_F(LockRunTest, AtATerminalTheCommandStaysInTheForeground) {
   const std::string group = std::to_string(run->pid()) + "\n";
   EXPECT_EQ(run->Status(), 0);
   EXPECT_EQ(run->said(), group);
+}
+
+// `timeout` starts a process group, which a stop signal needs.
+TEST_F(LockRunTest, SuspendingTheToolStopsACommandInAnotherProcessGroup) {
+  Process run(Process::InThisSession(),
+              {"/usr/bin/env", "timeout",   "100",
+               "sh",           "-c",        "echo $$; exec \"$@\"",
+               "sh",           TRIVET_TOOL, "lock",
+               "run",          "--backend", backend_,
+               "--ttl",        "1h",        "job",
+               "--",           "timeout",   "100",
+               "sh",           "-c",        "echo $$ begun; exec sleep 100"});
+  run.AwaitSaying("begun");
+  pid_t tool = 0;
+  pid_t command = 0;
+  ASSERT_TRUE(std::istringstream(run.said()) >> tool >> command);
+  const auto is_stopped = [](pid_t pid) {
+    std::string word;
+    std::ifstream("/proc/" + std::to_string(pid) + "/stat") >> word >> word >>
+        word;
+    return word == "T";
+  };
+  EXPECT_EQ(kill(tool, SIGTSTP), 0);
+  EXPECT_TRUE(
+      Eventually([&] { return is_stopped(tool) && is_stopped(command); }));
+  EXPECT_EQ(kill(tool, SIGCONT), 0);
+  EXPECT_TRUE(Eventually([&] { return !is_stopped(command); }));
+  EXPECT_EQ(kill(command, SIGTERM), 0);
+  EXPECT_EQ(run.Status(), 128 + SIGTERM);
 }
 
 // The terminal gives them to the whole job.
@@ -292,6 +323,40 @@ TEST_F(LockRunTest, TheCommandIsKilledWithTheTool) {
   const auto waiting = RunShell("echo at last", {"--ttl", "1s"});
   run->Send(SIGKILL);
   EXPECT_EQ(run->Status(), 128 + SIGKILL);  // All its output has ended.
+}
+
+// A change of user clears the parent-death signal, as setpriv does here.
+TEST_F(LockRunTest, KillingTheToolEndsAllThatTheCommandHasStarted) {
+  const auto run =
+      Run({"setpriv", "--pdeathsig", "clear", "sh", "-c",
+           "(setsid sleep 1000 &); sleep 1000 & echo begun; exec sleep 1000"});
+  run->AwaitSaying("begun");
+  run->Send(SIGKILL);
+  EXPECT_EQ(run->Status(), 128 + SIGKILL);  // All its output has ended.
+}
+
+TEST_F(LockRunTest, KillingTheToolEndsAWorkerThatOutlivedSigterm) {
+  const auto run = RunShell(
+      "sh -c 'trap \"echo told\" TERM; echo begun; "
+      "while :; do sleep 0.1; done'; echo not reached");
+  run->AwaitSaying("begun");
+  run->Send(SIGTERM);
+  run->AwaitSaying("told");
+  run->Send(SIGKILL);
+  EXPECT_EQ(run->Status(), 128 + SIGKILL);
+}
+
+TEST_F(LockRunTest, ANormalExitLeavesBackgroundProcessesRunning) {
+  const std::string go = folder_.Sub("go");
+  const auto run = RunShell("(while ! [ -e " + go +
+                            " ]; do sleep 0.01; done; echo alive) &");
+  siginfo_t info{};
+  ASSERT_EQ(
+      waitid(P_PID, static_cast<id_t>(run->pid()), &info, WEXITED | WNOWAIT),
+      0);
+  std::ofstream(go).close();
+  EXPECT_EQ(run->Status(), 0);
+  EXPECT_EQ(run->said(), "alive\n");
 }
 
 #ifdef TRIVET_CLI_REDIS

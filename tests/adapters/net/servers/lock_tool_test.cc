@@ -4,6 +4,8 @@
 
 #include <libpq-fe.h>
 
+#include <chrono>
+#include <csignal>
 #include <cstddef>
 #include <deque>
 #include <memory>
@@ -11,6 +13,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
@@ -19,6 +22,7 @@
 #include "tests/servers/postgres_server.h"
 #include "tests/servers/redis_server.h"
 #include "tests/servers/store_at_url.h"
+#include "tests/servers/tcp_proxy.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/process.h"
 #include "tests/support/real_time.h"
@@ -29,6 +33,7 @@ namespace trivet {
 namespace lock_tool_test {
 namespace {
 
+using ::testing::AllOf;
 using ::testing::HasSubstr;
 
 std::unique_ptr<Process> StartTool(const std::string& url, Words words) {
@@ -67,9 +72,64 @@ TEST(LockToolOnRedisTest, ListWorksBesideManyJobs) {
   ExpectListBesideManyJobs(absl::StrCat("redis://127.0.0.1:", server.port()));
 }
 
+TEST(LockToolOnRedisTest, StatusAndResetNeedNoRightToScan) {
+  const RedisServer server(
+      {"--user", "default", "on", "nopass", "~*", "&*", "+@all", "-scan"});
+  const std::string url = absl::StrCat("redis://127.0.0.1:", server.port());
+  for (const char* const schedule : {"--at-most-every", "--once-per"}) {
+    RunTool(url, {"run", schedule, "1d", "job", "true"});
+    EXPECT_THAT(RunTool(url, {"status", "job"}),
+                AllOf(HasSubstr(", and succeeded"), HasSubstr("+scan")));
+    EXPECT_THAT(RunTool(url, {"reset", "--yes", "job"}),
+                HasSubstr("its runs are forgotten"));
+  }
+  RunTool(url, {"run", "--once-per", "77s", "job", "true"});
+  const auto reset = StartTool(url, {"reset", "--yes", "job"});
+  EXPECT_EQ(reset->Status(), 1);
+  EXPECT_THAT(reset->said(), HasSubstr("+scan"));
+}
+
+// Beside 20,000 keys, a whole scan has 40 round trips of at least 100 ms.
+TEST(LockToolOnRedisTest, StatusDoesNotScanALargeDatabaseToItsEnd) {
+  const RedisServer server;
+  const std::string url = absl::StrCat("redis://127.0.0.1:", server.port());
+  ExpectListBesideManyJobs(url);
+  RunTool(url, {"run", "--once-per", "1d", "job", "true"});
+  const TcpProxy proxy(server.port(), std::chrono::milliseconds(50));
+  EXPECT_THAT(
+      RunTool(absl::StrCat("redis://127.0.0.1:", proxy.port()),
+              {"status", "job"}),
+      AllOf(HasSubstr(", and succeeded"), HasSubstr("scan of all keys")));
+}
+
 TEST(LockToolOnMariaDbTest, ListWorksBesideManyJobs) {
   const MysqlServer server;
   ExpectListBesideManyJobs(server.Url());
+}
+
+TEST(LockToolOnMariaDbTest, ABackFillLeavesAFreeLockToAScheduledRun) {
+  const MysqlServer server;
+  const auto start = [&](Words more) {
+    more.insert(more.begin(), {"run", "--ttl", "10m", "--once-per", "1d"});
+    return StartTool(server.Url(), std::move(more));
+  };
+  const auto first = start(
+      {"--at", "2020-01-01", "job", "sh", "-c", "echo began; exec sleep 1000"});
+  first->AwaitSaying("began");
+  const Words token = {"job", "sh", "-c", "echo ${TRIVET_FENCING_TOKEN#*.}"};
+  const auto scheduled = start(token);
+  ASSERT_TRUE(Eventually([&] {
+    return absl::StrContains(
+        RunTool(server.Url(), {"status", "job#once.86400s.3"}), "wait1");
+  }));
+  first->Send(SIGTERM);
+  EXPECT_EQ(first->Status(), 128 + SIGTERM);
+  Words next = {"--at", "2020-01-02"};
+  next.insert(next.end(), token.begin(), token.end());
+  const auto second = start(next);
+  ASSERT_EQ(second->Status(), 0);
+  ASSERT_EQ(scheduled->Status(), 0);
+  EXPECT_LT(std::stoull(scheduled->said()), std::stoull(second->said()));
 }
 
 struct LockToolOnPostgresTest : ::testing::Test {

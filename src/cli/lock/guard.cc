@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/cli/lock/guard.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/types.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstddef>
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <set>
+#include <sstream>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace cli {
+namespace {
+
+// Maps each process to its parent. The map is empty if /proc is not usable.
+std::map<pid_t, pid_t> Parents() {
+  std::map<pid_t, pid_t> parents;
+  std::error_code missing;
+  // In a container, /proc may be the host's, which has different pids.
+  if (std::filesystem::read_symlink("/proc/self", missing) !=
+      std::to_string(getpid())) {
+    return parents;
+  }
+  for (const auto& process :
+       std::filesystem::directory_iterator("/proc", missing)) {
+    std::ifstream file(process.path() / "stat");
+    std::string stat;
+    std::getline(file, stat, '\0');
+    // "PID (NAME) STATE PARENT ...", and a name may have any bytes.
+    const size_t name_end = stat.rfind(')');
+    pid_t pid = 0;
+    pid_t parent = 0;
+    char state = 0;
+    if (name_end != stat.npos && std::istringstream(stat) >> pid &&
+        std::istringstream(stat.substr(name_end + 1)) >> state >> parent) {
+      parents.emplace(pid, parent);
+    }
+  }
+  return parents;
+}
+
+int ExitStatusIn(const siginfo_t& info) {
+  return info.si_code == CLD_EXITED ? info.si_status : 128 + info.si_status;
+}
+
+absl::Status CannotCreate(const std::string& what, int error) {
+  return absl::ResourceExhaustedError("cannot " + what + ": " +
+                                      std::generic_category().message(error));
+}
+
+// A copy of a store's connection would keep it open after trivet has closed it.
+void KeepOnlyAsStdout(int fd) {
+  dup2(fd, STDOUT_FILENO);
+  close(STDIN_FILENO);
+#ifdef SYS_close_range
+  if (syscall(SYS_close_range, STDERR_FILENO, ~0U, 0) == 0) return;
+#endif
+  constexpr int kFilesMax = 4096;  // trivet's own have the lowest free numbers.
+  for (int other = STDERR_FILENO; other < kFilesMax; ++other) close(other);
+}
+
+void ReportToParent(int number) {
+  [[maybe_unused]] const ssize_t written =
+      write(STDOUT_FILENO, &number, sizeof number);
+}
+
+// Sets `command` to 0 when that has ended. Returns false if no child is left.
+bool ReapAndReport(pid_t* command) {
+  while (true) {
+    siginfo_t info{};
+    if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0) return false;
+    if (info.si_pid == 0) return true;
+    // If the guard is killed before this report, trivet reaps the command.
+    if (info.si_pid == *command) {
+      ReportToParent(ExitStatusIn(info));
+      *command = 0;
+    }
+    waitpid(info.si_pid, nullptr, 0);
+  }
+}
+
+[[noreturn]] void RunGuard(pid_t parent, int reports,
+                           absl::FunctionRef<void()> exec) {
+  sigset_t signals;
+  sigfillset(&signals);
+  pthread_sigmask(SIG_SETMASK, &signals, nullptr);
+  prctl(PR_SET_NAME, "lock-guard");  // So `killall -9 trivet` spares it.
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  prctl(PR_SET_PDEATHSIG, SIGCHLD);
+  if (getppid() != parent) _exit(0);
+  pid_t command = fork();
+  if (command == 0) exec();
+  const int started = command > 0 ? command : -errno;
+  KeepOnlyAsStdout(reports);
+  ReportToParent(started);
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGCHLD);
+  while (ReapAndReport(&command)) {
+    if (getppid() == parent) {
+      kill(parent, SIGCHLD);
+    } else {  // Repeated after each exit: that process may just have forked.
+      for (const pid_t left : Descendants(command, {})) kill(left, SIGKILL);
+    }
+    sigwaitinfo(&signals, nullptr);
+  }
+  _exit(0);
+}
+
+}  // namespace
+
+std::vector<pid_t> Descendants(pid_t child, const std::set<pid_t>& spared) {
+  std::map<pid_t, pid_t> parents = Parents();
+  const pid_t self = getpid();
+  if (child != 0) parents.emplace(child, self);
+  std::vector<pid_t> found = {self};
+  for (size_t i = 0; i < found.size(); ++i) {
+    for (const auto& [process, parent] : parents) {
+      if (parent == found[i] && spared.count(process) == 0)
+        found.push_back(process);
+    }
+  }
+  found.erase(found.begin());
+  return found;
+}
+
+absl::StatusOr<Guard> Guard::Start(absl::FunctionRef<void()> exec) {
+  int ends[2];
+  if (pipe2(ends, O_CLOEXEC) != 0) return CannotCreate("create a pipe", errno);
+  const pid_t parent = getpid();
+  const pid_t pid = fork();
+  if (pid == 0) RunGuard(parent, ends[1], exec);
+  int started = pid < 0 ? -errno : -ECHILD;
+  close(ends[1]);
+  Guard guard(pid < 0 ? 0 : pid, ends[0]);
+  [[maybe_unused]] const ssize_t got = read(ends[0], &started, sizeof started);
+  if (started < 0) return CannotCreate("fork", -started);
+  fcntl(ends[0], F_SETFL, O_NONBLOCK);
+  guard.command_ = started;
+  return guard;
+}
+
+Guard::Guard(Guard&& other) noexcept
+    : pid_(std::exchange(other.pid_, 0)),
+      reports_(std::exchange(other.reports_, -1)),
+      command_(other.command_),
+      status_(other.status_) {}
+
+Guard::~Guard() {
+  if (pid_ != 0 && kill(pid_, SIGKILL) == 0) waitpid(pid_, nullptr, 0);
+  if (reports_ >= 0) close(reports_);
+}
+
+std::vector<pid_t> Guard::Reap() {
+  std::vector<pid_t> ended;
+  siginfo_t info{};
+  while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG) == 0 && info.si_pid != 0) {
+    ended.push_back(info.si_pid);
+    if (info.si_pid == pid_) pid_ = 0;
+    if (info.si_pid == command_ && !status_.has_value())
+      status_ = ExitStatusIn(info);
+  }
+  int status = 0;
+  if (read(reports_, &status, sizeof status) == sizeof status) status_ = status;
+  return ended;
+}
+
+}  // namespace cli
+TRIVET_NAMESPACE_END
+}  // namespace trivet

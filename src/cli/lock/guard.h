@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Guard: a process between trivet and its command. If trivet dies, the guard
+// kills the command and all its descendants.
+//
+//   trivet --- lock-guard --- sh --- rsync
+//
+// The kernel's parent-death signal is not enough. It reaches no descendant, and
+// is cleared when the command changes its user. The guard is a subreaper, so
+// orphans stay below it. It ends when it has no child left.
+//
+// Thread safety: for the main thread only.
+
+#ifndef TRIVET_SRC_CLI_LOCK_GUARD_H_
+#define TRIVET_SRC_CLI_LOCK_GUARD_H_
+
+#include <sys/types.h>
+
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace cli {
+
+// Returns the descendants of this process, parents first, except `spared` and
+// theirs. `child`, unless 0, is included even if /proc is not usable.
+std::vector<pid_t> Descendants(pid_t child, const std::set<pid_t>& spared);
+
+class Guard {
+ public:
+  // Starts the guard, whose child calls `exec` with all signals blocked. `exec`
+  // must not return. kResourceExhausted: no pipe or process can be created.
+  static absl::StatusOr<Guard> Start(absl::FunctionRef<void()> exec);
+
+  Guard(Guard&& other) noexcept;
+  Guard& operator=(Guard&&) = delete;
+  ~Guard();  // Ends the guard, and leaves its descendants running.
+
+  pid_t pid() const { return pid_; }  // 0 once it has ended.
+  pid_t command() const { return command_; }
+
+  // Returns the command's exit status, or 128 + N if signal N ended it. This
+  // process gets SIGCHLD whenever a child of the guard has ended.
+  std::optional<int> status() const { return status_; }
+
+  // Updates pid() and status(). Reaps all ended children of this process, and
+  // returns them.
+  std::vector<pid_t> Reap();
+
+ private:
+  Guard(pid_t pid, int reports) : pid_(pid), reports_(reports) {}
+
+  pid_t pid_;
+  int reports_;  // A pipe with the command's pid or -errno, then its status.
+  pid_t command_ = 0;
+  std::optional<int> status_;
+};
+
+}  // namespace cli
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLI_LOCK_GUARD_H_
