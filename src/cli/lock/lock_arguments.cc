@@ -246,9 +246,10 @@ std::string CheckRun(const LockRun& run) {
            Brief(run.lock + internal::kSharedSuffix) +
            ", also for exclusive runs";
   }
-  return run.is_job() && has_suffix ? "--once-per or --at-most-every needs a "
-                                      "name that does not end in #shared"
-                                    : "";
+  if (!run.is_job() || !has_suffix) return "";
+  return "--once-per or --at-most-every needs a name that does not end in "
+         "#shared; give the job its own name, and run it inside a `trivet lock "
+         "run` that takes the shared lock";
 }
 
 void AddRun(CLI::App* lock, std::vector<Subcommand>* commands) {

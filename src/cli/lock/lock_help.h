@@ -25,8 +25,8 @@ Pass the token to every resource that COMMAND writes to.
 
 A shared lock's name ends in #shared. A run without --shared waits for all its
 holders and admits no new ones. A shared COMMAND also receives TRIVET_SLOT, a
-number below the limit that no other holder has. A nested run replaces both
-variables, so copy them first.
+number below the limit that no other holder has. A nested run replaces the
+token, and a shared one also the slot, so copy them first.
 
 For cron, use --at-most-every with somewhat less than the schedule's interval.
 With --once-per, periods count from the start of 1970 in UTC. A job that is

@@ -73,8 +73,11 @@ std::optional<T> Waiter::Await(absl::Duration timeout, Start start,
 
 template <typename Start>
 absl::Status Waiter::AwaitStatus(Start start) {
-  return Await<absl::Status>(BackendTimeout(), start, [] {})
-      .value_or(absl::UnavailableError("the backend does not answer"));
+  if (auto answer = Await<absl::Status>(BackendTimeout(), start, [] {}))
+    return *std::move(answer);
+  return absl::UnavailableError(
+      ended_by_ == 0 ? "the backend does not answer"
+                     : "a signal ended the wait for the backend");
 }
 
 // Where waiters poll, a loop over past periods would take the lock again before

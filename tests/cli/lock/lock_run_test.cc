@@ -300,6 +300,7 @@ TEST_F(LockRunTest, WhoWaitsForTheLockToBeGivenBackMayBeEnded) {
   while (!run->HasEnded()) run->Send(SIGTERM);
   EXPECT_EQ(run->Status(), 7);
   EXPECT_THAT(run->said(), HasSubstr("could not be released"));
+  EXPECT_THAT(run->said(), HasSubstr("a signal ended the wait"));
   close(writing);
 }
 
