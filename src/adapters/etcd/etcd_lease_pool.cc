@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
+#include <memory>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
@@ -42,12 +42,12 @@ int64_t LeaseIdFor(MonotonicTime ends_at) {
   return since_start << 21 | static_cast<int64_t>(RandomSeed() >> 43);
 }
 
-// Changes before the slack of a year's lease is used up. The wall clock only
-// chooses the id; etcd says how long that lease lasts.
-int64_t LeaseIdForJob(std::string_view job) {
-  const int64_t month =
-      (absl::Now() - absl::UnixEpoch()) / absl::Hours(32 * 24);
-  return int64_t{1} << 62 | (month & 0xfffff) << 32 | Crc32c(job);
+// A lease serves until its slack is used up, an eleventh of its life. So of a
+// job's ids, one is always usable or free.
+constexpr int64_t kIdsPerJob = 13;
+
+int64_t FirstIdOfJob(std::string_view job) {
+  return (int64_t{1} << 62) + int64_t{Crc32c(job)} * kIdsPerJob;
 }
 
 }  // namespace
@@ -71,26 +71,68 @@ void EtcdLeasePool::Get(absl::Duration ttl, MonotonicTime now, Done done) {
   Grant(length);
 }
 
+// The answers about the ids of one job.
+struct EtcdLeasePool::Search {
+  // Returns true for the last answer. A negative ttl means an unused id.
+  bool Add(int64_t id, int64_t ttl_seconds) {
+    const absl::Duration left = absl::Seconds(ttl_seconds);
+    const MutexLock lock(&mu);
+    if (left > longest.ttl) longest = {id, left, now + left / kClockRate};
+    if (ttl_seconds < 0 && (unused == 0 || id < unused)) unused = id;
+    return ++answers == kIdsPerJob;
+  }
+
+  absl::Duration ttl;
+  MonotonicTime now;
+  Done done;
+  absl::Mutex mu;  // For the fields below, until the last answer.
+  int64_t answers = 0;
+  EtcdLease longest;
+  int64_t unused = 0;
+};
+
 void EtcdLeasePool::GetForJob(std::string_view job, absl::Duration ttl,
                               MonotonicTime now, Done done) {
-  Done or_own = [this, ttl, now, done = std::move(done)](
-                    const absl::StatusOr<EtcdLease>& lease) mutable {
-    if (lease.ok() && lease->LeftAt(now) >= ttl) return std::move(done)(lease);
-    Get(ttl, now, std::move(done));
-  };
+  const int64_t first = FirstIdOfJob(job);
+  EtcdLease known;
+  {
+    const MutexLock lock(&mu_);
+    known = latest_of_jobs_;
+  }
+  if (known.id >= first && known.id < first + kIdsPerJob &&
+      known.LeftAt(now) >= ttl)
+    return std::move(done)(known);
+  const auto search = std::make_shared<Search>();
+  search->ttl = ttl;
+  search->now = now;
+  search->done = std::move(done);
   using Response = trivet_etcd::LeaseTimeToLiveResponse;
-  trivet_etcd::LeaseTimeToLiveRequest request;
-  request.set_id(LeaseIdForJob(job));
-  client_->Send<Response>(
-      EtcdClient::kLeaseTimeToLive, request,
-      [this, id = request.id(), ttl, now,
-       done = std::move(or_own)](const absl::StatusOr<Response>& time) mutable {
-        if (!time.ok()) return std::move(done)(time.status());
-        if (time->ttl() < 0)
-          return SendGrant(id, LengthFor(ttl), std::move(done));
-        const absl::Duration left = absl::Seconds(time->ttl());
-        std::move(done)(EtcdLease{id, left, now + left / kClockRate});
-      });
+  for (int64_t id = first; id < first + kIdsPerJob; ++id) {
+    trivet_etcd::LeaseTimeToLiveRequest request;
+    request.set_id(id);
+    client_->Send<Response>(
+        EtcdClient::kLeaseTimeToLive, request,
+        [this, id, search](const absl::StatusOr<Response>& time) {
+          if (search->Add(id, time.ok() ? time->ttl() : 0)) EndSearch(search);
+        });
+  }
+}
+
+// If the grant fails, as when another process was faster, any lease will do.
+void EtcdLeasePool::EndSearch(const std::shared_ptr<Search>& search) {
+  auto use = [this, search](const absl::StatusOr<EtcdLease>& lease) {
+    if (!lease.ok() || lease->id == 0 ||
+        lease->LeftAt(search->now) < search->ttl)
+      return Get(search->ttl, search->now, std::move(search->done));
+    {
+      const MutexLock lock(&mu_);
+      latest_of_jobs_ = *lease;
+    }
+    std::move(search->done)(lease);
+  };
+  if (search->longest.ttl > search->ttl || search->unused == 0)
+    return use(search->longest);
+  SendGrant(search->unused, LengthFor(search->ttl), std::move(use));
 }
 
 EtcdLease EtcdLeasePool::NewestOf(absl::Duration length) {
@@ -151,6 +193,7 @@ void EtcdLeasePool::HandleGrant(const absl::StatusOr<EtcdLease>& lease,
 
 void EtcdLeasePool::Forget(int64_t id) {
   const MutexLock lock(&mu_);
+  if (latest_of_jobs_.id == id) latest_of_jobs_ = EtcdLease();
   for (auto& [length, bucket] : buckets_) {
     if (bucket.newest.id == id) bucket.newest = EtcdLease();
   }

@@ -27,6 +27,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string_view>
 #include <vector>
 
@@ -84,6 +85,9 @@ class EtcdLeasePool {
     std::vector<Waiter> waiters;  // Waiting for a grant in flight.
   };
 
+  struct Search;
+
+  void EndSearch(const std::shared_ptr<Search>& search);
   EtcdLease NewestOf(absl::Duration length);
   void Grant(absl::Duration length);
   void SendGrant(int64_t id, absl::Duration length, Done done);
@@ -93,6 +97,7 @@ class EtcdLeasePool {
   EtcdClient* const client_;
   absl::Mutex mu_;
   std::map<absl::Duration, Bucket> buckets_ ABSL_GUARDED_BY(mu_);
+  EtcdLease latest_of_jobs_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace internal

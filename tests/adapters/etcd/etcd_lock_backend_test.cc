@@ -132,7 +132,7 @@ TEST_F(EtcdLockBackendTest, TheMarksOfAJobShareALeaseAcrossProcesses) {
     long_ones += shown;
     ++count;
   }
-  EXPECT_LE(count, 2) << "the id may have changed once during the test";
+  EXPECT_EQ(count, 1);
   EXPECT_THAT(long_ones, HasSubstr("job#once.60s.2"));
 }
 
