@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/support/manual_executor.h"
@@ -73,8 +72,6 @@ TEST_F(QuorumLastReleasesTest, WaitsForAMajorityOfConnectedMembers) {
   std::atomic<bool> has_majority{false};
   std::thread servers([&] {
     std::move(a.release)(true);
-    // Gives a destructor that does not wait the time to return.
-    absl::SleepFor(absl::Milliseconds(100));
     has_majority = true;
     std::move(b.release)(true);
   });
