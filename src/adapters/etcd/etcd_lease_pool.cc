@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
+#include <memory>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -12,6 +14,7 @@
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
+#include "src/internal/crc32c.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/random.h"
 #include "src/io/poll_loop.h"
@@ -39,6 +42,14 @@ int64_t LeaseIdFor(MonotonicTime ends_at) {
   return since_start << 21 | static_cast<int64_t>(RandomSeed() >> 43);
 }
 
+// A lease serves until its slack is used up, an eleventh of its life. So of a
+// job's ids, one is always usable or free.
+constexpr int64_t kIdsPerJob = 13;
+
+int64_t FirstIdOfJob(std::string_view job) {
+  return (int64_t{1} << 62) + int64_t{Crc32c(job)} * kIdsPerJob;
+}
+
 }  // namespace
 
 absl::Duration EtcdLease::LeftAt(MonotonicTime now) const {
@@ -60,6 +71,70 @@ void EtcdLeasePool::Get(absl::Duration ttl, MonotonicTime now, Done done) {
   Grant(length);
 }
 
+// The answers about the ids of one job.
+struct EtcdLeasePool::Search {
+  // Returns true for the last answer. A negative ttl means an unused id.
+  bool Add(int64_t id, int64_t ttl_seconds) {
+    const absl::Duration left = absl::Seconds(ttl_seconds);
+    const MutexLock lock(&mu);
+    if (left > longest.ttl) longest = {id, left, now + left / kClockRate};
+    if (ttl_seconds < 0 && (unused == 0 || id < unused)) unused = id;
+    return ++answers == kIdsPerJob;
+  }
+
+  absl::Duration ttl;
+  MonotonicTime now;
+  Done done;
+  absl::Mutex mu;  // For the fields below, until the last answer.
+  int64_t answers = 0;
+  EtcdLease longest;
+  int64_t unused = 0;
+};
+
+void EtcdLeasePool::GetForJob(std::string_view job, absl::Duration ttl,
+                              MonotonicTime now, Done done) {
+  const int64_t first = FirstIdOfJob(job);
+  EtcdLease known;
+  {
+    const MutexLock lock(&mu_);
+    known = latest_of_jobs_;
+  }
+  if (known.id >= first && known.id < first + kIdsPerJob &&
+      known.LeftAt(now) >= ttl)
+    return std::move(done)(known);
+  const auto search = std::make_shared<Search>();
+  search->ttl = ttl;
+  search->now = now;
+  search->done = std::move(done);
+  using Response = trivet_etcd::LeaseTimeToLiveResponse;
+  for (int64_t id = first; id < first + kIdsPerJob; ++id) {
+    trivet_etcd::LeaseTimeToLiveRequest request;
+    request.set_id(id);
+    client_->Send<Response>(
+        EtcdClient::kLeaseTimeToLive, request,
+        [this, id, search](const absl::StatusOr<Response>& time) {
+          if (search->Add(id, time.ok() ? time->ttl() : 0)) EndSearch(search);
+        });
+  }
+}
+
+// If the grant fails, as when another process was faster, any lease will do.
+void EtcdLeasePool::EndSearch(const std::shared_ptr<Search>& search) {
+  auto use = [this, search](const absl::StatusOr<EtcdLease>& lease) {
+    if (!lease.ok() || lease->id == 0 ||
+        lease->LeftAt(search->now) < search->ttl)
+      return Get(search->ttl, search->now, std::move(search->done));
+    {
+      const MutexLock lock(&mu_);
+      latest_of_jobs_ = *lease;
+    }
+    std::move(search->done)(lease);
+  };
+  if (search->longest.ttl > search->ttl || search->unused == 0)
+    return use(search->longest);
+  SendGrant(search->unused, LengthFor(search->ttl), std::move(use));
+}
+
 EtcdLease EtcdLeasePool::NewestOf(absl::Duration length) {
   const MutexLock lock(&mu_);
   const auto at = buckets_.find(length);
@@ -67,24 +142,28 @@ EtcdLease EtcdLeasePool::NewestOf(absl::Duration length) {
 }
 
 void EtcdLeasePool::Grant(absl::Duration length) {
-  EtcdLease lease;
-  lease.ttl = length;
-  lease.ends_at = PollLoop::Now() + length / kClockRate;
-  lease.id = LeaseIdFor(lease.ends_at);
+  SendGrant(LeaseIdFor(PollLoop::Now() + length / kClockRate), length,
+            [this, length](const absl::StatusOr<EtcdLease>& lease) {
+              HandleGrant(lease, length);
+            });
+}
+
+void EtcdLeasePool::SendGrant(int64_t id, absl::Duration length, Done done) {
+  const EtcdLease lease = {id, length, PollLoop::Now() + length / kClockRate};
   trivet_etcd::LeaseGrantRequest request;
   request.set_ttl(absl::ToInt64Seconds(length));
-  request.set_id(lease.id);
+  request.set_id(id);
   client_->Send<trivet_etcd::LeaseGrantResponse>(
       EtcdClient::kLeaseGrant, request,
-      [this,
-       lease](const absl::StatusOr<trivet_etcd::LeaseGrantResponse>& grant) {
-        if (!grant.ok()) return HandleGrant(grant.status(), lease.ttl);
+      [lease, done = std::move(done)](
+          const absl::StatusOr<trivet_etcd::LeaseGrantResponse>&
+              grant) mutable {
+        if (!grant.ok()) return std::move(done)(grant.status());
         // etcd may grant a longer ttl.
         const bool valid =
             grant->id() == lease.id && absl::Seconds(grant->ttl()) >= lease.ttl;
-        if (!valid)
-          return HandleGrant(EtcdClient::InvalidResponse(), lease.ttl);
-        HandleGrant(lease, lease.ttl);
+        if (!valid) return std::move(done)(EtcdClient::InvalidResponse());
+        std::move(done)(lease);
       });
 }
 
@@ -114,6 +193,7 @@ void EtcdLeasePool::HandleGrant(const absl::StatusOr<EtcdLease>& lease,
 
 void EtcdLeasePool::Forget(int64_t id) {
   const MutexLock lock(&mu_);
+  if (latest_of_jobs_.id == id) latest_of_jobs_ = EtcdLease();
   for (auto& [length, bucket] : buckets_) {
     if (bucket.newest.id == id) bucket.newest = EtcdLease();
   }
