@@ -6,7 +6,6 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <ctime>
@@ -46,7 +45,6 @@ constexpr long kIdleSecondsMax = 20;
 
 // A longer Retry-After is cut to this.
 constexpr absl::Duration kRetryAfterMax = absl::Minutes(1);
-constexpr absl::Duration kPauseInLaneMax = absl::Seconds(2);
 
 int64_t NanosOf(MonotonicTime time) {
   return absl::ToInt64Nanoseconds(time - MonotonicTime());
@@ -133,9 +131,6 @@ class Transfer {
     for (const std::string& header : request_.headers)
       headers_ = curl_slist_append(headers_, header.c_str());
     Set(CURLOPT_HTTPHEADER, headers_);
-    SetUnlessEmpty(CURLOPT_AWS_SIGV4, request_.sigv4);
-    SetUnlessEmpty(CURLOPT_USERNAME, request_.user);
-    SetUnlessEmpty(CURLOPT_PASSWORD, request_.password);
     if (request_.is_cancelled != nullptr) {
       Set(CURLOPT_XFERINFODATA, this);
       Set(CURLOPT_XFERINFOFUNCTION, &IsCancelled);
@@ -326,10 +321,7 @@ absl::StatusOr<HttpReply> HttpClient::Send(const HttpRequest& request) {
 absl::StatusOr<HttpReply> HttpClient::SendOnce(const HttpRequest& request) {
   if (curl_ == nullptr) curl_.reset(curl_easy_init());
   if (curl_ == nullptr) return absl::ResourceExhaustedError("libcurl failed");
-  std::atomic<int64_t>& paused_until =
-      is_urgent_ ? target_->urgent_paused_until : target_->paused_until;
-  const absl::Duration pause =
-      absl::Nanoseconds(paused_until - NanosOf(PollLoop::Now()));
+  const absl::Duration pause = PauseLeft();
   if (pause > kPauseInLaneMax) {
     return absl::UnavailableError(absl::StrCat(
         "the server is overloaded, and its Retry-After ends in ",
@@ -344,7 +336,7 @@ absl::StatusOr<HttpReply> HttpClient::SendOnce(const HttpRequest& request) {
           .Run(*target_, timeout_.At(PollLoop::Now()));
   Report(reply.status());
   if (reply.ok() && reply->retry_after > absl::ZeroDuration())
-    paused_until = NanosOf(PollLoop::Now() + reply->retry_after);
+    StartPause(reply->retry_after);
   if (!reply.ok()) {
     timeout_.OnConnectionLost(PollLoop::Now());
   } else if (reply->status == kPreconditionFailed || reply->status == 401 ||
@@ -356,9 +348,30 @@ absl::StatusOr<HttpReply> HttpClient::SendOnce(const HttpRequest& request) {
   return reply;
 }
 
+// A renewal that obeyed a long Retry-After would lose its lease, although the
+// server may have recovered.
+absl::Duration HttpClient::PauseLeft() const {
+  const int64_t now = NanosOf(PollLoop::Now());
+  if (!urgent_limit_.has_value())
+    return absl::Nanoseconds(target_->paused_until - now);
+  return std::min(
+      absl::Nanoseconds(target_->urgent_paused_until - now),
+      absl::Nanoseconds(target_->urgent_paused_since - now) + *urgent_limit_);
+}
+
+void HttpClient::StartPause(absl::Duration retry_after) {
+  const MonotonicTime now = PollLoop::Now();
+  if (urgent_limit_.has_value()) {
+    target_->urgent_paused_since = NanosOf(now);
+    target_->urgent_paused_until = NanosOf(now + retry_after);
+  } else {
+    target_->paused_until = NanosOf(now + retry_after);
+  }
+}
+
 HttpClient::Urgency::Urgency(HttpClient* client, absl::Duration limit)
     : client_(client) {
-  client->is_urgent_ = true;
+  client->urgent_limit_ = limit;
   client->timeout_.Shorten(limit, PollLoop::Now());
 }
 

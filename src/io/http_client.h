@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -52,6 +53,7 @@ struct HttpTarget {
   // requests have their own, so that no other request can cost a lease.
   mutable std::atomic<int64_t> paused_until{0};
   mutable std::atomic<int64_t> urgent_paused_until{0};
+  mutable std::atomic<int64_t> urgent_paused_since{0};
 };
 
 struct HttpRequest {
@@ -59,11 +61,6 @@ struct HttpRequest {
   std::string path = {};  // Follows HttpTarget::base, and is sent as it is.
   std::string body = {};
   std::vector<std::string> headers = {};
-
-  // For AWS Signature Version 4, if `sigv4` is not empty.
-  std::string sigv4 = {};
-  std::string user = {};
-  std::string password = {};
 
   absl::Duration body_delay = {};  // Between the headers and the body.
 
@@ -107,17 +104,20 @@ bool FitsHttpHeader(const std::string& text);
 
 class HttpClient {
  public:
+  static constexpr absl::Duration kPauseInLaneMax = absl::Seconds(2);
+
   explicit HttpClient(std::shared_ptr<const HttpTarget> target);
 
   // Returns any reply, whatever its status. Errors lack HttpTarget::name.
   // After a Retry-After it waits for up to 2 s, or fails without a request.
   absl::StatusOr<HttpReply> Send(const HttpRequest& request);
 
-  // While it exists, requests are urgent. See AnswerTimeout::Shorten.
+  // While it exists, requests are urgent. See AnswerTimeout::Shorten. They
+  // also obey a Retry-After for at most `limit`.
   class Urgency {
    public:
     Urgency(HttpClient* client, absl::Duration limit);
-    ~Urgency() { client_->is_urgent_ = false; }
+    ~Urgency() { client_->urgent_limit_.reset(); }
     Urgency(const Urgency&) = delete;
     Urgency& operator=(const Urgency&) = delete;
 
@@ -129,11 +129,13 @@ class HttpClient {
 
  private:
   absl::StatusOr<HttpReply> SendOnce(const HttpRequest& request);
+  absl::Duration PauseLeft() const;
+  void StartPause(absl::Duration retry_after);
   void Report(const absl::Status& status);
 
   const std::shared_ptr<const HttpTarget> target_;
   AnswerTimeout timeout_;
-  bool is_urgent_ = false;
+  std::optional<absl::Duration> urgent_limit_;
   std::unique_ptr<void, void (*)(void*)> curl_;  // It owns the connection.
   absl::Status logged_ = absl::UnknownError("");
 };

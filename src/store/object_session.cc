@@ -47,6 +47,10 @@ constexpr absl::Duration kRefusalGrace = absl::Minutes(1);
 // One check of the Date serves a whole list of ended leases.
 constexpr absl::Duration kDateCheckLasts = absl::Seconds(10);
 
+constexpr char kRepeatedWrite[] =
+    "a write was sent again after a broken connection or a busy server, and "
+    "then met another version; retry";
+
 bool IsLabel(const std::string& text) {
   return !text.empty() && text.front() != '-' && text.back() != '-' &&
          text.find_first_not_of("-0123456789abcdefghijklmnopqrstuvwxyz") ==
@@ -189,11 +193,37 @@ absl::StatusOr<std::vector<HeldLease>> ObjectSession::ListHeld(
 }
 
 absl::StatusOr<absl::Time> ObjectSession::ReadClock(const std::string& key) {
-  const absl::StatusOr<Object> read = Fetch(key);
-  if (!read.ok()) return read.status();
-  if (read->date == absl::InfinitePast() || http_.target()->has_wrong_date)
-    return absl::UnimplementedError("the server's replies have no usable Date");
-  return read->date;
+  constexpr int kTriesMax = 3;  // The check conflicts with a holder's renewal.
+  for (int tries = 0; tries < kTriesMax; ++tries) {
+    const absl::StatusOr<Object> read = Fetch(key);
+    if (!read.ok()) return read.status();
+    if (read->date == absl::InfinitePast())
+      return absl::UnimplementedError("the server's replies have no Date");
+    const absl::StatusOr<absl::Time> time = CheckedDate(key, *read);
+    if (time.ok()) return *time;
+    if (!absl::IsAborted(time.status()))
+      return Record(key, kUpdate, time.status());
+  }
+  return absl::UnavailableError(http_.target()->name +
+                                ": writes to the lock kept conflicting with "
+                                "the check of the Date; retry");
+}
+
+// Without an object there is nothing to check with. The caller then does not
+// hold the lock, so it records no run with that time.
+absl::StatusOr<absl::Time> ObjectSession::CheckedDate(const std::string& key,
+                                                      const Object& object) {
+  if (object.content.version != 0 &&
+      PollLoop::Now() >= knows_date_lead_until_) {
+    const absl::StatusOr<absl::Duration> lead = MeasureDateLead(key, object);
+    if (!lead.ok()) return lead.status();
+    const absl::Duration error = absl::AbsDuration(*lead);
+    const bool is_wrong =
+        error > kDateError && error != absl::InfiniteDuration();
+    date_lead_ = is_wrong ? *lead : absl::ZeroDuration();
+    knows_date_lead_until_ = PollLoop::Now() + kDateCheckLasts;
+  }
+  return object.date - date_lead_;
 }
 
 absl::StatusOr<uint64_t> ObjectSession::CompareAndSet(
@@ -229,8 +259,7 @@ ObjectSession::Object ObjectSession::ObjectOf(const HttpReply& reply) {
 
 absl::Status ObjectSession::Conflict(const HttpReply& reply) {
   // The conflict may then be with the first send.
-  if (reply.was_repeated)
-    return absl::UnavailableError("the connection broke during a write");
+  if (reply.was_repeated) return absl::UnavailableError(kRepeatedWrite);
   return absl::AbortedError("the object has another version");
 }
 
@@ -247,6 +276,7 @@ absl::Status ObjectSession::Record(const std::string& key, Action action,
     known.latest.handle = result->handle;
     known.latest.date = result->date;
     known.latest.essence = result->essence;
+    known.latest.undated_version = result->undated_version;
     known.date_refusal = absl::OkStatus();
     refused_since = MonotonicTime::InfiniteFuture();
     return status;

@@ -81,6 +81,9 @@ class ObjectSession {
     // While this stays the same, and is not empty, no client has written the
     // register. The object then keeps its version, whatever else has changed.
     std::string essence;
+
+    // If the store has raised the version by `date`: what it was. Otherwise 0.
+    uint64_t undated_version = 0;
   };
 
   // An object of version 0, as far as `reply` tells.
@@ -102,7 +105,8 @@ class ObjectSession {
                                   LockVisitor visit) = 0;
 
   // Returns how far the Date of a reply is ahead of the clock that stamps the
-  // objects. It is called only for a lease that has ended by its age.
+  // objects. It is called for a lease that has ended by its age, and to read
+  // the clock.
   virtual absl::StatusOr<absl::Duration> MeasureDateLead(
       const std::string& key, const Object& before) = 0;
 
@@ -123,6 +127,8 @@ class ObjectSession {
   absl::Duration SureAge(const VersionedValue& content) const;
   absl::StatusOr<absl::Duration> CheckedAge(const std::string& key,
                                             const Object& object);
+  absl::StatusOr<absl::Time> CheckedDate(const std::string& key,
+                                         const Object& object);
   bool IsExpiredLease(const std::string& key,
                       const VersionedValue& content) const;
   absl::Status Record(const std::string& key, Action action,
@@ -132,6 +138,8 @@ class ObjectSession {
   const absl::Duration clock_skew_;
   std::map<std::string, Known> known_;
   MonotonicTime trusts_date_until_ = MonotonicTime::InfinitePast();
+  absl::Duration date_lead_;
+  MonotonicTime knows_date_lead_until_ = MonotonicTime::InfinitePast();
 };
 
 }  // namespace internal

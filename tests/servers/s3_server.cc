@@ -72,6 +72,7 @@ std::vector<std::string> S3Server::Command() const {
     add({absl::StrCat("MINIO_ROOT_USER=", kKey),
          absl::StrCat("MINIO_ROOT_PASSWORD=", kSecret), "MINIO_UPDATE=off",
          "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off",
+         "MINIO_KMS_SECRET_KEY=key1:" + std::string(43, 'A') + "=",
          CondaProgram("minio"), "server", "--quiet", "--certs-dir",
          folder_.path(), "--address", absl::StrCat("127.0.0.1:", port_),
          "data"});

@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <initializer_list>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -14,8 +16,11 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "src/lock/cas/cas_register.h"
+#include "src/lock/once_mark.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -109,6 +114,49 @@ bool HasCurrentRegister(const Json& object) {
          absl::StrCat(SpecNumber(object, "leaseTransitions", 0));
 }
 
+// The server lists which program has last changed each field.
+bool HasCopiedRegister(const Json& object) {
+  const std::string field = absl::StrCat("f:", kRegister);
+  const Json& writers = JsonAt(object, {"metadata", "managedFields"});
+  return std::any_of(writers.begin(), writers.end(), [&](const Json& writer) {
+    return TextAt(writer, {"manager"}) != "trivet" &&
+           !JsonAt(writer,
+                   {"fieldsV1", "f:metadata", "f:annotations", field.c_str()})
+                .is_null();
+  });
+}
+
+// A job's mark contains its lease id, so its holderIdentity can stand in for
+// lost annotations. As another client's, it would block the job for a year.
+std::optional<CasRegister> MarkIn(const std::string& holder,
+                                  absl::Duration ttl) {
+  const std::vector<std::string> words = absl::StrSplit(holder, ' ');
+  if (words.size() < 4 || holder.size() > kOwnerMax + kLeaseIdMax)
+    return std::nullopt;
+  const std::string owner(absl::StripSuffix(holder, "_" + words[3]));
+  const absl::StatusOr<OnceMark> mark = OnceMark::Decode(owner);
+  if (!mark.ok() || owner.size() > kOwnerMax) return std::nullopt;
+  return CasRegister{mark->lease_id, owner, ttl, mark->token};
+}
+
+// client-go writes a renewTime, and counts each takeover. Any other holder may
+// be a manifest's placeholder, which has replaced one with a longer ttl.
+CasRegister ForeignHolder(const Json& object, const std::string& holder,
+                          absl::Duration ttl) {
+  CasRegister lease = {std::string(kForeignLeaseId) + holder.substr(0, 256), "",
+                       ttl};
+  const std::string counted = Annotation(object, kTransitions);
+  const auto count =
+      static_cast<uint64_t>(SpecNumber(object, "leaseTransitions", 0));
+  if (TextAt(object, {"spec", "renewTime"}).empty() ||
+      (!counted.empty() && count <= NumberIn(counted))) {
+    lease.ttl = std::max(
+        {ttl, StoredRegister(object).ttl, absl::Seconds(kUsualSeconds)});
+    lease.beat = kCopiedBeat;
+  }
+  return lease;
+}
+
 absl::StatusOr<std::string> DecodeLease(const Json& object) {
   if (!TextAt(object, {"spec", "strategy"}).empty()) {
     return absl::UnimplementedError(
@@ -120,16 +168,21 @@ absl::StatusOr<std::string> DecodeLease(const Json& object) {
   if (HasCurrentRegister(object) ||
       (!IsReleased(object) && !Annotation(object, kRegister).empty())) {
     std::string value = StoredValue(object);
-    const absl::StatusOr<CasRegister> lease = DecodeCasRegister({value, 1});
+    absl::StatusOr<CasRegister> lease = DecodeCasRegister({value, 1});
     if (!lease.ok()) return lease.status();
+    if (!lease->IsFree() && HasCopiedRegister(object)) {
+      lease->beat |= kCopiedBeat;
+      value = EncodeCasRegister(*lease);
+    }
     // A deposed client-go leader may empty the identity of its successor.
     if (holder.empty() || holder == HolderIdentity(*lease)) return value;
   }
   if (holder.empty()) return EncodeCasRegister({});
+  const absl::Duration ttl =
+      absl::Seconds(SpecNumber(object, "leaseDurationSeconds", kUsualSeconds));
+  const std::optional<CasRegister> mark = MarkIn(holder, ttl);
   return EncodeCasRegister(
-      {std::string(kForeignLeaseId) + holder.substr(0, 256), "",
-       absl::Seconds(
-           SpecNumber(object, "leaseDurationSeconds", kUsualSeconds))});
+      mark.has_value() ? *mark : ForeignHolder(object, holder, ttl));
 }
 
 void EncodeConfigMap(const std::string& value, absl::Time, Json* object) {
@@ -181,18 +234,9 @@ void NoteReplacedVersion(Json* object) {
   if (offset > 0) annotations[kOffset] = absl::StrCat(offset);
 }
 
-// The server lists which program has last changed each field.
 bool IsOverwrittenLease(const Json& object) {
-  const std::string field = absl::StrCat("f:", kRegister);
-  const Json& writers = JsonAt(object, {"metadata", "managedFields"});
-  const auto has_overwritten = [&](const Json& writer) {
-    return TextAt(writer, {"manager"}) != "trivet" &&
-           !JsonAt(writer,
-                   {"fieldsV1", "f:metadata", "f:annotations", field.c_str()})
-                .is_null();
-  };
   return IsReleased(object) && StoredRegister(object).IsFree() &&
-         std::any_of(writers.begin(), writers.end(), has_overwritten);
+         HasCopiedRegister(object);
 }
 
 bool IsBlankLease(const Json& object) {

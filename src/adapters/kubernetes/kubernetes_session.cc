@@ -233,7 +233,8 @@ absl::Status KubernetesSession::ErrorOf(const HttpReply& reply,
                      "account a higher priority");
   }
   if (reply.status / 100 == 5 && !is_status)
-    return HttpError(reply.status, "a proxy cannot reach the API server");
+    return HttpError(reply.status,
+                     "a proxy has failed, or cannot reach the API server");
   if (reply.status / 100 == 3) return RedirectError(reply);
   if (reply.status / 100 == 2 || !is_status) {
     return HttpError(

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME s3
-  SOURCES aws_credentials.cc aws_profile.cc s3_lock_history.cc s3_probe.cc
-          s3_requests.cc s3_settings.cc s3_store.cc shell_output.cc
+  SOURCES aws_credentials.cc aws_profile.cc aws_signature.cc s3_lock_history.cc
+          s3_probe.cc s3_requests.cc s3_settings.cc s3_store.cc
+          shell_output.cc
   PRIVATE_LIBRARIES io http_store
   HEADERS adapters/s3
   PUBLIC_DEPS trivet::lock

@@ -308,6 +308,8 @@ absl::StatusOr<S3CredentialsFunction> FindTemporaryCredentials(
       "AWS_CONTAINER_CREDENTIALS_FULL_URI");
 }
 
+absl::Time SigningTime() { return absl::Now(); }
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

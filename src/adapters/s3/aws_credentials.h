@@ -9,6 +9,7 @@
 #include <functional>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/adapters/s3/aws_profile.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/config.h"
@@ -28,6 +29,9 @@ absl::StatusOr<S3CredentialsFunction> FindTemporaryCredentials(
 // Set when S3 refuses this thread's credentials. The next call of such a
 // function then fetches new ones.
 inline thread_local bool were_credentials_refused = false;
+
+// This host's time of day, which a signature must state.
+absl::Time SigningTime();
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

@@ -51,6 +51,12 @@ uint64_t S3LockHistory::VersionAbove(absl::Time now) {
   return MicrosOf(now) + kHalfSecond;
 }
 
+bool S3LockHistory::IsStale(uint64_t version, absl::Time now) {
+  return version < MicrosOf(now - kWriteTimeMax);
+}
+
+uint64_t S3LockHistory::VersionAt(absl::Time now) { return MicrosOf(now); }
+
 std::string S3LockHistory::NonceAt(absl::Time now) {
   return absl::StrCat(UniqueId(), "@", absl::ToUnixSeconds(now));
 }
@@ -75,11 +81,15 @@ void S3LockHistory::Judge(const std::string& lock, const std::string& nonce,
   content->version = std::max(content->version, undone + 1);
   // A job's mark excludes nothing, and would only block the job.
   if ((!is_copy && undone == 0) || IsMarkName(lock)) return;
-  const absl::StatusOr<CasRegister> lease = DecodeCasRegister(*content);
-  if (!lease.ok() || !lease->IsFree()) return;
-  content->value = EncodeCasRegister(
-      {kDeletedLeaseId, "a possible holder whose object a copy has replaced",
-       kUsualTtl, content->version});
+  absl::StatusOr<CasRegister> lease = DecodeCasRegister(*content);
+  if (!lease.ok()) return;
+  if (lease->IsFree()) {
+    *lease = {kDeletedLeaseId,
+              "a possible holder whose object a copy has replaced", kUsualTtl,
+              content->version};
+  }
+  lease->beat |= kCopiedBeat;
+  content->value = EncodeCasRegister(*lease);
 }
 
 }  // namespace internal

@@ -29,6 +29,13 @@ class S3LockHistory {
   // Returns a version above those that a lock has had until `now`.
   static uint64_t VersionAbove(absl::Time now);
 
+  // Whether the lock may have had a higher version than `version` before a
+  // rollback that ended at `now`. It ignores the last kWriteTimeMax.
+  static bool IsStale(uint64_t version, absl::Time now);
+
+  // Returns the lowest version of the second `now`.
+  static uint64_t VersionAt(absl::Time now);
+
   // Returns the nonce for a write at `now`.
   static std::string NonceAt(absl::Time now);
 
@@ -37,7 +44,7 @@ class S3LockHistory {
   uint64_t Record(const std::string& lock, uint64_t stored);
 
   // Changes `content`, which was read with that nonce and Last-Modified. Raises
-  // its version, and makes a free copy held.
+  // its version, makes a free copy held, and sets kCopiedBeat in any copy.
   void Judge(const std::string& lock, const std::string& nonce,
              absl::Time modified, VersionedValue* content);
 

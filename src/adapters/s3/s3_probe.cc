@@ -14,6 +14,7 @@
 #include "src/internal/random.h"
 #include "src/io/background_thread.h"
 #include "src/io/http_client.h"
+#include "src/io/poll_loop.h"
 #include "src/store/object_session.h"
 #include "trivet/adapters/s3/s3_options.h"
 
@@ -134,6 +135,7 @@ absl::Status S3Probe::NoteDateLead(
       just_written->last_modified != absl::InfinitePast()) {
     date_lead_seconds_ =
         absl::ToInt64Seconds(just_written->date - just_written->last_modified);
+    measured_at_ = PollLoop::Now();
   }
   return just_written.status();
 }
@@ -169,6 +171,8 @@ absl::StatusOr<HttpReply> S3Probe::Touch(HttpClient& http,
 
 absl::StatusOr<absl::Duration> S3Probe::MeasureDateLead(
     HttpClient& http, const S3Options& options) const {
+  if (PollLoop::Now() < measured_at_ + kDateError)
+    return absl::Seconds(date_lead_seconds_.load());
   const absl::StatusOr<HttpReply> read = Touch(http, options);
   if (!read.ok()) return read.status();
   return read->date - read->last_modified;

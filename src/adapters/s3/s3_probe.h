@@ -23,6 +23,7 @@
 #include "src/io/http_client.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -37,8 +38,9 @@ class S3Probe {
   // Returns `etag` as the server wants it in If-Match. REQUIRES: Check was OK.
   std::string Condition(const std::string& etag) const;
 
-  // Writes the object, and returns how far the Date of a reply is ahead of its
-  // Last-Modified. REQUIRES: Check was OK.
+  // Returns how far the Date of a reply is ahead of the object's Last-Modified.
+  // Writes the object, unless the probe has just done so. REQUIRES: Check was
+  // OK.
   absl::StatusOr<absl::Duration> MeasureDateLead(
       HttpClient& http, const S3Options& options) const;
 
@@ -63,6 +65,7 @@ class S3Probe {
   std::optional<absl::Status> verdict_ ABSL_GUARDED_BY(mu_);
   std::atomic<bool> drops_quotes_{false};
   std::atomic<int64_t> date_lead_seconds_{0};
+  MonotonicTime measured_at_ = MonotonicTime::InfinitePast();  // Set by Check.
 };
 
 }  // namespace internal

@@ -20,6 +20,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "src/adapters/s3/aws_credentials.h"
+#include "src/adapters/s3/aws_signature.h"
 #include "src/adapters/s3/s3_settings.h"
 #include "src/internal/backoff.h"
 #include "src/internal/quoted.h"
@@ -47,23 +48,50 @@ std::string FullKey(const S3Options& options, const std::string& name) {
   return options.prefix.empty() ? name : options.prefix + "/" + name;
 }
 
-absl::StatusOr<HttpReply> SendSigned(HttpClient& http, const S3Options& options,
-                                     HttpRequest request) {
-  absl::StatusOr<S3Credentials> credentials = LoadS3Credentials(options);
+absl::StatusOr<HttpReply> SignAndSend(HttpClient& http,
+                                      const S3Options& options,
+                                      HttpRequest request) {
+  const absl::StatusOr<S3Credentials> credentials = LoadS3Credentials(options);
   if (!credentials.ok()) return credentials.status();
-  request.sigv4 = "aws:amz:" + options.region + ":s3";
-  request.user = std::move(credentials->access_key_id);
-  request.password = std::move(credentials->secret_access_key);
-  // libcurl 7.88 does not add this header.
-  request.headers.push_back("x-amz-content-sha256: " + Sha256Hex(request.body));
-  if (!credentials->session_token.empty()) {
-    request.headers.push_back("x-amz-security-token: " +
-                              credentials->session_token);
-  }
+  SignForS3(*credentials, options.region, http.target()->base, SigningTime(),
+            &request);
   absl::StatusOr<HttpReply> reply = http.Send(request);
   were_credentials_refused =
       reply.ok() && (reply->status == 400 || reply->status == 403);
   return reply;
+}
+
+// Returns the first pause before a repeat, or 0 if `reply` asks for none.
+absl::Duration FirstPauseAfter(const HttpReply& reply) {
+  if (reply.was_repeated || reply.retry_after > HttpClient::kPauseInLaneMax)
+    return absl::ZeroDuration();
+  if (reply.status == 409) return absl::Milliseconds(20);
+  // Some providers allow one write a second for each object.
+  if (reply.status == 429) return absl::Milliseconds(400);
+  const std::string code = ErrorField(reply, "Code");
+  const bool is_busy =
+      (reply.status == 503 && absl::StartsWith(code, "SlowDown")) ||
+      (reply.status == 500 && code == "InternalError");
+  return absl::Milliseconds(is_busy ? 100 : 0);
+}
+
+absl::StatusOr<HttpReply> SendSigned(HttpClient& http, const S3Options& options,
+                                     const HttpRequest& request) {
+  constexpr uint32_t kRepeatsMax = 4;
+  bool may_be_applied = false;
+  for (uint32_t repeats = 0;; ++repeats) {
+    absl::StatusOr<HttpReply> reply = SignAndSend(http, options, request);
+    if (!reply.ok()) return reply;
+    const absl::Duration first = FirstPauseAfter(*reply);
+    if (first == absl::ZeroDuration() || repeats == kRepeatsMax) {
+      reply->was_repeated = reply->was_repeated || may_be_applied;
+      return reply;
+    }
+    may_be_applied = may_be_applied || reply->status >= 500;
+    if (reply->retry_after > absl::ZeroDuration()) continue;  // Send waits.
+    PollLoop::Pause(BackoffDelay(first, first + absl::Milliseconds(400),
+                                 repeats, RandomSeed()));
+  }
 }
 
 // A bucket with Object Lock demands a checksum. Every provider knows MD5, but
@@ -99,29 +127,16 @@ absl::StatusOr<HttpReply> PutIf(HttpClient& http, const S3Options& options,
   if (!options.kms_key_id.empty())
     request.headers.push_back(encryption +
                               "-aws-kms-key-id: " + options.kms_key_id);
-  constexpr uint32_t kRepeatsMax = 4;
-  for (uint32_t repeats = 0;; ++repeats) {
-    absl::StatusOr<HttpReply> reply = SendToS3(http, options, request);
-    if (!reply.ok() || (reply->status != 409 && reply->status != 429) ||
-        reply->was_repeated || repeats == kRepeatsMax)
-      return reply;
-    if (reply->retry_after > absl::ZeroDuration()) continue;  // Send waits.
-    // Some providers allow one write a second for each object.
-    const absl::Duration first =
-        absl::Milliseconds(reply->status == 429 ? 400 : 20);
-    PollLoop::Pause(BackoffDelay(first, first + absl::Milliseconds(400),
-                                 repeats, RandomSeed()));
-  }
+  return SendToS3(http, options, std::move(request));
 }
 
 absl::StatusOr<HttpReply> SendToS3(HttpClient& http, const S3Options& options,
                                    HttpRequest request) {
-  // libcurl 7.88 signs the path as it is, so it must be escaped as S3 does.
+  // The path is signed as it is, so it must be escaped as S3 does.
   request.path =
       "/" + absl::StrReplaceAll(PercentEncoded(FullKey(options, request.path)),
                                 {{"%2F", "/"}});
-  absl::StatusOr<HttpReply> reply =
-      SendSigned(http, options, std::move(request));
+  absl::StatusOr<HttpReply> reply = SendSigned(http, options, request);
   if (!reply.ok() || reply->status != 200) return reply;
   if (reply->etag.empty() || !FitsHttpHeader(reply->etag) ||
       absl::StartsWith(reply->etag, "W/")) {
@@ -136,7 +151,7 @@ absl::StatusOr<std::vector<std::string>> ListS3Folder(
     HttpClient& http, const S3Options& options, const std::string& folder,
     const std::string& after) {
   const std::string prefix = FullKey(options, folder);
-  // libcurl 7.88 signs the query as it is, so it must be sorted and escaped.
+  // The query is signed as it is, so it must be sorted and escaped.
   const absl::StatusOr<HttpReply> reply = SendSigned(
       http, options,
       {"GET", absl::StrCat("/?list-type=2&prefix=", PercentEncoded(prefix),
@@ -169,7 +184,7 @@ absl::Status S3Error(const HttpReply& reply) {
   if (code.empty() && reply.status / 100 == 3) return RedirectError(reply);
   if (code.empty() && (reply.status == 429 || reply.status / 100 == 5))
     return HttpError(reply.status,
-                     "the server or a proxy is overloaded or down");
+                     "the server or a proxy is overloaded, full or down");
   if (code.empty()) {
     return HttpError(reply.status,
                      "the reply is not from S3; check the endpoint and its "

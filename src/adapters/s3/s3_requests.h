@@ -20,15 +20,16 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Writes `name` if its ETag is `etag`; or, if that is empty, if it does not
-// exist. Repeats the write a few times after 409 or 429, which say that writes
-// overlapped or came too fast, and not that the condition failed.
+// exist.
 absl::StatusOr<HttpReply> PutIf(HttpClient& http, const S3Options& options,
                                 const std::string& name,
                                 const std::string& etag, std::string body,
                                 absl::Duration body_delay = {});
 
 // Puts the prefix before the request's path, signs it and sends it. A reply of
-// 200 has an ETag that can serve as a condition.
+// 200 has an ETag that can serve as a condition. Repeats the request a few
+// times after 409, 429, SlowDown or InternalError, which all say that the
+// server is busy, and not that a condition failed.
 absl::StatusOr<HttpReply> SendToS3(HttpClient& http, const S3Options& options,
                                    HttpRequest request);
 

@@ -74,7 +74,23 @@ class S3Session final : public ObjectSession {
     std::string stored_key;
     absl::StatusOr<Object> object = ReadAt(PathOf(key), &stored_key);
     if (object.ok() && object->content.version == 0) Remember(key, 0);
+    if (object.ok() && LockOfRegister(key).has_value()) RaiseToDate(&*object);
     return object;
+  }
+
+  // A rollback in a versioned bucket brings back the old Last-Modified too, so
+  // only the present time is above every token. Raising the version here lets
+  // the grant take one write.
+  static void RaiseToDate(Object* object) {
+    VersionedValue& content = object->content;
+    const absl::StatusOr<CasRegister> lease = DecodeCasRegister(content);
+    if (content.version == 0 || !lease.ok() || !lease->IsFree() ||
+        !S3LockHistory::IsStale(content.version, object->date))
+      return;
+    object->undated_version = content.version;
+    content.version = S3LockHistory::VersionAt(object->date);
+    // Contenders in one process would otherwise outdate each other's reads.
+    object->essence = absl::StrCat(object->undated_version, object->handle);
   }
 
   absl::Status VisitLocks(const std::string& prefix,
@@ -131,12 +147,15 @@ class S3Session final : public ObjectSession {
     if (absl::Status fit = probe_->Check(http(), options_); !fit.ok())
       return fit;
     if (before.content.version == 0) return Create(key, before, value);
-    absl::StatusOr<Object> after =
-        Put(key, before, before.content.version + 1, value);
-    if (!after.ok() || !LockOfRegister(key).has_value() ||
-        after->date <= before.date + S3LockHistory::kWriteTimeMax)
-      return after;
-    return RepeatLateWrite(key, *after, value);
+    const uint64_t version = before.content.version + 1;
+    if (!LockOfRegister(key).has_value())
+      return Put(key, before, version, value);
+    const absl::StatusOr<CasRegister> lease =
+        DecodeCasRegister({value, version});
+    if (lease.ok() && lease->IsFree()) return Release(key, before, value);
+    if (lease.ok() && lease->token == version)
+      return Grant(key, before, *lease);
+    return Put(key, before, version, value);
   }
 
   // With the server's time, versions also rise across a deletion.
@@ -151,30 +170,70 @@ class S3Session final : public ObjectSession {
                value);
   }
 
-  // A late release would look like a copy. A late grant may have a used token:
-  // MinIO accepts any If-Match for an object that was deleted meanwhile.
-  absl::StatusOr<Object> RepeatLateWrite(const std::string& key,
-                                         const Object& late,
-                                         const std::string& value) {
-    const uint64_t version = late.content.version;
-    absl::StatusOr<CasRegister> lease = DecodeCasRegister({value, version});
-    if (lease.ok() && lease->IsFree())
-      return Put(key, late, version + 1, value).value_or(late);
-    if (!lease.ok() || lease->token != version) return late;  // No grant.
-    const auto now = probe_->StoreTime(http(), options_, late.date);
-    if (!now.ok()) return now.status();
-    lease->token = std::max(version + 1, S3LockHistory::VersionAbove(*now));
-    const absl::StatusOr<Object> raised =
-        Put(key, late, lease->token, EncodeCasRegister(*lease));
-    // The caller reads again, and finds its own lease with the new token.
-    return raised.ok() ? Conflict({}) : raised.status();
+  // A late release would look like a copy, so it is written again, with the
+  // time at which a write as slow would arrive. If that one is quick after all,
+  // its time is in the future and would hide a copy.
+  absl::StatusOr<Object> Release(const std::string& key, const Object& before,
+                                 const std::string& value) {
+    constexpr int kRepeatsMax = 3;
+    absl::StatusOr<Object> after =
+        Put(key, before, before.content.version + 1, value);
+    absl::Time sent = before.date;
+    absl::Duration expected;
+    for (int repeats = 0; after.ok() && repeats < kRepeatsMax; ++repeats) {
+      const absl::Duration took = after->date - sent;
+      if (after->date == absl::InfinitePast() ||
+          (took >= expected - absl::Seconds(1) &&  // Both are rounded.
+           took <= expected + S3LockHistory::kWriteTimeMax))
+        break;
+      expected =
+          std::clamp(took, absl::ZeroDuration(), options_.answer_timeout);
+      sent = after->date;
+      absl::StatusOr<Object> again =
+          Put(key, *after, after->content.version + 1, value, expected);
+      if (!again.ok()) break;
+      after = std::move(again);
+    }
+    return after;
   }
 
+  // Replaces a token that is not of the present: that of a takeover, of an
+  // earlier read or of a wrong Date. The caller then reads again, and finds its
+  // own lease with the new token.
+  absl::StatusOr<Object> Grant(const std::string& key, const Object& before,
+                               CasRegister lease) {
+    const uint64_t asked = lease.token;
+    auto now = probe_->StoreTime(http(), options_, before.date);
+    if (!now.ok()) return now.status();
+    if (S3LockHistory::IsStale(asked, *now)) {
+      lease.token = S3LockHistory::VersionAbove(*now);
+    } else if (before.undated_version != 0 && *now < before.date) {
+      lease.token = std::max(before.undated_version + 1,
+                             S3LockHistory::VersionAbove(*now));
+    }
+    absl::StatusOr<Object> after =
+        Put(key, before, lease.token, EncodeCasRegister(lease));
+    // A late grant may have a used token: MinIO accepts any If-Match for an
+    // object that was deleted meanwhile.
+    if (after.ok() &&
+        after->date > before.date + S3LockHistory::kWriteTimeMax) {
+      now = probe_->StoreTime(http(), options_, after->date);
+      if (!now.ok()) return now.status();
+      lease.token =
+          std::max(lease.token + 1, S3LockHistory::VersionAbove(*now));
+      after = Put(key, *after, lease.token, EncodeCasRegister(lease));
+    }
+    if (after.ok() && lease.token != asked) return Conflict({});
+    return after;
+  }
+
+  // `delay` is how long the write is expected to take.
   absl::StatusOr<Object> Put(const std::string& key, const Object& before,
-                             uint64_t version, const std::string& value) {
+                             uint64_t version, const std::string& value,
+                             absl::Duration delay = {}) {
     const std::string nonce =
         LockOfRegister(key).has_value()
-            ? S3LockHistory::NonceAt(before.date + probe_->DateLag())
+            ? S3LockHistory::NonceAt(before.date + probe_->DateLag() + delay)
             : UniqueId();
     const auto reply = PutIf(
         http(), options_, PathOf(key),

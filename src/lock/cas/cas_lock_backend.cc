@@ -56,6 +56,12 @@ constexpr absl::Duration kRemembersHolderFor = absl::Minutes(10);
 
 enum class Method { kAcquire, kRenew, kRelease, kBreak };
 
+// Whether `lease` may stand where another holder's record was.
+bool MayHideHolder(const CasRegister& lease) {
+  return lease.lease_id == internal::kDeletedLeaseId ||
+         (lease.beat & internal::kCopiedBeat) != 0;
+}
+
 }  // namespace
 
 // Every call is a read-modify-write of the register:
@@ -214,6 +220,8 @@ void CasLockBackend::Impl::OnRead(
     return Finish(call, std::nullopt);
   }
   const uint64_t version = content->version;
+  const bool hides_holder = MayHideHolder(*lease);
+  lease->beat &= ~internal::kCopiedBeat;
   if (call->method == Method::kBreak) {
     if (lease->IsFree() || lease->token != call->token || call->token == 0)
       return Finish(call, std::nullopt);
@@ -231,8 +239,7 @@ void CasLockBackend::Impl::OnRead(
   if (version == 0) return Finish(call, std::nullopt);
   // The ttl of a holder whose record was erased is unknown; the caller's is the
   // best guess.
-  if (acquires && lease->lease_id == internal::kDeletedLeaseId &&
-      !internal::IsMarkName(call->key.lock))
+  if (acquires && hides_holder && !internal::IsMarkName(call->key.lock))
     lease->ttl = std::max(lease->ttl, call->ttl);
   // Count from the reply: the holder may have written after the read was sent.
   const MonotonicTime now = executor_->Now();

@@ -291,6 +291,50 @@ TEST(KubernetesReplyTest, A429WithAShortRetryAfterIsRepeatedOnce) {
   EXPECT_TRUE(Says(client.Get("key").status(), Code::kUnavailable, {"429"}));
 }
 
+TEST(KubernetesReplyTest, ARenewalDoesNotWaitForALongRetryAfter) {
+  std::atomic<int> refusals{1};
+  const NonsenseServer server(
+      1,
+      [&](auto*, int, std::string_view) {
+        return refusals-- > 0 ? HttpAnswer(429, "", "Retry-After: 60\r\n")
+                              : HttpAnswer(200, Golden("lease"));
+      },
+      /*hangs_up=*/false);
+  const StoreClient client(
+      absl::StrCat("kubernetes+http://127.0.0.1:", server.port(), "/shop"));
+  const auto renew = [&](absl::Duration ttl) {
+    return Renew(client.locks(), {"Job 1", "lease-1", "pod"}, ttl);
+  };
+  EXPECT_TRUE(
+      Says(renew(absl::Hours(1)).status(), Code::kUnavailable, {"429"}));
+  EXPECT_TRUE(Says(renew(absl::Hours(1)).status(), Code::kUnavailable,
+                   {"Retry-After"}));
+  EXPECT_EQ(TokenOf(renew(absl::Seconds(15))), 42U);
+}
+
+// The Date is 12:00. The first dry run meets a renewal.
+TEST(KubernetesReplyTest, TheClockIsTheServersDespiteAWrongDate) {
+  for (const char* const stamp : {"11:00", "12:00", "13:00"}) {
+    std::atomic<int> conflicts{1};
+    const NonsenseServer server(
+        1,
+        [&](auto*, int, std::string_view said) {
+          if (!absl::StrContains(std::string(said), "?dryRun=All "))
+            return HttpAnswer(200, LeaseWrittenAt("10:00"));
+          return HttpAnswer(conflicts-- > 0 ? 409 : 200, LeaseWrittenAt(stamp));
+        },
+        /*hangs_up=*/false);
+    const StoreClient client(
+        absl::StrCat("kubernetes+http://127.0.0.1:", server.port(), "/shop"));
+    Awaiter<absl::StatusOr<absl::Time>> time;
+    client.locks()->ReadClock({"job", "", ""}, MonotonicTime::InfiniteFuture(),
+                              time.Done());
+    EXPECT_EQ(
+        absl::FormatTime("%H:%M", time.Wait().value(), absl::UTCTimeZone()),
+        stamp);
+  }
+}
+
 }  // namespace
 }  // namespace kubernetes_mock_test
 }  // namespace trivet

@@ -224,6 +224,53 @@ TEST_F(KubernetesTest, AnOldExportOfTheFreeLeaseFreesNothing) {
   EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 0U);
 }
 
+TEST_F(KubernetesTest, AnOldExportOfAHeldLeaseLastsForTheContendersTtl) {
+  const absl::Duration old_ttl = absl::Seconds(1);
+  StoreClient old(url);
+  ASSERT_GT(TokenOf(old.Take("job", old_ttl)), 0U);
+  nlohmann::json exported = nlohmann::json::parse(server.Call("GET", job).body);
+  exported["metadata"] = {{"annotations", exported["metadata"]["annotations"]}};
+  ASSERT_TRUE(old.Free("job").ok());
+  ASSERT_GT(TokenOf(StoreClient(url).Take("job")), 0U);
+  ASSERT_EQ(server.Call("PATCH", job, exported.dump()).status, 200);
+  StoreClient waiter(url);
+  EXPECT_EQ(TokenOf(waiter.Take("job")), 0U);
+  LetTimePass(old_ttl);
+  EXPECT_EQ(TokenOf(waiter.Take("job")), 0U);
+  Eventually([&] { return TokenOf(waiter.Take("job", old_ttl)) > 0; });
+}
+
+// As kubectl apply does, and then as kubectl replace does.
+TEST_F(KubernetesTest, APlaceholderDoesNotShortenALease) {
+  const absl::Duration second = absl::Seconds(1);
+  const auto expect_held = [&](const char* patch, absl::Duration ttl) {
+    ASSERT_EQ(server.Call("PATCH", job, patch).status, 200);
+    StoreClient waiter(url);
+    EXPECT_EQ(TokenOf(waiter.Take("job", ttl)), 0U);
+    LetTimePass(second);
+    EXPECT_EQ(TokenOf(waiter.Take("job", ttl)), 0U) << patch;
+  };
+  ASSERT_GT(TokenOf(StoreClient(url).Take("job")), 0U);
+  expect_held(R"({"spec":{"holderIdentity":"none","leaseDurationSeconds":1}})",
+              second);
+  expect_held(R"({"metadata":{"annotations":null},"spec":{"renewTime":null}})",
+              second);
+}
+
+TEST_F(KubernetesTest, AJobOutlivesTheLossOfItsAnnotations) {
+  ExpectAJobOutlivesACleanUp(url, [&] {
+    const auto list = nlohmann::json::parse(server.Call("GET", leases).body);
+    int stripped = 0;
+    for (const nlohmann::json& lease : list["items"]) {
+      const std::string path =
+          leases + "/" + lease["metadata"].value("name", "");
+      const std::string patch = R"({"metadata":{"annotations":null}})";
+      stripped += server.Call("PATCH", path, patch).status == 200 ? 1 : 0;
+    }
+    return stripped;
+  });
+}
+
 TEST_F(KubernetesTest, AnotherClientIsNamedAndKeepsAResetLease) {
   ASSERT_EQ(server
                 .Call("POST", leases,

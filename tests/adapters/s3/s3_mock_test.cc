@@ -105,11 +105,15 @@ struct S3MockTest : ::testing::Test {
       if (absl::StrContains(request, "/_probe ")) {
         answer = is_get ? HttpAnswer(200, probe_body, kEtag + probe_headers)
                         : AnswerProbe(request);
+      } else if (slow_downs > 0 && is_get == slows_reads) {
+        --slow_downs;
+        answer = S3Failure(503, "SlowDown");
       } else if (is_get) {
         answer = to_get;
       } else {
         puts.push_back(request);
-        answer = conflicts-- > 0 ? S3Failure(409, "ConditionalRequestConflict")
+        if (on_put != nullptr) on_put();
+        answer = conflicts-- > 0 ? conflict
                                  : HttpAnswer(200, "", kEtag + put_headers);
         if (reads_writes)
           to_get = HttpAnswer(200, BodyOf(request), kEtag + put_headers);
@@ -148,6 +152,10 @@ struct S3MockTest : ::testing::Test {
   bool reads_writes = false;
   int requests = 0;
   int conflicts = 0;
+  std::string conflict = S3Failure(409, "ConditionalRequestConflict");
+  int slow_downs = 0;
+  bool slows_reads = false;
+  std::function<void()> on_put;
   std::vector<std::string> puts;
   NonsenseServer server{1,
                         [this](auto*, int, std::string_view said) {
@@ -384,8 +392,9 @@ TEST_F(S3MockTest, ADateThatIsAheadOfTheStoreEndsNoLease) {
   state.Update([&] {
     probe_headers = "Last-Modified: Sat, 26 Dec 2026 12:00:00 GMT\r\n";
     probe_accepts = AcceptsEveryOther("If-Match: \"e\"");
+    reads_writes = true;
   });
-  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), 6U);
+  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), kNoonVersion + 500'000);
 }
 
 TEST_F(S3MockTest, WritesAndReadsTheGoldenLock) {
@@ -419,6 +428,7 @@ TEST_F(S3MockTest, AFreeCopyIsHeldUntilItIsOld) {
     state.Update([&] {
       probe_headers = TimeHeader("Last-Modified", 0);
       to_get = LockObject(5, absl::StrCat("n@", kNoon + written), modified);
+      reads_writes = true;
     });
     return TokenOf(StoreClient(url).Take("job", absl::Seconds(30)));
   };
@@ -426,6 +436,50 @@ TEST_F(S3MockTest, AFreeCopyIsHeldUntilItIsOld) {
   EXPECT_EQ(take(-3, 0), 0U);
   EXPECT_EQ(take(-999, -90), 0U) << "the contender's ttl counts";
   EXPECT_GT(take(-999, -91), kNoonVersion - 91'000'000);
+}
+
+TEST_F(S3MockTest, AHeldCopyLastsForTheContendersTtl) {
+  const auto take = [&](int written, int modified) {
+    state.Update([&] {
+      probe_headers = TimeHeader("Last-Modified", 0);
+      to_get = LockObject(5, absl::StrCat("n@", kNoon + written), modified,
+                          {"old", "host", absl::Seconds(15), 5});
+      reads_writes = true;
+    });
+    return TokenOf(StoreClient(url).Take("job", absl::Seconds(90)));
+  };
+  EXPECT_GT(take(-150, -150), 0U) << "no copy";
+  EXPECT_GT(take(-999, -151), 0U);
+  EXPECT_EQ(take(-999, -150), 0U);
+
+  // If the copy is of the present holder's lease, that holder goes on.
+  EXPECT_EQ(TokenOf(Renew(StoreClient(url).locks(), {"job", "old", "host"},
+                          absl::Seconds(15))),
+            5U);
+  state.Update([&] {
+    EXPECT_TRUE(absl::EndsWith(
+        puts.back(),
+        internal::EncodeCasRegister({"old", "host", absl::Seconds(15), 5, 1})));
+  });
+}
+
+// Deleting the newer versions of an object brings back its Last-Modified too.
+TEST_F(S3MockTest, TokensRiseAfterARollback) {
+  const auto roll_back = [&](const internal::CasRegister& lease,
+                             int store_time) {
+    state.Update([&] {
+      probe_headers = TimeHeader("Last-Modified", store_time);
+      to_get = LockObject(5, absl::StrCat("n@", kNoon - 999), -999, lease);
+      reads_writes = true;
+    });
+  };
+  roll_back({}, 0);
+  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), kNoonVersion + 1);
+  state.Update([&] { EXPECT_EQ(puts.size(), 1U); });
+  roll_back({"dead", "host", absl::Seconds(15), 5}, 0);
+  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), kNoonVersion + 500'000);
+  roll_back({}, -300);  // The Date is ahead.
+  EXPECT_EQ(TokenOf(StoreClient(url).Take("job")), kNoonVersion - 299'500'000);
 }
 
 // These objects have no time inside, as those of release 0.7.
@@ -455,6 +509,59 @@ TEST_F(S3MockTest, ALateGrantGetsANewTokenAndALateReleaseANewTime) {
   state.Update([&] {
     EXPECT_TRUE(absl::StrContains(puts.back(), absl::StrCat("@", kNoon + 6)));
   });
+}
+
+// Each write takes 5 s.
+TEST_F(S3MockTest, ASlowReleaseIsNoCopy) {
+  int now = 0;
+  state.Update([&] {
+    to_get = LockObject(5, "n", 0, {"own", "host", absl::Minutes(2), 5});
+    reads_writes = true;
+    on_put = [&] {
+      now += 5;
+      put_headers = TimeHeader("Date", now) + TimeHeader("Last-Modified", now);
+    };
+  });
+  const StoreClient holder(url + "&answer_timeout=20s");
+  ASSERT_TRUE(Release(holder.locks(), {"job", "own", "host"}).ok());
+  EXPECT_FALSE(HolderOf(StoreClient(url).locks(), "job").value().has_value());
+  state.Update([&] { EXPECT_EQ(puts.size(), 2U); });
+}
+
+TEST_F(S3MockTest, TheClockIsTheStoresDespiteAWrongDate) {
+  for (const int store_time : {-3600, 0, 3600}) {
+    state.Update([&] {
+      probe_headers = TimeHeader("Last-Modified", store_time);
+      to_get = LockObject(5, "n", store_time);
+    });
+    const StoreClient client(url);
+    Awaiter<absl::StatusOr<absl::Time>> time;
+    client.locks()->ReadClock({"job", "", ""}, MonotonicTime::InfiniteFuture(),
+                              time.Done());
+    EXPECT_EQ(time.Wait().value(), absl::FromUnixSeconds(kNoon + store_time));
+  }
+}
+
+TEST_F(S3MockTest, ASlowDownIsRepeatedFourTimes) {
+  StoreClient client(url);
+  for (const bool of_reads : {false, true}) {
+    state.Update([&] {
+      slows_reads = of_reads;
+      slow_downs = 4;
+    });
+    EXPECT_EQ(client.Set("a", 0, "").status(), absl::OkStatus());
+  }
+  state.Update([&] { slow_downs = 5; });
+  EXPECT_TRUE(Says(client.Get("a").status(), Code::kUnavailable, {"SlowDown"}));
+
+  // The server may have applied the write that it answered with 503.
+  state.Update([&] {
+    slows_reads = false;
+    slow_downs = conflicts = 1;
+    conflict = HttpAnswer(412, "");
+  });
+  EXPECT_TRUE(
+      Says(client.Set("a", 0, "").status(), Code::kUnavailable, {"again"}));
 }
 
 TEST_F(S3MockTest, AWrongDateSetsNoVersionAndMakesNoCopy) {

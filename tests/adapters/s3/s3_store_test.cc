@@ -123,6 +123,12 @@ TEST_F(S3Test, AListSkipsAStrayObjectBelowAnUnusualPrefix) {
   EXPECT_EQ(held.Wait().value().size(), 1U);
 }
 
+TEST_F(S3Test, AWriteWithAKmsKeyIsSignedRightly) {
+  StoreClient client(url + "&server_side_encryption=aws:kms&kms_key_id=key1");
+  ASSERT_EQ(client.Set("key", 0, "value").status(), absl::OkStatus());
+  EXPECT_EQ(client.Get("key").value().value, "value");
+}
+
 TEST_F(S3Test, AnOldLeaseIsTakenAtTheFirstTry) {
   ExpectTakeOverAtTheFirstTry(url);
 }
