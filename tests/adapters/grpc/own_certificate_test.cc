@@ -62,7 +62,7 @@ TEST_F(OwnCertificateTest, RefusesUnfitFilesAndKeepsTheOldOnes) {
   files.Reissue("a", "DNS:a", "serverAuth,clientAuth");
   files.Expire("ca");
   ExpectRefused("has an issuer that expired");
-  ExpectRefused("That is the authority \"/CN=");
+  ExpectRefused("That is the authority \"/O=ca\"");
   std::filesystem::rename(files.File("b.key"), files.File("a.key"));
   ExpectRefused("the key matches");
 }
