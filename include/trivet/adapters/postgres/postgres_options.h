@@ -48,7 +48,7 @@ struct PostgresOptions {
   // Optional. Receives reconnects, fail-overs and skipped servers.
   ConnectionLog log = nullptr;
 
-  // For locks. Without `listen`, waiters poll and need no second connection.
+  // For locks. Without `listen`, waiters are woken over the one connection.
   // Without `create_lease_table`, requests fail with kNotFound if it is
   // missing.
   bool listen = true;
