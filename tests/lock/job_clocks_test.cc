@@ -59,8 +59,8 @@ class JobClocksTest : public ModesFixture {
   }
   // It has called just after this test's callers, with an interval.
   void ShowALaterCaller() {
-    const std::string note =
-        internal::EncodeNote(absl::ToUnixMillis(absl::Now()) + 1);
+    const std::string note = internal::EncodeNote(
+        absl::ToUnixMillis(absl::Now() + absl::Milliseconds(1)));
     memory_.Acquire({internal::MarkName("job", {}, 5), "id", note}, kHour, {},
                     [](const auto&) {});
   }

@@ -27,7 +27,6 @@
 #include "src/internal/random.h"
 #include "src/io/http_client.h"
 #include "src/io/poll_loop.h"
-#include "src/store/object_session.h"
 #include "trivet/adapters/s3/s3_options.h"
 
 namespace trivet {

@@ -15,6 +15,7 @@
 #include "tests/support/manual_executor.h"
 #include "trivet/adapters/quorum/quorum_lock_backend.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 
