@@ -5,12 +5,12 @@
 #include <atomic>
 #include <cerrno>
 #include <cstdint>
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
-#include <filesystem>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -296,7 +296,8 @@ TEST(FileVersionedStoreFolderTest, FailsOnceABackupHasReplacedItsFiles) {
   const auto store = FileVersionedStore::OpenOrCreate(dir.Sub("mark")).value();
   EXPECT_EQ(*Set(store.get(), "a", 0, "one"), 1U);
   std::filesystem::copy(dir.Sub("mark"), dir.Sub("backup"));
-  for (const auto& file : std::filesystem::directory_iterator(dir.Sub("backup")))
+  for (const auto& file :
+       std::filesystem::directory_iterator(dir.Sub("backup")))
     std::filesystem::rename(file, dir.Sub("mark") / file.path().filename());
   EXPECT_TRUE(absl::IsDataLoss(Set(store.get(), "a", 1, "two").status()));
 }
@@ -311,7 +312,8 @@ absl::Status OpenAfterUnpacking(const std::string& key, bool writes_later) {
   EXPECT_TRUE(!writes_later || Set(store.get(), key, 1, "2").ok());
   store = nullptr;
   std::filesystem::copy(dir.Sub("backup"), path,
-                        std::filesystem::copy_options::overwrite_existing | std::filesystem::copy_options::recursive);
+                        std::filesystem::copy_options::overwrite_existing |
+                            std::filesystem::copy_options::recursive);
   const absl::Status first = FileVersionedStore::Open(path).status();
   EXPECT_EQ(FileVersionedStore::Open(path).status(), first);
   return first;
