@@ -240,8 +240,7 @@ absl::StatusOr<size_t> MemberList::ChoosePool(
     const std::vector<std::string>& names, const char* kind) {
   constexpr size_t kShownMax = 20;
   has_chosen_pool_ = true;
-  if (names.empty())
-    return absl::InvalidArgumentError(absl::StrCat("the file has no ", kind));
+  if (names.empty()) return Reject(0, absl::StrCat("the file has no ", kind));
   const std::string wanted = pool();
   if (wanted.empty() && names.size() == 1) return 0;
   const auto count =
@@ -250,8 +249,8 @@ absl::StatusOr<size_t> MemberList::ChoosePool(
     return static_cast<size_t>(std::find(names.begin(), names.end(), wanted) -
                                names.begin());
   if (count > 1) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "the ", kind, " ", Brief(wanted), " is defined twice; keep only one"));
+    return Reject(0, absl::StrCat("the ", kind, " ", Brief(wanted),
+                                  " is defined twice; keep only one"));
   }
   std::string message =
       wanted.empty()
@@ -260,8 +259,7 @@ absl::StatusOr<size_t> MemberList::ChoosePool(
   message += "; choose one with --pool:";
   for (size_t i = 0; i < std::min(names.size(), kShownMax); ++i)
     absl::StrAppend(&message, i == 0 ? " " : ", ", Brief(names[i]));
-  return absl::InvalidArgumentError(message +
-                                    (names.size() > kShownMax ? ", ..." : ""));
+  return Reject(0, message + (names.size() > kShownMax ? ", ..." : ""));
 }
 
 absl::Status MemberList::CheckPoints(size_t offset) const {

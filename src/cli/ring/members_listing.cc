@@ -154,8 +154,7 @@ absl::Status AddInstances(const std::vector<Instance>& instances,
   size_t offset = 0;
   for (const Instance& instance : instances) {
     if (instance.address.empty())
-      return absl::InvalidArgumentError(
-          "an entry of the listing has no address");
+      return members->Reject(offset, "an entry of the listing has no address");
     if (const size_t at = text.find('"' + instance.address + '"', offset);
         at != text.npos)
       offset = at;
@@ -173,7 +172,7 @@ absl::Status AddInstances(const std::vector<Instance>& instances,
     if (!status.ok()) return status;
   }
   return added.empty()
-             ? absl::InvalidArgumentError("no instance of the service is ready")
+             ? members->Reject(0, "no instance of the service is ready")
              : absl::OkStatus();
 }
 
@@ -192,8 +191,8 @@ absl::Status ParseServiceListing(std::string_view text, MemberList* members) {
   const Document whole =
       Document::parse(text, nullptr, /*allow_exceptions=*/false);
   if (whole.is_discarded())
-    return absl::InvalidArgumentError(
-        "the listing is not valid JSON; it may be incomplete");
+    return members->Reject(
+        0, "the listing is not valid JSON; it may be incomplete");
   Services services;
   if (whole.is_array()) {
     for (const Document& entry : whole) AddConsulEntry(entry, &services);
@@ -203,7 +202,8 @@ absl::Status ParseServiceListing(std::string_view text, MemberList* members) {
       AddKubernetesObject(item, &services);
   }
   if (services.empty()) {
-    return absl::InvalidArgumentError(
+    return members->Reject(
+        0,
         "the listing has no addresses; pass the output of `kubectl get "
         "endpointslices -o json`, "
         "or of Consul's /v1/health/service/NAME");
