@@ -421,7 +421,9 @@ DecodedPayload DecodePayload(std::string_view payload,
   decoded.messages.reserve(
       std::min<size_t>(payload.size() / kUsualFrameSize, 256));
   ByteReader frames(payload);
-  std::optional<TxnMessage> detail;  // From the previous frame.
+  // From the previous frame. g++ 14 warns falsely of a std::optional here.
+  TxnMessage detail;
+  bool has_detail = false;
   while (frames.remaining() > 0) {
     const std::string_view version_and_type = frames.Raw(2);
     const uint32_t size = frames.U32();
@@ -437,13 +439,12 @@ DecodedPayload DecodePayload(std::string_view payload,
     TxnMessage& message = decoded.messages.emplace_back();
     const bool ok = version == kVersion && ReadMessage(type, &reader, &message);
     if (ok && !IsDetail(type)) {
-      if (detail.has_value() && AddDetail(&*detail, &message))
-        --decoded.dropped;
-      detail.reset();
+      if (has_detail && AddDetail(&detail, &message)) --decoded.dropped;
+      has_detail = false;
       continue;
     }
     ++decoded.dropped;  // For a detail: unless its message follows.
-    detail.reset();
+    has_detail = ok;
     if (ok) detail = std::move(message);
     decoded.messages.pop_back();
   }
