@@ -106,6 +106,8 @@ void PostgresServer::Start() {
         Program("postgres"), "-D", Data(), "-c", "listen_addresses=127.0.0.1",
         "-c", "port=" + std::to_string(port_), "-c",
         "unix_socket_directories=" + folder_.path(),
+        // A killed server would leave a megabyte in /dev/shm.
+        "-c", "dynamic_shared_memory_type=mmap",
         // No test takes the power from the machine.
         "-c", "fsync=off"};
     for (const std::string& setting : settings_) {
