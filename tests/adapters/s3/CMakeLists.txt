@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 set(deps trivet::testkit trivet::backends trivet_test_servers)
-trivet_test(NAME s3_mock_test SOURCES s3_mock_test.cc DEPS ${deps})
+trivet_test(NAME s3_mock_test DEPS ${deps}
+            SOURCES s3_mock_test.cc s3_credentials_test.cc s3_time_test.cc)
 trivet_test(NAME s3_conformance_test SOURCES s3_conformance_test.cc DEPS ${deps}
             LABELS servers TOGETHER S3LockBackend_* S3VersionedStore_*)
 foreach(subject nemesis store)
