@@ -153,13 +153,17 @@ absl::StatusOr<absl::Duration> ObjectSession::CheckedAge(const std::string& key,
       PollLoop::Now() < trusts_date_until_)
     return SureAge(object.content);
   absl::StatusOr<absl::Duration> lead = MeasureDateLead(key, object);
-  if (absl::IsUnavailable(lead.status())) return lead;
+  // The object has changed, so its age starts again.
+  if (absl::IsAborted(lead.status())) return absl::Nanoseconds(1);
+  // The read has just worked, so these may pass.
+  if (absl::IsUnauthenticated(lead.status()) || absl::IsNotFound(lead.status()))
+    return absl::UnavailableError(lead.status().message());
   if (absl::IsPermissionDenied(lead.status())) {
     // An account that may only read cannot check, and must then not write.
     if (const auto known = known_.find(key); known != known_.end())
       known->second.date_refusal = lead.status();
   } else if (!lead.ok()) {
-    return absl::Nanoseconds(1);
+    return lead;
   } else if (*lead > std::max(clock_skew_, kDateError)) {
     http_.target()->has_wrong_date = true;
   } else {
