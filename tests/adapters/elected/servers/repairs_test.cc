@@ -41,6 +41,16 @@ TEST_P(ServiceLossTest, TheToolReadsAndAcceptsTheGoldenFinding) {
   EXPECT_EQ(InEast("SELECT commits || ' ' || (SELECT count(*) FROM "
                    "trivet_marker) FROM trivet_tally"),
             "11 2");
+
+  constexpr char kDate[] =
+      "SELECT committed FROM trivet_marker WHERE sequence = 2";
+  const std::string written = InEast(kDate);
+  ASSERT_EQ(InEast("DELETE FROM trivet_marker WHERE sequence = 2;" +
+                   GoldenSql(kind + "_accepted_loss_v1.sql")),
+            "");
+  EXPECT_EQ(InEast(kDate), written);
+  EXPECT_THAT(TxnTool({{Sources().back()}, "bank#1/3.2"}),
+              ContainsRegex("east +lost, and accepted"));
 }
 
 TEST_P(ServiceLossTest, AParticipantIsRenamed) {
