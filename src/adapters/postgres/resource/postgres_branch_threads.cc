@@ -3,6 +3,8 @@
 #include "src/adapters/postgres/resource/postgres_branch_threads.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <deque>
 #include <optional>
 #include <utility>
 
@@ -36,8 +38,7 @@ PostgresBranchThreads::~PostgresBranchThreads() {
     const PlainLock lock(&mu_);
     stopping_ = true;
   }
-  preparing_.wake.notify_all();
-  finishing_.wake.notify_all();
+  for (Worker& worker : workers_) worker.wake.notify_one();
   threads_.clear();
 }
 
@@ -45,8 +46,9 @@ absl::Status PostgresBranchThreads::Start() {
   absl::Status status = PostgresFencedConnection(&server_).CreateTables();
   if (status.ok()) status = watch_.Start();
   for (int i = 0; i <= 2 * options_.connections && status.ok(); ++i) {
-    Queue* const queue = i < options_.connections ? &preparing_ : &finishing_;
-    status = threads_.emplace_back().Start([this, queue] { Serve(queue); });
+    Worker* const worker = &workers_.emplace_back();
+    worker->runs_branches = i < options_.connections;
+    status = threads_.emplace_back().Start([this, worker] { Serve(worker); });
   }
   return status;
 }
@@ -54,10 +56,11 @@ absl::Status PostgresBranchThreads::Start() {
 void PostgresBranchThreads::Post(Kind kind, Call call) {
   {
     const PlainLock lock(&mu_);
-    Queue& queue = kind == kBranch ? preparing_ : finishing_;
-    queue.jobs.push_back({kind, ++arrivals_, std::move(call), term_});
+    (kind == kBranch ? preparing_ : finishing_)
+        .push_back({kind, ++arrivals_, std::move(call), term_});
     if (kind == kCommit) commits_.insert(arrivals_);
-    if (kind != kBranch || MayBeginBranch()) return queue.wake.notify_one();
+    Dispatch();
+    if (kind != kBranch || preparing_.empty()) return;
   }
   watch_.NoteQueue();
 }
@@ -75,52 +78,72 @@ absl::Status PostgresBranchThreads::SetTerm(absl::StatusOr<PostgresTerm> term) {
   return absl::OkStatus();
 }
 
-void PostgresBranchThreads::Serve(Queue* queue) {
+void PostgresBranchThreads::Serve(Worker* worker) {
   PostgresResourceStatements statements(&server_, &work_, &options_, &watch_);
-  while (std::optional<Job> job = Take(queue)) {
+  while (std::optional<Job> job = AwaitJob(worker))
     job->call(statements, job->term);
-    Finish(*job);
+}
+
+std::optional<PostgresBranchThreads::Job> PostgresBranchThreads::AwaitJob(
+    Worker* worker) {
+  const PlainLock lock(&mu_);
+  if (worker->job.has_value()) Finish(*worker->job);
+  worker->job.reset();
+  idle_.push_back(worker);
+  Dispatch();
+  while (!stopping_ && !worker->job.has_value()) lock.Wait(&worker->wake);
+  if (stopping_) return std::nullopt;
+  Job& job = *worker->job;
+  return Job{job.kind, job.arrival, std::move(job.call), std::move(job.term)};
+}
+
+// The thread that was busy last comes first. Its server process is still in the
+// processor's cache, and a thread that is never needed opens no connection.
+void PostgresBranchThreads::Dispatch() {
+  for (size_t i = idle_.size(); i-- > 0;) {
+    if (finishing_.empty() && !MayBeginBranch()) return;
+    Worker* const worker = idle_[i];
+    std::deque<Job>* const queue = QueueFor(*worker);
+    if (queue == nullptr) continue;
+    worker->job = std::move(queue->front());
+    queue->pop_front();
+    if (queue == &preparing_) ++running_;
+    idle_.erase(idle_.begin() + static_cast<ptrdiff_t>(i));
+    worker->wake.notify_one();
   }
 }
 
-bool PostgresBranchThreads::MayBeginBranch() const {
-  return !preparing_.jobs.empty() && running_ < width_ &&
-         (commits_.empty() ||
-          *commits_.begin() > preparing_.jobs.front().arrival);
+std::deque<PostgresBranchThreads::Job>* PostgresBranchThreads::QueueFor(
+    const Worker& worker) {
+  if (worker.runs_branches && MayBeginBranch()) return &preparing_;
+  if (finishing_.empty()) return nullptr;
+  if (!worker.runs_branches) return &finishing_;
+  // Such a commit delays only branches that must wait for it anyway.
+  const Job& next = finishing_.front();
+  const bool is_first =
+      preparing_.empty() || next.arrival < preparing_.front().arrival;
+  return next.kind == kCommit && is_first ? &finishing_ : nullptr;
 }
 
-std::optional<PostgresBranchThreads::Job> PostgresBranchThreads::Take(
-    Queue* queue) {
-  const PlainLock lock(&mu_);
-  const bool is_branch = queue == &preparing_;
-  while (!stopping_ && (is_branch ? !MayBeginBranch() : queue->jobs.empty()))
-    lock.Wait(&queue->wake);
-  if (stopping_) return std::nullopt;
-  Job job = std::move(queue->jobs.front());
-  queue->jobs.pop_front();
-  if (is_branch) ++running_;
-  if (is_branch && MayBeginBranch()) queue->wake.notify_one();
-  return job;
+bool PostgresBranchThreads::MayBeginBranch() const {
+  return !preparing_.empty() && running_ < width_ &&
+         (commits_.empty() || *commits_.begin() > preparing_.front().arrival);
 }
 
 void PostgresBranchThreads::Finish(const Job& job) {
   // On a hot row, the next deadlock then costs about a tenth of the time.
   constexpr int kBranchesPerDoubling = 256;
-  const PlainLock lock(&mu_);
-  if (job.kind == kCommit) {
-    commits_.erase(job.arrival);
-    if (MayBeginBranch()) preparing_.wake.notify_one();
-  } else if (job.kind == kBranch) {  // This thread takes the next one.
-    --running_;
-    if (++since_deadlock_ < kBranchesPerDoubling) return;
-    since_deadlock_ = 0;
-    width_ = std::min(2 * width_, options_.connections);
-  }
+  if (job.kind == kCommit) commits_.erase(job.arrival);
+  if (job.kind != kBranch) return;
+  --running_;
+  if (++since_deadlock_ < kBranchesPerDoubling) return;
+  since_deadlock_ = 0;
+  width_ = std::min(2 * width_, options_.connections);
 }
 
 bool PostgresBranchThreads::HasQueue() {
   const PlainLock lock(&mu_);
-  return !preparing_.jobs.empty() && running_ >= width_;
+  return !preparing_.empty() && running_ >= width_;
 }
 
 void PostgresBranchThreads::Narrow() {

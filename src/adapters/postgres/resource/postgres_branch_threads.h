@@ -18,6 +18,7 @@
 #include <deque>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
@@ -68,14 +69,19 @@ class PostgresBranchThreads {
     Call call;
     PostgresTerm term;
   };
-  struct Queue {
-    std::deque<Job> jobs;  // Guarded by mu_.
+  struct Worker {
+    bool runs_branches = false;
+    std::optional<Job> job;  // Guarded by mu_. It stays until it is finished.
     std::condition_variable wake;
   };
 
-  void Serve(Queue* queue);
-  std::optional<Job> Take(Queue* queue);
-  void Finish(const Job& job);
+  void Serve(Worker* worker);
+  std::optional<Job> AwaitJob(Worker* worker);
+  void Dispatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Returns null if there is no job for this worker.
+  std::deque<Job>* QueueFor(const Worker& worker)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Finish(const Job& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool MayBeginBranch() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool HasQueue();
   void Narrow();
@@ -93,8 +99,10 @@ class PostgresBranchThreads {
   int running_ ABSL_GUARDED_BY(mu_) = 0;             // Branches.
   int width_ ABSL_GUARDED_BY(mu_);                   // The limit of that.
   int since_deadlock_ ABSL_GUARDED_BY(mu_) = 0;
-  Queue preparing_;
-  Queue finishing_;
+  std::deque<Job> preparing_ ABSL_GUARDED_BY(mu_);
+  std::deque<Job> finishing_ ABSL_GUARDED_BY(mu_);
+  std::vector<Worker*> idle_ ABSL_GUARDED_BY(mu_);
+  std::deque<Worker> workers_;
   PostgresRowWatch watch_;
   std::deque<BackgroundThread> threads_;
 };

@@ -111,6 +111,7 @@ void PostgresRowWatch::Begin(int pid, const PostgresTerm& term, const TxnId& id,
   const MonotonicTime look_at =
       now + (waiters_.count(key) > 0 ? kFirstLookOfRepeat : kFirstLook);
   running_.insert_or_assign(pid, Running{id, key, now, look_at});
+  stays_until_ = now + kFirstLook;
   WakeAt(look_at);
 }
 
@@ -184,14 +185,15 @@ bool PostgresRowWatch::AwaitDue(Branches* due, PostgresTerm* term) {
   const PlainLock lock(&mu_);
   while (!stopping_) {
     const MonotonicTime now = PollLoop::Now();
-    wakes_at_ = MonotonicTime::InfiniteFuture();
+    wakes_at_ =
+        now < stays_until_ ? stays_until_ : MonotonicTime::InfiniteFuture();
     for (const auto& [pid, branch] : running_) {
       const MonotonicTime at = std::max(branch.look_at, failed_until_);
       if (at <= now) due->emplace(pid, branch.id);
       wakes_at_ = std::min(wakes_at_, at);
     }
     if (!due->empty()) break;
-    if (running_.empty()) {
+    if (wakes_at_ == MonotonicTime::InfiniteFuture()) {
       lock.Wait(&wake_);
     } else {
       lock.Wait(&wake_, absl::ToChronoNanoseconds(wakes_at_ - now));

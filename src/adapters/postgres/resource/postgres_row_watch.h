@@ -116,6 +116,10 @@ class PostgresRowWatch {
   std::condition_variable cancelled_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   MonotonicTime wakes_at_ ABSL_GUARDED_BY(mu_);
+  // Until then the thread keeps a timer, so that each of a series of short
+  // branches need not wake it.
+  MonotonicTime stays_until_ ABSL_GUARDED_BY(mu_) =
+      MonotonicTime::InfinitePast();
   MonotonicTime failed_until_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
   absl::Status failure_ ABSL_GUARDED_BY(mu_);  // The latest.
