@@ -94,7 +94,9 @@ class MysqlBranch final : public DatabaseBranch {
     if (state_ == State::kPrepared) return;
     RollBack().IgnoreError();  // Commit has asked for it, if it was called.
     // If this fails, the connection is broken or keeps the shorter time-outs.
-    if (has_limits_) query_.Run(kRestoreWaits);
+    if (has_limits_)
+      query_.Run(absl::StrCat(kRestoreWaits,
+                              has_autocommit_ ? "" : ", autocommit = 0"));
   }
 
   absl::Status Begin() {
@@ -123,7 +125,8 @@ class MysqlBranch final : public DatabaseBranch {
                             MysqlBytes(id.ToString()), ", ", kMysqlNow));
     if (!receipt_.ok()) return;
     query_.Send(Xa("XA END"));
-    SendStep(Xa("XA PREPARE"));
+    query_.Send(Xa("XA PREPARE"));
+    query_.Send("SET " + SetAutocommitIfWritable());
   }
 
   absl::StatusOr<std::string> AwaitPrepare() override {
@@ -262,42 +265,39 @@ class MysqlBranch final : public DatabaseBranch {
 
   // MySQL accepts XA COMMIT on a primary that was just made read-only, and its
   // successor may never get that. So a step counts only if the server is still
-  // writable after it.
-  void SendStep(const std::string& sql) {
-    query_.Send(sql);
-    query_.Send(absl::StrCat("SELECT ", kMysqlIsWritable, " LIMIT 1"));
+  // writable after it. Otherwise this assignment fails.
+  std::string SetAutocommitIfWritable() const {
+    return absl::StrCat("autocommit = IF(", kMysqlIsWritable, ", ",
+                        has_autocommit_ ? 1 : 0, ", 2)");
   }
   MysqlReply AwaitStep() {
     MysqlReply step = query_.Await();
-    MysqlReply after = query_.Await();
     if (step.is_lost) own_.NoteLostWrite();
+    for (; confirmations_ > 0; --confirmations_) {
+      MysqlReply confirmed = query_.Await();
+      if (step.status.ok()) step = std::move(confirmed);
+    }
+    MysqlReply after = query_.Await();
     if (!step.status.ok()) return step;
-    if (!after.status.ok() || after.Number(0) == 1) return after;
+    if (after.error != ER_WRONG_VALUE_FOR_VAR) return after;
     return {absl::UnavailableError("the server has become read-only"),
             ER_OPTION_PREVENTS_STATEMENT};
   }
 
   // `update` is the rest of an UPDATE that confirms the commit, or empty.
   void SendCommit(const std::string& sql, const std::string& update) {
-    SendStep(sql);
-    const bool lends_autocommit = !update.empty() && !has_autocommit_;
+    query_.Send(sql);
     const auto confirm = [this](const std::string& statement) {
       query_.Send(statement);
       ++confirmations_;
     };
-    if (lends_autocommit) confirm("SET autocommit = 1");
+    if (!update.empty() && !has_autocommit_) confirm("SET autocommit = 1");
     if (!update.empty()) confirm(absl::Substitute(kConfirm, tables_ + update));
-    query_.Send(absl::StrCat(kRestoreWaits,
-                             lends_autocommit ? ", autocommit = 0" : ""));
-    has_limits_ = false;
+    query_.Send(absl::StrCat(kRestoreWaits, ", ", SetAutocommitIfWritable()));
   }
   MysqlReply AwaitCommit() {
     MysqlReply step = AwaitStep();
-    for (; confirmations_ > 0; --confirmations_) {
-      MysqlReply confirmed = query_.Await();
-      if (step.status.ok()) step = std::move(confirmed);
-    }
-    query_.Await();
+    has_limits_ = !step.status.ok();
     return step;
   }
 
