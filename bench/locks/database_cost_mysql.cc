@@ -4,16 +4,21 @@
 
 #include <mysql.h>
 
-#include <deque>
+#include <atomic>
+#include <cstdio>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "bench/locks/client_threads.h"
 #include "bench/locks/contest.h"
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/servers/mysql_server.h"
+#include "tests/servers/tcp_proxy.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 
@@ -21,27 +26,48 @@ namespace trivet {
 namespace bench {
 namespace {
 
-struct MysqlClient {
-  // Runs `sql` on both servers in parallel.
-  void OnBoth(const std::string& sql) const {
-    for (MYSQL* const at : {east, west}) {
-      if (mysql_send_query(at, sql.data(), sql.size()) != 0)
-        Fail(absl::UnavailableError(mysql_error(at)));
-    }
-    for (MYSQL* const at : {east, west}) {
-      if (mysql_read_query_result(at) != 0)
-        Fail(absl::UnavailableError(mysql_error(at)));
-    }
+constexpr int kClients = 16;
+
+void RunOn(const std::vector<MYSQL*>& connections, const std::string& sql) {
+  for (MYSQL* const at : connections) {
+    if (mysql_send_query(at, sql.data(), sql.size()) != 0)
+      Fail(absl::UnavailableError(mysql_error(at)));
   }
+  for (MYSQL* const at : connections) {
+    if (mysql_read_query_result(at) != 0)
+      Fail(absl::UnavailableError(mysql_error(at)));
+  }
+}
+
+struct MysqlClient {
   void OnEach(const std::string& sql) const {
-    for (MYSQL* const at : {east, west}) {
-      if (mysql_query(at, sql.c_str()) != 0)
-        Fail(absl::UnavailableError(mysql_error(at)));
-    }
+    for (MYSQL* const at : {east, west}) RunOn({at}, sql);
   }
   void Update() const {
     OnEach(
         absl::StrCat("UPDATE account SET money = money + 1 WHERE id = ", id));
+  }
+
+  // It cannot recover from a crash.
+  void WithoutDecision() const {
+    const std::string xid = absl::StrCat(" '", id, "'");
+    OnEach("XA START" + xid);
+    Update();
+    for (const char* const step : {"XA END", "XA PREPARE", "XA COMMIT"})
+      RunOn({east, west}, step + xid);
+  }
+
+  // The fewest durable steps that can recover: east commits the decision.
+  void WithDecision(int number) const {
+    const std::string xid = absl::StrCat(" '", id, "'");
+    RunOn({east}, "BEGIN");
+    RunOn({west}, "XA START" + xid);
+    Update();
+    for (const char* const step : {"XA END", "XA PREPARE"})
+      RunOn({west}, step + xid);
+    RunOn({east}, absl::StrCat("INSERT INTO decision VALUES (", number, ")"));
+    RunOn({east}, "COMMIT");
+    RunOn({west}, "XA COMMIT" + xid);
   }
 
   int id;
@@ -49,41 +75,87 @@ struct MysqlClient {
   MYSQL* west;
 };
 
+// The three sides, on servers at these ports.
+class MysqlSides {
+ public:
+  MysqlSides(const MysqlServer& east, int east_port, const MysqlServer& west,
+             int west_port)
+      : east_(MysqlDatabase::Open(OptionsFor(east)).value()),
+        west_(MysqlDatabase::Open(OptionsFor(west)).value()) {
+    for (int id = 0; id < kClients; ++id)
+      clients_.push_back({id, Connect(east_port), Connect(west_port)});
+  }
+
+  const Contest::Side bare = Threads(
+      &clients_, [](const MysqlClient& client) { client.WithoutDecision(); });
+  const Contest::Side deciding =
+      Threads(&clients_, [](const MysqlClient& client) {
+        static std::atomic<int> decisions{0};
+        client.WithDecision(++decisions);
+      });
+  const Contest::Side ours =
+      Threads(&clients_, [this](const MysqlClient& client) {
+        DatabaseTransaction txn(&all_);
+        absl::Status status = east_->Begin(client.east, &txn);
+        status.Update(west_->Begin(client.west, &txn));
+        if (!status.ok()) Fail(status);
+        client.Update();
+        status = txn.CommitOrError();
+        if (!status.ok()) Fail(status);
+      });
+
+ private:
+  MYSQL* Connect(int port) {
+    MYSQL* const mysql =
+        connections_.emplace_back(mysql_init(nullptr), &mysql_close).get();
+    if (mysql_real_connect(mysql, "127.0.0.1", "app", "secret", "shop",
+                           static_cast<unsigned>(port), nullptr, 0) == nullptr)
+      Fail(absl::UnavailableError(mysql_error(mysql)));
+    return mysql;
+  }
+
+  std::vector<std::unique_ptr<MYSQL, void (*)(MYSQL*)>> connections_;
+  std::vector<MysqlClient> clients_;
+  const std::unique_ptr<MysqlDatabase> east_;
+  const std::unique_ptr<MysqlDatabase> west_;
+  Databases all_{{east_.get(), west_.get()}};
+};
+
 void CompareOn(MysqlServer::Product product, const char* name) {
   const MysqlServer east(product, WithBinaryLog());
   const MysqlServer west(product, WithBinaryLog());
-  std::deque<MysqlSession> sessions;
-  std::vector<MysqlClient> clients;
-  for (int id = 0; id < 16; ++id) {
-    const MysqlClient client = {id, sessions.emplace_back(east, "app").get(),
-                                sessions.emplace_back(west, "app").get()};
-    if (id == 0)
-      client.OnBoth("CREATE TABLE account (id INT PRIMARY KEY, money INT)");
-    client.OnBoth(absl::StrCat("INSERT INTO account VALUES (", id, ", 0)"));
-    clients.push_back(client);
+  for (const MysqlServer* const server : {&east, &west}) {
+    const MysqlSession session(*server);
+    session.Must(
+        "CREATE TABLE account (id INT PRIMARY KEY, money INT);"
+        "CREATE TABLE decision (txn INT PRIMARY KEY)");
+    for (int id = 0; id < kClients; ++id)
+      session.Must(absl::StrCat("INSERT INTO account VALUES (", id, ", 0)"));
   }
-  const auto east_db = MysqlDatabase::Open(OptionsFor(east)).value();
-  const auto west_db = MysqlDatabase::Open(OptionsFor(west)).value();
-  Databases all({east_db.get(), west_db.get()});
+  const MysqlSides near(east, east.port(), west, west.port());
+  std::vector<Contest> contests;
+  for (const auto& [clients, times] : {std::pair(1, 100), {kClients, 320}}) {
+    contests.push_back(
+        {name, "hand-written XA", near.ours, near.bare, clients, times});
+    contests.push_back(
+        {name, "with a decision", near.ours, near.deciding, clients, times});
+  }
+  Hold(contests);
 
-  const Contest::Side bare = Threads(&clients, [](const MysqlClient& client) {
-    const std::string xid = absl::StrCat(" '", client.id, "'");
-    client.OnEach("XA START" + xid);
-    client.Update();
-    for (const char* const step : {"XA END", "XA PREPARE", "XA COMMIT"})
-      client.OnBoth(step + xid);
-  });
-  const Contest::Side ours = Threads(&clients, [&](const MysqlClient& client) {
-    DatabaseTransaction txn(&all);
-    absl::Status status = east_db->Begin(client.east, &txn);
-    status.Update(west_db->Begin(client.west, &txn));
-    if (!status.ok()) Fail(status);
-    client.Update();
-    status = txn.CommitOrError();
-    if (!status.ok()) Fail(status);
-  });
-  bench::Hold({{name, "hand-written XA", ours, bare, 1, 100},
-               {name, "hand-written XA", ours, bare, 16, 320}});
+  // The round trips in a row show in the time that a delay of each adds.
+  constexpr absl::Duration kAdded = absl::Milliseconds(40);
+  constexpr int kTimes = 5;
+  TcpProxy to_east(east.port(), absl::ToChronoMicroseconds(kAdded / 2));
+  TcpProxy to_west(west.port(), absl::ToChronoMicroseconds(kAdded / 2));
+  const MysqlSides far(east, to_east.port(), west, to_west.port());
+  const auto round_trips = [&](const Contest::Side MysqlSides::*side) {
+    return absl::FDivDuration((far.*side)(1, kTimes) - (near.*side)(1, kTimes),
+                              kAdded * kTimes);
+  };
+  std::printf(
+      "\nRound trips: %.1f by hand, %.1f with a decision, %.1f by trivet.\n\n",
+      round_trips(&MysqlSides::bare), round_trips(&MysqlSides::deciding),
+      round_trips(&MysqlSides::ours));
 }
 
 }  // namespace
