@@ -82,7 +82,8 @@ if(TRIVET_SERVERS AND TARGET trivet_databases AND TARGET trivet_postgres)
 endif()
 if(TRIVET_SERVERS AND TARGET trivet_database_mutants AND TARGET trivet_kubernetes
    AND TARGET trivet_mysql AND TARGET trivet_s3)
-  trivet_planted_library(trivet_store_mutants backends http_store kubernetes mysql s3)
+  trivet_planted_library(trivet_store_mutants backends databases http_store kubernetes
+                         mysql postgres s3 sqlite)
   target_compile_definitions(
     trivet_store_mutants PRIVATE $<TARGET_PROPERTY:trivet_backends,COMPILE_DEFINITIONS>)
   target_compile_options(trivet_store_mutants PRIVATE -O0)

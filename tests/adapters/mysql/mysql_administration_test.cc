@@ -81,6 +81,9 @@ TEST_P(MysqlAdministrationTest, ACopyThatTakesOverTheAddressIsAnotherServer) {
   point_to(mysql);
   Bank on_the_copy(moved, options);
   Bank recovery(moved, options);
+  // With its own address, it learns nothing from the others in this process.
+  options.endpoints = {folder.Sub("./link")};
+  const auto idle = MysqlDatabase::Open(options).value();
   for (const MysqlRole role : {MysqlRole::kBranch, MysqlRole::kCommitPoint})
     EXPECT_THAT(on_the_copy.Move(role).value().reason,
                 HasSubstr("another server"));
@@ -100,6 +103,10 @@ TEST_P(MysqlAdministrationTest, ACopyThatTakesOverTheAddressIsAnotherServer) {
   EXPECT_EQ(on_the_copy.Move(MysqlRole::kCommitPoint).value().decision,
             Decision::kCommit);
   moved.ExpectMoved(2);
+  // An id of release 0.7 has no generation that would show the old server.
+  EXPECT_TRUE(idle->Settle(TxnId::Parse("process/0.1").value()).ok());
+  EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_decision WHERE txn LIKE 'proc%'"),
+            "0");
 }
 
 TEST_P(MysqlAdministrationTest, TheOldPrimaryDoesNotComeBack) {

@@ -168,6 +168,17 @@ TEST_P(MysqlStoreTest, FollowsAPlannedFailOverEvenAsAnAdministrator) {
   EXPECT_EQ(Root("SELECT owner FROM trivet_lease"), "host");
 }
 
+// The server would accept the write, and the connection is in use already.
+TEST_P(MysqlStoreTest, AnAdministratorWritesNothingOnAReadOnlyServer) {
+  StoreClient client(
+      absl::StrCat("mysql://root@127.0.0.1:", server.port(), "/shop"));
+  const uint64_t version = client.Set("key", 0, "old").value();
+  EXPECT_EQ(Root("SET GLOBAL read_only = 1"), "");
+  EXPECT_TRUE(Says(client.Set("key", version, "new").status(),
+                   Code::kUnavailable, {"read-only"}));
+  EXPECT_EQ(Root("SELECT value FROM trivet_register"), "old");
+}
+
 TEST_P(MysqlStoreTest, AMistakeEndsTheWaitAndNamesTheWayOut) {
   const auto with = [&](const std::string& from, const std::string& to) {
     return ErrorOfWait(absl::StrReplaceAll(url, {{from, to}}));

@@ -234,9 +234,11 @@ TEST_F(ShardUpgradeTest, OldAndNewNodesShareACluster) {
   Proceed();
   Restart("a", false);
   Proceed();
-  const auto notes = router.Diagnose(kFuture).get().value().notes;
-  ASSERT_EQ(notes.size(), 2U);
-  EXPECT_EQ(notes[0].node + notes[0].kind, "bno_status");
+  const auto report = router.Diagnose(kFuture).get().value();
+  Words notes;
+  for (const auto& note : report.notes)
+    notes.push_back(note.node + " " + note.kind);
+  EXPECT_EQ(notes, (Words{"a one_copy", "b no_status", "c no_status"}));
   Wipe("a");
   Restart("b", false);
   Proceed();
