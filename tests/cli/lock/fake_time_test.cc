@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <csignal>
+#include <cstdlib>
 #include <memory>
 #include <string>
 #include <utility>
@@ -14,6 +15,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/io/boot_clock.h"
 #include "tests/cli/lock/lock_run_fixture.h"
 
 namespace trivet {
@@ -107,6 +109,26 @@ TEST_P(FakeTimeTest, OnlyTheLatestWaiterRunsAfterAHungRun) {
   hung->Send(SIGTERM);
   EXPECT_EQ(latest->Status(), 0);
   EXPECT_EQ(latest->said(), "ran\n");
+}
+
+// Another process could take this one's note of how long it has watched a
+// lease.
+TEST(FakeBootClockDeathTest, AShiftedClockHasNoName) {
+  if (!internal::IsBootClockShifted()) {
+    EXPECT_NE(internal::GlobalNameOfBootClock(), "");
+  }
+  // This style starts the program again, with the variables.
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  // NOLINTBEGIN(concurrency-mt-unsafe): the test has one thread.
+  setenv("LD_PRELOAD", TRIVET_LIBFAKETIME, 1);
+  setenv("FAKETIME", "+1d", 1);
+  setenv("FAKETIME_DONT_FAKE_MONOTONIC", "0", 1);
+  EXPECT_EXIT(std::exit(internal::GlobalNameOfBootClock().empty() ? 0 : 1),
+              ::testing::ExitedWithCode(0), "");
+  for (const char* const name :
+       {"LD_PRELOAD", "FAKETIME", "FAKETIME_DONT_FAKE_MONOTONIC"})
+    unsetenv(name);
+  // NOLINTEND(concurrency-mt-unsafe)
 }
 
 }  // namespace

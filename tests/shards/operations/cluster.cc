@@ -40,13 +40,16 @@ class Renaming final : public VersionedStore {
  public:
   using Rename = std::function<std::string(const std::string&)>;
 
-  Renaming(VersionedStore* store, Rename rename)
-      : store_(*store), rename_(std::move(rename)) {}
+  Renaming(VersionedStore* store, Rename rename,
+           const absl::Status* write_error = nullptr)
+      : store_(*store), rename_(std::move(rename)), write_error_(write_error) {}
   void Get(std::string key, Done<VersionedValue> done) override {
     store_.Get(rename_(key), std::move(done));
   }
   void CompareAndSet(std::string key, uint64_t expected, std::string value,
                      Done<uint64_t> done) override {
+    if (write_error_ != nullptr && !write_error_->ok())
+      return std::move(done)(*write_error_);
     store_.CompareAndSet(rename_(key), expected, std::move(value),
                          std::move(done));
   }
@@ -54,6 +57,7 @@ class Renaming final : public VersionedStore {
  private:
   VersionedStore& store_;
   const Rename rename_;
+  const absl::Status* const write_error_;
 };
 
 }  // namespace
@@ -89,7 +93,8 @@ class Process final : public ShardHost {
                }),
         lock_store_(
             host->versioned_store(),
-            [url = machine_.url](const std::string& key) { return url + key; }),
+            [url = machine_.url](const std::string& key) { return url + key; },
+            &machine_.lease_error),
         locks_(host->executor(), &lock_store_) {
     ShardOptions options = test->options;
     if (machine_.has_local && !machine_.is_old)

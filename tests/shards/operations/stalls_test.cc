@@ -80,6 +80,16 @@ TEST_F(ShardStallTest, AFullDiskShowsInItsPeersErrors) {
   Await([&] { return Readable(1) == kKeys; });
 }
 
+TEST_F(ShardStallTest, ARefusedLeaseIsShownWithItsCause) {
+  Begin("abc", 2);
+  machines['a'].lease_error = absl::PermissionDeniedError("no UPDATE");
+  ExpectNote("a not_joined: has lost its lease");
+  ExpectNote("no UPDATE");
+  ExpectHealth('a', "no UPDATE");
+  machines['a'].lease_error = absl::OkStatus();
+  ExpectAllCopies("abc", 1);
+}
+
 TEST_F(ShardStallTest, ANodeInACrashLoopLosesItsCopies) {
   options.give_up_after = absl::Seconds(30);
   Begin("abcd", 2);
