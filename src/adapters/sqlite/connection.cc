@@ -289,6 +289,11 @@ absl::Status SqliteConnection::Begin(bool durable) {
   return status;
 }
 
+absl::Status SqliteConnection::BeginWithoutLock() {
+  error_ = absl::OkStatus();
+  return Execute("BEGIN");
+}
+
 absl::Status SqliteConnection::Commit() { return Execute("COMMIT"); }
 
 void SqliteConnection::Rollback() {

@@ -110,6 +110,7 @@ class TRIVET_EXPORT SqliteConnection {
   // Begins a write transaction. If `durable`, Commit waits for the disk.
   // kDataLoss: the file was moved, replaced or deleted.
   absl::Status Begin(bool durable);
+  absl::Status BeginWithoutLock();  // A write then fails if another is writing.
   absl::Status Commit();
   void Rollback();
 

@@ -67,8 +67,17 @@ absl::StatusOr<std::shared_ptr<SqliteWorker>> SqliteWorker::Open(
       [self = worker.get()](int times) { return self->HandleBusy(times); });
   if (!database.ok()) return database.status();
   worker->database_ = *std::move(database);
-  absl::Status started = worker->Transact(
-      /*durable=*/true, [&] { return prepare(worker->database_.get()); });
+  bool has_begun = false;
+  absl::Status started = worker->Transact(/*durable=*/true, [&] {
+    has_begun = true;
+    return prepare(worker->database_.get());
+  });
+  // Another process is writing. If the tables exist, `prepare` only reads.
+  if (!has_begun && absl::IsUnavailable(started)) {
+    started = worker->database_->BeginWithoutLock();
+    if (started.ok()) started = prepare(worker->database_.get());
+    if (started.ok()) started = worker->database_->Commit();
+  }
   if (started.ok() && setting != nullptr)
     started = worker->database_->Execute(setting);
   if (started.ok()) {

@@ -200,6 +200,7 @@ TEST_F(SqliteLockBackendTest, WhoeverWritesForTooLongIsNotWaitedFor) {
   auto backend = OpenOn(machine_, path_, "boot 1", options);
   Connection other(path_);
   ASSERT_EQ(other.Run("BEGIN IMMEDIATE"), SQLITE_OK);
+  backend = OpenOn(machine_, path_, "boot 1", options);  // It needs no write.
   const Granted busy = Acquire(backend.get(), a_, kTtl);
   EXPECT_TRUE(absl::IsUnavailable(busy.status()));
   EXPECT_THAT(std::string(busy.status().message()),
