@@ -16,10 +16,13 @@
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/internal/plain_mutex.h"
 #include "src/io/http_client.h"
 #include "src/store/lanes.h"
+#include "src/store/merged_reads.h"
 #include "src/store/object_session.h"
 #include "trivet/config.h"
 #include "trivet/host/versioned_store.h"
@@ -43,19 +46,33 @@ class LeaseRegisters final : public VersionedStore {
   }
 
   void Get(std::string key, Done<VersionedValue> done) override {
-    Add(
-        key, [key](ObjectSession& session) { return session.Get(key); },
-        std::move(done));
+    auto read = [key](ObjectSession& session) { return session.Get(key); };
+    if (const auto timeout = RenewalOf(key))
+      return AddUrgent(key, *timeout, std::move(read), std::move(done));
+    reads_.Add(lanes_, key, std::move(read), std::move(done));
   }
 
   void CompareAndSet(std::string key, uint64_t expected_version,
                      std::string value, Done<uint64_t> done) override {
-    Add(
-        key,
-        [key, expected_version,
-         value = std::move(value)](ObjectSession& session) {
-          return session.CompareAndSet(key, expected_version, value);
-        },
+    const std::optional<absl::Duration> timeout = RenewalOf(key);
+    auto write = [key, expected_version, is_urgent = timeout.has_value(),
+                  value = std::move(value)](
+                     ObjectSession& session) -> absl::StatusOr<uint64_t> {
+      // Another caller has won. This one reads again, together with the rest.
+      if (!is_urgent && session.HasSeenLater(key, expected_version))
+        return absl::AbortedError("the object has another version");
+      return session.CompareAndSet(key, expected_version, value);
+    };
+    reads_.OnWrite(key);
+    if (timeout.has_value())
+      return AddUrgent(key, *timeout, std::move(write), std::move(done));
+    lanes_.Add(key, std::move(write), std::move(done));
+  }
+
+  void ReadClock(const std::string& key, Done<absl::Time> done) {
+    clock_reads_.Add(
+        lanes_, key,
+        [key](ObjectSession& session) { return session.ReadClock(key); },
         std::move(done));
   }
 
@@ -68,13 +85,11 @@ class LeaseRegisters final : public VersionedStore {
   }
 
   template <typename Call, typename Callback>
-  void Add(const std::string& key, Call call, Callback done) {
-    const std::optional<absl::Duration> timeout = RenewalOf(key);
-    if (!timeout.has_value())
-      return lanes_.Add(key, std::move(call), std::move(done));
+  void AddUrgent(const std::string& key, absl::Duration limit, Call call,
+                 Callback done) {
     lanes_.AddUrgent(
         key,
-        [call = std::move(call), limit = *timeout](ObjectSession& session) {
+        [call = std::move(call), limit](ObjectSession& session) {
           const HttpClient::Urgency urgency(&session.http(), limit);
           return call(session);
         },
@@ -83,6 +98,8 @@ class LeaseRegisters final : public VersionedStore {
 
   PlainMutex mu_;
   std::multimap<std::string, absl::Duration> renewals_ ABSL_GUARDED_BY(mu_);
+  MergedReads<VersionedValue> reads_;
+  MergedReads<absl::Time> clock_reads_;
   const std::shared_ptr<Lanes<ObjectSession>> owner_;
   Lanes<ObjectSession>& lanes_ = *owner_;  // For callbacks at its end.
 };

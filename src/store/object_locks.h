@@ -130,11 +130,8 @@ class ObjectLocks final : public Backend {
 
   void ReadClock(const LeaseKey& key, MonotonicTime,
                  LockBackend::Done<absl::Time> done) override {
-    const std::string name = CasRegisterKey(key.lock);
-    lanes_.Add(
-        name,
-        [name](ObjectSession& session) { return session.ReadClock(name); },
-        std::move(done));
+    if (lanes_.IsForked()) return std::move(done)(lanes_.CheckNotForked());
+    registers_.ReadClock(CasRegisterKey(key.lock), std::move(done));
   }
 
  private:

@@ -66,6 +66,13 @@ class ObjectSession {
                                          uint64_t expected_version,
                                          const std::string& value);
 
+  // Whether the last read or write of `key` has shown a version above this one.
+  bool HasSeenLater(const std::string& key, uint64_t version) const {
+    const auto known = known_.find(key);
+    return known != known_.end() &&
+           known->second.latest.content.version > version;
+  }
+
   // As in LockBackend.
   absl::StatusOr<std::vector<HeldLease>> ListHeld(const std::string& prefix);
   absl::StatusOr<absl::Time> ReadClock(const std::string& key);

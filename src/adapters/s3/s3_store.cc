@@ -34,6 +34,7 @@
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/io/http_client.h"
+#include "src/io/poll_loop.h"
 #include "src/lock/cas/cas_register.h"
 #include "src/store/object_locks.h"
 #include "src/store/object_session.h"
@@ -41,6 +42,7 @@
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/adapters/s3/s3_versioned_store.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -144,8 +146,14 @@ class S3Session final : public ObjectSession {
 
   absl::StatusOr<Object> Write(const std::string& key, const Object& before,
                                const std::string& value) override {
+    const MonotonicTime began = PollLoop::Now();
     if (absl::Status fit = probe_->Check(http(), options_); !fit.ok())
       return fit;
+    // With the time of `before`, this write would look like a copy. The caller
+    // reads again.
+    if (LockOfRegister(key).has_value() &&
+        PollLoop::Now() - began > absl::Seconds(1))
+      return Conflict({});
     if (before.content.version == 0) return Create(key, before, value);
     const uint64_t version = before.content.version + 1;
     if (!LockOfRegister(key).has_value())

@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/adapters/s3/s3_settings.h"
@@ -22,6 +23,7 @@
 #include "tests/support/lease_calls.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/adapters/s3/s3_versioned_store.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
@@ -82,6 +84,36 @@ TEST_F(S3MockTest, ASlowServerBuildsNoBacklog) {
   Awaiter<absl::StatusOr<VersionedValue>> answers[5];
   for (auto& answer : answers) store->Get("key", answer.Done());
   EXPECT_TRUE(absl::IsUnavailable(answers[4].Wait().status()));
+}
+
+TEST_F(S3MockTest, TheCallersOfOneLockShareTheirReads) {
+  constexpr int kCallers = 20;
+  state.Update([&] { reads_writes = true; });
+  StoreClient client(url);
+  ASSERT_GT(TokenOf(client.Take("job")), 0U);
+  ASSERT_EQ(client.Free("job"), absl::OkStatus());
+  int replies = 0;
+  int grants = 0;
+  const auto count = [&](const auto& grant) {
+    state.Update([&] {
+      ++replies;
+      grants += grant.value().has_value() ? 1 : 0;
+    });
+  };
+  // This callback keeps the lock's thread busy until all have called.
+  client.locks()->Inspect(
+      {"job", "", ""}, MonotonicTime::InfiniteFuture(), [&](const auto&) {
+        state.Update([&] { requests = 0; });
+        for (int i = 0; i < kCallers; ++i)
+          client.locks()->Acquire({"job", absl::StrCat(i), "host"},
+                                  absl::Minutes(5),
+                                  MonotonicTime::InfiniteFuture(), count);
+      });
+  state.WaitFor([&] { return replies == kCallers; });
+  state.Update([&] {
+    EXPECT_EQ(grants, 1);
+    EXPECT_EQ(requests, 3);  // A read, the grant, and the losers' second read.
+  });
 }
 
 TEST_F(S3MockTest, TheProbeFindsEachFaultBeforeTheFirstWrite) {

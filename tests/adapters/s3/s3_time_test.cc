@@ -6,6 +6,7 @@
 #include <fstream>
 #include <regex>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -19,6 +20,7 @@
 #include "tests/servers/store_at_url.h"
 #include "tests/support/http_answer.h"
 #include "tests/support/lease_calls.h"
+#include "tests/support/real_time.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
@@ -161,6 +163,23 @@ TEST_F(S3MockTest, ALateGrantGetsANewTokenAndALateReleaseANewTime) {
 }
 
 // Each write takes 5 s.
+TEST_F(S3MockTest, AWriteAfterASlowProbeHasThePresentTime) {
+  state.Update([&] {
+    reads_writes = true;
+    probe_accepts = [this, accepts = probe_accepts,
+                     is_first = true](const std::string& request) mutable {
+      if (std::exchange(is_first, false)) LetTimePass(absl::Milliseconds(1100));
+      to_get = HttpAnswer(404, "<Error><Code>NoSuchKey</Code></Error>",
+                          TimeHeader("Date", 4));
+      return accepts(request);
+    };
+  });
+  ASSERT_GT(TokenOf(StoreClient(url + "&answer_timeout=20s").Take("job")), 0U);
+  state.Update([&] {
+    EXPECT_TRUE(absl::StrContains(puts.at(0), absl::StrCat("@", kNoon + 4)));
+  });
+}
+
 TEST_F(S3MockTest, ASlowReleaseIsNoCopy) {
   int now = 0;
   state.Update([&] {
