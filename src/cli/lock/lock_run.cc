@@ -299,7 +299,10 @@ int RunUnderLock(const LockRun& run) {
   const auto open = [&run](const LockClientOptions& options,
                            Reporter* reporter) -> absl::StatusOr<OpenedClient> {
     NoteDefaultStore(run, reporter);
-    auto opened = OpenLocks(run.store, options, reporter);
+    // Without a limit, a mistyped address would wait for ever.
+    const bool waits_for_server =
+        run.wait > absl::ZeroDuration() && run.wait != absl::InfiniteDuration();
+    auto opened = OpenLocks(run.store, options, waits_for_server, reporter);
     if (!opened.ok()) return opened.status();
     const std::shared_ptr<Locks> locks = *std::move(opened);
     return OpenedClient{locks->executor(), locks->backend(), locks->client(),

@@ -114,15 +114,15 @@ namespace {
 // Adds an option to a URL of one of `schemes`, unless the user has set it.
 std::string WithOption(std::string url,
                        std::initializer_list<const char*> schemes,
-                       const std::string& option) {
+                       const std::string& option, const char* value = "false") {
   const bool applies =
       std::any_of(schemes.begin(), schemes.end(), [&](const char* scheme) {
         return absl::StartsWithIgnoreCase(url, scheme);
       });
   const bool is_plain = absl::StripAsciiWhitespace(url).size() == url.size();
   if (applies && is_plain && !absl::StrContains(url, option + "="))
-    absl::StrAppend(&url, absl::StrContains(url, '?') ? "&" : "?", option,
-                    "=false");
+    absl::StrAppend(&url, absl::StrContains(url, '?') ? "&" : "?", option, "=",
+                    value);
   return url;
 }
 
@@ -185,9 +185,12 @@ absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
 
 absl::StatusOr<std::unique_ptr<Locks>> OpenLocks(
     const StoreChoice& choice, const LockClientOptions& client,
-    Reporter* reporter) {
+    bool waits_for_server, Reporter* reporter) {
   return OpenChosen<Locks>(
-      choice, reporter, [&client](const std::string& url, ConnectionLog log) {
+      choice, reporter, [&](std::string url, ConnectionLog log) {
+        if (waits_for_server)
+          url = WithOption(url, {"mysql", "mariadb:", "kubernetes", "s3:"},
+                           "wait_for_server", "true");
         LocksOptions options;
         options.client = client;
         options.log = std::move(log);

@@ -46,10 +46,10 @@ absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
     const StoreChoice& choice, Executor* executor, Reporter* reporter);
 
 // The same with a client, whose ttl the store must support. It creates what is
-// missing.
+// missing. With `waits_for_server`, every store retries a closed port.
 absl::StatusOr<std::unique_ptr<Locks>> OpenLocks(
     const StoreChoice& choice, const LockClientOptions& client,
-    Reporter* reporter);
+    bool waits_for_server, Reporter* reporter);
 
 }  // namespace cli
 TRIVET_NAMESPACE_END

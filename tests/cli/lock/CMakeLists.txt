@@ -5,6 +5,7 @@ trivet_test(NAME cli_lock_run_test
             DEPS trivet_cli_lock trivet::thread absl::strings)
 target_compile_definitions(cli_lock_run_test
                            PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>"
+                                   $<$<TARGET_EXISTS:trivet_mysql>:TRIVET_CLI_MYSQL>
                                    $<$<TARGET_EXISTS:trivet_redis>:TRIVET_CLI_REDIS>)
 add_dependencies(cli_lock_run_test trivet_cli)
 

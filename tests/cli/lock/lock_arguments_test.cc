@@ -11,6 +11,7 @@
 #include "gtest/gtest.h"
 #include "tests/cli/lock/lock_run_fixture.h"
 #include "tests/support/nonsense_server.h"
+#include "tests/support/process.h"
 
 namespace trivet {
 namespace lock_arguments_test {
@@ -84,6 +85,18 @@ TEST_F(LockArgumentsTest, VerboseShowsConnectionEvents) {
   const std::string url = "redis+unix://" + folder_.Sub("no-socket");
   EXPECT_THAT(Lock({"run", "-v", "-n", "--backend", url, "job", "true"}, 69),
               HasSubstr("cannot use the socket"));
+}
+#endif
+
+#ifdef TRIVET_CLI_MYSQL
+TEST_F(LockArgumentsTest, AWaitWithALimitOutlastsAServerThatIsDown) {
+  const std::string url =
+      "mysql://app@/shop?socket=" + folder_.Sub("no-socket");
+  EXPECT_THAT(Lock({"run", "--backend", url, "job", "true"}, 69),
+              HasSubstr("wait_for_server"));
+  Process run({TRIVET_TOOL, "lock", "run", "--ttl", "1s", "--wait", "1h",
+               "--backend", url, "job", "true"});
+  run.AwaitSaying("; still waiting");
 }
 #endif
 
