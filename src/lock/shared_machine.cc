@@ -59,6 +59,8 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
       // Between two holders the door has none, and that may be seen again.
       looks_at_no_holder_ =
           token == FencingToken() ? looks_at_no_holder_ + 1 : 0;
+      has_door_moved_ =
+          token == FencingToken() || door_token_.value_or(token) != token;
       const bool is_same = std::exchange(door_token_, token) == token;
       if (is_same && (looks_at_no_holder_ == 0 || looks_at_no_holder_ > 3))
         has_door_stalled_ = true;
@@ -130,7 +132,7 @@ void SharedMachine::Knock(Stage stage) {
   read_at_ = MonotonicTime::InfiniteFuture();
   held_.reset();
   door_token_.reset();
-  has_door_stalled_ = false;
+  has_door_stalled_ = has_door_moved_ = false;
   // Callers that start together must not refuse each other. The first look is
   // so early that a door that stands still is seen at the time-out.
   const MonotonicTime patient_until =
@@ -152,7 +154,13 @@ void SharedMachine::AwaitDoor() {
     Drop(door_);
     Knock(Stage::kLine);
   } else if (door.IsWaiting()) {
-    if (!IsDoorMoving()) GiveUp(wait_status());
+    IsDoorMoving() ? KnockOften() : GiveUp(wait_status());
+  } else if (has_door_moved_ && absl::IsDeadlineExceeded(door.why) &&
+             held_.count() < Bit(slots())) {
+    GiveUp(absl::DeadlineExceededError(
+        "more callers arrive than the lock can admit, which is one in about "
+        "four round trips to the store; allow more time, or hold the lock for "
+        "longer and take it less often"));
   } else if (stage_ == Stage::kGate) {
     door.IsHeld() ? OnGateTaken() : GiveUp(door.why);
   } else if (door.IsHeld() || IsPermanent(door.why)) {
@@ -161,6 +169,17 @@ void SharedMachine::AwaitDoor() {
     GiveUp(has_line() && absl::IsDeadlineExceeded(door.why) ? SlotsAreHeld()
                                                             : door.why);
   }
+}
+
+// Without a queue, each newcomer would pass a caller that has backed off.
+void SharedMachine::KnockOften() {
+  if (is_store_fair_ || !has_door_moved_ ||
+      Of(door_).machine.state() != LeaseState::kWaiting)
+    return;
+  if (now() < knock_at_) return WakeAt(knock_at_);
+  knock_at_ = now() + options().retry_min *
+                          (1 + static_cast<double>(Random() % 100) / 100);
+  Hint(door_);
 }
 
 // A line that moves only as permits return does not count.

@@ -73,6 +73,7 @@ class SharedMachine : public LeaseGroup {
   void Advance();
   void Knock(Stage stage);
   void AwaitDoor();
+  void KnockOften();
   bool IsDoorMoving();
   void OnGateTaken();
   void OnGateEnded();
@@ -119,6 +120,8 @@ class SharedMachine : public LeaseGroup {
   std::optional<FencingToken> door_token_;  // At the previous look.
   int looks_at_no_holder_ = 0;              // In a row.
   bool has_door_stalled_ = false;
+  bool has_door_moved_ = false;  // Or it had no holder, at the last look.
+  MonotonicTime knock_at_;
 };
 
 }  // namespace internal

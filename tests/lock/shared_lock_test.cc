@@ -14,13 +14,16 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/lock/shared_names.h"
 #include "tests/lock/support/fate.h"
 #include "tests/lock/support/modes_fixture.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lease_set.h"
+#include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 #include "trivet/lock/lock_observer.h"
 
@@ -385,6 +388,33 @@ TEST_F(SharedLockTest, ABurstOfReadersWithAShortTimeoutAllGetIn) {
   while (flaky_.held() > 0) flaky_.DeliverHeld();
   for (const Locked& each : readers)
     EXPECT_EQ(Await(each).status(), absl::OkStatus());
+}
+
+TEST_F(SharedLockTest, NewcomersDoNotKeepPassingAWaiterWhoseTimeIsUp) {
+  flaky_.traits.fair = flaky_.hints = false;
+  const auto client = MakeClient();
+  int newcomers = 0;
+  // Each has the line for 900 ms, and it is then free for `gap`.
+  const auto wait_among_newcomers = [&](absl::Duration gap) {
+    Locked waiter;
+    while (waiter == nullptr || !waiter->has_value()) {
+      const LeaseKey other = {internal::LineName(kLock, 4),
+                              absl::StrCat(++newcomers), "other"};
+      memory_.Acquire(other, absl::Seconds(15), {}, [](const auto&) {});
+      if (waiter == nullptr) waiter = Share(4, absl::Seconds(5), client.get());
+      executor_.AdvanceBy(absl::Milliseconds(900));
+      // The store behind has a queue, from which this takes the waiter.
+      for (const auto& call : std::exchange(flaky_.calls, {}))
+        memory_.Release(call.key, {}, [](const auto&) {});
+      memory_.Release(other, {}, [](const auto&) {});
+      if (gap > absl::ZeroDuration()) executor_.AdvanceBy(gap);
+    }
+    return Await(waiter).status();
+  };
+  for (int i = 0; i < 20; ++i)
+    EXPECT_EQ(wait_among_newcomers(absl::Milliseconds(100)), absl::OkStatus());
+  EXPECT_THAT(wait_among_newcomers(absl::ZeroDuration()).message(),
+              HasSubstr("more callers arrive than the lock can admit"));
 }
 
 TEST_F(SharedLockTest, AReaderBehindAWriterGivesUpAtItsTimeout) {
