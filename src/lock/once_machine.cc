@@ -152,7 +152,10 @@ void OnceMachine::FollowLock() {
   }
   const Part& lock = Of(lock_);
   if (lock.IsHeld()) {
-    if (!std::exchange(had_lock_, true)) StartReading(options().ttl);
+    // Giving up may use up the period, so a busy store gets the caller's time.
+    const absl::Duration limit =
+        std::clamp(give_up_at() - now(), options().ttl, 10 * options().ttl);
+    if (!std::exchange(had_lock_, true)) StartReading(limit);
   } else if (had_lock_) {  // O2
     Conclude(Unrecorded("the lease ended before the run was recorded"));
   } else if (lock.IsWaiting()) {
@@ -237,9 +240,12 @@ void OnceMachine::OnRead() {
   own_ = marks_[newest_].value_or(OnceMark());  // O1
   if (!is_marking_done_) {
     period_ = PeriodOf(job_.is_interval ? TimeNow(job_.at) : job_.at);
-    if (period_ < own_.first_known && !job_.is_explicit &&
-        !std::exchange(reads_clock_, true))
+    const bool needs_clock =
+        period_ < own_.first_known ||
+        (had_lock_ && own_.ranges.size() >= OnceMark::kRangesMin);
+    if (needs_clock && !own_.Has(period_) && !std::exchange(reads_clock_, true))
       return Enter(Phase::kRead);
+    OutwaitTheWinner();
     if (absl::Status why = WhyNotToRun(); !why.ok())
       return Conclude(std::move(why));
     if (!had_lock_) {
@@ -247,15 +253,29 @@ void OnceMachine::OnRead() {
       return Enter(Phase::kIdle);
     }
     run_ = {TimeNow(job_.called_at), JobRun::kStarted, key().owner};
+    // Without the store's clock, either of the last two hosts may be right.
+    present_ = {PeriodOf(run_.start),
+                PeriodOf(JobRun::In(own_.lease_id).value_or(run_).start)};
   }
   const bool has_newest = own_.generation > 0;
   if (has_newest) places_.erase(places_.begin());  // O3
   const bool may_be_short =
       has_newest && is_store_fair_ && own_.lease_id != unrenewable_;
   BuildMark();
-  own_.Shorten();  // A longer result or host name takes room too.
+  own_.Shorten(present_);
   if (may_be_short) return Enter(Phase::kProtect);  // O5
   TryNextPlace();
+}
+
+// Of the callers that start together, one takes the lock and the others should
+// find its mark. On a distant store, it takes a few times as long to write that
+// as they took to read.
+void OnceMachine::OutwaitTheWinner() {
+  if (!patient_until_.has_value())
+    patient_until_ = began_ + std::min(5 * (now() - began_), options().ttl);
+  if (timed_out_.ok() || now() >= *patient_until_) return;
+  timed_out_ = absl::OkStatus();
+  lock_ = StartPart(key().lock, key().owner, *patient_until_);
 }
 
 absl::Status OnceMachine::WhyNotToRun() {
@@ -266,10 +286,9 @@ absl::Status OnceMachine::WhyNotToRun() {
     // A start far in the future is from a clock that was wrong.
     const absl::Time start = absl::FromUnixMillis(own_.ranges.begin()->first);
     const absl::Duration since = absl::FromUnixMillis(period_) - start;
-    // A run that was going on at the call may have outlasted the interval.
+    // A run that has overlapped this call may have outlasted the interval.
     const absl::Duration at_the_call = since - (now() - began_);
-    if (absl::AbsDuration(since) < job_.length ||
-        absl::AbsDuration(at_the_call) < job_.length)
+    if (since > -job_.length && at_the_call < job_.length)
       return Skipped(
           absl::StrCat(job_.until_success ? "a successful run" : "a run",
                        " started at ", UtcText(start), ", less than ",
@@ -277,10 +296,11 @@ absl::Status OnceMachine::WhyNotToRun() {
   } else if (own_.Has(period_)) {
     return Skipped("the period from " + start_of(period_) + " is done");
   }
-  const bool is_late =
-      job_.is_explicit || (store_time_.has_value() &&
-                           PeriodOf(TimeNow(job_.at)) >= own_.first_known);
-  if (period_ < own_.first_known && is_late) {
+  // A clock that was ahead has filled the mark, which never drops the present.
+  const int64_t present = PeriodOf(TimeNow(job_.called_at));
+  const bool is_spared = present < own_.first_known && period_ >= present - 1 &&
+                         period_ <= present + 1;
+  if (period_ < own_.first_known && !is_spared) {
     return absl::OutOfRangeError(absl::StrCat(
         "nothing was run: the job's record begins at ",
         start_of(own_.first_known),
@@ -358,7 +378,7 @@ void OnceMachine::BuildMark() {
   own_.lease_id = LeaseIdOf(NewPartId()) + run_.AsSuffix();  // O4
   if (job_.until_success && run_.result != JobRun::kSucceeded) return;
   if (job_.is_interval) own_.ranges.clear();
-  if (!own_.Has(period_)) own_.Add(period_, !job_.is_explicit);
+  if (!own_.Has(period_)) own_.Add(period_);
 }
 
 void OnceMachine::TryNextPlace() {

@@ -97,6 +97,7 @@ class OnceMachine : public LeaseGroup {
   absl::Status Unrecorded(const std::string& why) const;
   void OnPhaseDone();
   void OnRead();
+  void OutwaitTheWinner();
   absl::Status WhyNotToRun();
   bool IsOvertaken();
   absl::Status Overtaken() const;
@@ -122,6 +123,7 @@ class OnceMachine : public LeaseGroup {
   PartId lock_ = kWhole;
   bool had_lock_ = false;
   absl::Status timed_out_;  // Once the wait has ended; one more read follows.
+  std::optional<MonotonicTime> patient_until_;  // From the first read on.
   MonotonicTime read_at_ = MonotonicTime::InfinitePast();  // While it waits.
   uint32_t reads_ = 0;
 
@@ -135,7 +137,8 @@ class OnceMachine : public LeaseGroup {
   PartId note_ = kWhole;  // Its own.
 
   JobRun run_;
-  int64_t period_ = 0;  // That the run uses up.
+  int64_t period_ = 0;            // That the run uses up.
+  std::vector<int64_t> present_;  // The periods that the mark must not drop.
   bool is_marking_done_ = false;
   bool has_marked_done_ = false;
   OnceMark own_;

@@ -159,22 +159,22 @@ bool OnceMark::Has(int64_t period) const {
   return later != ranges.begin() && period <= std::prev(later)->second;
 }
 
-void OnceMark::Add(int64_t period, bool is_present) {
-  first_known = std::min(first_known, period);
+void OnceMark::Add(int64_t period) {
   const auto next = ranges.extract(period + 1);
   const int64_t last = next.empty() ? period : next.mapped();
   const int64_t first =
       Has(period - 1) ? std::prev(ranges.upper_bound(period))->first : period;
   ranges[first] = last;
-  while (is_present && ranges.begin()->first == first && IsTooLong())
-    ranges.erase(std::next(ranges.begin()));
-  Shorten();
 }
 
-void OnceMark::Shorten() {
-  while (IsTooLong()) {
-    first_known = ranges.begin()->second + 1;
-    ranges.erase(ranges.begin());
+void OnceMark::Shorten(const std::vector<int64_t>& present) {
+  for (auto range = ranges.begin(); range != ranges.end() && IsTooLong();) {
+    const bool is_spared =
+        std::any_of(present.begin(), present.end(), [&](int64_t period) {
+          return range->first <= period + 1 && range->second >= period - 1;
+        });
+    if (!is_spared) first_known = std::max(first_known, range->second + 1);
+    range = is_spared ? std::next(range) : ranges.erase(range);
   }
 }
 

@@ -26,6 +26,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -87,13 +88,12 @@ struct TRIVET_EXPORT OnceMark {
 
   bool Has(int64_t period) const;
 
-  // Also calls Shorten. If `is_present` and the first range has `period`, it
-  // drops the next ones instead, which a clock that was ahead has left.
   // REQUIRES: !Has(period).
-  void Add(int64_t period, bool is_present = false);
+  void Add(int64_t period);
 
-  // Until the mark fits, drops the first range and raises `first_known`.
-  void Shorten();
+  // Until the mark fits, drops the first range and raises `first_known` above
+  // it. It spares the periods `present` and their neighbors.
+  void Shorten(const std::vector<int64_t>& present = {});
   bool IsTooLong() const;
 
   // Two marks have one generation if a former holder's write arrived late.
@@ -105,7 +105,7 @@ struct TRIVET_EXPORT OnceMark {
   uint64_t generation = 0;  // One more than that of its predecessor.
   uint64_t token = 0;       // Of the job's lock, as its writer held it.
   std::string lease_id;     // With it, any process can release the mark.
-  int64_t first_known = 0;  // The job may have run in any earlier period.
+  int64_t first_known = 0;  // It may have run in any earlier one. Never falls.
   std::map<int64_t, int64_t> ranges;  // The last period by the first.
 };
 

@@ -136,6 +136,35 @@ TEST_F(JobClocksTest, AClockThatWasAheadStopsNoOtherHost) {
   }
 }
 
+TEST_F(JobClocksTest, AClockThatIsAheadMakesNoPresentPeriodRunTwice) {
+  const absl::Duration day = 24 * kHour;
+  const absl::Time now = absl::Now();
+  for (const bool has_clock : {false, true}) {
+    const absl::Duration period = day - absl::Seconds(has_clock ? 1 : 0);
+    if (has_clock) StartStoreClock(now);
+    for (int run = 1; run <= 70; ++run) {
+      EXPECT_TRUE(Runs(period, {false, now + (365 + 2 * run) * day}));
+      if (run < 50) continue;
+      EXPECT_EQ(Runs(period, {false, now}), run == 50);
+    }
+  }
+}
+
+TEST_F(JobClocksTest, AClockThatIsBehindMakesNoForgottenPeriodRunAgain) {
+  const absl::Duration day = 24 * kHour;
+  const absl::Time now = absl::Now();
+  for (int run = 1; run <= 70; ++run)
+    EXPECT_TRUE(Runs(day, {false, now + (365 + 2 * run) * day}));
+  EXPECT_TRUE(Runs(day)) << "by the mark, this host is a year behind";
+  int refused = 0;
+  for (int run = 1; run <= 70; ++run) {
+    const auto again = Await(Begin(day, {false, now + (365 + 2 * run) * day}));
+    refused += absl::IsOutOfRange(again.status()) ? 1 : 0;
+    EXPECT_FALSE(again.ok() && again->has_value()) << run;
+  }
+  EXPECT_GT(refused, 0);
+}
+
 TEST_F(JobClocksTest, AWaiterLeavesWhenALaterCallerWaits) {
   const absl::Duration period = absl::Minutes(1);
   const Lease hung = Take(*client_, "job");
@@ -200,6 +229,26 @@ TEST_F(JobClocksTest, ALaterCallerMayWaitForTheResultInPlaceOfAnEarlierOne) {
   const Tried waiter = Begin({}, options);
   ShowALaterCaller();
   EXPECT_FALSE(Await(waiter).value().has_value());
+}
+
+TEST_F(JobClocksTest, ASuccessThatBeganAfterTheCallCoversIt) {
+  StartStoreClock(absl::UnixEpoch() + 5000 * kHour);
+  interval_ = absl::Seconds(5);
+  OnceOptions options;
+  options.until_success = true;
+  options.at = absl::UnixEpoch();
+  std::optional<Lease> running = Await(Begin({}, options)).value();
+  const Tried first = Begin({}, options);
+  const Tried second = Begin({}, options);
+  executor_.AdvanceBy(absl::Seconds(7));
+  running.reset();  // It has failed.
+  running = Await(first).value();
+  ASSERT_TRUE(running.has_value());
+  executor_.AdvanceBy(absl::Seconds(7));
+  running->MarkDoneAsync([](const absl::Status&) {});
+  executor_.RunUntilIdle();
+  running.reset();
+  EXPECT_FALSE(Await(second).value().has_value());
 }
 
 TEST_F(JobClocksTest, ALongerIntervalCountsFromARunWithAShorterOne) {

@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/lock/once_mark.h"
 #include "tests/lock/support/fate.h"
 #include "tests/lock/support/modes_fixture.h"
 #include "trivet/host/monotonic_time.h"
@@ -145,6 +146,37 @@ TEST_F(OncePerTest, ATryThatLosesTheRaceSkips) {
   flaky_.DeliverHeld();
   EXPECT_FALSE(Await(loser).value().has_value());
   EXPECT_TRUE(Await(winner).value().has_value());
+}
+
+TEST_F(OncePerTest, ATryOnADistantStoreAwaitsTheWinnersMark) {
+  const auto round_trips = [this](int count) {
+    for (; count > 0; --count) {
+      executor_.AdvanceBy(absl::Milliseconds(700));
+      for (size_t held = flaky_.held(); held > 0; --held) flaky_.DeliverHeld();
+    }
+  };
+  std::optional<Lease> slow_to_record = Take(*client_, name_);
+  flaky_.fate = [](Op) { return Fate::kHoldReply; };
+  const Tried loser = Begin(100, absl::ZeroDuration());
+  round_trips(6);
+  EXPECT_FALSE(loser->has_value());
+  internal::OnceMark mark;
+  mark.generation = mark.token = 1;
+  mark.lease_id = "winner";
+  mark.Add(100);
+  memory_.Acquire(
+      {internal::MarkName(name_, period_, 0), mark.lease_id, mark.Encode()},
+      kHour, {}, [](const auto&) {});
+  round_trips(10);
+  EXPECT_FALSE(Await(loser).value().has_value());
+}
+
+TEST_F(OncePerTest, ABusyStoreUsesUpNoPeriodWhileTheCallerHasTime) {
+  ForMarks(Op::kAcquire, Fate::kLoseRequest);
+  const Tried call = Begin(100);
+  executor_.AdvanceBy(absl::Minutes(1));
+  flaky_.fate = nullptr;
+  EXPECT_TRUE(Await(call).value().has_value());
 }
 
 TEST_F(OncePerTest, O4_ALostReplyDoesNotLoseTheRun) {
@@ -327,7 +359,7 @@ TEST_F(OncePerTest, O5_LateWritesBlockAJobForATtlAtMost) {
   EXPECT_TRUE(Runs(99));
   ForMarks(Op::kAcquire, Fate::kHoldRequest);
   for (const int hour : {100, 101}) {
-    EXPECT_FALSE(Await(Begin(hour)).ok());
+    EXPECT_FALSE(Await(Begin(hour, absl::Seconds(15))).ok());
     executor_.RunUntilIdle();
   }
   flaky_.fate = nullptr;

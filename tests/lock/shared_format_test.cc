@@ -98,9 +98,19 @@ TEST(SharedFormatTest, O1_AMarkNeverForgetsInSilenceAndFitsIntoAnOwner) {
     if (period < mark.first_known) continue;
     ASSERT_EQ(mark.Has(period), done.count(period) > 0);
     if (done.insert(period).second) mark.Add(period);
+    mark.Shorten();
     ASSERT_LE(mark.Encode().size(), internal::kLeaseFieldMax);
   }
   EXPECT_GT(mark.first_known, 0);
+}
+
+TEST(OnceMarkTest, AFullMarkSparesEachHostsPresent) {
+  OnceMark mark = {1, 1, "id", 0, {}};
+  for (int64_t period = 1000; period < 2000; period += 10) mark.Add(period);
+  mark.Shorten({1001, 1020});
+  EXPECT_TRUE(mark.Has(1000) && mark.Has(1020) && mark.Has(1990));
+  EXPECT_FALSE(mark.Has(1010) || mark.IsTooLong());
+  EXPECT_GT(mark.first_known, 1030);
 }
 
 TEST(OnceMarkTest, AFormerHoldersMarkIsOlderThanItsSuccessors) {
