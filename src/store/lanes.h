@@ -55,12 +55,14 @@ template <typename Session>
 class Lanes : public ForkGuard {
  public:
   // Each lane calls `make` once, and destroys the result on its own thread.
+  // `spares` is the number of spare lanes for each ordinary one.
   Lanes(size_t count, absl::Duration wait_max,
-        std::function<std::unique_ptr<Session>()> make)
+        std::function<std::unique_ptr<Session>()> make, size_t spares = 1)
       : wait_max_(wait_max),
         make_(std::move(make)),
         count_(count),
-        lanes_(2 * count + 1) {}
+        spare_count_(spares * count),
+        lanes_(count + spare_count_ + 1) {}
 
   // Waits for the current calls, and fails the others with kUnavailable.
   ~Lanes() {
@@ -90,8 +92,8 @@ class Lanes : public ForkGuard {
 
   template <typename Call, typename Done>
   void AddUrgent(std::string_view key, Call call, Done done) {
-    const size_t index = IndexOf(key);
-    AddTo(lanes_[lanes_[index].pending == 0 ? index : count_ + index],
+    Lane& own = LaneOf(key);
+    AddTo(own.pending == 0 ? own : lanes_[count_ + HashOf(key) % spare_count_],
           std::move(call), std::move(done));
   }
 
@@ -124,13 +126,14 @@ class Lanes : public ForkGuard {
     return absl::UnavailableError(
         "the store is too slow for so many requests; this one waited for more "
         "than " +
-        absl::FormatDuration(wait_max_) + " and was not sent");
+        absl::FormatDuration(wait_max_) +
+        " and was not sent; make fewer at once, or raise answer_timeout");
   }
 
-  size_t IndexOf(std::string_view key) const {
-    return std::hash<std::string_view>()(key) % count_;
+  static size_t HashOf(std::string_view key) {
+    return std::hash<std::string_view>()(key);
   }
-  Lane& LaneOf(std::string_view key) { return lanes_[IndexOf(key)]; }
+  Lane& LaneOf(std::string_view key) { return lanes_[HashOf(key) % count_]; }
 
   template <typename Call, typename Done>
   void AddTo(Lane& lane, Call call, Done done) {
@@ -181,7 +184,8 @@ class Lanes : public ForkGuard {
 
   const absl::Duration wait_max_;
   const std::function<std::unique_ptr<Session>()> make_;
-  const size_t count_;  // Of the ordinary lanes, and of the spare ones.
+  const size_t count_;  // Of the ordinary lanes.
+  const size_t spare_count_;
   ProgressCounter progress_;
   PlainMutex mu_;  // Orders each Push before the destructor's.
   LaneSignals signals_;

@@ -47,7 +47,8 @@ template <typename Session, typename Settings>
 std::shared_ptr<ObjectLanes> MakeObjectLanes(const Settings& settings) {
   return MakeForkSafe<ObjectLanes>(
       size_t{8}, settings.options.answer_timeout,
-      [settings] { return std::make_unique<Session>(settings); });
+      [settings] { return std::make_unique<Session>(settings); },
+      /*spares=*/size_t{4});
 }
 
 // `Backend` derives from LockBackend.
