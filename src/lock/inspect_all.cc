@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
@@ -35,7 +36,15 @@ struct Inspection {
 // Collects the answers from `collected` to `begin`, and asks for the next ones.
 void ContinueInspection(const std::shared_ptr<Inspection>& all,
                         size_t collected, size_t begin) {
+  // A distant store with few connections refuses the end of a long queue.
+  constexpr size_t kSmallBatch = 16;
   for (size_t i = collected; i < begin; ++i) {
+    if (absl::IsUnavailable(all->answers[i].status()) && i > collected &&
+        all->batch > kSmallBatch) {
+      all->batch = kSmallBatch;
+      begin = i;
+      break;
+    }
     if (!all->answers[i].ok())
       return std::move(all->done)(all->answers[i].status());
     const std::optional<LeaseHolder>& holder = *all->answers[i];

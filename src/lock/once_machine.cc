@@ -157,7 +157,12 @@ void OnceMachine::FollowLock() {
         std::clamp(give_up_at() - now(), options().ttl, 10 * options().ttl);
     if (!std::exchange(had_lock_, true)) StartReading(limit);
   } else if (had_lock_) {  // O2
-    Conclude(Unrecorded("the lease ended before the run was recorded"));
+    if (is_marking_done_ || phase_ >= Phase::kWrite || !HasTimeLeft())
+      return Conclude(
+          Unrecorded("the lease ended before the run was recorded"));
+    had_lock_ = false;
+    Enter(Phase::kIdle);
+    lock_ = StartPart(key().lock, key().owner, give_up_at());
   } else if (lock.IsWaiting()) {
     // The holder may be running this very period, and for a long time.
     if (phase_ != Phase::kIdle || now() < read_at_ ||

@@ -16,7 +16,7 @@
 //
 //   O1  A new mark has all that the newest one had, or raises `first_known`.
 //   O2  The lock is valid from before the read until the new mark is granted.
-//       Otherwise the acquisition fails.
+//       Otherwise the acquisition fails, or starts again if it has not written.
 //   O3  The newest mark is released only after its successor was granted.
 //   O4  All retries of one write use one lease id.
 //   O5  A fair store queues a late write for its ttl. So there a mark starts

@@ -154,7 +154,12 @@ void SharedMachine::AwaitDoor() {
     Drop(door_);
     Knock(Stage::kLine);
   } else if (door.IsWaiting()) {
-    IsDoorMoving() ? KnockOften() : GiveUp(wait_status());
+    if (IsDoorMoving()) return KnockOften();
+    const bool sees_free_slot = has_read_ && held_.count() < Bit(slots());
+    if (stage_ != Stage::kLine || !has_line() || !sees_free_slot)
+      return GiveUp(wait_status());
+    Drop(door_);  // The first in line may have died.
+    Knock(Stage::kGate);
   } else if (has_door_moved_ && absl::IsDeadlineExceeded(door.why) &&
              held_.count() < Bit(slots())) {
     GiveUp(absl::DeadlineExceededError(

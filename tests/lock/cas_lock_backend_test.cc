@@ -244,6 +244,21 @@ TEST_F(CasLockBackendTest, EndlessConflictsEnd) {
   EXPECT_THAT(std::string(grant.status().message()), HasSubstr("writes"));
 }
 
+TEST_F(CasLockBackendTest, TheConflictsOfAFirstGrantOutlastTheDeadline) {
+  int conflicts = 0;
+  store_.fate = [&](Op op) {
+    if (op == Op::kCompareAndSet && conflicts++ < 3)
+      store_.Put(register_key_, internal::EncodeCasRegister({}));
+    return Fate::kAnswer;
+  };
+  const LeaseKey key{"lock", "a", "me"};
+  std::optional<Grant> result;
+  a_.Acquire(key, kTtl, executor_.Now(),
+             [&](Grant grant) { result = std::move(grant); });
+  ASSERT_TRUE(result.has_value());
+  EXPECT_TRUE(Granted(*result));
+}
+
 TEST_F(CasLockBackendTest, AFirstConflictAfterTheDeadlineIsStillExplained) {
   Fates(Op::kCompareAndSet, {Fate::kHoldRequest});
   const LeaseKey key{"lock", "a", "me"};

@@ -179,6 +179,17 @@ TEST_F(OncePerTest, ABusyStoreUsesUpNoPeriodWhileTheCallerHasTime) {
   EXPECT_TRUE(Await(call).value().has_value());
 }
 
+TEST_F(OncePerTest, O2_AnOutageBeforeTheWriteIsOutlasted) {
+  flaky_.fate = [has_lock = false](Op) mutable {
+    return std::exchange(has_lock, true) ? Fate::kLoseRequest : Fate::kAnswer;
+  };
+  const Tried call = Begin(100);
+  executor_.AdvanceBy(absl::Seconds(20));
+  flaky_.fate = nullptr;
+  EXPECT_TRUE(Await(call).value().has_value());
+  EXPECT_FALSE(Runs(100));
+}
+
 TEST_F(OncePerTest, O4_ALostReplyDoesNotLoseTheRun) {
   ForMarks(Op::kAcquire, Fate::kLoseReply);
   const Tried call = Begin(100, absl::ZeroDuration());

@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/lock/inspect_all.h"
 #include "src/lock/shared_names.h"
 #include "tests/lock/support/fate.h"
 #include "tests/lock/support/modes_fixture.h"
@@ -415,6 +416,30 @@ TEST_F(SharedLockTest, NewcomersDoNotKeepPassingAWaiterWhoseTimeIsUp) {
     EXPECT_EQ(wait_among_newcomers(absl::Milliseconds(100)), absl::OkStatus());
   EXPECT_THAT(wait_among_newcomers(absl::ZeroDuration()).message(),
               HasSubstr("more callers arrive than the lock can admit"));
+}
+
+TEST_F(SharedLockTest, ADeadWaiterKeepsNoFreeSlotFromATry) {
+  memory_.Acquire({internal::LineName(kLock, 2), "id", "dead"},
+                  absl::Seconds(15), {}, [](const auto&) {});
+  const Lease first = Await(Share(2, kNoWait)).value();
+  const Lease second = Await(Share(2, kNoWait)).value();
+  EXPECT_THAT(Await(Share(2, kNoWait)).status().message(),
+              HasSubstr("limit of 2"));
+}
+
+TEST_F(SharedLockTest, ManyLocksAreInspectedOnAStoreThatRefusesALongQueue) {
+  const Lease held = Take(*client_, "99");
+  std::vector<std::string> names(130);
+  for (size_t i = 0; i < names.size(); ++i) names[i] = absl::StrCat(i);
+  flaky_.fate = [this](Op) {
+    return flaky_.held() < 20 ? Fate::kHoldReply : Fate::kLoseRequest;
+  };
+  absl::StatusOr<std::vector<HeldLease>> found;
+  internal::InspectAll(&flaky_, names, {},
+                       [&](auto all) { found = std::move(all); });
+  while (flaky_.held() > 0) flaky_.DeliverHeld();
+  ASSERT_EQ(found.value().size(), 1U);
+  EXPECT_EQ(found->front().lock, "99");
 }
 
 TEST_F(SharedLockTest, AReaderBehindAWriterGivesUpAtItsTimeout) {

@@ -45,6 +45,9 @@ using HolderDone = LockBackend::Done<std::optional<LeaseHolder>>;
 
 // Limits the compare-and-set attempts of one call.
 constexpr int kConflictsMax = 16;
+// So many are retried even after the deadline. The first grant of a lock takes
+// several writes, and each can conflict.
+constexpr int kUsualConflicts = 4;
 
 constexpr absl::Duration kTtlMax = absl::Nanoseconds(INT64_MAX);
 
@@ -361,8 +364,8 @@ void CasLockBackend::Impl::OnWriteFailed(const CallPtr& call,
   // A conflict is not a refusal: an earlier request for this lease may have
   // won. A distant store may need all the time until the deadline for one try.
   ++call->conflicts;
-  if (call->conflicts < kConflictsMax &&
-      (call->conflicts == 1 || executor_->Now() < call->deadline)) {
+  if (call->conflicts < kConflictsMax && (call->conflicts <= kUsualConflicts ||
+                                          executor_->Now() < call->deadline)) {
     return Read(call);
   }
   Finish(
