@@ -156,9 +156,9 @@ void SharedMachine::AwaitDoor() {
   } else if (door.IsWaiting()) {
     if (IsDoorMoving()) return KnockOften();
     const bool sees_free_slot = has_read_ && held_.count() < Bit(slots());
-    if (stage_ != Stage::kLine || !has_line() || !sees_free_slot)
-      return GiveUp(wait_status());
-    Drop(door_);  // The first in line may have died.
+    if (stage_ != Stage::kLine || !sees_free_slot) return GiveUp(wait_status());
+    // The first in line may have died, or newcomers pass it at the gate.
+    Drop(door_);
     Knock(Stage::kGate);
   } else if (has_door_moved_ && absl::IsDeadlineExceeded(door.why) &&
              held_.count() < Bit(slots())) {

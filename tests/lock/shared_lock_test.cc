@@ -427,6 +427,18 @@ TEST_F(SharedLockTest, ADeadWaiterKeepsNoFreeSlotFromATry) {
               HasSubstr("limit of 2"));
 }
 
+TEST_F(SharedLockTest, AReaderLeavesALineThatStandsStill) {
+  flaky_.traits.fair = false;
+  const auto client = MakeClient();
+  memory_.Acquire({internal::LineName(kLock, 64), "id", "slow"},
+                  absl::Minutes(1), {}, [](const auto&) {});
+  std::optional<Lease> writer = Await(Write()).value();
+  const Locked reader = Share(64, absl::Seconds(5), client.get());
+  executor_.AdvanceBy(absl::Seconds(1));
+  writer.reset();
+  EXPECT_EQ(Await(reader).status(), absl::OkStatus());
+}
+
 TEST_F(SharedLockTest, ManyLocksAreInspectedOnAStoreThatRefusesALongQueue) {
   const Lease held = Take(*client_, "99");
   std::vector<std::string> names(130);
