@@ -145,8 +145,8 @@ void CompareOn(MysqlServer::Product product, const char* name) {
   // The round trips in a row show in the time that a delay of each adds.
   constexpr absl::Duration kAdded = absl::Milliseconds(40);
   constexpr int kTimes = 5;
-  TcpProxy to_east(east.port(), absl::ToChronoMicroseconds(kAdded / 2));
-  TcpProxy to_west(west.port(), absl::ToChronoMicroseconds(kAdded / 2));
+  const TcpProxy to_east(east.port(), absl::ToChronoMicroseconds(kAdded / 2));
+  const TcpProxy to_west(west.port(), absl::ToChronoMicroseconds(kAdded / 2));
   const MysqlSides far(east, to_east.port(), west, to_west.port());
   const auto round_trips = [&](const Contest::Side MysqlSides::*side) {
     return absl::FDivDuration((far.*side)(1, kTimes) - (near.*side)(1, kTimes),

@@ -243,8 +243,8 @@ TEST_F(JobClocksTest, ASuccessThatBeganAfterTheCallCoversIt) {
   executor_.AdvanceBy(absl::Seconds(7));
   running.reset();  // It has failed.
   running = Await(first).value();
-  ASSERT_TRUE(running.has_value());
   executor_.AdvanceBy(absl::Seconds(7));
+  if (!running.has_value()) FAIL() << "the first waiter has skipped";
   running->MarkDoneAsync([](const absl::Status&) {});
   executor_.RunUntilIdle();
   running.reset();

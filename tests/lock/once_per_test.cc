@@ -155,7 +155,7 @@ TEST_F(OncePerTest, ATryOnADistantStoreAwaitsTheWinnersMark) {
       for (size_t held = flaky_.held(); held > 0; --held) flaky_.DeliverHeld();
     }
   };
-  std::optional<Lease> slow_to_record = Take(*client_, name_);
+  const Lease slow_to_record = Take(*client_, name_);
   flaky_.fate = [](Op) { return Fate::kHoldReply; };
   const Tried loser = Begin(100, absl::ZeroDuration());
   round_trips(6);

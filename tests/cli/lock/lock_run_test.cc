@@ -259,17 +259,18 @@ TEST_F(LockRunTest, ACommandOutOfReachIsTold) {
   StopForTooLong(run);
   const std::string warning = " keeps running WITHOUT the lock";
   run.AwaitSaying(warning);
-  // A sanitizer's symbolizer is a child too, and may be named first.
-  const std::string& said = run.said();
-  const pid_t named =
-      std::stoi(said.substr(said.rfind(' ', said.find(warning) - 1)));
-  if (named != command) {
-    std::string name;
-    std::ifstream("/proc/" + std::to_string(named) + "/comm") >> name;
-    ASSERT_THAT(name, HasSubstr("llvm-symbolizer"));
-    EXPECT_EQ(kill(named, SIGKILL), 0);
+  // A sanitizer's symbolizer is a child too. It may be named first, and the
+  // tool would wait for it.
+  const std::string tasks = "/proc/" + std::to_string(run.pid()) + "/task";
+  for (const auto& task : std::filesystem::directory_iterator(tasks)) {
+    std::ifstream children(task.path() / "children");
+    for (pid_t child = 0; children >> child;) {
+      std::string name;
+      std::ifstream("/proc/" + std::to_string(child) + "/comm") >> name;
+      if (name == "llvm-symbolizer") kill(child, SIGKILL);
+    }
   }
-  run.AwaitSaying("process " + std::to_string(command) + warning);
+run.AwaitSaying("process " + std::to_string(command) + warning);
   EXPECT_EQ(kill(command, SIGKILL), 0);
   EXPECT_EQ(run.Status(), 76);
 }
