@@ -29,10 +29,11 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Redis 7.0 does not say which command a script may not run.
+// Redis 7.0 does not say which command a script may not run. Later servers
+// do, and the message has escaped their quotes.
 absl::Status WithRight(const absl::Status& error) {
   if (!absl::StrContains(error.message(), "run this command") &&
-      !absl::StrContains(error.message(), "'scan' command"))
+      !absl::StrContains(error.message(), "run the \\'scan"))
     return error;
   return WithContext("to list locks, the user needs the right +scan", error);
 }
