@@ -261,16 +261,24 @@ TEST_F(LockRunTest, ACommandOutOfReachIsTold) {
   run.AwaitSaying(warning);
   // A sanitizer's symbolizer is a child too. It may be named first, and the
   // tool would wait for it.
+  const auto is_symbolizer = [](pid_t process) {
+    std::string name;
+    std::ifstream("/proc/" + std::to_string(process) + "/comm") >> name;
+    return name == "llvm-symbolizer";
+  };
+  const std::string& said = run.said();
+  const pid_t named =
+      std::stoi(said.substr(said.rfind(' ', said.find(warning) - 1)));
+  ASSERT_TRUE(named == command || is_symbolizer(named)) << said;
   const std::string tasks = "/proc/" + std::to_string(run.pid()) + "/task";
   for (const auto& task : std::filesystem::directory_iterator(tasks)) {
     std::ifstream children(task.path() / "children");
     for (pid_t child = 0; children >> child;) {
-      std::string name;
-      std::ifstream("/proc/" + std::to_string(child) + "/comm") >> name;
-      if (name == "llvm-symbolizer") kill(child, SIGKILL);
+      if (!is_symbolizer(child)) continue;
+      EXPECT_EQ(kill(child, SIGKILL), 0);
     }
   }
-run.AwaitSaying("process " + std::to_string(command) + warning);
+  run.AwaitSaying("process " + std::to_string(command) + warning);
   EXPECT_EQ(kill(command, SIGKILL), 0);
   EXPECT_EQ(run.Status(), 76);
 }
