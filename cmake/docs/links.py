@@ -2,7 +2,7 @@
 """A hook of mkdocs. It checks the manual's links, and redirects those that leave it.
 
 A link to a header leads to the API reference. Any other leads to the file below
-$TRIVET_REPOSITORY_URL, or else in the checkout that has the site in build/docs.
+$TRIVET_REPOSITORY_URL, or else to a copy of it in the site's folder `files`.
 """
 import html
 import logging
@@ -11,9 +11,18 @@ import re
 from pathlib import Path
 from typing import Any
 
+from markdown import markdown as render  # type: ignore
+
 ROOT = Path(__file__).resolve().parents[2]
 MANUAL = ROOT / "src" / "manual"
 LINK = re.compile(r"(?<!!)\[([^\]]*)\]\((?![a-z]+:)([^)\s]+)\)")
+COPY = """<!doctype html><meta charset="utf-8"><title>{name}</title>
+<style>:root {{ color-scheme: light dark }} pre {{ overflow: auto }}
+body {{ font-family: sans-serif; max-width: 60rem; margin: auto; padding: 1rem }}
+table {{ border-collapse: collapse }}
+td, th {{ border: 1px solid gray; padding: .3rem }}
+</style><p><a href="{to_site}index.html">trivet</a>: {name}</p>{body}"""
+LINKED: set[Path] = set()
 LOG = logging.getLogger("mkdocs.plugins.links")
 
 
@@ -28,7 +37,10 @@ def url_outside(target: Path, to_site: str) -> str:
         return f"{to_site}api/{target.stem.replace('_', '__')}_8h.html"
     if path.startswith("include/"):
         return f"{to_site}api/index.html"
-    return f"{os.environ.get('TRIVET_REPOSITORY_URL', to_site + '../..')}/{path}"
+    if "TRIVET_REPOSITORY_URL" in os.environ:
+        return f"{os.environ['TRIVET_REPOSITORY_URL']}/{path}"
+    LINKED.add(target)
+    return f"{to_site}files/{path}.html"
 
 
 def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
@@ -43,8 +55,31 @@ def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
         if MANUAL in target.parents:
             return link[0]
         # As HTML, because mkdocs refuses a link to a file that it does not build.
-        return f'<a href="{html.escape(url_outside(target, to_site))}">{link[1]}</a>'
+        url = url_outside(target, to_site) + (f"#{anchor}" if anchor else "")
+        return f'<a href="{html.escape(url)}">{link[1]}</a>'
 
     parts = markdown.split("```")  # Every second one is code.
     parts[::2] = [LINK.sub(redirect, part) for part in parts[::2]]
     return "```".join(parts)
+
+
+def as_html(file: Path) -> str:
+    text = file.read_text(encoding="utf-8")
+    if file.suffix != ".md":
+        return f"<h2>{html.escape(file.name)}</h2><pre>{html.escape(text)}</pre>"
+    # Its own links lead to further files, which the site lacks.
+    parts = text.split("```")
+    parts[::2] = [LINK.sub(r"\1", part) for part in parts[::2]]
+    return str(render("```".join(parts), extensions=["fenced_code", "tables", "toc"]))
+
+
+def on_post_build(config: Any, **_: Any) -> None:
+    for target in LINKED:
+        name = target.relative_to(ROOT)
+        files = sorted(target.iterdir()) if target.is_dir() else [target]
+        files.sort(key=lambda file: file.suffix != ".md")
+        copy = Path(config["site_dir"]) / "files" / f"{name}.html"
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        body = "".join(as_html(file) for file in files if file.is_file())
+        to_site = "../" * len(name.parts)
+        copy.write_text(COPY.format(name=name, to_site=to_site, body=body), "utf-8")

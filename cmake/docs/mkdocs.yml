@@ -6,6 +6,10 @@ site_dir: ../../build/docs
 use_directory_urls: false
 hooks:
   - links.py
+  - search.py
+plugins:
+  - search:
+      separator: '\W+'
 theme:
   name: material
   font: false
@@ -14,6 +18,8 @@ theme:
       media: "(prefers-color-scheme: light)"
     - scheme: slate
       media: "(prefers-color-scheme: dark)"
+extra_css:
+  - site.css
 markdown_extensions:
   - pymdownx.highlight
   - pymdownx.superfences

@@ -48,9 +48,19 @@ def check_search(browser: webdriver.Chrome, site: str) -> None:
     wait.until(lambda _: picture.get_property("naturalWidth"))
 
 
+def check_search_for_code(browser: webdriver.Chrome, site: str) -> None:
+    wait = WebDriverWait(browser, 120)
+    for query in ("Locks::Open", "DEADLINE_EXCEEDED: votes", "CMAKE_PREFIX_PATH"):
+        browser.get(f"{site}/index.html")
+        wait.until(lambda _: "Type to start" in browser.page_source)
+        browser.find_element(By.NAME, "query").send_keys(query)
+        result = "a.md-search-result__link[href*='troubleshooting']"
+        wait.until(lambda _: browser.find_element(By.CSS_SELECTOR, result))
+
+
 def check_reference(folder: Path) -> None:
     for page in folder.glob("*/*.html"):
-        for name in re.findall(r'href="\.\./(api/[^"#]+)', page.read_text("utf-8")):
+        for name in re.findall(r'href="\.\./([^"#]+)', page.read_text("utf-8")):
             assert (folder / name).exists(), f"{page} links to {name}"
     classes = list(folder.glob("api/classtrivet_*.html"))
     assert classes
@@ -69,8 +79,10 @@ def main() -> None:
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         with start_browser() as browser:
-            check_search(browser, f"http://127.0.0.1:{server.server_port}")
-    print("the site's search and its links into the reference work")
+            site = f"http://127.0.0.1:{server.server_port}"
+            check_search(browser, site)
+            check_search_for_code(browser, site)
+    print("the site's search and its links work")
 
 
 if __name__ == "__main__":
