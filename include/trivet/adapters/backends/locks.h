@@ -51,9 +51,13 @@ class TRIVET_EXPORT HeldLock {
   HeldLock(const HeldLock&) = delete;
   HeldLock& operator=(const HeldLock&) = delete;
 
-  // As in Lease. Pass the token to every resource that you write to.
+  // Returns the token to pass to every resource that you write to.
   FencingToken fencing_token() const { return lease_.fencing_token(); }
+
+  // Returns OK while the lease is valid; see Lease::CheckHeld.
   absl::Status CheckHeld() const { return lease_.CheckHeld(); }
+
+  // Returns this holder's slot of a shared lock; see Lease::slot.
   int slot() const { return lease_.slot(); }
 
   // Whether the work should return now: its lease is lost or about to expire,
@@ -104,7 +108,8 @@ class TRIVET_EXPORT Locks {
   static absl::StatusOr<std::unique_ptr<Locks>> Open(std::string_view url,
                                                      LocksOptions options = {});
 
-  // For settings that a URL cannot express, such as a password function.
+  // Uses a store that you have opened, for settings that a URL cannot express,
+  // such as a password function.
   static absl::StatusOr<std::unique_ptr<Locks>> Open(
       std::unique_ptr<LockBackend> backend, LocksOptions options = {});
 
@@ -117,10 +122,16 @@ class TRIVET_EXPORT Locks {
   Locks(const Locks&) = delete;
   Locks& operator=(const Locks&) = delete;
 
-  // As in LockClient. After a time-out, Lock spends up to a second more on
-  // finding the holder, and names it in the error.
+  // Waits up to `timeout` for `lock`. Fails like LockClient::LockAsync. After a
+  // time-out, it spends up to a second more on finding the holder, and names it
+  // in the error.
   absl::StatusOr<Lease> Lock(std::string_view lock, absl::Duration timeout);
+
+  // Makes one attempt. Returns nullopt if another lease holds the lock.
   absl::StatusOr<std::optional<Lease>> TryLock(std::string_view lock);
+
+  // Waits up to `timeout` to share `lock` with at most `limit` - 1 others.
+  // Fails like LockClient::LockSharedAsync.
   absl::StatusOr<Lease> LockShared(std::string_view lock,
                                    absl::Duration timeout,
                                    int limit = kSharedHoldersMax);
@@ -133,30 +144,32 @@ class TRIVET_EXPORT Locks {
   absl::Status RunLocked(std::string_view lock, absl::Duration timeout,
                          Work work);
 
-  // The same with LockShared: up to `limit` callers work at a time, but none
-  // beside RunLocked. The name must end in "#shared".
+  // Runs `work` in up to `limit` callers at a time, but in none while RunLocked
+  // has the lock. The name must end in "#shared". Fails like RunLocked.
   absl::Status RunShared(std::string_view lock, absl::Duration timeout,
                          Work work, int limit = kSharedHoldersMax);
 
-  // Like RunLocked, but of all callers only one runs `work` in each `period`.
-  // Returns whether this one did. Also fails like LockClient::LockOncePer, and
-  // with `until_success` like Lease::MarkDone.
+  // Runs `work` in only one of all callers in each `period`. Returns whether
+  // this one ran it. Fails like RunLocked and LockClient::LockOncePer, and with
+  // `until_success` like Lease::MarkDone.
   absl::StatusOr<bool> RunOncePer(std::string_view lock, absl::Duration period,
                                   absl::Duration timeout, Work work,
                                   const OnceOptions& options = {});
 
-  // The same, but it skips `work` if a run started less than `interval` ago, on
-  // the store's clock. For a daily job, pass about 20 hours.
+  // Runs `work` unless a run started less than `interval` ago, on the store's
+  // clock. For a daily job, pass about 20 hours. Returns as RunOncePer does.
   absl::StatusOr<bool> RunAtMostEvery(std::string_view lock,
                                       absl::Duration interval,
                                       absl::Duration timeout, Work work,
                                       const OnceOptions& options = {});
 
-  // For SIGTERM: ends all waits with kCancelled, fails later ones the same way,
-  // and asks all work to stop, also that of LockedWorkers. Work keeps its lock
-  // until it returns, and so does a Lease until it is released. Returns at
-  // once. Both methods are async-signal-safe.
+  // Ends all waits with kCancelled, fails later ones the same way, and asks all
+  // work to stop, also that of LockedWorkers. Work keeps its lock until it
+  // returns, and so does a Lease until it is released. Returns at once. It is
+  // async-signal-safe, so a handler of SIGTERM may call it.
   void RequestStop();
+
+  // Whether RequestStop was called. It is async-signal-safe.
   bool StopRequested() const;
 
   // The parts, owned by this object. The client has the asynchronous calls and

@@ -29,7 +29,7 @@ class TRIVET_EXPORT KubernetesVersionedStore : public VersionedStore {
   static constexpr size_t kKeySizeMax = size_t{2} << 10;
   static constexpr size_t kValueSizeMax = size_t{1} << 20;
 
-  // Like KubernetesLockBackend::Open.
+  // Opens the store. Connects and fails like KubernetesLockBackend::Open.
   static absl::StatusOr<std::unique_ptr<KubernetesVersionedStore>> Open(
       const KubernetesOptions& options = {});
 };

@@ -31,7 +31,7 @@ class TRIVET_EXPORT MysqlVersionedStore : public VersionedStore {
   static constexpr size_t kKeySizeMax = size_t{2} << 10;
   static constexpr size_t kValueSizeMax = size_t{1} << 20;
 
-  // Like MysqlLockBackend::Open.
+  // Opens the store. Connects and fails like MysqlLockBackend::Open.
   static absl::StatusOr<std::unique_ptr<MysqlVersionedStore>> Open(
       const MysqlOptions& options);
 };

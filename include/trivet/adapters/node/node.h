@@ -59,7 +59,8 @@ struct NodeOptions {
 
 class TRIVET_EXPORT Node {
  public:
-  // Fails like ThreadExecutor::Create and GrpcTransport::Create.
+  // Starts the node's threads and its transport. Fails like
+  // ThreadExecutor::Create and GrpcTransport::Create.
   static absl::StatusOr<std::unique_ptr<Node>> Open(NodeOptions options);
 
   // Removes all roles. Their unfinished transactions resume at the next start.
@@ -80,8 +81,8 @@ class TRIVET_EXPORT Node {
   absl::StatusOr<Coordinator*> AddCoordinator(
       const std::string& name, const CoordinatorOptions& options = {});
 
-  // The same on your own log, such as one in PostgreSQL or etcd that standbys
-  // share. `log` must outlive the role. With standbys, `resource` must
+  // Adds a role on your own log, such as one in PostgreSQL or etcd that
+  // standbys share. `log` must outlive the role. With standbys, `resource` must
   // implement Resource::Fence; Participant::Status warns if it does not.
   absl::StatusOr<Participant*> AddParticipant(const std::string& name,
                                               Resource* resource,

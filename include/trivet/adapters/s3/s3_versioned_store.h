@@ -29,7 +29,7 @@ class TRIVET_EXPORT S3VersionedStore : public VersionedStore {
   static constexpr size_t kKeySizeMax = size_t{2} << 10;
   static constexpr size_t kValueSizeMax = size_t{1} << 20;
 
-  // Like S3LockBackend::Open.
+  // Opens the store. Connects and fails like S3LockBackend::Open.
   static absl::StatusOr<std::unique_ptr<S3VersionedStore>> Open(
       const S3Options& options);
 };
