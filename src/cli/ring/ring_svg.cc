@@ -262,6 +262,10 @@ std::string Percent(double share) {
   return absl::StrFormat("%.*f%%", share < 0.01 ? 4 : 2, 100 * share);
 }
 
+std::string Arcs(size_t count) {
+  return absl::StrFormat("%d arc%s", count, count == 1 ? "" : "s");
+}
+
 std::string ValueOf(const Row& row, bool changes) {
   const std::string before = Percent(row.before.share);
   const std::string after = Percent(row.after.share);
@@ -360,7 +364,7 @@ void PrintPairs(const std::vector<Move>& pairs,
     PrintText(kRowsX + layout.label, y, "l", "&#8594;", out);
     node(kRowsX + layout.label + 30, pair.to);
     PrintText(kRowsX + layout.label + layout.bar + 6, y, "l",
-              absl::StrFormat("%s in %d arcs", Percent(pair.share), pair.arcs),
+              absl::StrFormat("%s in %s", Percent(pair.share), Arcs(pair.arcs)),
               out);
     y += layout.height;
   }
@@ -381,10 +385,10 @@ std::string Subtitle(const RingReport& report) {
   }
   const Moves& moves = report.change->moves;
   if (moves.replicas == 1)
-    return absl::StrFormat("the change moves %.3f%% of the keys, in %d arcs",
-                           100 * moves.share, moves.transfers.size());
-  return absl::StrFormat("the change makes %.5f copies per key, in %d arcs",
-                         moves.share, moves.transfers.size());
+    return absl::StrFormat("the change moves %.3f%% of the keys, in %s",
+                           100 * moves.share, Arcs(moves.transfers.size()));
+  return absl::StrFormat("the change makes %.5f copies per key, in %s",
+                         moves.share, Arcs(moves.transfers.size()));
 }
 
 void PrintHead(const RingReport& report, double width, std::ostream& out) {
