@@ -281,17 +281,21 @@ absl::Status SqliteConnection::Begin(bool durable) {
     }
     durable_ = durable;
   }
+  return BeginWith("BEGIN IMMEDIATE");
+}
+
+absl::Status SqliteConnection::BeginWithoutLock() {
+  Rollback();
+  return BeginWith("BEGIN");
+}
+
+absl::Status SqliteConnection::BeginWith(std::string_view sql) {
   error_ = absl::OkStatus();
-  absl::Status status = Execute("BEGIN IMMEDIATE");
+  absl::Status status = Execute(sql);
   if (!status.ok()) return status;
   status = CheckNotMoved();
   if (!status.ok()) Rollback();
   return status;
-}
-
-absl::Status SqliteConnection::BeginWithoutLock() {
-  error_ = absl::OkStatus();
-  return Execute("BEGIN");
 }
 
 absl::Status SqliteConnection::Commit() { return Execute("COMMIT"); }

@@ -127,6 +127,7 @@ class TRIVET_EXPORT SqliteConnection {
  private:
   SqliteConnection(std::string path, BusyHandler busy_handler);
   absl::Status Named(const absl::Status& status) const;
+  absl::Status BeginWith(std::string_view sql);
   absl::Status UseWal();
   absl::Status CheckNotMoved();
 

@@ -202,8 +202,7 @@ void SqliteLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                 Done<std::optional<LeaseHolder>> done) {
   absl::Status valid = impl_->CheckName(key.lock);
   if (!valid.ok()) return std::move(done)(std::move(valid));
-  impl_->worker().Add<std::optional<LeaseHolder>>(
-      /*durable=*/false,
+  impl_->worker().AddRead<std::optional<LeaseHolder>>(
       [this, &key](SqliteConnection*) { return impl_->leases().Inspect(key); },
       std::move(done));
 }
@@ -211,8 +210,7 @@ void SqliteLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
 void SqliteLockBackend::ListHeld(const std::string& prefix, MonotonicTime,
                                  Done<std::vector<HeldLease>> done) {
   if (impl_->IsForked()) return std::move(done)(impl_->CheckNotForked());
-  impl_->worker().Add<std::vector<HeldLease>>(
-      /*durable=*/false,
+  impl_->worker().AddRead<std::vector<HeldLease>>(
       [this, prefix](SqliteConnection*) {
         return impl_->leases().ListHeld(prefix);
       },
@@ -231,11 +229,17 @@ void SqliteLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
       std::move(done));
 }
 
+// This takes the write lock, because exclusion depends on it. After a pause of
+// this process, a snapshot could show a renewed lease as expired.
 void SqliteLockBackend::FindHeld(const std::string& prefix, int count,
-                                 MonotonicTime deadline,
-                                 Done<std::vector<int>> done) {
-  SqliteLockBackend::ListHeld(
-      prefix, deadline, internal::ThenNumbers(prefix, count, std::move(done)));
+                                 MonotonicTime, Done<std::vector<int>> done) {
+  if (impl_->IsForked()) return std::move(done)(impl_->CheckNotForked());
+  impl_->worker().Add<std::vector<HeldLease>>(
+      /*durable=*/false,
+      [this, prefix](SqliteConnection*) {
+        return impl_->leases().ListHeld(prefix);
+      },
+      internal::ThenNumbers(prefix, count, std::move(done)));
 }
 
 TRIVET_NAMESPACE_END

@@ -68,15 +68,14 @@ absl::StatusOr<std::shared_ptr<SqliteWorker>> SqliteWorker::Open(
   if (!database.ok()) return database.status();
   worker->database_ = *std::move(database);
   bool has_begun = false;
-  absl::Status started = worker->Transact(/*durable=*/true, [&] {
+  absl::Status started = worker->Transact(Access::kDurableWrite, [&] {
     has_begun = true;
     return prepare(worker->database_.get());
   });
   // Another process is writing. If the tables exist, `prepare` only reads.
   if (!has_begun && absl::IsUnavailable(started)) {
-    started = worker->database_->BeginWithoutLock();
-    if (started.ok()) started = prepare(worker->database_.get());
-    if (started.ok()) started = worker->database_->Commit();
+    started = worker->Transact(
+        Access::kRead, [&] { return prepare(worker->database_.get()); });
   }
   if (started.ok() && setting != nullptr)
     started = worker->database_->Execute(setting);
@@ -121,15 +120,16 @@ bool SqliteWorker::HandleBusy(int times) {
 // remaining requests fail with that error. A failed COMMIT is not retried,
 // because its outcome is unknown.
 void SqliteWorker::RunBatch(std::vector<Request>* batch) {
-  bool durable = false;
-  for (const Request& request : *batch) durable = durable || request.durable;
+  Access access = Access::kRead;
+  for (const Request& request : *batch)
+    access = std::max(access, request.access);
   bool statements_ok = true;
   const auto operation = [&](Request& request) {
     request.operation(database_.get());
     statements_ok = database_->error().ok();
     return database_->error();
   };
-  absl::Status status = Transact(durable, [&] {
+  absl::Status status = Transact(access, [&] {
     for (Request& request : *batch) {
       absl::Status result = operation(request);
       if (!result.ok()) return result;
@@ -140,7 +140,7 @@ void SqliteWorker::RunBatch(std::vector<Request>* batch) {
   for (Request& request : *batch) {
     if (alone) {
       statements_ok = true;
-      status = Transact(request.durable, [&] { return operation(request); });
+      status = Transact(request.access, [&] { return operation(request); });
       alone = status.ok() || !statements_ok;
     }
     std::move(request.done)(status);
@@ -148,8 +148,10 @@ void SqliteWorker::RunBatch(std::vector<Request>* batch) {
 }
 
 absl::Status SqliteWorker::Transact(
-    bool durable, absl::FunctionRef<absl::Status()> operation) {
-  absl::Status status = database_->Begin(durable);
+    Access access, absl::FunctionRef<absl::Status()> operation) {
+  absl::Status status = access == Access::kRead
+                            ? database_->BeginWithoutLock()
+                            : database_->Begin(access == Access::kDurableWrite);
   if (!status.ok()) return status;
   status = operation();
   if (status.ok()) status = database_->Commit();

@@ -59,8 +59,32 @@ class SqliteWorker : public ForkGuard {
   template <typename T, typename Operation>
   void Add(bool durable, Operation operation,
            absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
+    AddAs<T>(durable ? Access::kDurableWrite : Access::kWrite,
+             std::move(operation), std::move(done));
+  }
+
+  // Like Add, for an operation that only reads. Unless it shares a batch with a
+  // write, it reads a snapshot and does not wait for another process's write.
+  template <typename T, typename Operation>
+  void AddRead(Operation operation,
+               absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
+    AddAs<T>(Access::kRead, std::move(operation), std::move(done));
+  }
+
+ private:
+  enum class Access : uint8_t { kRead, kWrite, kDurableWrite };
+
+  struct Request {
+    Access access;
+    absl::AnyInvocable<void(SqliteConnection* database)> operation;
+    absl::AnyInvocable<void(absl::Status) &&> done;
+  };
+
+  template <typename T, typename Operation>
+  void AddAs(Access access, Operation operation,
+             absl::AnyInvocable<void(absl::StatusOr<T>) &&> done) {
     auto result = std::make_shared<absl::StatusOr<T>>();
-    Push({durable,
+    Push({access,
           [result, operation = std::move(operation)](
               SqliteConnection* database) { *result = operation(database); },
           [result, done = std::move(done)](absl::Status status) mutable {
@@ -69,17 +93,10 @@ class SqliteWorker : public ForkGuard {
           }});
   }
 
- private:
-  struct Request {
-    bool durable;
-    absl::AnyInvocable<void(SqliteConnection* database)> operation;
-    absl::AnyInvocable<void(absl::Status) &&> done;
-  };
-
   void Push(Request request);
   bool HandleBusy(int times);
   void RunBatch(std::vector<Request>* batch);
-  absl::Status Transact(bool durable,
+  absl::Status Transact(Access access,
                         absl::FunctionRef<absl::Status()> operation);
 
   const absl::Duration busy_timeout_;

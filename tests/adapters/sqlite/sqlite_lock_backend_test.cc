@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -207,6 +208,28 @@ TEST_F(SqliteLockBackendTest, WhoeverWritesForTooLongIsNotWaitedFor) {
               AllOf(HasSubstr(path_), HasSubstr("database is locked")));
   ASSERT_EQ(other.Run("COMMIT"), SQLITE_OK);
   EXPECT_EQ(TokenOf(Acquire(backend.get(), a_, kTtl)), 1U);
+}
+
+TEST_F(SqliteLockBackendTest, HoldersAreShownDuringAnotherProgramsWrite) {
+  SqliteOptions options;
+  options.busy_timeout = absl::Milliseconds(50);
+  const auto backend = OpenOn(machine_, path_, "boot 1", options);
+  ASSERT_EQ(TokenOf(Acquire(backend.get(), a_, kTtl)), 1U);
+  Connection other(path_);
+  ASSERT_EQ(other.Run("BEGIN IMMEDIATE"), SQLITE_OK);
+  const MonotonicTime never = MonotonicTime::InfiniteFuture();
+
+  Awaiter<absl::StatusOr<std::optional<LeaseHolder>>> holder;
+  backend->Inspect(b_, never, holder.Done());
+  EXPECT_EQ(holder.Wait().value().value_or(LeaseHolder()).owner, "host a");
+  Awaiter<absl::StatusOr<std::vector<HeldLease>>> listed;
+  backend->ListHeld("", never, listed.Done());
+  EXPECT_EQ(listed.Wait().value().size(), 1U);
+
+  // Exclusion depends on this answer, so it must not come from a snapshot.
+  Awaiter<absl::StatusOr<std::vector<int>>> slots;
+  backend->FindHeld("slot", 2, never, slots.Done());
+  EXPECT_TRUE(absl::IsUnavailable(slots.Wait().status()));
 }
 
 TEST_F(SqliteLockBackendTest, TheDestructorWaitsForNoOtherProcess) {
