@@ -15,9 +15,12 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstddef>
 #include <cstdint>
 #include <cstdlib>
 #include <ctime>
+#include <fstream>
+#include <ios>
 #include <map>
 #include <optional>
 #include <set>
@@ -35,6 +38,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "src/cli/lock/guard.h"
+#include "src/cli/text.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -99,6 +103,24 @@ absl::Status CannotStart(const std::string& program, int error) {
   return Failed(absent ? absl::StatusCode::kNotFound
                        : absl::StatusCode::kPermissionDenied,
                 program, error);
+}
+
+// The kernel reads a script's interpreter from the first 256 bytes.
+absl::Status CheckInterpreter(const std::string& script) {
+  std::string start(256, '\0');
+  std::ifstream(script).read(start.data(),
+                             static_cast<std::streamsize>(start.size()));
+  if (!absl::StartsWith(start, "#!")) return absl::OkStatus();
+  const size_t begin =
+      std::min(start.find_first_not_of(" \t", 2), start.size());
+  const std::string interpreter = start.substr(
+      begin,
+      start.find_first_of(std::string_view(" \t\n\0", 4), begin) - begin);
+  if (interpreter.empty() || access(interpreter.c_str(), X_OK) == 0)
+    return absl::OkStatus();
+  const int error = errno;
+  return CannotStart(
+      absl::StrCat(script, ": its interpreter ", Brief(interpreter)), error);
 }
 
 }  // namespace
@@ -230,7 +252,7 @@ absl::Status Child::CheckProgram(const std::string& program) {
     struct stat info = {};
     const bool may_run = access(file.c_str(), X_OK) == 0;
     if (may_run && stat(file.c_str(), &info) == 0 && S_ISREG(info.st_mode))
-      return absl::OkStatus();
+      return CheckInterpreter(file);
     if (may_run || errno == EACCES) error = EACCES;
   }
   return CannotStart(program, error);
@@ -261,7 +283,8 @@ void Child::Stop() const {
 
 std::optional<int> Child::TryWait(bool all) {
   for (const pid_t ended : guard_.Reap()) inherited_.erase(ended);
-  return all && !Running().empty() ? std::nullopt : guard_.status();
+  const bool waits_for_all = all || guard_.was_killed();
+  return waits_for_all && !Running().empty() ? std::nullopt : guard_.status();
 }
 
 // Parents come first, so they are signalled first. A shell that outlived its

@@ -96,8 +96,8 @@ class Child {
   void Stop() const;
 
   // Returns the command's exit status, or 128 + N if signal N ended it. Returns
-  // nullopt while the command runs, and with `all` also while a descendant
-  // runs.
+  // nullopt while the command runs. With `all`, or if a signal ended the
+  // command, it also does so while a descendant runs.
   std::optional<int> TryWait(bool all);
 
  private:

@@ -58,8 +58,9 @@ std::map<pid_t, pid_t> Parents() {
   return parents;
 }
 
-int ExitStatusIn(const siginfo_t& info) {
-  return info.si_code == CLD_EXITED ? info.si_status : 128 + info.si_status;
+// Returns the exit status, or -N if signal N ended the process.
+int ResultIn(const siginfo_t& info) {
+  return info.si_code == CLD_EXITED ? info.si_status : -info.si_status;
 }
 
 absl::Status CannotCreate(const std::string& what, int error) {
@@ -91,7 +92,7 @@ bool ReapAndReport(pid_t* command) {
     if (info.si_pid == 0) return true;
     // If the guard is killed before this report, trivet reaps the command.
     if (info.si_pid == *command) {
-      ReportToParent(ExitStatusIn(info));
+      ReportToParent(ResultIn(info));
       *command = 0;
     }
     waitpid(info.si_pid, nullptr, 0);
@@ -110,6 +111,9 @@ bool ReapAndReport(pid_t* command) {
   pid_t command = fork();
   if (command == 0) exec();
   const int started = command > 0 ? command : -errno;
+  // With only a process group of its own, the guard would keep the command's
+  // group from becoming orphaned, and a stopped command would get no SIGHUP.
+  setsid();
   KeepOnlyAsStdout(reports);
   ReportToParent(started);
   sigemptyset(&signals);
@@ -162,7 +166,8 @@ Guard::Guard(Guard&& other) noexcept
     : pid_(std::exchange(other.pid_, 0)),
       reports_(std::exchange(other.reports_, -1)),
       command_(other.command_),
-      status_(other.status_) {}
+      status_(other.status_),
+      was_killed_(other.was_killed_) {}
 
 Guard::~Guard() {
   if (pid_ != 0 && kill(pid_, SIGKILL) == 0) waitpid(pid_, nullptr, 0);
@@ -176,11 +181,17 @@ std::vector<pid_t> Guard::Reap() {
     ended.push_back(info.si_pid);
     if (info.si_pid == pid_) pid_ = 0;
     if (info.si_pid == command_ && !status_.has_value())
-      status_ = ExitStatusIn(info);
+      SetResult(ResultIn(info));
   }
-  int status = 0;
-  if (read(reports_, &status, sizeof status) == sizeof status) status_ = status;
+  int result = 0;
+  if (read(reports_, &result, sizeof result) == sizeof result)
+    SetResult(result);
   return ended;
+}
+
+void Guard::SetResult(int result) {
+  was_killed_ = result < 0;
+  status_ = was_killed_ ? 128 - result : result;
 }
 
 }  // namespace cli

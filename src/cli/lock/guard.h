@@ -7,7 +7,8 @@
 //
 // The kernel's parent-death signal is not enough. It reaches no descendant, and
 // is cleared when the command changes its user. The guard is a subreaper, so
-// orphans stay below it. It ends when it has no child left.
+// orphans stay below it. It has a session of its own, so it outlives a SIGKILL
+// to trivet's process group. It ends when it has no child left.
 //
 // Thread safety: for the main thread only.
 
@@ -49,17 +50,23 @@ class Guard {
   // process gets SIGCHLD whenever a child of the guard has ended.
   std::optional<int> status() const { return status_; }
 
+  // Whether a signal ended the command. An exit status above 128 does not
+  // count.
+  bool was_killed() const { return was_killed_; }
+
   // Updates pid() and status(). Reaps all ended children of this process, and
   // returns them.
   std::vector<pid_t> Reap();
 
  private:
   Guard(pid_t pid, int reports) : pid_(pid), reports_(reports) {}
+  void SetResult(int result);
 
   pid_t pid_;
-  int reports_;  // A pipe with the command's pid or -errno, then its status.
+  int reports_;  // A pipe with the command's pid or -errno, then its result.
   pid_t command_ = 0;
   std::optional<int> status_;
+  bool was_killed_ = false;
 };
 
 }  // namespace cli

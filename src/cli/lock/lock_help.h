@@ -39,8 +39,9 @@ options out.
 If the lease cannot be renewed, trivet stops COMMAND before the lease expires.
 It sends SIGTERM when the remaining time falls to --grace or a third of --ttl,
 whichever is shorter, and then SIGKILL. These and forwarded signals also go to
-COMMAND's descendants. No SIGKILL follows a forwarded signal; the lock is kept
-until all have ended. kill -9 of trivet kills COMMAND and its descendants.
+COMMAND's descendants. No SIGKILL follows a forwarded signal. After one, or if a
+signal has ended COMMAND, the lock is kept until all descendants have ended.
+kill -9 of trivet kills COMMAND and its descendants.
 )";
 
 inline constexpr char kBackendsHint[] = R"(

@@ -3,6 +3,8 @@
 // Cron jobs in the tool: intervals, skips and the last run.
 
 #include <csignal>
+#include <filesystem>
+#include <fstream>
 #include <memory>
 #include <string>
 
@@ -83,6 +85,19 @@ TEST_F(LockJobsTest, AFolderAsTheCommandUsesUpNoPeriod) {
   Lock({"run", "--at-most-every", "1h", "job", "/tmp"}, 126);
   EXPECT_EQ(Lock({"run", "--at-most-every", "1h", "job", "echo", "ran"}),
             "ran\n");
+}
+
+TEST_F(LockJobsTest, AScriptWithoutItsInterpreterUsesUpNoPeriod) {
+  const std::string script = folder_.Sub("script");
+  const auto run = [&](const char* first_line, int status) {
+    std::ofstream(script) << first_line << "\necho ran\n";
+    std::filesystem::permissions(script, std::filesystem::perms::owner_all);
+    return Lock({"run", "--at-most-every", "1h", "job", script}, status);
+  };
+  EXPECT_THAT(run("#!/no/such/python -u", 127),
+              HasSubstr(R"(its interpreter "/no/such/python")"));
+  EXPECT_THAT(run("#!/bin/sh\r", 127), HasSubstr("its interpreter"));
+  EXPECT_EQ(run("#! /bin/sh -e", 0), "ran\n");
 }
 
 TEST_F(LockJobsTest, TheDefaultStoreSaysThatItCoversOneHost) {
