@@ -170,9 +170,11 @@ void SharedMachine::AwaitDoor() {
     door.IsHeld() ? OnGateTaken() : GiveUp(door.why);
   } else if (door.IsHeld() || IsPermanent(door.why)) {
     Knock(Stage::kGate);  // The line gives only order, so it may also be lost.
+  } else if (has_line() && absl::IsDeadlineExceeded(door.why)) {
+    // The first in line may have died, so the slots get one try.
+    Knock(Stage::kGate);
   } else {
-    GiveUp(has_line() && absl::IsDeadlineExceeded(door.why) ? SlotsAreHeld()
-                                                            : door.why);
+    GiveUp(door.why);
   }
 }
 

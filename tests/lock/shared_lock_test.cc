@@ -427,6 +427,12 @@ TEST_F(SharedLockTest, ADeadWaiterKeepsNoFreeSlotFromATry) {
               HasSubstr("limit of 2"));
 }
 
+TEST_F(SharedLockTest, ADeadWaiterKeepsNoFreeSlotFromALongWait) {
+  memory_.Acquire({internal::LineName(kLock, 2), "id", "dead"},
+                  absl::Minutes(10), {}, [](const auto&) {});
+  EXPECT_EQ(Await(Share(2, absl::Minutes(1))).status(), absl::OkStatus());
+}
+
 TEST_F(SharedLockTest, AReaderLeavesALineThatStandsStill) {
   flaky_.traits.fair = false;
   const auto client = MakeClient();
