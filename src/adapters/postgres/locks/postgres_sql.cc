@@ -58,10 +58,20 @@ constexpr char kRegisterColumns[] =
     "key bytea PRIMARY KEY, version bigint NOT NULL, value bytea NOT NULL";
 
 // {now} is evaluated at each use, because the statement may wait for the row.
+//
+// The first such lease also starts the last ttl of all that look expired, or a
+// writer would wait for each dead reader in turn.
 constexpr char kAnchor[] = R"sql(
+WITH own AS (
+  UPDATE {lease} SET until = {now} + ttl, clock = {clock}
+  WHERE lock = $1 AND lease_id <> ''
+    AND (clock <> {clock} OR until > {now} + ttl)
+  RETURNING lock)
 UPDATE {lease} SET until = {now} + ttl, clock = {clock}
-WHERE lock = $1 AND lease_id <> ''
-  AND (clock <> {clock} OR until > {now} + ttl))sql";
+WHERE EXISTS (SELECT FROM own) AND lock = ANY (ARRAY(
+  SELECT lock FROM {lease}
+  WHERE lock <> $1 AND lease_id <> '' AND clock <> {clock} AND until <= {now}
+  FOR UPDATE SKIP LOCKED)))sql";
 
 // NOT EXISTS lets a refused request finish without writing, so it waits for
 // neither the disk nor a row lock. The final WHERE catches a concurrent grant
@@ -119,7 +129,8 @@ SELECT lock, owner, token, lease_id,
 FROM {lease} WHERE lease_id <> '' AND (clock <> {clock} OR until > {now}))sql";
 
 constexpr char kBreak[] = R"sql(
-UPDATE {lease} SET lease_id = $3
+UPDATE {lease} SET lease_id = $3, clock = {clock},
+  until = CASE WHEN clock = {clock} THEN until ELSE {now} + ttl END
 WHERE lock = $1 AND token = $2 AND lease_id <> ''
   AND (clock <> {clock} OR until > {now})
 RETURNING token)sql";

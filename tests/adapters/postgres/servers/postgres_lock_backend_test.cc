@@ -56,6 +56,30 @@ TEST_F(PostgresLockBackendTest, ALostConnectionIsMended) {
   }
 }
 
+TEST_F(PostgresLockBackendTest, DeadLeasesEndTogetherAfterARestart) {
+  for (const char* lock : {"job", "second", "third", "live"})
+    ASSERT_NE(TokenOf(Acquire(backend_.get(), {lock, "a", ""}, kTtl)), 0U);
+  ASSERT_EQ(other_.Run("UPDATE trivet_lease SET clock = 1, until = CASE lock "
+                       "WHEN 'live' THEN until ELSE 1 END"),
+            "");
+  EXPECT_EQ(TokenOf(Acquire(backend_.get(), b_, kTtl)), 0U);
+  EXPECT_EQ(other_.Run("SELECT count(*) FROM trivet_lease WHERE clock > 1 AND "
+                       "until > extract(epoch FROM now()) * 1e6"),
+            "3");
+}
+
+TEST_F(PostgresLockBackendTest, ALeaseThatIsBrokenAfterARestartExpires) {
+  const uint64_t token = TokenOf(Acquire(backend_.get(), a_, kTtl));
+  ASSERT_EQ(other_.Run("UPDATE trivet_lease SET clock = 1, until = 1"), "");
+  Awaiter<absl::StatusOr<bool>> broken;
+  backend_->BreakLease(b_, {0, token}, MonotonicTime::InfiniteFuture(),
+                       broken.Done());
+  EXPECT_TRUE(broken.Wait().value());
+  EXPECT_EQ(other_.Run("SELECT count(*) FROM trivet_lease WHERE clock > 1 AND "
+                       "until > extract(epoch FROM now()) * 1e6"),
+            "1");
+}
+
 TEST_F(PostgresLockBackendTest, WithoutAServerItFailsAtOnceAndSaysWhich) {
   server_.Kill();
   const absl::Status status = Acquire(backend_.get(), a_, kTtl).status();
