@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -66,30 +67,58 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
         locks.insert(std::move(lock));
     }
     if (!limit.status().ok()) return std::move(done)(limit.status());
-    if (!page.more() || page.kvs().empty()) return ReadHolder();
+    if (!page.more() || page.kvs().empty()) return ReadHolders();
     ReadKeys(page.kvs().rbegin()->key() + '\0');
   }
 
-  void ReadHolder() {
-    if (locks.empty()) return std::move(done)(std::move(held));
-    Send(EtcdClient::kRange, EtcdQueue(root, *locks.begin()).First(),
-         &EtcdListing::OnHolder);
+  // Each lane reads the next lock, until none is left.
+  void ReadHolders() {
+    constexpr int kLanes = 32;
+    lanes = kLanes;
+    for (int i = 0; i < kLanes; ++i) ReadHolder(absl::OkStatus());
   }
 
-  void OnHolder(const RangeResponse& first) {
-    std::string lock = std::move(locks.extract(locks.begin()).value());
-    const std::optional<LeaseHolder> holder = EtcdHolderIn(first);
-    if (!holder.has_value()) return ReadHolder();
-    held.push_back({std::move(lock), *holder});
+  void ReadHolder(const absl::Status& last) {
+    std::unique_lock guard(mu);
+    error.Update(last);
+    if (locks.empty() || !error.ok()) {
+      if (--lanes > 0) return;
+      guard.unlock();
+      if (!error.ok()) return std::move(done)(error);
+      std::sort(held.begin(), held.end(),
+                [](const HeldLease& a, const HeldLease& b) {
+                  return a.lock < b.lock;
+                });
+      return std::move(done)(std::move(held));
+    }
+    const std::string lock = std::move(locks.extract(locks.begin()).value());
+    guard.unlock();
+    client->Send<RangeResponse>(
+        EtcdClient::kRange, EtcdQueue(root, lock).First(),
+        [self = shared_from_this(),
+         lock](const absl::StatusOr<RangeResponse>& first) {
+          const std::optional<LeaseHolder> holder =
+              first.ok() ? EtcdHolderIn(*first) : std::nullopt;
+          if (!holder.has_value()) return self->ReadHolder(first.status());
+          self->ReadTime({lock, *holder}, first->kvs(0).lease());
+        });
+  }
+
+  void ReadTime(HeldLease lease, int64_t id) {
     trivet_etcd::LeaseTimeToLiveRequest request;
-    request.set_id(first.kvs(0).lease());
-    Send(EtcdClient::kLeaseTimeToLive, request, &EtcdListing::OnTime);
-  }
-
-  void OnTime(const LeaseTimeToLiveResponse& time) {
-    held.back().holder.remaining =
-        absl::Seconds(std::max<int64_t>(time.ttl(), 0));
-    ReadHolder();
+    request.set_id(id);
+    client->Send<LeaseTimeToLiveResponse>(
+        EtcdClient::kLeaseTimeToLive, request,
+        [self = shared_from_this(), lease = std::move(lease)](
+            const absl::StatusOr<LeaseTimeToLiveResponse>& time) mutable {
+          if (time.ok()) {
+            lease.holder.remaining =
+                absl::Seconds(std::max<int64_t>(time->ttl(), 0));
+            const std::lock_guard guard(self->mu);
+            self->held.push_back(std::move(lease));
+          }
+          self->ReadHolder(time.status());
+        });
   }
 
   EtcdClient* client = nullptr;
@@ -97,6 +126,10 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
   std::string end;
   LockBackend::Done<std::vector<HeldLease>> done;
   ListLimit limit;
+
+  std::mutex mu;  // Guards the rest while the lanes run.
+  int lanes = 0;
+  absl::Status error;
   std::set<std::string> locks;
   std::vector<HeldLease> held;
 };
