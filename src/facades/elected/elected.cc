@@ -20,6 +20,7 @@
 #include "src/facades/elected/admission.h"
 #include "src/facades/elected/election.h"
 #include "src/facades/elected/role_log.h"
+#include "src/facades/elected/siblings.h"
 #include "src/facades/elected/terms.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/backoff.h"
@@ -75,6 +76,21 @@ internal::Admission::Ending EndingOf(const absl::StatusOr<Outcome>& outcome,
   return is_late ? Admission::kTimedOut : Admission::kFailed;
 }
 
+// Only the participants in this process can be asked why they do not vote.
+std::string SiblingsThatDoNotServe(const Transport* transport,
+                                   const std::vector<Branch>& branches) {
+  std::string causes;
+  for (const Branch& branch : branches) {
+    const absl::Status health =
+        internal::Sibling::HealthOf(transport, branch.participant);
+    if (health.ok()) continue;
+    absl::StrAppend(&causes, "; participant ",
+                    internal::Quoted(branch.participant),
+                    " does not serve: ", health.message());
+  }
+  return causes;
+}
+
 // A row that another program holds will not be free soon.
 absl::Duration PauseAfter(const absl::StatusOr<Outcome>& outcome,
                           uint32_t attempt) {
@@ -120,11 +136,15 @@ class ElectedRole::Impl : public internal::ForkGuard {
                      typename internal::TermsOf<Role>::Open open) {
     terms_ = std::make_unique<internal::TermsOf<Role>>(
         network_, name_, &election_, resource, std::move(open));
-    return Named(election_.Start(
+    const absl::Status started = election_.Start(
         [this](const internal::OpenedLog& log, const HeldLock* lease) {
           return terms_->Run(log, lease);
         },
-        [this] { return terms_->Check(); }));
+        [this] { return terms_->Check(); });
+    if (started.ok() && network_.is_in_process)
+      sibling_.emplace(network_.transport, name_, resource == nullptr,
+                       &election_);
+    return Named(started);
   }
 
   // REQUIRES: Start had this Role.
@@ -198,6 +218,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
   internal::Admission admission_;
   std::unique_ptr<internal::Terms> terms_;
   internal::Election election_;
+  std::optional<internal::Sibling> sibling_;
 };
 
 absl::StatusOr<Outcome> ElectedRole::Impl::Request(
@@ -327,7 +348,10 @@ absl::StatusOr<Outcome> ElectedRole::Impl::Repeat(
   return Named(absl::DeadlineExceededError(absl::StrCat(
       "request ", internal::Quoted(options.key), " has no outcome after ",
       absl::FormatDuration(timeout), "; repeat it with the same key",
-      cause.empty() ? "" : "; last cause: ", cause)));
+      cause.empty() ? "" : "; last cause: ", cause,
+      election_.Health().ok()
+          ? SiblingsThatDoNotServe(network_.transport, branches)
+          : "")));
 }
 
 // --- ElectedRole -------------------------------------------------------------

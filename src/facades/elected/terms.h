@@ -31,6 +31,7 @@
 #include "src/facades/elected/patience.h"
 #include "src/facades/elected/resource_probe.h"
 #include "src/facades/elected/role_log.h"
+#include "src/facades/elected/siblings.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
@@ -192,6 +193,15 @@ class TermsOf final : public Terms {
     return absl::OkStatus();
   }
 
+  // The other process may have no candidate for this role, so this one gives
+  // way less and less often.
+  absl::Status CheckNotApart() {
+    const absl::Status apart =
+        Sibling::CheckCoordinatorIsHere(network_.transport);
+    return patience_apart_.RunsOut(!apart.ok(), Now()) ? apart
+                                                       : absl::OkStatus();
+  }
+
   bool HasWaitedLong(const RoleStatus& status) const {
     return std::any_of(status.unfinished.begin(), status.unfinished.end(),
                        [this](const UnfinishedBranch& branch) {
@@ -248,6 +258,7 @@ class TermsOf final : public Terms {
       return election_.Sleep(pause) && IsElected(lease) && role->Health().ok();
     };
     patience_.BeginTerm(Now());
+    patience_apart_.BeginTerm(Now());
     while (goes_on_after(absl::ZeroDuration())) {
       const absl::Status trouble = probe.Poll(Now());
       election_.SetTrouble(trouble);
@@ -255,6 +266,7 @@ class TermsOf final : public Terms {
                                ? trouble
                                : election_.log().CheckFilesRemain();
       fault.Update(CheckNetwork());
+      fault.Update(CheckNotApart());
       fault.Update(
           claim_error.Wait(absl::ZeroDuration()).value_or(absl::OkStatus()));
       if (!fault.ok()) return fault;
@@ -321,6 +333,7 @@ class TermsOf final : public Terms {
   Resource* const resource_;
   const Open open_;
   Patience patience_;
+  Patience patience_apart_{absl::Milliseconds(500)};
   std::atomic<bool> is_drained_{true};
   LogMemory memory_;             // A coordinator's.
   bool is_log_verified_ = true;  // Since the last term.

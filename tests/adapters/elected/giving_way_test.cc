@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/facades/elected/patience.h"
 #include "src/txn/symptoms.h"
@@ -71,13 +72,17 @@ struct GivingWayTest : ::testing::Test {
 
   East StartEast(Port* port,
                  const SqliteResourceOptions& how = SqliteAccount()) const {
+    return StartEastOn({threads.get(), port}, how);
+  }
+  East StartEastOn(const RoleNetwork& net,
+                   const SqliteResourceOptions& how = SqliteAccount()) const {
     ParticipantOptions options;
     options.inquire_min = absl::Milliseconds(10);
     East east = {SqliteResource::Open(folder.Sub("east"), how).value(),
                  nullptr};
-    east.role = ElectedParticipant::Start({threads.get(), port}, "east",
-                                          east.data.get(), where, options)
-                    .value();
+    east.role =
+        ElectedParticipant::Start(net, "east", east.data.get(), where, options)
+            .value();
     return east;
   }
   std::unique_ptr<ElectedCoordinator> StartBank(Port* port) const {
@@ -115,6 +120,27 @@ TEST_F(GivingWayTest, AParticipantThatItsCoordinatorCannotReach) {
   const East standby = StartEast(&good);
   EXPECT_EQ(Pay(*bank), absl::OkStatus());
   EXPECT_EQ(standby.role->Health(), absl::OkStatus());
+}
+
+// Each InProcessTransport stands for one copy of a program.
+TEST_F(GivingWayTest, AParticipantFollowsItsCoordinatorToAnotherProcess) {
+  InProcessTransport other(threads.get());
+  const RoleNetwork first(threads.get(), &network);
+  const RoleNetwork second(threads.get(), &other);
+  const auto bank = ElectedCoordinator::Start(first, "bank", where).value();
+  ASSERT_EQ(bank->AwaitServing(kPatience), absl::OkStatus());
+  const East apart = StartEastOn(second);
+  ASSERT_EQ(apart.role->AwaitServing(kPatience), absl::OkStatus());
+  const East near = StartEastOn(first);
+  Eventually([&] { return near.role->IsStandby(); });
+  EXPECT_THAT(Pay(*bank, absl::Milliseconds(50)).ToString(),
+              ::testing::HasSubstr(
+                  "participant \"east\" does not serve: it stands by"));
+
+  const auto standby = ElectedCoordinator::Start(second, "bank", where).value();
+  EXPECT_EQ(Pay(*bank), absl::OkStatus());
+  EXPECT_EQ(near.role->Health(), absl::OkStatus());
+  Eventually([&] { return apart.role->IsStandby(); });
 }
 
 TEST_F(GivingWayTest, ACoordinatorThatItsParticipantsCannotReach) {

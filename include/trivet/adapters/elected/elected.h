@@ -20,6 +20,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -44,6 +45,8 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+class InProcessTransport;
+
 // An executor, and a transport that has Register and Unregister: an
 // InProcessTransport, a GrpcTransport or your own. Both must outlive the role.
 // With a Node, pass node->executor() and node->transport().
@@ -58,13 +61,17 @@ struct RoleNetwork {
           if (receiver == nullptr) return net->Unregister(role);
           net->Register(role, std::move(receiver));
         }),
-        check([net](const std::string& role) { return Check(net, role, 0); }) {}
+        check([net](const std::string& role) { return Check(net, role, 0); }),
+        is_in_process(std::is_convertible_v<Net*, InProcessTransport*>) {}
 
   Executor* executor;
   Transport* transport;
   std::function<void(const std::string& role, Receiver receiver)> route;
   // Returns an error if this process may not speak for `role`.
   std::function<absl::Status(const std::string& role)> check;
+  // The transport reaches no other process. The roles on it then follow their
+  // coordinator to the process in which that is elected.
+  bool is_in_process;
 
  private:
   template <typename Net>
@@ -166,10 +173,10 @@ class TRIVET_EXPORT ElectedRole {
 
 class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
  public:
-  // Does not wait for the election. `name` has 1 to 200 bytes, and does not end
-  // in ".home". Leave options.epoch unset. Each term passes its Untold()
-  // commits to `on_untold`, if set, and then forgets them. Fails like
-  // Locks::Open, or with:
+  // Starts a candidate for the coordinator `name`, and does not wait for the
+  // election. `name` has 1 to 200 bytes, and does not end in ".home". Leave
+  // options.epoch unset. Each term passes its Untold() commits to `on_untold`,
+  // if set, and then forgets them. Fails like Locks::Open, or with:
   //   kInvalidArgument  An argument is invalid, or the store cannot keep a log.
   //   kNotFound         There is no log, and `create` is not set.
   // An unreachable store fails it only with `create`.
@@ -223,7 +230,8 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
 
 class TRIVET_EXPORT ElectedParticipant final : public ElectedRole {
  public:
-  // Like ElectedCoordinator::Start. `resource` must outlive the role, and each
+  // Starts a candidate for the participant `name`. Fails like
+  // ElectedCoordinator::Start. `resource` must outlive the role, and each
   // candidate needs an object of its own. With a log in PostgreSQL or etcd,
   // this calls Resource::Fence with epoch 0, and fails with kFailedPrecondition
   // if that is not implemented.
@@ -231,7 +239,8 @@ class TRIVET_EXPORT ElectedParticipant final : public ElectedRole {
       RoleNetwork network, std::string name, Resource* resource,
       ElectedOptions elected, ParticipantOptions options = {});
 
-  // As in ElectedCoordinator.
+  // Calls `use` if the role is open here, under the rules of
+  // ElectedCoordinator::With.
   bool With(absl::FunctionRef<void(Participant&)> use) const;
 
  private:

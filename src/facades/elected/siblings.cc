@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/facades/elected/siblings.h"
+
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/facades/elected/election.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/quoted.h"
+#include "trivet/host/transport.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+struct SiblingList : ForkGuard {
+  std::mutex mu;
+  std::set<const Sibling*> all;
+};
+
+// A forked child gets a new list, because its parent's may be locked.
+SiblingList& ThisProcessesSiblings() {
+  static std::atomic<SiblingList*> current{nullptr};
+  SiblingList* list = current.load();
+  if (list != nullptr && !list->IsForked()) return *list;
+  auto fresh = std::make_unique<SiblingList>();
+  return current.compare_exchange_strong(list, fresh.get()) ? *fresh.release()
+                                                            : *list;
+}
+
+}  // namespace
+
+Sibling::Sibling(const Transport* transport, std::string name,
+                 bool is_coordinator, const Election* election)
+    : transport_(transport),
+      name_(std::move(name)),
+      is_coordinator_(is_coordinator),
+      election_(*election) {
+  SiblingList& list = ThisProcessesSiblings();
+  const std::lock_guard lock(list.mu);
+  list.all.insert(this);
+}
+
+Sibling::~Sibling() {
+  SiblingList& list = ThisProcessesSiblings();
+  const std::lock_guard lock(list.mu);
+  list.all.erase(this);
+}
+
+absl::Status Sibling::CheckCoordinatorIsHere(const Transport* transport) {
+  SiblingList& list = ThisProcessesSiblings();
+  const std::lock_guard lock(list.mu);
+  const Sibling* first = nullptr;
+  bool stands_by = false;  // All candidates with that name do.
+  for (const Sibling* one : list.all) {
+    if (one->transport_ != transport || !one->is_coordinator_ ||
+        !one->election_.Sleep(absl::ZeroDuration()))
+      continue;
+    if (first == nullptr || one->name_ < first->name_) {
+      first = one;
+      stands_by = true;
+    }
+    if (one->name_ == first->name_ && !one->election_.IsStandby())
+      stands_by = false;
+  }
+  if (!stands_by) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat(
+      "it gives way, because the coordinator ", Quoted(first->name_),
+      " is elected in another process, which an InProcessTransport does not "
+      "reach"));
+}
+
+absl::Status Sibling::HealthOf(const Transport* transport,
+                               const std::string& name) {
+  SiblingList& list = ThisProcessesSiblings();
+  const std::lock_guard lock(list.mu);
+  absl::Status health;
+  for (const Sibling* one : list.all) {
+    if (one->transport_ != transport || one->name_ != name) continue;
+    health = one->election_.Health();
+    if (health.ok()) break;
+  }
+  return health;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Sibling: lets the candidates on one InProcessTransport see each other.
+//
+// That transport reaches no other process. If two processes each win some of
+// the roles, neither can serve. So all roles follow one coordinator, the first
+// by name, to the process in which it is elected.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_FACADES_ELECTED_SIBLINGS_H_
+#define TRIVET_SRC_FACADES_ELECTED_SIBLINGS_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "src/facades/elected/election.h"
+#include "trivet/config.h"
+#include "trivet/host/transport.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// Lists a candidate for as long as this object lives.
+class Sibling {
+ public:
+  // `election` must outlive this object.
+  Sibling(const Transport* transport, std::string name, bool is_coordinator,
+          const Election* election);
+  ~Sibling();
+  Sibling(const Sibling&) = delete;
+  Sibling& operator=(const Sibling&) = delete;
+
+  // Fails if the coordinator that the roles on `transport` follow is elected in
+  // another process.
+  static absl::Status CheckCoordinatorIsHere(const Transport* transport);
+
+  // Returns why the role `name` does not serve on `transport`. OK if it serves,
+  // or has no candidate there.
+  static absl::Status HealthOf(const Transport* transport,
+                               const std::string& name);
+
+ private:
+  const Transport* const transport_;
+  const std::string name_;
+  const bool is_coordinator_;
+  const Election& election_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_FACADES_ELECTED_SIBLINGS_H_
