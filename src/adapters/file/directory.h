@@ -33,6 +33,7 @@ class TRIVET_EXPORT File {
   File& operator=(const File&) = delete;
 
   absl::StatusOr<uint64_t> Size() const;
+  bool HasOtherNames() const { return ops_->Links(file_) > 1; }
 
   // Reads exactly `size` bytes. Fails with kDataLoss if the file ends earlier.
   absl::Status Read(uint64_t offset, size_t size, std::string* to) const;

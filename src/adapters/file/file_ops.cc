@@ -143,6 +143,12 @@ class PosixFileOps : public FileOps {
     return S_ISREG(found.st_mode) ? found.st_size : -ENODEV;
   }
 
+  int64_t Links(int file) override {
+    struct stat found = {};
+    return fstat(file, &found) == 0 ? static_cast<int64_t>(found.st_nlink)
+                                    : -errno;
+  }
+
   int64_t Read(int file, char* to, size_t size, uint64_t offset) override {
     return Retry(
         [&] { return pread(file, to, size, static_cast<off_t>(offset)); });

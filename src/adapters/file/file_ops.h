@@ -42,6 +42,8 @@ class TRIVET_EXPORT FileOps {
   virtual int OpenToRead(int directory, const std::string& name) = 0;
   virtual int CreateNew(int directory, const std::string& name) = 0;  // 0600.
   virtual int64_t Size(int file) = 0;
+  // The number of hard links. A disk that has none may keep this default.
+  virtual int64_t Links(int /*file*/) { return 1; }
   virtual int64_t Read(int file, char* to, size_t size, uint64_t offset) = 0;
   virtual int64_t Write(int file, const char* from, size_t size,
                         uint64_t offset) = 0;

@@ -452,7 +452,10 @@ absl::Status LogFiles::Add(std::string_view record) {
     if (!flushed.ok()) return flushed;
   }
   const uint64_t alone = FrameSize(kVarintSizeMax + record.size());
-  if (offset_ + alone + kFrameHeaderSize > live_.back().size) {
+  // A backup of hard links must not follow the log. A shard node's mark would
+  // make the old data beside it look current.
+  const bool is_in_backup = records_ == 0 && current_->HasOtherNames();
+  if (is_in_backup || offset_ + alone + kFrameHeaderSize > live_.back().size) {
     absl::Status rolled = Roll();
     if (!rolled.ok()) return rolled;
   }

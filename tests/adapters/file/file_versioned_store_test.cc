@@ -302,6 +302,22 @@ TEST(FileVersionedStoreFolderTest, FailsOnceABackupHasReplacedItsFiles) {
   EXPECT_TRUE(absl::IsDataLoss(Set(store.get(), "a", 1, "two").status()));
 }
 
+TEST(FileVersionedStoreFolderTest, ABackupOfHardLinksKeepsItsValues) {
+  TempDir dir;
+  auto store = FileVersionedStore::Create(dir.Sub("mark")).value();
+  EXPECT_EQ(*Set(store.get(), "a", 0, "one"), 1U);
+  std::filesystem::copy(dir.Sub("mark"), dir.Sub("backup"),
+                        std::filesystem::copy_options::recursive |
+                            std::filesystem::copy_options::create_hard_links);
+  EXPECT_EQ(*Set(store.get(), "a", 1, "two"), 2U);
+  store = nullptr;
+  store = FileVersionedStore::Open(dir.Sub("backup")).value();
+  EXPECT_TRUE(Set(store.get(), "a", 1, "from one").ok());
+  store = nullptr;
+  store = FileVersionedStore::Open(dir.Sub("mark")).value();
+  EXPECT_TRUE(Set(store.get(), "a", 2, "from two").ok());
+}
+
 // Returns what Open says after a backup was unpacked over a write of `key`.
 absl::Status OpenAfterUnpacking(const std::string& key, bool writes_later) {
   TempDir dir;
