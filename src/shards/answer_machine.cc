@@ -31,8 +31,9 @@ void AnswerMachine::Advance(const StepContext& context,
   }
   if (step_ == Step::kIdle) return;
   ShardEffects::RegisterCall call = {Register::kAnswer, key_};
-  call.is_local = step_ == Step::kReadMark;
-  if (call.is_local) call.key = kLocalMarkKey;
+  call.is_local = step_ == Step::kReadMark || step_ == Step::kReadDate;
+  if (call.is_local)
+    call.key = step_ == Step::kReadMark ? kLocalMarkKey : kLocalDateKey;
   if (step_ == Step::kWrite) call.write = {version_, EncodeAnswer(answer_)};
   context.effects->registers.push_back(std::move(call));
   is_calling_ = true;
@@ -74,6 +75,9 @@ void AnswerMachine::OnDone(const StepContext& context,
     error_ = OfRegister(key_, status);
     retry_at_ = context.now + std::min(context.options.poll, absl::Seconds(1));
   } else if (step_ == Step::kReadMark) {
+    step_ = Step::kReadDate;
+  } else if (step_ == Step::kReadDate) {
+    answer_.date = DecodeDate(*result).value_or(0);
     step_ = Step::kRead;
   } else if (step_ == Step::kRead && result->value != EncodeAnswer(answer_)) {
     version_ = result->version;

@@ -6,10 +6,10 @@
 //
 //   always                       the node's options, for `set-copies`
 //   with lost shards, or behind  the copies on its disk, for `accept`
-//   during an alarm              its mark and its record, for `recover`
+//   during an alarm              its mark, date and record, for `recover`
 //
-// A round reads the disk's mark if it needs that, reads the register, and
-// writes it. After an error it starts again.
+// A round reads the disk's mark and date if it needs them, reads the register,
+// and writes it. After an error it starts again.
 
 #ifndef TRIVET_SRC_SHARDS_ANSWER_MACHINE_H_
 #define TRIVET_SRC_SHARDS_ANSWER_MACHINE_H_
@@ -64,7 +64,7 @@ class TRIVET_EXPORT AnswerMachine {
   const absl::Status& error() const { return error_; }
 
  private:
-  enum class Step { kIdle, kReadMark, kRead, kWrite };
+  enum class Step { kIdle, kReadMark, kReadDate, kRead, kWrite };
 
   void Begin(const StepContext& context, const NodeRecord& record,
              bool kept_data);

@@ -28,6 +28,7 @@ namespace {
 constexpr std::string_view kHeadMagic = "TVH1";
 constexpr std::string_view kFloorMagic = "TVF1";
 constexpr std::string_view kRecordMagic = "TVR1";
+constexpr std::string_view kDateMagic = "TVT1";
 constexpr std::string_view kAnswerMagic = "TVA1";
 
 // Most copies were last opened in their row's epoch, and so take one byte.
@@ -166,6 +167,18 @@ absl::StatusOr<NodeRecord> DecodeRecord(const VersionedValue& stored) {
                                     });
 }
 
+std::string EncodeDate(uint64_t seconds) {
+  std::string bytes(kDateMagic);
+  ByteWriter(&bytes).U64(seconds);
+  return WithChecksum(std::move(bytes));
+}
+
+absl::StatusOr<uint64_t> DecodeDate(const VersionedValue& stored) {
+  return DecodeRegister<uint64_t>(
+      kDateMagic, stored,
+      [](ByteReader& reader, uint64_t& seconds) { seconds = reader.U64(); });
+}
+
 std::string EncodeAnswer(const NodeAnswer& answer) {
   std::string bytes(kAnswerMagic);
   ByteWriter writer(&bytes);
@@ -178,6 +191,7 @@ std::string EncodeAnswer(const NodeAnswer& answer) {
   writer.U64(answer.loss);
   writer.Bytes(EncodeMark(answer.mark));
   WriteRecordBody(answer.record, &writer);
+  writer.U64(answer.date);
   return WithChecksum(std::move(bytes));
 }
 
@@ -194,6 +208,7 @@ absl::StatusOr<NodeAnswer> DecodeAnswer(const VersionedValue& stored) {
         answer.mark = ValueOrFail(
             DecodeMark({std::string(reader.Bytes(SIZE_MAX)), 1}), &reader);
         ReadRecordBody(reader, answer.record);
+        answer.date = reader.U64();
       });
 }
 

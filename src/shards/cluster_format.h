@@ -9,9 +9,11 @@
 //   record  "TVR1" | body | u64 run | crc
 //   body    u64 cluster | table, or "" | count, one code for each shard
 //   code    0 for no copy, else 1 + (its epoch XOR that of the table's row)
+//   date    "TVT1" | u64 seconds since 1970 | crc
 //
 //   answer  "TVA1" | u64 process | replicas | min_copies | has_local
-//                  | is_behind | u64 alarm | u64 loss | mark | body | crc
+//                  | is_behind | u64 alarm | u64 loss | mark | body
+//                  | u64 date | crc
 //
 // Numbers are varints unless marked, and a string follows its size. `table` and
 // `mark` are strings in the formats of table_format.h and node_format.h.
@@ -89,9 +91,15 @@ struct NodeAnswer {
   uint64_t loss = 0;       // The LossDigest of its table.
   DiskMark mark = {};      // From its disk, with `alarm` or `is_behind`.
   NodeRecord record = {};  // With `alarm`. Otherwise at most `held`.
+  uint64_t date = 0;       // With `mark`. 0: unknown.
 };
 
 inline constexpr char kLocalRecordKey[] = "shard-record";
+// When the node last raised its mark, by its own clock. It tells a backup from
+// a later disk.
+inline constexpr char kLocalDateKey[] = "shard-date";
+// Dates that are closer count as equal.
+inline constexpr uint64_t kDateToleranceSeconds = 60;
 TRIVET_EXPORT std::string HeadKey(const std::string& table);
 TRIVET_EXPORT std::string FloorKey(const std::string& table, uint64_t era,
                                    const std::string& id);
@@ -104,6 +112,7 @@ TRIVET_EXPORT std::string ClusterText(uint64_t cluster);
 TRIVET_EXPORT std::string EncodeHead(const ClusterHead& head);
 TRIVET_EXPORT std::string EncodeFloor(const NodeFloor& floor);
 TRIVET_EXPORT std::string EncodeRecord(const NodeRecord& record);
+TRIVET_EXPORT std::string EncodeDate(uint64_t seconds);
 TRIVET_EXPORT std::string EncodeAnswer(const NodeAnswer& answer);
 
 // These work like DecodeMark.
@@ -113,6 +122,7 @@ TRIVET_EXPORT absl::StatusOr<NodeFloor> DecodeFloor(
     const VersionedValue& stored);
 TRIVET_EXPORT absl::StatusOr<NodeRecord> DecodeRecord(
     const VersionedValue& stored);
+TRIVET_EXPORT absl::StatusOr<uint64_t> DecodeDate(const VersionedValue& stored);
 TRIVET_EXPORT absl::StatusOr<NodeAnswer> DecodeAnswer(
     const VersionedValue& stored);
 

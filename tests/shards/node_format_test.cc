@@ -32,7 +32,7 @@ struct ShardNodeFormatTest : ::testing::Test {
     std::ifstream("tests/golden/shard_zones_v1.txt") >> zones;
     zones = BytesFromHex(zones);
     std::ifstream cluster("tests/golden/shard_cluster_v1.txt");
-    for (std::string* const value : {&head, &floor, &record, &answer}) {
+    for (std::string* const value : {&head, &floor, &record, &answer, &date}) {
       cluster >> *value;
       *value = BytesFromHex(*value);
     }
@@ -62,6 +62,7 @@ struct ShardNodeFormatTest : ::testing::Test {
   std::string floor;
   std::string record;
   std::string answer;
+  std::string date;
 };
 
 TEST_F(ShardNodeFormatTest, HasTheGoldenKeysAndBytes) {
@@ -86,9 +87,19 @@ TEST_F(ShardNodeFormatTest, HasTheGoldenKeysAndBytesOfTheCluster) {
   const internal::NodeRecord saved = {
       3, TableOf({"ab", "b>a", "c"}), {1, 0, std::nullopt}, 11};
   EXPECT_EQ(internal::EncodeRecord(saved), record);
-  EXPECT_EQ(internal::EncodeAnswer(
-                {9, 3, 2, true, false, 7, 11, {"t", "a", 7, 300}, saved}),
+  EXPECT_EQ(internal::EncodeAnswer({9,
+                                    3,
+                                    2,
+                                    true,
+                                    false,
+                                    7,
+                                    11,
+                                    {"t", "a", 7, 300},
+                                    saved,
+                                    1'800'000'000}),
             answer);
+  EXPECT_STREQ(internal::kLocalDateKey, "shard-date");
+  EXPECT_EQ(internal::EncodeDate(1'800'000'000), date);
 }
 
 TEST_F(ShardNodeFormatTest, RefusesEveryTruncationAndFlippedBit) {
@@ -99,6 +110,7 @@ TEST_F(ShardNodeFormatTest, RefusesEveryTruncationAndFlippedBit) {
   Damage(floor, internal::DecodeFloor, internal::EncodeFloor);
   Damage(record, internal::DecodeRecord, internal::EncodeRecord);
   Damage(answer, internal::DecodeAnswer, internal::EncodeAnswer);
+  Damage(date, internal::DecodeDate, internal::EncodeDate);
 }
 
 }  // namespace
