@@ -96,11 +96,18 @@ class Remains {
     for (size_t i = 0; i < answers_.size(); ++i) {
       const auto node = static_cast<MemberIndex>(i);
       if (rank(node) > rank(best)) best = node;
+      if (rank(node) == rank(best) && IsLaterBackup(node, best)) best = node;
     }
     return best;
   }
 
  private:
+  bool IsLaterBackup(MemberIndex node, MemberIndex other) const {
+    return answers_[node] != nullptr && answers_[other] != nullptr &&
+           answers_[other]->date != 0 &&
+           answers_[node]->date > answers_[other]->date + kDateToleranceSeconds;
+  }
+
   const ShardTable& table_;
   NodeAnswer old_backup_;  // Stands for the answer of such a node.
   std::vector<const NodeAnswer*> answers_;  // By member.
@@ -200,6 +207,14 @@ void AddBestCopyNotes(const ClusterView& view,
          absl::StrCat("has the newest copy that is at hand of ",
                       CountText(count, "waiting shard"),
                       "; if their latest disks are lost, accept this node")});
+  }
+  if (table.LossDigest() == 0) return;
+  for (const std::string& id : view.head.marked) {
+    if (table.Find(id) != kNoMember) continue;
+    notes->push_back({id, "absent",
+                      "is down and no longer listed, but its disk may have "
+                      "copies of the waiting shards; if it still has that "
+                      "disk, start it before you accept another"});
   }
 }
 

@@ -114,8 +114,14 @@ absl::Status MarkMachine::OnDone(const StepContext& context,
   if (!result.ok() && is_local) return LocalStoreError(result.status());
   if (!result.ok()) {
     if (!absl::IsAborted(result.status())) shared_error_ = result.status();
-    if (step_ == Step::kWriteShared && IsPermanent(result.status()))
-      refused_since_ = std::min(refused_since_, context.now);
+    // An error that may pass gets the time that an outage of the store has.
+    const bool is_refusal =
+        step_ == Step::kWriteShared && IsPermanent(result.status());
+    if (!absl::IsAborted(result.status())) {
+      refused_since_ = std::min(
+          refused_since_,
+          is_refusal ? context.now : context.now + 2 * context.options.ttl);
+    }
     step_ = Step::kReadLocal;
     next_round_ = context.now + kStoreRetry;
   } else if (step_ == Step::kWriteLocal) {

@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/quoted.h"
 #include "src/shards/cluster_format.h"
@@ -63,6 +64,12 @@ bool HasLatestMark(const NodeView& node) {
          (own.series != node.mark.series || own.count >= node.mark.count);
 }
 
+// Whether the node has run on another disk since a recovery gave this one up.
+bool WasReplaced(const NodeView& node) {
+  return node.answer.mark.series != node.mark.series && node.mark.count > 2 &&
+         node.floor > 0;
+}
+
 // Whether the disk shows that the store has gone back.
 bool IsAheadOfStore(const NodeView& node) {
   const DiskMark& own = node.answer.mark;
@@ -92,7 +99,8 @@ class RecoveryPlanner {
       answered_.insert(id);
       if (!answer.record.has_table()) continue;
       const bool counts = gone_.count(id) == 0 && HasLatestMark(node) &&
-                          !answer.is_behind && !answer.mark.must_yield;  // S40
+                          !WasReplaced(node) && !answer.is_behind &&
+                          !answer.mark.must_yield;  // S40
       (counts ? records_ : backups_)[id] = &answer.record;
     }
   }
@@ -104,6 +112,7 @@ class RecoveryPlanner {
     for (size_t shard = 0; shard < copies.size(); ++shard)
       copies[shard] = ChooseCopies(shard);
     if (absl::Status status = CheckComplete(); !status.ok()) return status;
+    if (absl::Status status = CheckNoEarlyDisk(); !status.ok()) return status;
     ClusterHead head = {view_.head.cluster, random_.Next()};  // S41
     head.marked = view_.head.marked;
     Recovery recovery = {NewTable(copies), {}, {}};
@@ -231,7 +240,36 @@ class RecoveryPlanner {
       if (Held(id, shard) == highest && best.size() < newest_->replicas)  // S43
         best.push_back(id);
     }
+    NoteEarlyDisks(best);
     return best;
+  }
+
+  // Without the marks of a store, a backup looks like its node's latest disk.
+  // But a node that had stopped a minute before the others would have lost its
+  // copies.
+  void NoteEarlyDisks(const std::vector<std::string>& copies) {
+    uint64_t latest = 0;
+    for (const std::string& id : copies)
+      latest = std::max(latest, view_.Node(id).answer.date);
+    for (const std::string& id : copies) {
+      const NodeView& node = view_.Node(id);
+      const uint64_t date = node.answer.date;
+      if (date != 0 && latest - date > kDateToleranceSeconds &&
+          !IsLevelWithStore(node) &&
+          std::find(keep_.begin(), keep_.end(), id) == keep_.end())
+        early_[id] = std::max(early_[id], latest - date);
+    }
+  }
+
+  absl::Status CheckNoEarlyDisk() const {
+    if (early_.empty()) return absl::OkStatus();
+    const auto& [id, seconds] = *early_.begin();
+    return absl::FailedPreconditionError(
+        absl::StrCat("the disk of ", Quoted(id), " was last used ",
+                     AgeText(absl::Seconds(seconds)),
+                     " before other copies of its shards. If it is a backup, "
+                     "pass --gone for it. If it is that node's latest disk, as "
+                     "with a wrong clock, pass --keep for it"));
   }
 
   // Nodes that hold the shard under different final rows may both have served
@@ -406,6 +444,7 @@ class RecoveryPlanner {
   Ids needed_;     // The copies and receivers of final rows.
   Ids witnesses_;  // They may know of copies that no record has.
   Ids doubted_;    // The copies of a newest row that none of them holds.
+  std::map<std::string, uint64_t> early_;  // By how many seconds.
   size_t splits_ = 0;
   std::string first_split_;
 };

@@ -112,6 +112,10 @@ void ShardLeases::Update() {
     keeper_.lease.reset();
   }
   state_.is_keeper = keeper_.lease.has_value();
+  // The store has answered the keeper's request, so its last error is over.
+  if (node_.lease.has_value() && keeper_.waiting.has_value() &&
+      absl::IsDeadlineExceeded(keeper_.waiting->status()))
+    state_.error = absl::OkStatus();
   auto state = state_;
   if (state.error.ok() && node_.waiting.has_value()) {
     const absl::Status attempt = node_.waiting->status();

@@ -114,7 +114,7 @@ std::string ShardMachine::WhatTheDiskWaitsFor() const {
                     NodesText({others.begin(), others.end()}));
   }
   if (sole_copies > 0) {
-    absl::StrAppend(&text, "; its latest disk has the only copy of ",
+    absl::StrAppend(&text, "; its latest disk has the only listed copy of ",
                     CountText(sole_copies, "shard"));
   }
   return text +

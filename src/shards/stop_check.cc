@@ -69,6 +69,12 @@ absl::Status CheckCopies(const ClusterView& view, const std::string& id) {
   }
   size_t short_of_copies = 0;
   for (const ShardRow& row : table.rows) {
+    if (!table.IsLive(node) && table.replicas > 1 &&
+        table.LiveCopies(row) == 1) {
+      return absl::FailedPreconditionError(
+          "it is down while shards have only one live copy, and its disk may "
+          "have their second; start it, or wait until they are rebuilt");
+    }
     if (!row.Has(node)) continue;
     if (table.replicas == 1) {
       return absl::FailedPreconditionError(

@@ -232,6 +232,28 @@ TEST_F(AbsenceTest, AShardThatRefusesWritesTakesANodeThatIsNotSteady) {
   EXPECT_EQ(After(1), "a>d");
 }
 
+// As after a few outages of the store.
+TEST_F(AbsenceTest, AShardThatRefusesWritesIsRebuiltWhileNoNodeIsSteady) {
+  options.min_copies = 2;
+  table.Enter({"a", 1, 8}, true);
+  table.Enter({"c", 1, 9}, true);
+  table.version += 10;
+  keeper.Observe(options, now, table);
+  EXPECT_EQ(After(1), "a>c");
+}
+
+TEST(RebuildOrderTest, AShardThatRefusesWritesComesFirst) {
+  ShardOptions options;
+  options.min_copies = 2;
+  ShardTable table = TableOf({"ab", "a"});
+  table.replicas = 3;
+  internal::ShardKeeper keeper;
+  keeper.Observe(options, MonotonicTime(), table);
+  keeper.Act(options, MonotonicTime(), &table);
+  EXPECT_FALSE(table.rows[0].is_moving());
+  EXPECT_TRUE(table.rows[1].is_moving());
+}
+
 TEST_F(AbsenceTest, AShardThatRefusesWritesDoesNotWait) {
   options.min_copies = 2;
   EXPECT_EQ(After(1), "a>c");

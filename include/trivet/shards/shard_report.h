@@ -53,6 +53,7 @@ struct ShardReport {
   //   zone_typo     Its zone differs from another only in case or punctuation.
   //   few_zones     It shares a zone, and there are fewer zones than copies.
   //   best_copy     It has the newest copy that is left of lost shards.
+  //   absent        It has left the table, and may have copies of lost shards.
   //   drain         Its weight is 0. Says what the remaining copies wait for.
   struct Note {
     std::string node;

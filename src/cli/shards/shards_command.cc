@@ -51,6 +51,12 @@ absl::Status AwaitDrain(const ShardRouter& router, const std::string& id,
                         std::ostream& out) {
   for (std::string shown; out; poll(nullptr, 0, kPollMs)) {
     const absl::StatusOr<ShardReport> report = router.Diagnose(kFuture).get();
+    if (absl::IsUnavailable(report.status())) {  // The drain goes on.
+      const std::string text =
+          "waiting: " + NoteText(std::string(report.status().message())) + "\n";
+      if (text != shown) out << (shown = text) << std::flush;
+      continue;
+    }
     if (!report.ok()) return report.status();
     if (!report->alarm.empty()) return absl::DataLossError(report->alarm);
     if (HasNoShards(*report, id)) break;

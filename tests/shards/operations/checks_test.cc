@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/shards/cluster_format.h"
 #include "tests/shards/operations/cluster.h"
 #include "trivet/host/completion.h"
 #include "trivet/shards/shard_host.h"
@@ -78,6 +79,35 @@ TEST_F(ShardChecksTest, AnEmptyDiskDoesNotReplaceAStruckCopy) {
   EXPECT_FALSE(Accept("c").ok());
   EXPECT_EQ(Accept("b"), absl::OkStatus());
   ExpectAllCopies("abc", 2);
+}
+
+TEST_F(ShardChecksTest, TheStatusNamesAStoppedNodeWhoseCopiesWereStruck) {
+  options.min_copies = 2;
+  Begin("ab", 2);
+  Kill("b");
+  Await([&] { return Member('b').copies == 0; });
+  EXPECT_THAT(CanStop("b").ToString(), HasSubstr("only one live copy"));
+  Kill("a");
+  volume('a') = {};
+  Start("a");
+  ExpectNote("b absent: is down and no longer listed");
+}
+
+TEST_F(ShardChecksTest, AnOlderBackupDoesNotReplaceALaterOne) {
+  Begin("ab", 2);
+  Volume older = volume('a');
+  older.mark.values.at(internal::kLocalDateKey).value = internal::EncodeDate(1);
+  Fill(2);
+  const Volume later = volume('b');
+  Wait(options.poll * 1.1);
+  Kill("ab");
+  volume('a') = older;
+  volume('b') = later;
+  Start("ab");
+  ExpectNote("b best_copy: has the newest copy that is at hand of 24");
+  EXPECT_THAT(Accept("a").ToString(), HasSubstr(R"("b" has a newer copy)"));
+  EXPECT_EQ(Accept("b"), absl::OkStatus());
+  ExpectAllCopies("ab", 2);
 }
 
 TEST_F(ShardChecksTest, AnEmptyDiskDoesNotReplaceABackup) {
@@ -179,6 +209,22 @@ TEST_F(ShardChecksTest, NodesStopServingWhileTheStoreRefusesTheirMarks) {
   stores["store"].write_error = absl::OkStatus();
   Fill(3);
   ExpectAllCopies("ab", 3);
+}
+
+TEST_F(ShardChecksTest, NodesStopServingWhileTheirMarksTimeOut) {
+  Begin("ab", 2);
+  stores["store"].write_error = absl::UnavailableError("lock timeout");
+  const auto takes_writes = [&] {
+    return node('a').Write("k", 0).ok() || node('b').Write("k", 0).ok();
+  };
+  Wait(options.poll + options.ttl);
+  EXPECT_TRUE(takes_writes());
+  Wait(options.poll + 2 * options.ttl);
+  EXPECT_FALSE(takes_writes());
+  stores["store"].write_error = absl::OkStatus();
+  ExpectHealth('a', "OK");
+  Fill(4);
+  ExpectAllCopies("ab", 4);
 }
 
 TEST_F(ShardChecksTest, ANodeWithoutAShardToGetIsNotToldToWait) {

@@ -44,6 +44,8 @@ class Renaming final : public VersionedStore {
            const absl::Status* write_error = nullptr)
       : store_(*store), rename_(std::move(rename)), write_error_(write_error) {}
   void Get(std::string key, Done<VersionedValue> done) override {
+    if (write_error_ != nullptr && absl::IsUnauthenticated(*write_error_))
+      return std::move(done)(*write_error_);
     store_.Get(rename_(key), std::move(done));
   }
   void CompareAndSet(std::string key, uint64_t expected, std::string value,

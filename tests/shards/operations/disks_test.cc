@@ -74,7 +74,7 @@ TEST_F(ShardOperationsTest, AVolumeThatIsMountedLateIsWelcome) {
   Kill("a");
   const Volume late = std::exchange(volume('a'), {});
   Start("a");
-  ExpectHealth('a', "its latest disk has the only copy of 12 shards");
+  ExpectHealth('a', "its latest disk has the only listed copy of 12 shards");
   Wait(absl::Minutes(1));
   Kill("a");
   volume('a') = late;

@@ -90,6 +90,31 @@ TEST_F(ShardStallTest, ARefusedLeaseIsShownWithItsCause) {
   ExpectAllCopies("abc", 1);
 }
 
+TEST_F(ShardStallTest, HealthRecoversAfterAPasswordWasWrongForAMoment) {
+  Begin("abc", 2);
+  for (auto& [name, machine] : machines)
+    machine.lease_error = absl::UnauthenticatedError("wrong password");
+  Wait(absl::Milliseconds(1500));
+  for (auto& [name, machine] : machines) machine.lease_error = absl::OkStatus();
+  Wait(2 * options.ttl);
+  for (const char name : {'a', 'b', 'c'})
+    EXPECT_EQ(node(name).Health(), absl::OkStatus());
+}
+
+TEST_F(ShardStallTest, ACrashLoopOfAllNodesKeepsEnoughCopiesForWrites) {
+  options.min_copies = 2;
+  Begin("abc", 3);
+  for (int crashes = 0; crashes < 5; ++crashes) {
+    Kill("abc");
+    Start("abc");
+    Wait(options.ttl + absl::Seconds(4));
+    size_t copies = 0;
+    for (const char name : {'a', 'b', 'c'}) copies += Member(name).copies;
+    EXPECT_GE(copies, 2U * 24) << "after crash " << crashes;
+  }
+  ExpectAllCopies("abc", 1);
+}
+
 TEST_F(ShardStallTest, ANodeInACrashLoopLosesItsCopies) {
   options.give_up_after = absl::Seconds(30);
   Begin("abcd", 2);

@@ -213,6 +213,35 @@ TEST_F(ShardTableLossTest, ABackupOfADiskDoesNotCountInARecovery) {
   ExpectAllCopies("ab", 2);
 }
 
+TEST_F(ShardTableLossTest, ABackupOfADiskIsNoticedAlthoughTheStoreIsLost) {
+  Found("ab", 2);
+  Volume backup = volume('a');
+  // The date is the machine's time of day, which the simulation does not move.
+  VersionedValue& date = backup.mark.values.at(internal::kLocalDateKey);
+  date.value = internal::EncodeDate(internal::DecodeDate(date).value() - 3600);
+  Fill(2);
+  Kill("ab");
+  volume('a') = backup;
+  store() = {};
+  Start("ab");
+  EXPECT_THAT(Recover().ToString(),
+              HasSubstr(R"(the disk of "a" was last used 1h)"));
+  ASSERT_EQ(Recover({{"a"}}), absl::OkStatus());
+  ExpectAllCopies("ab", 2);
+}
+
+TEST_F(ShardTableLossTest, ADiskOfANodeWithAWrongClockCanBeKept) {
+  Found("ab", 2);
+  Kill("ab");
+  volume('a').mark.values.at(internal::kLocalDateKey).value =
+      internal::EncodeDate(1);
+  store() = {};
+  Start("ab");
+  EXPECT_THAT(Recover().ToString(), HasSubstr("pass --keep"));
+  ASSERT_EQ(Recover({{}, {"a"}}), absl::OkStatus());
+  ExpectAllCopies("ab", 1);
+}
+
 TEST_F(ShardTableLossTest, AGoneNodeThatReturnsKeepsItsData) {
   Found("ab", 1);
   const size_t own = Stored('b', 1);
@@ -225,6 +254,26 @@ TEST_F(ShardTableLossTest, AGoneNodeThatReturnsKeepsItsData) {
   ExpectAlarm("ba");
   EXPECT_EQ(Stored('b', 1), own);
   EXPECT_THAT(node('a').LedShards(), ::testing::IsEmpty());
+}
+
+TEST_F(ShardTableLossTest, ABackupFromBeforeARecoveryIsNoLatestDisk) {
+  Found("ab", 2);
+  const Volume backup = volume('a');
+  Kill("ab");
+  store() = {};
+  Start("b");
+  ASSERT_EQ(Recover({{"a"}}), absl::OkStatus());
+  volume('a') = {};
+  Start("a");
+  ExpectAllCopies("ab", 1);
+  Fill(2);
+  Kill("a");
+  volume('a') = backup;
+  Start("a");
+  ExpectAlarm("b");
+  EXPECT_THAT(Recover().ToString(), HasSubstr("empty or outdated disk"));
+  ASSERT_EQ(Recover({{"a"}}), absl::OkStatus());
+  ExpectAllCopies("ab", 2);
 }
 
 TEST_F(ShardTableLossTest, AnEmptyDiskOfAGoneNodeMustBeAccepted) {
