@@ -64,6 +64,9 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     return outcome_;
   }
 
+  // The error of a branch that should have committed, but is gone.
+  const absl::Status& loss() const { return loss_; }
+
  private:
   struct Member {
     Database* database;
@@ -172,6 +175,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
       const absl::Status status = member.database->Finish(
           outcome_.id, decision, receipts_[member.database->id()]);
       Blame(member, status);
+      if (absl::IsDataLoss(status)) loss_.Update(status);
       finished = finished && status.ok();
     }
     return finished;
@@ -203,6 +207,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   Databases::Impl& all_;
   std::vector<Member> members_;
   absl::Status error_;
+  absl::Status loss_;
   Outcome outcome_;
   internal::Receipts receipts_;  // Of the prepared members.
 };
@@ -218,6 +223,12 @@ absl::StatusOr<Outcome> DatabaseTransaction::Commit() {
 
 absl::Status DatabaseTransaction::CommitOrError() {
   const absl::StatusOr<Outcome> outcome = Commit();
+  if (outcome.ok() && outcome->decision == Decision::kCommit &&
+      !impl_->loss().ok()) {
+    return absl::DataLossError(absl::StrCat(
+        "the transaction has committed only in part, so do not run it again: ",
+        impl_->loss().message()));
+  }
   if (outcome.ok()) return outcome->ToStatus();
   // A user's Database may fail Begin with this code, and nothing has committed.
   if (absl::IsUnknown(outcome.status()))

@@ -3,6 +3,7 @@
 #include "src/databases/recovery.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <iterator>
 #include <optional>
@@ -31,8 +32,22 @@ DatabaseRecovery::Findings DatabaseRecovery::Run(
     absl::FunctionRef<bool(const TxnId&)> skip) {
   Scan();
   absl::Status& health = findings_.status.health;
-  for (auto& [id, sighting] : sightings_) {
-    if (!sighting.is_due || skip(id)) continue;
+  // Prepared branches keep rows locked, so they come first. The others get
+  // limited time, because more may have become due meanwhile.
+  constexpr std::chrono::seconds kTimeForOthers(5);
+  std::vector<std::pair<const TxnId, Sighting>*> due;
+  for (auto& entry : sightings_) {
+    if (entry.second.is_due) due.push_back(&entry);
+  }
+  std::stable_partition(due.begin(), due.end(), [](const auto* entry) {
+    return !entry->second.prepared.empty();
+  });
+  Clock::time_point end = Clock::time_point::max();
+  for (auto* const entry : due) {
+    auto& [id, sighting] = *entry;
+    if (sighting.prepared.empty())
+      end = std::min(end, Clock::now() + kTimeForOthers);
+    if (skip(id) || (Clock::now() > end && sighting.lost.empty())) continue;
     const size_t lost_before = findings_.lost.size();
     const absl::Status status = Recover(id, &sighting);
     health.Update(status);
@@ -42,6 +57,12 @@ DatabaseRecovery::Findings DatabaseRecovery::Run(
       findings_.stuck.push_back(id.ToString());
     }
   }
+  // A database that is down may return as a replica that lags, and then needs
+  // the latest decisions.
+  constexpr std::chrono::hours kPauseMax(1);
+  if (unreachable_.empty()) all_reached_at_ = findings_.time;
+  if (!unreachable_.empty() && findings_.time < all_reached_at_ + kPauseMax)
+    return findings_;
   for (Database* const database : databases_.all()) {
     if (unreachable_.count(database) == 0) health.Update(database->Expire());
   }

@@ -78,6 +78,7 @@ class DatabaseRecovery {
   std::map<TxnId, Sighting> previous_;  // With ages as of the current run.
 
   std::map<const Database*, BranchHistory> histories_;
+  Clock::time_point all_reached_at_ = Clock::now();
 
   // Of the current run.
   std::map<TxnId, Sighting> sightings_;

@@ -22,6 +22,7 @@
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/adapters/mysql/mysql_target.h"
+#include "src/databases/decision_format.h"
 #include "src/databases/inventory.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_options.h"
@@ -105,7 +106,11 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
     std::vector<std::string> keys;
     keys.reserve(txns.size());
     for (const TxnId& txn : txns) keys.push_back(txn.ToString());
-    return own_.Delete(kDecisionTable, keys);
+    return own_.RunForEach(
+        absl::StrCat("UPDATE trivet_decision SET finished = IFNULL(finished, ",
+                     kMysqlNow, " - ", kForgottenAgeSeconds * 1'000'000,
+                     ") WHERE txn = "),
+        keys);
   }
 
   absl::Status Expire() override {

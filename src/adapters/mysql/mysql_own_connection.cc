@@ -6,6 +6,7 @@
 #include <mysqld_error.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -72,6 +73,27 @@ absl::Status CheckRights(MysqlQuery& query) {
       return reply.status;
   }
   return absl::OkStatus();
+}
+
+// The id is stored last, so with an id, a missing table has been dropped. In an
+// empty one, every commit would look like an abort.
+absl::Status EnsureTables(MysqlQuery& query, bool creates) {
+  absl::Status status = EnsureMysqlTable(query, kIdentityTable, creates);
+  if (!status.ok()) return status;
+  const MysqlReply id = query.Run(kReadIdentity);
+  if (!id.status.ok()) return id.status;
+  for (const MysqlTable* const table : {&kDecisionTable, &kBranchTable}) {
+    status = EnsureMysqlTable(query, *table, creates && id.rows.empty());
+    if (absl::IsNotFound(status) && !id.rows.empty()) {
+      return Permanent(absl::NotFoundError(
+          absl::StrCat("the table ", table->name,
+                       " was dropped, or this user may not read it. Put it "
+                       "back. If it is lost, first end all prepared branches "
+                       "by hand, and then drop trivet_identity too")));
+    }
+    if (!status.ok()) return status;
+  }
+  return EnsureMysqlTable(query, kSyncTable, creates);
 }
 
 }  // namespace
@@ -175,14 +197,19 @@ MysqlReply MysqlOwnConnection::InLane(
 
 absl::Status MysqlOwnConnection::Delete(const MysqlTable& table,
                                         const std::vector<std::string>& keys) {
+  return RunForEach(
+      absl::StrCat("DELETE FROM ", table.name, " WHERE ", table.key, " = "),
+      keys);
+}
+
+absl::Status MysqlOwnConnection::RunForEach(
+    const std::string& statement, const std::vector<std::string>& keys) {
   absl::Status status;
   for (size_t next = 0; next < keys.size() && status.ok();) {
     std::string sql = "START TRANSACTION; ";
     const size_t end = std::min(next + kBatch, keys.size());
-    for (; next < end; ++next) {
-      absl::StrAppend(&sql, "DELETE FROM ", table.name, " WHERE ", table.key,
-                      " = ", MysqlBytes(keys[next]), "; ");
-    }
+    for (; next < end; ++next)
+      absl::StrAppend(&sql, statement, MysqlBytes(keys[next]), "; ");
     status = Run(sql + "COMMIT").status;
   }
   return status;
@@ -190,12 +217,18 @@ absl::Status MysqlOwnConnection::Delete(const MysqlTable& table,
 
 absl::Status MysqlOwnConnection::DeleteOld(const MysqlTable& table,
                                            const char* time_column) {
-  const MonotonicTime end = PollLoop::Now() + absl::Milliseconds(250);
+  std::atomic<int>& rounds_behind =
+      &table == &kBranchTable ? branches_behind_ : decisions_behind_;
+  const MonotonicTime end =
+      PollLoop::Now() + absl::Milliseconds(250) * (1 + rounds_behind);
   const std::string select = absl::StrCat(
       "SELECT ", table.key, " FROM ", table.name, " WHERE ", time_column, " < ",
       kMysqlNow, " - ", kMysqlRetention, " LIMIT ", kBatch);
   MysqlReply old = Run(select);
-  if (old.rows.empty()) return old.status;
+  if (old.rows.empty()) {
+    rounds_behind = 0;
+    return old.status;
+  }
   const std::string turn = absl::StrCat(
       "CONVERT(", MysqlBytes("trivet." + identity().id), " USING utf8mb4)");
   const MysqlReply taken = Run(absl::StrCat("SELECT GET_LOCK(", turn, ", 0)"));
@@ -210,6 +243,9 @@ absl::Status MysqlOwnConnection::DeleteOld(const MysqlTable& table,
     old = Run(select);
     status.Update(old.status);
   }
+  constexpr int kRoundsMax = 11;
+  rounds_behind =
+      old.rows.size() < kBatch ? 0 : std::min(rounds_behind + 1, kRoundsMax);
   status.Update(Run(absl::StrCat("DO RELEASE_LOCK(", turn, ")")).status);
   return status;
 }
@@ -231,10 +267,7 @@ absl::Status MysqlOwnConnection::SetUp(MysqlQuery& query, bool is_durable) {
   absl::Status status = listed.status;
   // Tables that were there and are missing now must not come back empty.
   const bool creates = create_ && !is_identified_;
-  for (const MysqlTable* const table :
-       {&kIdentityTable, &kDecisionTable, &kBranchTable, &kSyncTable}) {
-    if (status.ok()) status = EnsureMysqlTable(query, *table, creates);
-  }
+  if (status.ok()) status = EnsureTables(query, creates);
   if (status.ok() && creates) status = CheckRights(query);
   return status.ok() ? SetUpIdentity(query) : status;
 }

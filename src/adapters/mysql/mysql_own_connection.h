@@ -75,9 +75,13 @@ class MysqlOwnConnection {
   // the server's connections, so CheckPeer fails until it has ended.
   void NoteLostWrite() { has_lost_write_ = true; }
 
-  // Both delete each row with a statement of its own. Even for a list of keys,
+  // These change each row with a statement of its own. Even for a list of keys,
   // the server may scan, and then waits for the rows of prepared branches.
-  // DeleteOld works for about 0.25 s, in one process at a time.
+  // DeleteOld works for about 0.25 s, in one process at a time. Each call that
+  // leaves rows behind gives the next one that much more, up to 3 s. RunForEach
+  // appends a key to `statement`.
+  absl::Status RunForEach(const std::string& statement,
+                          const std::vector<std::string>& keys);
   absl::Status Delete(const MysqlTable& table,
                       const std::vector<std::string>& keys);
   absl::Status DeleteOld(const MysqlTable& table, const char* time_column);
@@ -91,6 +95,8 @@ class MysqlOwnConnection {
   const std::shared_ptr<const MysqlTarget> target_;
   const bool create_;
   MysqlIdentity identity_;  // Written once, before `is_identified_`.
+  std::atomic<int> branches_behind_{0};  // For DeleteOld.
+  std::atomic<int> decisions_behind_{0};
   std::atomic<bool> is_identified_{false};
   std::atomic<bool> is_replaced_{false};  // The server has another identity.
   std::atomic<bool> has_lost_write_{false};

@@ -218,7 +218,8 @@ absl::Status ExpireMysqlBranches(MysqlOwnConnection& own) {
       absl::StrCat(own.target().name,
                    ": a branch from before this database got a new id keeps "
                    "its rows locked. "
-                   "Only the original has its decision, so end it by hand: ",
+                   "Run XA COMMIT for it if its transaction has committed in "
+                   "the other databases, and otherwise: ",
                    orphan));
 }
 

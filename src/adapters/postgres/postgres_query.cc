@@ -83,6 +83,12 @@ void PostgresQuery::Send(const std::string& sql) {
   sent_ = PQsendQuery(connection_, sql.c_str()) != 0;
 }
 
+bool PostgresQuery::HasAnswerWithin(absl::Duration time) const {
+  return PQisBusy(connection_) == 0 ||
+         PollLoop::Block(
+             {PQsocket(connection_), POLLIN, PollLoop::Now() + time});
+}
+
 QueryReply PostgresQuery::RunWith(
     absl::FunctionRef<int(PGconn*)> send,
     absl::FunctionRef<void(const PGresult*)> read) {

@@ -76,6 +76,10 @@ class PostgresQuery {
   // After the time-out, shuts the socket down: the connection is then bad.
   QueryReply Await();
 
+  // Whether Await would find the start of an answer after this time.
+  bool HasAnswerWithin(absl::Duration time) const;
+  int backend_pid() const { return PQbackendPID(connection_); }
+
   QueryReply Run(const std::string& sql) {
     Send(sql);
     return Await();

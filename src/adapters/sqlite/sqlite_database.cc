@@ -24,6 +24,7 @@
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/connection_count.h"
 #include "src/adapters/sqlite/file_checks.h"
+#include "src/databases/decision_format.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
@@ -263,7 +264,9 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
   }
 
   absl::Status Forget(const std::vector<TxnId>& txns) override {
-    std::string sql = "DELETE FROM main.trivet_decision WHERE txn IN (NULL";
+    std::string sql = absl::StrCat(
+        "UPDATE main.trivet_decision SET finished = strftime('%s') - ",
+        kForgottenAgeSeconds, " WHERE finished IS NULL AND txn IN (NULL");
     for (const TxnId& txn : txns)
       absl::StrAppend(&sql, ",", TextLiteral(txn.ToString()));
     sql += ")";

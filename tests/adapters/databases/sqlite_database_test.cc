@@ -93,7 +93,9 @@ TEST_F(SqliteDatabaseTest, CommitsBothWithOneSyncAndDeletesTheRow) {
   EXPECT_TRUE(all.Recover().ok());
   EXPECT_EQ(Rows(), "2");
   EXPECT_EQ(resource.committed().size(), 2U);
-  EXPECT_EQ(db.Run("SELECT count(*) FROM trivet_decision"), "0");
+  EXPECT_EQ(
+      db.Run("SELECT count(*) FROM trivet_decision WHERE finished IS NULL"),
+      "0");
   EXPECT_TRUE(absl::IsNotFound(all.OutcomeOf(outcome.id).status()));
 }
 

@@ -85,7 +85,7 @@ TEST_P(MysqlDatabaseTest, CommitsInBothRolesWhateverTheServersDefaults) {
     }
   }
   ExpectMoved(3);
-  EXPECT_EQ(Root("SELECT txn FROM trivet_decision"), "");
+  EXPECT_EQ(Root("SELECT txn FROM trivet_decision WHERE finished IS NULL"), "");
 }
 
 TEST_P(MysqlDatabaseTest, CommitsBesideSqliteAndRollsBackWithoutCommit) {
@@ -331,7 +331,7 @@ TEST_P(MysqlDatabaseTest, AnUnfitConnectionIsRefused) {
     };
     EXPECT_THAT(bank.Move(role, age).value().reason, HasSubstr("12 hours"));
   }
-  EXPECT_EQ(Root("SELECT txn FROM trivet_decision"), "");
+  EXPECT_EQ(Root("SELECT txn FROM trivet_decision WHERE finished IS NULL"), "");
   const my_bool on = 1;
   mysql_options(bank.my.get(), MYSQL_OPT_RECONNECT, &on);
   EXPECT_TRUE(Says(bank.Move().status(), Code::kFailedPrecondition,
@@ -432,7 +432,7 @@ TEST_P(MysqlDatabaseTest, OldRowsExpireWhileABranchIsPrepared) {
   });
   const TxnId id = bank.Move().value().id;
   EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch"), "1");
-  EXPECT_EQ(Root("SELECT txn FROM trivet_decision"), "");
+  EXPECT_EQ(Root("SELECT txn FROM trivet_decision WHERE finished IS NULL"), "");
   EXPECT_EQ(
       bank.my_db->Finish(id, Decision::kCommit, std::string(32, 'a') + ".1"),
       absl::OkStatus());

@@ -62,6 +62,18 @@ TEST_P(MysqlReplicaTest, HealthShowsABranchUnderTheOriginalsId) {
   EXPECT_EQ(all.Recover(), absl::OkStatus());
 }
 
+TEST_P(MysqlReplicaTest, ADroppedTableDoesNotComeBackEmpty) {
+  ASSERT_TRUE(MysqlDatabase::Open(OptionsFor(mysql)).ok());
+  for (const std::string table : {"trivet_decision", "trivet_branch"}) {
+    ASSERT_EQ(Root("DROP TABLE " + table), "");
+    EXPECT_THAT(MysqlDatabase::Open(OptionsFor(mysql)).status().ToString(),
+                HasSubstr(table + " was dropped"));
+    ASSERT_EQ(Root("DROP TABLE trivet_identity"), "");
+    EXPECT_EQ(MysqlDatabase::Open(OptionsFor(mysql)).status(),
+              absl::OkStatus());
+  }
+}
+
 TEST_P(MysqlReplicaTest, HealthShowsThatTheServerHasStoppedSyncing) {
   Bank bank(*this);
   ASSERT_EQ(Root("SET GLOBAL sync_binlog = 0"), "");
@@ -73,7 +85,8 @@ TEST_P(MysqlReplicaTest, HealthShowsThatTheServerHasStoppedSyncing) {
 TEST_P(MysqlReplicaTest, RecoveryLeavesABranchThatARestoreReplays) {
   Bank bank(*this);
   const Outcome paid = bank.Move().value();
-  ASSERT_EQ(bank.all.Recover(), absl::OkStatus());  // It deletes the decision.
+  ASSERT_EQ(bank.all.Recover(), absl::OkStatus());
+  ASSERT_EQ(Root("DELETE FROM trivet_decision"), "");  // As a minute later.
   mysql.Stop();
   ASSERT_FALSE(bank.all.Recover().ok());
   mysql.Start();

@@ -108,6 +108,8 @@ class TRIVET_EXPORT Database {
 
   // These need not be durable. Expire deletes aborts and finished commits after
   // a day, except those that an open transaction could still overturn.
+  // Forget may delete at once. The built-in stores leave that to the first
+  // Expire after a minute, for the sake of replicas that lag.
   virtual absl::Status MarkFinished(const TxnId& txn);
   virtual absl::Status Forget(const std::vector<TxnId>& txns);
   virtual absl::Status Expire();

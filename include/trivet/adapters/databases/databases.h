@@ -143,7 +143,9 @@ class TRIVET_EXPORT DatabaseTransaction {
 
   // Commits all branches or none, and blocks until that is done. OK only if it
   // has committed. After kUnknown it may have; recovery then finishes it one
-  // way or the other. After any other error, it was rolled back:
+  // way or the other. After kDataLoss it has committed, but a branch was rolled
+  // back by hand or lost; see Databases::Lost. After any other error, it was
+  // rolled back:
   //   kAborted             A conflict or an outage. Run it again.
   //   kFailedPrecondition  It was refused, for example by a constraint.
   //   The errors of Commit.

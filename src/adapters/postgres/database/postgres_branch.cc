@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -22,7 +23,9 @@
 #include "src/databases/retry_cause.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
+#include "src/io/poll_loop.h"
 #include "trivet/adapters/databases/database.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -46,6 +49,10 @@ absl::Status EndedEarly() {
       "ROLLBACK or RESET ALL in it, or roll back to a savepoint from before "
       "Adopt");
 }
+
+constexpr char kServerStart[] =
+    "extract(epoch FROM pg_postmaster_start_time())::text";
+constexpr char kDivisionByZero[] = "22012";
 
 absl::Status ErrorOf(const QueryReply& reply) {
   if (reply.lost) {
@@ -81,6 +88,7 @@ class PostgresBranch final : public DatabaseBranch {
       : settings_(settings),
         database_(settings.own->identity()),
         timeout_(settings.own->target().answer_timeout),
+        instance_(settings.own->view().instance),
         mark_(std::move(mark)),
         limit_waits_(adopted ? LimitLockWaitsSql(timeout_) : ""),
         query_(connection, timeout_) {}
@@ -90,17 +98,19 @@ class PostgresBranch final : public DatabaseBranch {
   // with PREPARE. So the division fails under another role.
   void StartPrepare(const TxnId& id) override {
     id_ = id;
+    prepare_began_ = PollLoop::Now();
     query_.Send(absl::StrCat(
         limit_waits_, "SELECT ", kStandbysAndMessages,
         ", current_setting('trivet.mark', true), ", MakeDurableSql(),
         ", 1 / (current_user = ", SqlLiteral(database_.user), ")::int, ",
-        ReceiptColumns(database_), "; PREPARE TRANSACTION ",
+        IsOwnServerSql(), ", pg_backend_pid(), ", ReceiptColumns(database_),
+        "; PREPARE TRANSACTION ",
         SqlLiteral(GidPrefix(database_) + id.ToString())));
   }
 
   absl::StatusOr<std::string> AwaitPrepare() override {
     const QueryReply reply = query_.Await();
-    if (reply.sqlstate == "22012" && reply.rows.empty()) {
+    if (reply.sqlstate == kDivisionByZero && reply.rows.empty()) {
       return absl::AbortedError(absl::StrCat(
           "the current role is not ", Quoted(database_.user),
           ", so trivet could not finish the branch; run RESET ROLE before "
@@ -110,6 +120,7 @@ class PostgresBranch final : public DatabaseBranch {
     // PREPARE can also answer ROLLBACK, without an error.
     if (reply.tag != "PREPARE TRANSACTION") return EndedEarly();
     absl::Status status = reply.Value(2) == mark_ ? reply.status : EndedEarly();
+    if (status.ok() && reply.Value(5) != "1") status = OnOtherServer();
     if (status.ok() && MayMissCancel(reply))
       status = settings_.own->AwaitStandbys();
     if (!status.ok()) {
@@ -119,16 +130,25 @@ class PostgresBranch final : public DatabaseBranch {
     }
     ignores_standbys_ = MayMissCancel(reply) ||
                         (!reply.Value(0).empty() && !SessionAwaitsStandbys());
-    return ReceiptIn(reply, 5);
+    if (reply.Value(6) != absl::StrCat(query_.backend_pid()))
+      pool_patience_ =
+          absl::Milliseconds(10) + 3 * (PollLoop::Now() - prepare_began_);
+    return ReceiptIn(reply, 7);
   }
 
   void StartFinish(Decision decision) override {
+    decision_ = decision;
     query_.Send(FinishSql(database_, id_, decision));
   }
 
   // No setting can be changed for COMMIT PREPARED alone. The error hands over
   // to PostgresDatabase::Finish, which waits for the standbys.
   absl::Status AwaitFinish() override {
+    // The pool may be full of clients that wait for this branch's rows. The
+    // statement of this connection then fails, once it gets its turn.
+    if (pool_patience_.has_value() && !database_.is_pooled &&
+        !query_.HasAnswerWithin(*pool_patience_))
+      settings_.own->RunDurably(FinishSql(database_, id_, decision_));
     absl::Status status = query_.Await().status;
     if (ignores_standbys_)
       status.Update(absl::UnavailableError("not replicated"));
@@ -157,6 +177,9 @@ class PostgresBranch final : public DatabaseBranch {
                  ? absl::UnavailableError("no standby has confirmed the commit")
                  : absl::OkStatus();
     }
+    if (reply.sqlstate == kDivisionByZero &&
+        !absl::StartsWith(reply.tag, "INSERT"))
+      return OnOtherServer();
     const bool insert_failed =
         !absl::StartsWith(reply.tag, "INSERT") && !reply.lost;
     // There is no transaction, or the key is NULL.
@@ -173,12 +196,28 @@ class PostgresBranch final : public DatabaseBranch {
   }
 
  private:
+  // A pooler can change the server under a connection that Begin has checked.
+  // The result is 1 or 0.
+  std::string IsOwnServerSql() const {
+    if (instance_.empty()) return "1";
+    return absl::StrCat("(", kServerStart, " = ", SqlLiteral(instance_),
+                        ")::int");
+  }
+
+  absl::Status OnOtherServer() const {
+    settings_.own->DistrustPeers();
+    return WithRetryCause(
+        absl::AbortedError("the connection now leads to another server, as "
+                           "after a restart or a switch of its pooler"),
+        RetryCause::kUnavailable);
+  }
+
   std::string DecideSql(const std::string& key,
                         const std::string& parts) const {
     return absl::StrCat("INSERT INTO ", settings_.table,
                         " (txn, parts) VALUES (", key, ", ", SqlLiteral(parts),
-                        ") RETURNING ", kStandbysAndMessages, ", ",
-                        MakeDurableSql(), "; COMMIT");
+                        ") RETURNING ", kStandbysAndMessages, ", 1 / ",
+                        IsOwnServerSql(), ", ", MakeDurableSql(), "; COMMIT");
   }
 
   absl::Status CheckNothingWritten() {
@@ -214,10 +253,14 @@ class PostgresBranch final : public DatabaseBranch {
   const PostgresBranchSettings& settings_;
   const PostgresIdentity& database_;
   const absl::Duration timeout_;
+  const std::string instance_;  // Of trivet's own connection.
   const std::string mark_;
   const std::string limit_waits_;  // For Adopt; Begin sets a lock_timeout.
   PostgresQuery query_;
   TxnId id_;
+  Decision decision_ = Decision::kAbort;
+  MonotonicTime prepare_began_;
+  std::optional<absl::Duration> pool_patience_;  // Set behind a pooler.
   bool ignores_standbys_ = false;
 };
 

@@ -35,7 +35,7 @@ constexpr char kExpire[] = R"sql(
 DELETE FROM $0 WHERE txn = ANY (ARRAY(
   SELECT txn FROM $0 WHERE finished < least(now() - interval '1 day',
     (SELECT min(xact_start) FROM pg_stat_activity))
-  LIMIT 10000 FOR UPDATE SKIP LOCKED)))sql";
+  LIMIT 50000 FOR UPDATE SKIP LOCKED)))sql";
 
 // What running the statements cannot show.
 constexpr char kTableFault[] = R"sql(
@@ -174,7 +174,9 @@ absl::Status PostgresDecisionTable::Keep(const TxnId& txn) {
 }
 
 absl::Status PostgresDecisionTable::Forget(const std::vector<TxnId>& txns) {
-  std::string sql = absl::StrCat("DELETE FROM ", name_, " WHERE txn IN (NULL");
+  std::string sql = absl::StrCat(
+      "UPDATE ", name_, " SET finished = now() - interval '",
+      kForgottenAgeSeconds, " s' WHERE finished IS NULL AND txn IN (NULL");
   for (const TxnId& txn : txns)
     absl::StrAppend(&sql, ",", SqlLiteral(txn.ToString()));
   return own_.WriteLazily(sql + ")").status;

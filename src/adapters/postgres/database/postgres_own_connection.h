@@ -70,6 +70,8 @@ class PostgresOwnConnection : ForkGuard {
 
   // Changes whenever this connection reaches another running server.
   uint64_t moves() const { return moves_; }
+  // Changes moves(), so that each session is checked again.
+  void DistrustPeers() { ++moves_; }
 
   // Reconnects if the address now leads to another server. Unless `is_urgent`,
   // it looks at most once a second.

@@ -84,7 +84,7 @@ struct DatabaseEvidenceTest : TwoServers {
 
   // West commits its branch, and the service dies before it deletes the row.
   void CommitAndCrash() const {
-    CrashBefore("DELETE FROM \"public\".trivet_decision WHERE txn IN",
+    CrashBefore("WHERE finished IS NULL AND txn IN",
                 [&] { New().Move().IgnoreError(); });
   }
 
@@ -194,6 +194,58 @@ TEST_F(DatabaseEvidenceTest, WritesAndReadsTheGoldenReceipts) {
                 HasSubstr(fate));
   }
   EXPECT_EQ(count, 4);
+}
+
+TEST_F(DatabaseEvidenceTest, ABranchThatIsPreparedAgainWithinAMinuteCommits) {
+  ASSERT_EQ(Session(east).Run("DROP TRIGGER forget ON trivet_decision"), "");
+  std::string gid;
+  Once("COMMIT PREPARED", kBefore, [&](PGconn*) {
+    gid = Session(west).Run("SELECT gid FROM pg_prepared_xacts");
+  });
+  ASSERT_EQ(New().Move()->decision, Decision::kCommit);
+  // As on a replica that has the PREPARE, but not the COMMIT.
+  ASSERT_EQ(Session(west).Run("UPDATE account SET money = 0"), "");
+  ASSERT_EQ(
+      Session(UrlOf(west.port()))
+          .Run("BEGIN; UPDATE account SET money = 1; PREPARE TRANSACTION '" +
+               gid + "'"),
+      "");
+  ASSERT_EQ(
+      Session(east).Run(
+          "UPDATE trivet_decision SET finished = finished - interval '61 s'"),
+      "");
+  Service service = New();
+  west.Kill();
+  EXPECT_FALSE(service.all.Recover().ok());  // It keeps the row meanwhile.
+  west.Start();
+  Eventually([&] { return service.all.Recover().ok(); });
+  ExpectMoved(1);
+}
+
+TEST_F(DatabaseEvidenceTest, RecoveryFinishesPreparedBranchesFirst) {
+  Service service = New();
+  const std::string table = service.east_db->decision_table_id();
+  ASSERT_EQ(Session(east).Run("INSERT INTO trivet_decision VALUES ('" + table +
+                              "#0/0.1', '1')"),
+            "");
+  ASSERT_EQ(service.all.Recover(), absl::OkStatus());  // It is due in the next.
+  CrashBefore("COMMIT PREPARED", [&] { New().Move().IgnoreError(); });
+  int prepared = -1;
+  Once("#0/0.1", kBefore, [&](PGconn*) { prepared = PreparedIn(west); });
+  EXPECT_EQ(service.all.Recover(), absl::OkStatus());
+  EXPECT_EQ(prepared, 0);
+}
+
+TEST_F(DatabaseEvidenceTest, AForgottenDecisionIsDeletedAfterAMinute) {
+  ASSERT_EQ(Session(east).Run("DROP TRIGGER forget ON trivet_decision"), "");
+  Service service = New();
+  ASSERT_EQ(service.Move()->decision, Decision::kCommit);
+  for (const char* const rows : {"1", "0"}) {
+    EXPECT_EQ(service.all.Recover(), absl::OkStatus());
+    EXPECT_EQ(Session(east).Run("SELECT count(*) FROM trivet_decision"), rows);
+    Session(east).Run(
+        "UPDATE trivet_decision SET finished = finished - interval '61 s'");
+  }
 }
 
 TEST_F(DatabaseEvidenceTest, AFrozenDatabaseFinishesItsBranchesAndBeginsNone) {

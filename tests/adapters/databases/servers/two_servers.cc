@@ -66,6 +66,14 @@ TwoServers::TwoServers() {
                         "parts text, finished timestamptz); GRANT SELECT, "
                         "INSERT, UPDATE, DELETE ON trivet_decision TO app"),
       "");
+  // No rule may depend on the minute for which a forgotten decision stays.
+  EXPECT_EQ(Session(east).Run(R"sql(
+CREATE FUNCTION forget() RETURNS trigger LANGUAGE plpgsql AS
+  'BEGIN DELETE FROM trivet_decision WHERE txn = NEW.txn; RETURN NULL; END';
+CREATE TRIGGER forget AFTER UPDATE ON trivet_decision FOR EACH ROW
+  WHEN (OLD.finished IS NULL AND NEW.finished < now() - interval '23 h')
+  EXECUTE FUNCTION forget())sql"),
+            "");
 }
 
 void TwoServers::Once(const char* words, int when,
