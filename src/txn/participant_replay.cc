@@ -58,6 +58,7 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
   const auto keep = [&live](const auto& last, uint64_t* ticket) {
     if (last.record != nullptr) live.push_back({last.index, ticket});
   };
+  uint64_t last_commit_ticket = 0;  // Never retired.
   keep(facts.owner, &owner_ticket_);
   if (facts.owner.record != nullptr) owner_ = *facts.owner.record;  // PA-40
   for (const auto& [coordinator, last] : facts.horizons) {
@@ -66,7 +67,11 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
     keep(last, &peer.horizon_ticket);
   }
   for (const auto& [coordinator, number] : facts.LastCommits()) {  // PA-52
-    if (has_markers_) peers_[coordinator].auditor.last_commit = number;
+    if (!has_markers_) continue;
+    peers_[coordinator].auditor.last_commit = number;
+    // It precedes this term's LogOwner, and must last until a compaction.
+    keep(facts.branches.at({coordinator, number}).resolved,
+         &last_commit_ticket);
   }
   for (const auto& [key, fact] : facts.branches) {
     std::unique_ptr<LocalBranch> branch = RestoreBranch(fact);

@@ -88,11 +88,12 @@ constexpr char kUndefinedTable[] = "42P01";
 class PostgresLogTable final : public LogTable {
  public:
   static OpenedLogTable Open(const PostgresOptions& options,
-                             const std::string& name) {
+                             const std::string& name, bool only_reads = false) {
     absl::Status valid = CheckSize("the log's name", name, 1, kLogNameSizeMax);
     if (!valid.ok()) return valid;
     auto target = PostgresTargetOf(options);
     if (!target.ok()) return target.status();
+    if (only_reads) target->watch->AdmitFrozen();
     return std::make_unique<PostgresLogTable>(*std::move(target), name);
   }
 
@@ -243,7 +244,8 @@ absl::StatusOr<std::unique_ptr<LogStore>> OpenPostgresLog(
 absl::Status ReadPostgresLog(const PostgresOptions& options,
                              const std::string& name, LogStore::Visitor visit) {
   return internal::ReadRemoteLog(
-      internal::PostgresLogTable::Open(options, name), visit);
+      internal::PostgresLogTable::Open(options, name, /*only_reads=*/true),
+      visit);
 }
 
 TRIVET_NAMESPACE_END

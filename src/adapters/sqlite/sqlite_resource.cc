@@ -446,9 +446,14 @@ class SqliteResourceImpl final : public SqliteResource {
     options_.confirm(sql, branch[1].text);
     if (markers) markers->Of(id.coordinator)->AddMarker(id.number);
     if (branch[0].is_null()) return absl::OkStatus();
+    // A key that is dated while the clock is behind would expire early.
+    const absl::Time least =
+        markers ? markers->ReadClock().value_or(absl::UnixEpoch())
+                : absl::UnixEpoch();
     sql.Run(
-        "INSERT INTO trivet_request VALUES ($1, $2, $3, strftime('%s', 'now'))",
-        branch);
+        "INSERT INTO trivet_request VALUES ($1, $2, $3, max(0 + strftime('%s', "
+        "'now'), $4))",
+        {branch[0], branch[1], branch[2], absl::ToUnixSeconds(least)});
     return absl::OkStatus();
   }
 

@@ -105,6 +105,7 @@ class ResourceSource final : public TxnSource {
           branch.state = internal::SqlMarkers::IsAgeOfLoss(*age)
                              ? "lost, and accepted"
                              : "committed";
+          branch.is_doubted = is_expected;
           branch.is_prepared = branch.is_open_in_log = false;
           branch.decision = report->decision = Decision::kCommit;
           return absl::OkStatus();

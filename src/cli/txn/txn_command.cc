@@ -81,6 +81,13 @@ absl::StatusOr<TxnReports> Collect(const TxnSources& sources,
   return selected;
 }
 
+// Nothing can commit such a branch. Only `accept` ends it.
+bool IsLostCommit(const BranchReport& branch,
+                  std::optional<Decision> decision) {
+  return decision == Decision::kCommit && branch.has_markers &&
+         branch.state == BranchReport::kGone;
+}
+
 bool IsPreparedIn(const TxnSource& source, const TxnReport& report) {
   const auto branch = report.branches.find(source.name());
   return branch != report.branches.end() && branch->second.is_prepared;
@@ -164,7 +171,8 @@ absl::Status CheckNothingToSave(const TxnReports& reports) {
     for (const auto& [name, branch] : report.branches) {
       const bool is_logged = branch.decision == Decision::kCommit;
       if (!branch.is_prepared || report.decision != Decision::kCommit ||
-          report.is_resent || (is_logged && !branch.lacks_marker))
+          report.is_resent || IsLostCommit(branch, report.decision) ||
+          (is_logged && !branch.lacks_marker))
         continue;
       return absl::FailedPreconditionError(
           absl::StrCat(Shown(id.ToString()),
@@ -226,6 +234,10 @@ absl::Status AcceptOrRetire(const TxnCommand& command,
   absl::Status status =
       command.retired ? CheckDataIsNamed(sources, *reports, *command.retired)
                       : CheckNothingToSave(*reports);
+  for (const Repair& repair : *repairs) {
+    if (status.ok() && repair.presumes_aborts)
+      status = CheckAllDataIsNamed(sources);
+  }
   if (!status.ok()) return status;
   for (const Repair& repair : *repairs) err << repair.text << "\n";
   err << (command.retired ? kRetireWarning : kAcceptWarning);
@@ -247,14 +259,40 @@ absl::Status AcceptOrRetire(const TxnCommand& command,
 }
 
 absl::Status GiveUp(const TxnSources& sources, const TxnId& id,
-                    const TxnReport& report, Confirmation confirm) {
+                    const TxnReport& report, Decision decision,
+                    Confirmation confirm) {
   for (const auto& source : sources) {
     if (!source->CanGiveUp(id)) continue;
     const absl::Status confirmed = confirm(report, kGiveUpWarning);
     return confirmed.ok() ? source->GiveUp(id) : confirmed;
   }
+  for (const auto& [name, branch] : report.branches) {
+    if (!IsLostCommit(branch, decision)) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("the branch of ", Brief(name),
+                     " is gone from its database; put the current data back, "
+                     "or run `trivet txn accept`"));
+  }
   return absl::FailedPreconditionError(
       "it has no prepared branch in these sources");
+}
+
+// Ends the doubt of an old log about a branch that has committed, if no
+// coordinator can. Returns nullopt if there is no such log.
+std::optional<absl::Status> EndDoubt(const TxnSources& sources, const TxnId& id,
+                                     const TxnReport& report,
+                                     Confirmation confirm) {
+  if (LogOf(sources, id.coordinator) != nullptr) return std::nullopt;
+  std::optional<absl::Status> status;
+  for (const auto& source : sources) {
+    const auto branch = report.branches.find(source->name());
+    if (source->log() == nullptr || branch == report.branches.end() ||
+        !branch->second.is_doubted)
+      continue;
+    if (!status.has_value()) status = confirm(report, kResolveWarning);
+    if (status->ok()) status = source->Conclude(id, Decision::kCommit);
+  }
+  return status;
 }
 
 absl::Status Resolve(const TxnSources& sources, const TxnId& id,
@@ -283,7 +321,11 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
   for (const auto& source : sources) {
     if (!status.ok() || !IsPreparedIn(*source, before)) continue;
     const BranchReport& branch = before.branches.at(source->name());
-    const bool is_final = is_lost || (!has_coordinator && branch.has_markers);
+    if (IsLostCommit(branch, decision)) continue;
+    // A verdict would waive the audit that shows why the branch is gone.
+    const bool is_gone = branch.state == BranchReport::kGone;
+    const bool is_final =
+        is_lost || (branch.has_markers && (!has_coordinator || is_gone));
     if (FinishesBranch(*source, sources, before)) {
       // Only the participant can finish such a branch, and it may have stopped.
       status = is_final || branch.is_in_data ? source->LockOrDepose()
@@ -295,8 +337,12 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
     }
   }
   if (!status.ok()) return status;
-  if (locked.empty() && concluded.empty())
-    return GiveUp(sources, id, before, confirm);
+  if (locked.empty() && concluded.empty()) {
+    const std::optional<absl::Status> ended =
+        EndDoubt(sources, id, before, confirm);
+    return ended.has_value() ? *ended
+                             : GiveUp(sources, id, before, decision, confirm);
+  }
   status = confirm(before, kResolveWarning);
   if (!status.ok()) return status;
 

@@ -20,6 +20,7 @@
 #include "src/cli/txn/txn_source.h"
 #include "src/databases/resource_data.h"
 #include "src/databases/sql_markers.h"
+#include "src/internal/status.h"
 #include "src/txn/below_horizon.h"
 #include "src/txn/logged_branches.h"
 #include "src/txn/resource_claim.h"
@@ -120,7 +121,8 @@ void AddOutdated(const TxnSources& sources, TxnSource* source,
                     "count as aborted"),
        [&sources, source, least = missing->epoch] {
          return PassLostTerms(sources, source, least);
-       }});
+       },
+       /*presumes_aborts=*/true});
 }
 
 // --- A participant's log -----------------------------------------------------
@@ -136,6 +138,12 @@ absl::StatusOr<std::string> MismatchOf(const StoredLog& log,
 
 absl::Status Bind(StoredLog* log, ResourceData* data,
                   const std::string& mismatch) {
+  // A participant with that data would have stopped. This one has its own.
+  if (const absl::Status running = log->CheckIsStopped(); !running.ok()) {
+    return internal::WithContext(absl::StrCat("check that ", data->place(),
+                                              " is the participant's database"),
+                                 running);
+  }
   const absl::StatusOr<Resource::Identity> identity = data->Identify();
   if (!identity.ok()) return identity.status();
   return log->Amend(identity->epoch, [&]() -> absl::StatusOr<Records> {
@@ -224,7 +232,8 @@ absl::Status AddFindings(const TxnSources& sources, const Named& participant,
                           [&sources, audit, coordinator, seen = review->text] {
                             return AcceptFinding(sources, audit, coordinator,
                                                  seen);
-                          }});
+                          },
+                          /*presumes_aborts=*/review->log_lacks_commits});
     }
   }
   return absl::OkStatus();
@@ -310,6 +319,21 @@ absl::StatusOr<std::vector<Repair>> FindLosses(const TxnSources& sources) {
     status.Update(AddLosses(sources, participant, &repairs));
   if (!status.ok()) return status;
   return repairs;
+}
+
+absl::Status CheckAllDataIsNamed(const TxnSources& sources) {
+  for (const auto& [name, participant] : ByName(sources)) {
+    if (name.empty() || !participant.data.empty() ||
+        OwnerOf(*participant.logs.front()).resource.empty())
+      continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "a coordinator's log has lost commits, and the database of ",
+        Brief(name),
+        " may still have their branches, which would be rolled back; name that "
+        "database too. If it is lost or out of reach, name only the other "
+        "roles' logs, each with ?log=NAME or by its directory"));
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::vector<Repair>> PlanRetirement(

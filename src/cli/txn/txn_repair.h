@@ -22,9 +22,13 @@ namespace cli {
 struct Repair {
   std::string text;                       // What is wrong.
   std::function<absl::Status()> perform;  // It refers to the sources.
+  bool presumes_aborts = false;  // For the commits that a log has lost.
 };
 
 absl::StatusOr<std::vector<Repair>> FindLosses(const TxnSources& sources);
+
+// Fails if the sources have the log of a participant, but not its database.
+absl::Status CheckAllDataIsNamed(const TxnSources& sources);
 
 absl::StatusOr<std::vector<Repair>> PlanRetirement(
     const TxnSources& sources, const std::string& participant);

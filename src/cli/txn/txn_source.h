@@ -44,6 +44,8 @@ struct BranchReport {
   bool has_markers = false;
   // Only its participant can finish it, and an audit does not count it yet.
   bool lacks_marker = false;
+  // It has a marker, but its participant's log still awaits the decision.
+  bool is_doubted = false;
 };
 
 // What the sources together record about one transaction.

@@ -38,6 +38,10 @@ LEFT JOIN $0.trivet_request ON participant = $1 AND key = $5)sql";
 
 constexpr char kAddKey[] =
     "keyed AS (INSERT INTO $0.trivet_request VALUES ($1, $5, $6, $7))";
+// A key that is dated while the server's clock is behind would expire early.
+constexpr char kAddDatedKey[] = R"sql(
+keyed AS (INSERT INTO $0.trivet_request VALUES ($1, $5, $6, $7, greatest(now(),
+  (SELECT to_timestamp(clock) FROM $0.trivet_term WHERE participant = $1)))))sql";
 constexpr char kAddMarker[] =
     "marked AS (INSERT INTO $0.trivet_marker VALUES ($1, $2, $3, $4))";
 
@@ -54,10 +58,11 @@ class Plans {
              absl::StrCat("SELECT current_setting('trivet.has_id') = 'true', ",
                           has_markers ? kReadIsPast : "false",
                           has_key ? kReadKey : ""));
+    const char* const add_key = has_markers ? kAddDatedKey : kAddKey;
     plans_.store = Make(
         "trivet_store" + suffix, "text, bigint, bigint, bytea, bytea, bytea",
         absl::StrCat(
-            has_markers || has_key ? "WITH " : "", has_key ? kAddKey : "",
+            has_markers || has_key ? "WITH " : "", has_key ? add_key : "",
             has_markers && has_key ? ", " : "", has_markers ? kAddMarker : "",
             " SELECT set_config('client_min_messages', 'warning', true), ",
             MakeDurableSql()));

@@ -106,6 +106,20 @@ WHERE locktype = 'advisory' AND objsubid = 2 AND pid <> pg_backend_pid()
   AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
   AND classid = (hashtext('$0' || $1) & 2147483647)::oid AND $2)sql";
 
+// pg_blocking_pids reports a prepared transaction as 0. $2 is the start of the
+// participant's gids, and $3 the milliseconds for which a call waits for a
+// lock.
+constexpr char kFindDeadlocked[] = R"sql(
+SELECT pid, relname FROM pg_locks JOIN pg_class c ON c.oid = relation
+WHERE mode IN ('AccessExclusiveLock', 'ExclusiveLock', 'ShareRowExclusiveLock', 'ShareLock')
+  AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+  AND relnamespace = '$0'::regnamespace AND starts_with(relname, 'trivet_')
+  AND 0 = ANY (pg_blocking_pids(pid))
+  AND EXISTS (SELECT FROM pg_prepared_xacts x
+    WHERE x.database = current_database() AND starts_with(gid, $2)
+      AND prepared < now() - $3 * interval '1 ms')
+LIMIT 1)sql";
+
 std::string SettingsSql() {
   return absl::StrCat("SELECT ", MakeDurableSql(/*for_session=*/true), ";",
                       kSessionSettings);
@@ -140,7 +154,8 @@ absl::StatusOr<Resource::Identity> PostgresFencedConnection::Identify(
   if (reply.status.ok() && absl::SimpleAtoi(reply.Value(1), &identity.epoch))
     return identity;
   // With its own code, a missing table would read as "has no identity".
-  return absl::UnavailableError(reply.status.message());
+  return BreakDeadlock(participant,
+                       absl::UnavailableError(reply.status.message()));
 }
 
 absl::Status PostgresFencedConnection::CreateMarkerTables() {
@@ -194,10 +209,11 @@ absl::StatusOr<PostgresTerm> PostgresFencedConnection::Fence(
     const std::string& participant, Epoch epoch,
     const std::vector<TxnId>* waivers) {
   absl::StatusOr<Resource::Identity> identity = Identify(participant);
-  absl::Status status = identity.status();
-  if (status.ok() && waivers != nullptr) status = CreateMarkerTables();
+  if (!identity.ok()) return identity.status();
+  absl::Status status;
+  if (waivers != nullptr) status = CreateMarkerTables();
   if (status.ok()) status = RaiseEpoch(participant, epoch, waivers);
-  if (!status.ok()) return status;
+  if (!status.ok()) return BreakDeadlock(participant, status);
   identity->epoch = epoch;
   return PostgresTerm{participant, *std::move(identity), /*is_database=*/false,
                       /*has_markers=*/waivers != nullptr};
@@ -293,6 +309,28 @@ absl::StatusOr<bool> PostgresFencedConnection::HasSession(
       Continue("SELECT pid" + Sql(kOfSessions, participant, "true"));
   if (!reply.status.ok()) return reply.status;
   return !reply.rows.empty();
+}
+
+absl::Status PostgresFencedConnection::BreakDeadlock(
+    const std::string& participant, const absl::Status& error) {
+  End();
+  if (handle() == nullptr || !absl::IsUnavailable(error)) return error;
+  const PostgresTarget& target = server_->target;
+  const QueryReply waiter =
+      Continue(Sql(kFindDeadlocked, participant,
+                   SqlLiteral(BranchName::Prefix(target.schema, participant)),
+                   LockWaitMillis(target.answer_timeout)));
+  if (!waiter.status.ok() || waiter.rows.empty()) return error;
+  const std::string cancel =
+      absl::StrCat("SELECT pg_cancel_backend(", waiter.Value(0), ")");
+  return absl::UnavailableError(absl::StrCat(
+      error.message(), "; process ", waiter.Value(0), " locks ",
+      waiter.Value(1),
+      " while it waits behind a prepared branch, and keeps trivet from "
+      "finishing that "
+      "branch; ",
+      Continue(cancel).status.ok() ? "its statement has been cancelled"
+                                   : "as its user, run " + cancel));
 }
 
 void PostgresFencedConnection::End() {

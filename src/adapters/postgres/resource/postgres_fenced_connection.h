@@ -122,6 +122,13 @@ class PostgresFencedConnection {
   // Whether any process of `participant` is connected, at any epoch.
   absl::StatusOr<bool> HasSession(const std::string& participant);
 
+  // For a failed Identify, Fence or audit, which must precede a decision.
+  // VACUUM FULL or ALTER TABLE may wait for a prepared branch, while they wait
+  // for that statement. PostgreSQL does not see that deadlock. This cancels the
+  // statement, or else adds it to `error`.
+  absl::Status BreakDeadlock(const std::string& participant,
+                             const absl::Status& error);
+
   // Ends the call, and rolls back its transaction if that is still open.
   void End();
 

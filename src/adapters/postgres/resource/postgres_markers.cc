@@ -223,6 +223,7 @@ absl::StatusOr<ResourceDataList> OpenPostgresResourceData(
     const PostgresOptions& options) {
   auto target = PostgresTargetOf(options);
   if (!target.ok()) return target.status();
+  target->watch->AdmitFrozen();
   auto handle = target->ConnectAndWait();
   if (!handle.ok()) return Unmarked(handle.status());
   const auto connection = std::make_shared<const ToolConnection>(

@@ -304,7 +304,7 @@ absl::StatusOr<AuditResult> PostgresResourceStatements::Audit(
     });
   }
   if (status.ok()) status = connection_.Continue("COMMIT").status;
-  if (!status.ok()) return status;
+  if (!status.ok()) return connection_.BreakDeadlock(term.participant, status);
   return result;
 }
 

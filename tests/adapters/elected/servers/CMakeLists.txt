@@ -12,7 +12,9 @@ target_compile_definitions(elected_servers_test
 add_dependencies(elected_servers_test candidate)
 
 if(TARGET trivet_cli_txn)
-  trivet_test(NAME parts_test SOURCES losses_test.cc pace_test.cc parts_test.cc repairs_test.cc
+  trivet_test(NAME parts_test
+              SOURCES evidence_test.cc losses_test.cc pace_test.cc parts_test.cc
+                      repairs_test.cc
               DEPS ${deps} trivet::node trivet_cli_txn trivet_test_servers
                    PostgreSQL::PostgreSQL SQLite3::SQLite3
               LABELS servers TIMEOUT 300)

@@ -2,6 +2,7 @@
 //
 // The tool's ways out of a loss, a rename and a branch in doubt.
 
+#include <future>
 #include <string>
 #include <vector>
 
@@ -128,6 +129,63 @@ TEST_P(ServiceLossTest, AParticipantThatFindsALogOutdatedStopsItsCoordinator) {
   Start("west");
   EXPECT_EQ(Pay("next"), absl::OkStatus());
   Eventually([&] { return InEast("SELECT count(*) FROM entry") == "3"; });
+}
+
+TEST_F(Service, AcceptingAForeignDatabaseLeavesARunningParticipantAlone) {
+  StartAll();
+  ASSERT_EQ(InLogs("CREATE DATABASE staging"), "");
+  ASSERT_TRUE(PostgresResource::Open({Url("staging")}, PostgresAccount)
+                  .value()
+                  ->Identify("east")
+                  .ok());
+  cli::TxnCommand command = {{Url("postgres"), Url("staging")}};
+  command.accepts = true;
+  EXPECT_THAT(TxnTool(command, "accept"),
+              AllOf(HasSubstr("is the participant's database"),
+                    HasSubstr("\"east\" is running")));
+  Start("east");
+  EXPECT_EQ(Pay("next"), absl::OkStatus());
+}
+
+TEST_F(Service, AMigrationBehindAPreparedBranchIsCancelled) {
+  StartAll();
+  CommitWithoutEast();
+  std::future<std::string> migration = std::async(std::launch::async, [&] {
+    return InEast(
+        "BEGIN; LOCK TABLE trivet_participant; LOCK TABLE account; COMMIT");
+  });
+  Eventually([&] {
+    return InEast("SELECT count(*) FROM pg_locks WHERE NOT granted") == "1";
+  });
+  Start("east");
+  EXPECT_EQ(migration.get(), "57014");  // query_canceled
+  Eventually([&] { return InEast("SELECT count(*) FROM entry") == "2"; });
+}
+
+TEST_F(Service, TheToolReadsFrozenDatabases) {
+  StartAll();
+  bank.reset();
+  roles.clear();
+  for (const std::string database : {"east", "postgres"})
+    ASSERT_EQ(InLogs("ALTER DATABASE " + database +
+                     " SET default_transaction_read_only = on"),
+              "");
+  EXPECT_THAT(TxnTool({Sources()}), HasSubstr("0 unfinished"));
+}
+
+TEST_F(Service, VacuumFullBehindAPreparedBranchIsCancelled) {
+  StartAll();
+  PrepareAt("east");
+  roles.erase("east");
+  StartBank();  // It presumes that the branch has aborted.
+  std::future<std::string> vacuum = std::async(
+      std::launch::async, [&] { return InEast("VACUUM FULL trivet_marker"); });
+  Eventually([&] {
+    return InEast("SELECT count(*) FROM pg_locks WHERE NOT granted") == "1";
+  });
+  Start("east");
+  EXPECT_EQ(vacuum.get(), "57014");  // query_canceled
+  EXPECT_EQ(Pay("next"), absl::OkStatus());
 }
 
 struct ServiceOnSqlite : Service {

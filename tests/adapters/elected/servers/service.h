@@ -75,18 +75,19 @@ struct Service : ::testing::Test {
   }
 
   // Any name but "west" gets east's data.
+  std::unique_ptr<Resource> OpenData(
+      const std::string& name, const std::string& user = "postgres") const {
+    if (name != "west" && is_sqlite)
+      return SqliteResource::Open(folder.Sub("east"), SqliteAccount()).value();
+    return PostgresResource::Open({Url(name == "west" ? name : "east", user)},
+                                  PostgresAccount)
+        .value();
+  }
+
   ElectedParticipant& Start(const std::string& name,
                             const std::string& user = "postgres") {
     roles.erase(name);
-    if (name != "west" && is_sqlite) {
-      data[name] =
-          SqliteResource::Open(folder.Sub("east"), SqliteAccount()).value();
-    } else {
-      data[name] =
-          PostgresResource::Open({Url(name == "west" ? name : "east", user)},
-                                 PostgresAccount)
-              .value();
-    }
+    data[name] = OpenData(name, user);
     ParticipantOptions options;
     options.inquire_min = absl::Milliseconds(50);
     options.orphan_scan = absl::Milliseconds(200);
