@@ -120,7 +120,8 @@ class UrlReader {
   void ForbidServer() {
     FailIf(!(url_.servers + url_.user + url_.password).empty(),
            "has a server or user, which ", url_.scheme,
-           " does not support; a path needs three '/' after the ':'");
+           " does not support; a path must be absolute, with three '/' after "
+           "the ':'");
   }
 
   // Returns the servers, appending `port` to those that have none.
