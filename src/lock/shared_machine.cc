@@ -168,10 +168,10 @@ void SharedMachine::AwaitDoor() {
         "longer and take it less often"));
   } else if (stage_ == Stage::kGate) {
     door.IsHeld() ? OnGateTaken() : GiveUp(door.why);
-  } else if (door.IsHeld() || IsPermanent(door.why)) {
-    Knock(Stage::kGate);  // The line gives only order, so it may also be lost.
-  } else if (has_line() && absl::IsDeadlineExceeded(door.why)) {
-    // The first in line may have died, so the slots get one try.
+  } else if (door.IsHeld() || IsPermanent(door.why) ||
+             (has_line() && absl::IsDeadlineExceeded(door.why))) {
+    // The line gives only order, so it may also be lost. And the first in line
+    // may have died, so the slots get one try.
     Knock(Stage::kGate);
   } else {
     GiveUp(door.why);
