@@ -212,8 +212,10 @@ Violations CheckForbiddenWords(const Source& source) {
       R"(\bgettimeofday\b)",
       R"(\b(std::)?time\((nullptr|NULL|0|&\w+)\))"};
   // A job's period is a time of day, and its caller reads that. So is the
-  // expiry that a credential_process prints.
-  if (source.path != "include/trivet/lock/once_options.h" && source.path != "src/adapters/s3/aws_credentials.cc") {
+  // expiry that a credential_process prints, and the date of a node's disk.
+  if (source.path != "include/trivet/lock/once_options.h" &&
+      source.path != "src/adapters/s3/aws_credentials.cc" &&
+      source.path != "src/shards/shard_node.cc") {
     words.push_back(R"(\babsl::Now\b)");
   }
   if (!source.IsBelow("src/cli")) {

@@ -257,7 +257,7 @@ TEST_F(ShardTableLossTest, AGoneNodeThatReturnsKeepsItsData) {
 }
 
 TEST_F(ShardTableLossTest, ABackupFromBeforeARecoveryIsNoLatestDisk) {
-  Found("ab", 2);
+  Found("ab", 1);
   const Volume backup = volume('a');
   Kill("ab");
   store() = {};
@@ -265,15 +265,19 @@ TEST_F(ShardTableLossTest, ABackupFromBeforeARecoveryIsNoLatestDisk) {
   ASSERT_EQ(Recover({{"a"}}), absl::OkStatus());
   volume('a') = {};
   Start("a");
-  ExpectAllCopies("ab", 1);
-  Fill(2);
+  Wait(absl::Minutes(1));
+  ASSERT_EQ(router.AcceptDisk("a", kFuture).get(), absl::OkStatus());
+  Await([&] { return Write(2) == kKeys; });
   Kill("a");
-  volume('a') = backup;
+  const Volume latest = std::exchange(volume('a'), backup);
   Start("a");
   ExpectAlarm("b");
   EXPECT_THAT(Recover().ToString(), HasSubstr("empty or outdated disk"));
-  ASSERT_EQ(Recover({{"a"}}), absl::OkStatus());
-  ExpectAllCopies("ab", 2);
+  Kill("a");
+  volume('a') = latest;
+  Start("a");
+  ASSERT_EQ(Recover(), absl::OkStatus());
+  Await([&] { return Readable(2) == kKeys; });
 }
 
 TEST_F(ShardTableLossTest, AnEmptyDiskOfAGoneNodeMustBeAccepted) {
