@@ -351,6 +351,8 @@ TEST_P(MysqlDatabaseTest, ACopyBesideTheOriginalLeavesItsBranchesAlone) {
   CrashBefore("XA COMMIT");
   EXPECT_EQ(
       Root("CREATE DATABASE copy; GRANT ALL ON copy.* TO app; CREATE TABLE "
+           "copy.trivet_decision LIKE trivet_decision; CREATE TABLE "
+           "copy.trivet_branch LIKE trivet_branch; CREATE TABLE "
            "copy.trivet_identity LIKE trivet_identity; INSERT INTO "
            "copy.trivet_identity SELECT * FROM trivet_identity; XA START "
            "'other'; "

@@ -86,7 +86,8 @@ TEST_P(MysqlReplicaTest, RecoveryLeavesABranchThatARestoreReplays) {
   Bank bank(*this);
   const Outcome paid = bank.Move().value();
   ASSERT_EQ(bank.all.Recover(), absl::OkStatus());
-  ASSERT_EQ(Root("DELETE FROM trivet_decision"), "");  // As a minute later.
+  // As a minute later.
+  ASSERT_EQ(Session(postgres).Run("DELETE FROM trivet_decision"), "");
   mysql.Stop();
   ASSERT_FALSE(bank.all.Recover().ok());
   mysql.Start();

@@ -3,6 +3,8 @@
 // Recovery reads the right decision table, and notices a branch that a server
 // has lost.
 
+#include <libpq-fe.h>
+
 #include <filesystem>
 #include <fstream>
 #include <string>

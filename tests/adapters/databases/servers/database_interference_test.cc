@@ -2,6 +2,8 @@
 //
 // CommitOrError when a pooler or an operator comes between a branch's steps.
 
+#include <libpq-fe.h>
+
 #include <array>
 #include <string>
 #include <thread>
