@@ -47,7 +47,15 @@ DatabaseRecovery::Findings DatabaseRecovery::Run(
     auto& [id, sighting] = *entry;
     if (sighting.prepared.empty())
       end = std::min(end, Clock::now() + kTimeForOthers);
-    if (skip(id) || (Clock::now() > end && sighting.lost.empty())) continue;
+    if (skip(id)) continue;
+    if (Clock::now() > end && sighting.lost.empty()) {
+      const absl::Status later = absl::UnavailableError(
+          "recovery ran out of time before it had checked all decisions; its "
+          "next run goes on");
+      Report(id, Unfinished::kUnapplied, sighting.row_in, later);
+      health.Update(later);
+      continue;
+    }
     const size_t lost_before = findings_.lost.size();
     const absl::Status status = Recover(id, &sighting);
     health.Update(status);

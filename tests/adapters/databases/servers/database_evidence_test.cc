@@ -238,6 +238,20 @@ TEST_F(DatabaseEvidenceTest, RecoveryFinishesPreparedBranchesFirst) {
   EXPECT_EQ(prepared, 0);
 }
 
+TEST_F(DatabaseEvidenceTest, DecisionsThatRecoveryPutsOffAreShown) {
+  Service service = New();
+  ASSERT_EQ(Session(east).Run("INSERT INTO trivet_decision SELECT '" +
+                              service.east_db->decision_table_id() +
+                              "#0/0.' || n, '1' FROM generate_series(1, 2) n"),
+            "");
+  ASSERT_EQ(service.all.Recover(), absl::OkStatus());  // Due in the next.
+  Once("#0/0.1", kBefore, [](PGconn*) { LetTimePass(absl::Seconds(5.1)); });
+  EXPECT_THAT(service.all.Recover().ToString(), HasSubstr("ran out of time"));
+  EXPECT_EQ(service.all.Status().unfinished.size(), 1U);
+  EXPECT_EQ(service.all.Recover(), absl::OkStatus());
+  EXPECT_EQ(service.all.Status().unfinished.size(), 0U);
+}
+
 TEST_F(DatabaseEvidenceTest, AForgottenDecisionIsDeletedAfterAMinute) {
   ASSERT_EQ(Session(east).Run("DROP TRIGGER forget ON trivet_decision"), "");
   Service service = New();
