@@ -78,9 +78,14 @@ TEST_F(ZooKeeperLockBackendTest, WritesSignsOfLifeOnlyWhileALeaseNeedsThem) {
   EXPECT_NE(TokenOf(Acquire(backend.get(), a_, kTtl)), 0U);
   EXPECT_GE(writes_during(2), 2);
   EXPECT_TRUE(Release(backend.get(), a_).ok());
+  {  // The server removes the empty container, at a time of its own.
+    const RawZooKeeper raw(servers_.port());
+    ASSERT_TRUE(Eventually([&] {
+      return zoo_exists(raw.get(), "/trivet/job", 0, nullptr) == ZNONODE;
+    }));
+  }
   writes_during(1);
-  // The server removes the empty container, at a time of its own.
-  EXPECT_LE(writes_during(4), 1);
+  EXPECT_EQ(writes_during(4), 0);
   const Granted granted = Acquire(backend.get(), b_, kTtl);
   ASSERT_NE(TokenOf(granted), 0U);
   EXPECT_EQ((*granted)->granted_ttl, kTtl);
