@@ -275,6 +275,24 @@ TEST_F(EtcdLockBackendTest, ABrokenEntryKeepsItsLeaseAndOtherKeysAreNotListed) {
   EXPECT_EQ(held.Wait().value().size(), 1U);
 }
 
+TEST_F(EtcdLockBackendTest, ListsMoreLocksThanItReadsAtATime) {
+  std::vector<std::string> locks;
+  for (int i = 100; i < 200; ++i) {
+    locks.push_back(absl::StrCat("job", i));
+    const LeaseKey key = {locks.back(), "a", "host"};
+    ASSERT_NE(TokenOf(Acquire(backend_.get(), key, absl::Hours(1))), 0U);
+  }
+  Awaiter<absl::StatusOr<std::vector<HeldLease>>> held;
+  backend_->ListHeld("", MonotonicTime::InfiniteFuture(), held.Done());
+  const std::vector<HeldLease> leases = held.Wait().value();
+  std::vector<std::string> listed;
+  for (const HeldLease& lease : leases) {
+    listed.push_back(lease.lock);
+    EXPECT_GT(lease.holder.remaining, absl::Minutes(30));
+  }
+  EXPECT_EQ(listed, locks);
+}
+
 TEST_F(EtcdLockBackendTest, AShorterTtlShortensNothing) {
   const uint64_t token = TokenOf(Acquire(backend_.get(), a_, 2 * kTtl));
   const std::string lease = LeaseOf("job/lease a");
