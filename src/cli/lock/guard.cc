@@ -166,8 +166,7 @@ Guard::Guard(Guard&& other) noexcept
     : pid_(std::exchange(other.pid_, 0)),
       reports_(std::exchange(other.reports_, -1)),
       command_(other.command_),
-      status_(other.status_),
-      was_killed_(other.was_killed_) {}
+      result_(other.result_) {}
 
 Guard::~Guard() {
   if (pid_ != 0 && kill(pid_, SIGKILL) == 0) waitpid(pid_, nullptr, 0);
@@ -180,18 +179,12 @@ std::vector<pid_t> Guard::Reap() {
   while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG) == 0 && info.si_pid != 0) {
     ended.push_back(info.si_pid);
     if (info.si_pid == pid_) pid_ = 0;
-    if (info.si_pid == command_ && !status_.has_value())
-      SetResult(ResultIn(info));
+    if (info.si_pid == command_ && !result_.has_value())
+      result_ = ResultIn(info);
   }
   int result = 0;
-  if (read(reports_, &result, sizeof result) == sizeof result)
-    SetResult(result);
+  if (read(reports_, &result, sizeof result) == sizeof result) result_ = result;
   return ended;
-}
-
-void Guard::SetResult(int result) {
-  was_killed_ = result < 0;
-  status_ = was_killed_ ? 128 - result : result;
 }
 
 }  // namespace cli

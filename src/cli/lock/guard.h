@@ -48,11 +48,13 @@ class Guard {
 
   // Returns the command's exit status, or 128 + N if signal N ended it. This
   // process gets SIGCHLD whenever a child of the guard has ended.
-  std::optional<int> status() const { return status_; }
+  std::optional<int> status() const {
+    return was_killed() ? 128 - result_.value_or(0) : result_;
+  }
 
   // Whether a signal ended the command. An exit status above 128 does not
   // count.
-  bool was_killed() const { return was_killed_; }
+  bool was_killed() const { return result_.value_or(0) < 0; }
 
   // Updates pid() and status(). Reaps all ended children of this process, and
   // returns them.
@@ -60,13 +62,11 @@ class Guard {
 
  private:
   Guard(pid_t pid, int reports) : pid_(pid), reports_(reports) {}
-  void SetResult(int result);
 
   pid_t pid_;
   int reports_;  // A pipe with the command's pid or -errno, then its result.
   pid_t command_ = 0;
-  std::optional<int> status_;
-  bool was_killed_ = false;
+  std::optional<int> result_;  // The exit status, or -N after signal N.
 };
 
 }  // namespace cli
