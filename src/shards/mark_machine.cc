@@ -113,11 +113,11 @@ absl::Status MarkMachine::OnDone(const StepContext& context,
   const bool is_local = IsLocalStep();
   if (!result.ok() && is_local) return LocalStoreError(result.status());
   if (!result.ok()) {
-    if (!absl::IsAborted(result.status())) shared_error_ = result.status();
-    // An error that may pass gets the time that an outage of the store has.
-    const bool is_refusal =
-        step_ == Step::kWriteShared && IsPermanent(result.status());
     if (!absl::IsAborted(result.status())) {
+      shared_error_ = result.status();
+      // An error that may pass gets the time that an outage of the store has.
+      const bool is_refusal =
+          step_ == Step::kWriteShared && IsPermanent(result.status());
       refused_since_ = std::min(
           refused_since_,
           is_refusal ? context.now : context.now + 2 * context.options.ttl);
