@@ -48,7 +48,7 @@ std::string CoordinatorName(const std::string& table, uint64_t generation,
 }
 
 bool IsOfProcess(const TxnId& id, const std::string& process) {
-  return absl::EndsWith(id.coordinator, process.substr(kDroppedDigits));
+  return absl::StrContains(id.coordinator, process.substr(kDroppedDigits));
 }
 
 uint64_t GenerationOf(const TxnId& id) {
@@ -61,6 +61,18 @@ uint64_t GenerationOf(const TxnId& id) {
              ? generation
              : 0;
 }
+
+std::string SpanName(const std::string& stem, uint64_t number) {
+  return absl::StrCat(stem, "-", number);
+}
+
+bool HasSpan(const TxnId& id) {
+  const std::string& name = id.coordinator;
+  return name.find('-', name.find('#')) != name.npos;
+}
+
+TxnId BeginRow(const std::string& span) { return {span + "-begin", {0, 1}}; }
+TxnId EndRow(const std::string& span) { return {span + "-end", {0, 1}}; }
 
 std::string EncodeParts(const Receipts& receipts) {
   std::string parts = "1";

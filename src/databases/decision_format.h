@@ -12,6 +12,9 @@
 // PROCESS has 32 hexadecimal digits. In version 3 it is the commit point's
 // Database::generation in hexadecimal, a dot, and the last 18 of those digits.
 //
+// In version 4, a hyphen and the number of a span follow either form. The span
+// has two abort rows, TABLE#PROCESS-begin/0.1 and TABLE#PROCESS-end/0.1.
+//
 // Epoch 0 tells these ids from those of a Coordinator.
 
 #ifndef TRIVET_SRC_DATABASES_DECISION_FORMAT_H_
@@ -49,6 +52,12 @@ TRIVET_EXPORT std::string CoordinatorName(const std::string& table,
                                           const std::string& process);
 TRIVET_EXPORT bool IsOfProcess(const TxnId& id, const std::string& process);
 TRIVET_EXPORT uint64_t GenerationOf(const TxnId& id);  // 0 if it has none.
+
+// See commit_spans.h. `stem` is a CoordinatorName, and `span` a SpanName.
+TRIVET_EXPORT std::string SpanName(const std::string& stem, uint64_t number);
+TRIVET_EXPORT bool HasSpan(const TxnId& id);
+TRIVET_EXPORT TxnId BeginRow(const std::string& span);
+TRIVET_EXPORT TxnId EndRow(const std::string& span);
 
 TRIVET_EXPORT std::string EncodeParts(const Receipts& receipts);
 
