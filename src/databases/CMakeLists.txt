@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME databases
-  SOURCES database.cc database_set.cc database_transaction.cc databases.cc
-          decision_format.cc recovery.cc resource_database.cc
+  SOURCES commit_spans.cc database.cc database_set.cc database_transaction.cc
+          databases.cc decision_format.cc recovery.cc resource_database.cc
           sql_markers.cc sql_session.cc
   HEADERS adapters/databases
   PUBLIC_DEPS trivet::txn

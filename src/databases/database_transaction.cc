@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/databases/commit_spans.h"
 #include "src/databases/databases_impl.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/retry_cause.h"
@@ -60,7 +61,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
         outcome_.decision.has_value() && Finish(*outcome_.decision);
     // While any branch is prepared, a missing row would abort it.
     const bool forget = finished && outcome_.decision == Decision::kCommit;
-    all_.EndCommit(outcome_, forget);
+    all_.EndCommit(outcome_, forget, /*is_open=*/!finished || may_be_prepared_);
     return outcome_;
   }
 
@@ -136,6 +137,9 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
       const absl::StatusOr<std::string> receipt = member.branch->AwaitPrepare();
       if (!receipt.ok()) {
         Blame(member, receipt.status());
+        const RetryCause cause = internal::RetryCauseOf(receipt.status());
+        if (cause == RetryCause::kNone || cause == RetryCause::kUnavailable)
+          may_be_prepared_ = true;
       } else if (!receipt->empty()) {
         TRIVET_INVARIANT(internal::IsDatabaseWord(*receipt),
                          "REQUIRES: a valid receipt");
@@ -149,7 +153,10 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     absl::Status status = commit_point.branch->CommitWithDecision(
         outcome_.id, internal::EncodeParts(receipts_));
     if (absl::IsUnavailable(status)) {
-      const auto row = commit_point.database->Settle(outcome_.id);
+      const absl::Status known =
+          internal::CheckMaySettle(commit_point.database, outcome_.id);
+      const auto row =
+          known.ok() ? commit_point.database->Settle(outcome_.id) : known;
       if (!row.ok()) outcome_.decision.reset();
       if (row.ok() && row->parts.has_value()) status = absl::OkStatus();
     }
@@ -209,7 +216,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   absl::Status error_;
   absl::Status loss_;
   Outcome outcome_;
-  internal::Receipts receipts_;  // Of the prepared members.
+  bool may_be_prepared_ = false;  // A member that has given no receipt.
+  internal::Receipts receipts_;   // Of the prepared members.
 };
 
 DatabaseTransaction::DatabaseTransaction(Databases* databases)

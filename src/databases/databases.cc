@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/databases/commit_spans.h"
 #include "src/databases/database_set.h"
 #include "src/databases/databases_impl.h"
 #include "src/databases/decision_format.h"
@@ -61,6 +62,7 @@ Databases::Impl::~Impl() {
   thread_.Join();
   const internal::MutexLock lock(&recovery_mu_);
   DeleteRows();
+  for (Database* const database : databases_.all()) spans_.Close(database);
 }
 
 absl::Status Databases::Impl::CheckDecisionTable(Database* database) {
@@ -77,13 +79,15 @@ bool Databases::Impl::HasUnfitTable(const Database* database) {
 }
 
 TxnId Databases::Impl::StartCommit(Database& commit_point) {
-  std::string coordinator = internal::CoordinatorName(
-      commit_point.decision_table_id(), commit_point.generation(), process_);
+  std::string coordinator =
+      spans_.Enter(&commit_point, internal::CommitSpans::Clock::now());
   const internal::MutexLock lock(&mu_);
   return *committing_.insert({std::move(coordinator), {0, ++sequence_}}).first;
 }
 
-void Databases::Impl::EndCommit(const Outcome& outcome, bool forget) {
+void Databases::Impl::EndCommit(const Outcome& outcome, bool forget,
+                                bool is_open) {
+  spans_.Leave(outcome.id, is_open);
   const internal::MutexLock lock(&mu_);
   committing_.erase(outcome.id);
   if (forget) to_forget_.insert(outcome.id);
@@ -138,6 +142,10 @@ absl::Status Databases::Impl::Recover() {
     const internal::MutexLock lock(&mu_);
     return stopping_ || committing_.count(id) > 0 || to_forget_.count(id) > 0;
   });
+  for (Database* const database : databases_.all()) {
+    if (recovery_.HasReached(database))
+      spans_.Tend(database, internal::CommitSpans::Clock::now());
+  }
   const internal::MutexLock lock(&mu_);
   findings_ = std::move(findings);
   counters_.recovered += findings_.recovered;
@@ -183,7 +191,8 @@ absl::StatusOr<std::optional<Decision>> Databases::OutcomeOf(const TxnId& id) {
     return absl::NotFoundError("Commit has already reported the decision of " +
                                name);
   }
-  const auto row = internal::SettleIn(commit_point, id);
+  const absl::Status known = internal::CheckMaySettle(commit_point, id);
+  const auto row = known.ok() ? internal::SettleIn(commit_point, id) : known;
   if (absl::IsUnavailable(row.status())) return std::nullopt;
   if (!row.ok()) return row.status();
   return row->parts.has_value() ? Decision::kCommit : Decision::kAbort;

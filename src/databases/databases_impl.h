@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/databases/commit_spans.h"
 #include "src/databases/database_set.h"
 #include "src/databases/recovery.h"
 #include "src/internal/fork_generation.h"
@@ -46,9 +47,9 @@ class Databases::Impl : public internal::ForkGuard {
   bool HasUnfitTable(const Database* database);
 
   // Recovery skips a transaction between these calls. `forget` has its row
-  // deleted in the background.
+  // deleted in the background. `is_open`: a branch may still be prepared.
   TxnId StartCommit(Database& commit_point);
-  void EndCommit(const Outcome& outcome, bool forget);
+  void EndCommit(const Outcome& outcome, bool forget, bool is_open);
 
   bool HasReported(const TxnId& id);
   absl::Status Recover();
@@ -61,6 +62,7 @@ class Databases::Impl : public internal::ForkGuard {
 
   const std::string process_ = internal::UniqueId();
   internal::DatabaseSet databases_;
+  internal::CommitSpans spans_{process_};
   absl::Status invalid_;
 
   // Also held while rows are deleted, so that a scan's rows outlast its run.

@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/databases/branch_history.h"
+#include "src/databases/commit_spans.h"
 #include "src/databases/database_set.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/retry_cause.h"
@@ -72,7 +73,7 @@ DatabaseRecovery::Findings DatabaseRecovery::Run(
   if (!unreachable_.empty() && findings_.time < all_reached_at_ + kPauseMax)
     return findings_;
   for (Database* const database : databases_.all()) {
-    if (unreachable_.count(database) == 0) health.Update(database->Expire());
+    if (HasReached(database)) health.Update(database->Expire());
   }
   return findings_;
 }
@@ -85,6 +86,7 @@ void DatabaseRecovery::Scan() {
   findings_ = {};
   findings_.time = now;
   unreachable_.clear();
+  open_spans_.clear();
   for (Database* const database : databases_.all())
     findings_.status.health.Update(ScanOne(database));
   // After an error, a transaction that was not seen may still be unfinished.
@@ -160,6 +162,8 @@ absl::Status DatabaseRecovery::Recover(const TxnId& id, Sighting* sighting) {
   if (commit_point == nullptr) commit_point = databases_.Find(sighting->row_in);
   absl::Status status = CheckReachable(commit_point, CommitPointOf(id));
   if (status.ok()) status = CheckHasDecision(commit_point, id, *sighting);
+  if (status.ok() && sighting->row_in.empty())
+    status = CheckMaySettle(commit_point, id, &open_spans_);
   if (!status.ok()) return fail(status);
   const absl::StatusOr<Database::DecisionRow> row = SettleIn(commit_point, id);
   if (!row.ok()) return fail(row.status());

@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -48,6 +49,11 @@ class DatabaseRecovery {
   // Leaves a transaction alone if `skip` returns true.
   Findings Run(absl::FunctionRef<bool(const TxnId&)> skip);
 
+  // Whether the database has answered in the last run.
+  bool HasReached(const Database* database) const {
+    return unreachable_.count(database) == 0;
+  }
+
  private:
   using Unfinished = DatabasesStatus::UnfinishedBranch;
 
@@ -84,6 +90,7 @@ class DatabaseRecovery {
   std::map<TxnId, Sighting> sightings_;
   Findings findings_;
   std::map<const Database*, absl::Status> unreachable_;
+  std::set<std::string> open_spans_;
 };
 
 }  // namespace internal

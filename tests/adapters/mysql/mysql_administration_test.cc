@@ -213,7 +213,7 @@ TEST_P(MysqlAdministrationTest, TheCallersSettingsAreBoundedAndRestored) {
   EXPECT_EQ(bank.my.Run("SELECT @@autocommit LIMIT 1"), "0");
   ExpectMoved(4);
   // The caller's own connection has confirmed the commit.
-  EXPECT_EQ(Root("SELECT settled FROM trivet_decision"),
+  EXPECT_EQ(Root("SELECT settled FROM trivet_decision WHERE parts IS NOT NULL"),
             mysql.is_mariadb() ? "1,1" : "0,0");
 }
 

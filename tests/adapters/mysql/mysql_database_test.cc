@@ -117,7 +117,8 @@ TEST_P(MysqlDatabaseTest, TheRowDecidesAndNotTheReply) {
     CrashBefore("XA COMMIT");
     if (decision == Decision::kAbort) {  // As if PostgreSQL had not committed.
       Session(postgres).Run(
-          "DELETE FROM trivet_decision; UPDATE account SET money = money + 1");
+          "DELETE FROM trivet_decision WHERE parts IS NOT NULL; UPDATE account "
+          "SET money = money + 1");
     }
     bool has_answered = false;
     SetMysqlHook([&](MYSQL*, std::string* sql, int phase) {
@@ -413,6 +414,31 @@ TEST_P(MysqlDatabaseTest, ChangesThatCannotRollBackAreReported) {
     EXPECT_THAT(outcome.reason, HasSubstr("1196"));
   }
   ExpectMoved(0);
+}
+
+TEST_P(MysqlDatabaseTest, ExpiryTakesMoreTimeWhileItIsBehind) {
+  const Bank bank(*this);
+  ASSERT_EQ(Root("INSERT INTO trivet_branch VALUES ('0', '0', 1)"), "");
+  for (int i = 0; i < 13; ++i) {
+    ASSERT_EQ(Root(absl::StrCat(
+                  "INSERT INTO trivet_branch SELECT CONCAT(xid, '.', ", i,
+                  "), CONCAT(txn, '.', ", i, "), 1 FROM trivet_branch")),
+              "");
+  }
+  // Each batch takes all the time that a first call has.
+  int batches = 0;
+  SetMysqlHook([&](MYSQL*, std::string* sql, int phase) {
+    if (phase != 0 || !absl::StrContains(*sql, "DELETE FROM trivet_branch"))
+      return;
+    ++batches;
+    LetTimePass(absl::Milliseconds(250));
+  });
+  for (int call = 0; call < 12 && batches < 2; ++call) {
+    batches = 0;
+    EXPECT_EQ(bank.my_db->Expire(), absl::OkStatus());
+  }
+  SetMysqlHook(nullptr);
+  EXPECT_GE(batches, 2);
 }
 
 TEST_P(MysqlDatabaseTest, OldRowsExpireWhileABranchIsPrepared) {

@@ -98,7 +98,7 @@ class TRIVET_EXPORT Database {
   virtual absl::Status CheckDecisionTable();
 
   // Returns the row of `txn`, after inserting an abort if there was none. The
-  // row is durable on return.
+  // row is durable on return. A process also marks its progress with such rows.
   virtual absl::StatusOr<DecisionRow> Settle(const TxnId& txn);
 
   // Returns the commits that are not marked as finished. If `only` is set,

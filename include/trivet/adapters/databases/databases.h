@@ -102,10 +102,11 @@ class TRIVET_EXPORT Databases {
 
   // Settles a transaction whose Outcome had no decision. Returns nullopt while
   // its commit point is unreachable. Ask within a day, and only about such
-  // transactions: a commit whose row is gone reads as an abort.
+  // transactions: a commit whose row is gone may read as an abort.
   //   kInvalidArgument  The commit point is not one of these databases.
   //   kNotFound         Commit has already reported its decision.
-  //   kFailedPrecondition  Another schema or copy of the file decides.
+  //   kFailedPrecondition  Another schema or copy of the file decides, or the
+  //                     table of decisions has lost the rows of that time.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id);
 
   // Runs recovery once, on this thread. Returns the first error.

@@ -181,7 +181,8 @@ TEST_F(DatabaseEvidenceTest, WorksWhereWalPositionsAreHidden) {
 TEST_F(DatabaseEvidenceTest, WritesAndReadsTheGoldenReceipts) {
   CommitAndCrash();
   EXPECT_THAT(
-      Session(east).Run("SELECT txn || ' ' || parts FROM trivet_decision"),
+      Session(east).Run("SELECT txn || ' ' || parts FROM trivet_decision WHERE "
+                        "parts IS NOT NULL"),
       ::testing::MatchesRegex(
           "pg[.0-9a-f]+-public#[^ ]+ 1 pg[.0-9a-f]+=[0-9]+\\.0-[0-9A-F]+"
           "\\.00000001\\.[0-9a-f]{16}\\.[0-9a-f]{16}"));
@@ -224,6 +225,53 @@ TEST_F(DatabaseEvidenceTest, ABranchThatIsPreparedAgainWithinAMinuteCommits) {
   ExpectMoved(1);
 }
 
+TEST_F(DatabaseEvidenceTest, ANewProcessLeavesABranchWhoseDecisionIsDeleted) {
+  std::string gid;
+  Once("COMMIT PREPARED", kBefore, [&](PGconn*) {
+    gid = Session(west).Run("SELECT gid FROM pg_prepared_xacts");
+  });
+  const TxnId id = New().Move().value().id;
+  ASSERT_EQ(Session(west).Run("UPDATE account SET money = 0"), "");
+  ASSERT_EQ(
+      Session(UrlOf(west.port()))
+          .Run("BEGIN; UPDATE account SET money = 1; PREPARE TRANSACTION '" +
+               gid + "'"),
+      "");
+  Service service = New();
+  EXPECT_THAT(service.all.Recover().ToString(),
+              HasSubstr("it had ended, and its decision was deleted"));
+  EXPECT_THAT(service.all.Stuck(), SizeIs(1));
+  EXPECT_TRUE(absl::IsFailedPrecondition(service.all.OutcomeOf(id).status()));
+  EXPECT_EQ(PreparedIn(west), 1);
+}
+
+TEST_F(DatabaseEvidenceTest, ATableThatWasCreatedAgainAbortsNothing) {
+  CrashBefore("COMMIT PREPARED", [&] { New().Move().IgnoreError(); });
+  Service service = New();
+  ASSERT_EQ(Session(east).Run(
+                "ALTER TABLE trivet_decision RENAME TO saved; CREATE TABLE "
+                "trivet_decision (LIKE saved INCLUDING ALL); GRANT ALL ON "
+                "trivet_decision TO app"),
+            "");
+  EXPECT_THAT(service.all.Recover().ToString(), HasSubstr("has lost the rows"));
+  EXPECT_EQ(PreparedIn(west), 1);
+  ASSERT_EQ(Session(east).Run("INSERT INTO trivet_decision TABLE saved"), "");
+  EXPECT_EQ(service.all.Recover(), absl::OkStatus());
+  ExpectMoved(1);
+}
+
+TEST_F(DatabaseEvidenceTest, ACommitPointOnAnOldSnapshotAbortsNothing) {
+  standby.Follow(&east);
+  standby.Kill();
+  std::filesystem::remove(standby.folder() + "/data/standby.signal");
+  CrashBefore("COMMIT PREPARED", [&] { New().Move().IgnoreError(); });
+  standby.Start();
+  EXPECT_THAT(Service(standby.port(), west.port()).all.Recover().ToString(),
+              HasSubstr("has lost the rows"));
+  EXPECT_EQ(New().all.Recover(), absl::OkStatus());
+  ExpectMoved(1);
+}
+
 TEST_F(DatabaseEvidenceTest, RecoveryFinishesPreparedBranchesFirst) {
   Service service = New();
   const std::string table = service.east_db->decision_table_id();
@@ -258,7 +306,8 @@ TEST_F(DatabaseEvidenceTest, AForgottenDecisionIsDeletedAfterAMinute) {
   ASSERT_EQ(service.Move()->decision, Decision::kCommit);
   for (const char* const rows : {"1", "0"}) {
     EXPECT_EQ(service.all.Recover(), absl::OkStatus());
-    EXPECT_EQ(Session(east).Run("SELECT count(*) FROM trivet_decision"), rows);
+    EXPECT_EQ(Session(east).Run("SELECT count(parts) FROM trivet_decision"),
+              rows);
     Session(east).Run(
         "UPDATE trivet_decision SET finished = finished - interval '61 s'");
   }

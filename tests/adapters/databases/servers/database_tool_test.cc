@@ -112,7 +112,8 @@ TEST_F(DatabaseToolTest, GivesUpALostBranchButCommitsItIfItReturns) {
   EXPECT_THAT(TxnTool(give_up, "no"), HasSubstr("not confirmed"));
   EXPECT_THAT(TxnTool(give_up, "commit"), HasSubstr("gives up"));
   EXPECT_TRUE(survivor.Recover().ok());
-  EXPECT_EQ(Session(east).Run("SELECT finished FROM trivet_decision"),
+  EXPECT_EQ(Session(east).Run(
+                "SELECT finished FROM trivet_decision WHERE parts IS NOT NULL"),
             "infinity");
   west.Start();
   EXPECT_TRUE(service.all.Recover().ok());

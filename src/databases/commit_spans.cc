@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/databases/commit_spans.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/databases/database_set.h"
+#include "src/databases/decision_format.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/quoted.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// From the first transaction on. A span then ends before its first decision is
+// deleted.
+constexpr std::chrono::seconds kSpanLength(45);
+// The row of an unused span must not expire.
+constexpr std::chrono::hours kIdleSpanLength(1);
+// With more open transactions, a span gets no end row. Each costs a write.
+constexpr size_t kOpenInSpanMax = 16;
+
+absl::StatusOr<bool> HasRow(Database* database, const TxnId& id) {
+  const auto rows = database->ReadDecisions(&id);
+  if (!rows.ok()) return rows.status();
+  return !rows->empty();
+}
+
+// Says why a missing row proves nothing, or returns "".
+absl::StatusOr<std::string> DoubtAbout(Database* database, const TxnId& id) {
+  const absl::StatusOr<bool> ended = HasRow(database, EndRow(id.coordinator));
+  if (!ended.ok()) return ended.status();
+  if (*ended) return "it had ended, and its decision was deleted";
+  const absl::StatusOr<bool> begun = HasRow(database, BeginRow(id.coordinator));
+  if (!begun.ok()) return begun.status();
+  if (*begun) return "";
+  // What a fail-over has lost does not come back.
+  const absl::StatusOr<uint64_t> generation = database->ReadGeneration();
+  if (!generation.ok()) return generation.status();
+  if (*generation != GenerationOf(id)) return "";
+  return "trivet_decision has lost the rows of its time: the table was emptied "
+         "or restored, or they have expired after a day";
+}
+
+// Gives each open transaction a row first, so that recovery still aborts it.
+absl::Status WriteEndRow(Database* database, const std::string& span,
+                         const std::vector<TxnId>& open) {
+  std::set<std::string> checked;
+  for (const TxnId& id : open) {
+    absl::Status status = CheckMaySettle(database, id, &checked);
+    if (status.ok()) status = SettleIn(database, id).status();
+    if (!status.ok()) return status;
+  }
+  return database->Settle(EndRow(span)).status();
+}
+
+}  // namespace
+
+absl::Status CheckMaySettle(Database* commit_point, const TxnId& id,
+                            std::set<std::string>* open) {
+  if (!HasSpan(id) || !Decides(*commit_point, id) ||
+      (open != nullptr && open->count(id.coordinator) > 0))
+    return absl::OkStatus();
+  const absl::StatusOr<std::string> doubt = DoubtAbout(commit_point, id);
+  if (!doubt.ok()) return doubt.status();
+  if (doubt->empty()) {
+    if (open != nullptr) open->insert(id.coordinator);
+    return absl::OkStatus();
+  }
+  const absl::StatusOr<bool> is_decided = HasRow(commit_point, id);
+  if (!is_decided.ok() || *is_decided) return is_decided.status();
+  return absl::FailedPreconditionError(absl::StrCat(
+      commit_point->display_name(), " cannot tell the outcome of ",
+      Quoted(id.ToString(), 200), ", because ", *doubt,
+      ". Put the current data back, or wait if a server is replaying its log. "
+      "Otherwise run `trivet txn resolve` without this database: commit if a "
+      "database has the transaction's changes, and else abort"));
+}
+
+std::string CommitSpans::Enter(Database* commit_point, Clock::time_point now) {
+  std::string stem = Stem(commit_point);
+  // If the database cannot prepare, as with SQLite, the caller's branch may
+  // hold the lock that a write needs.
+  for (bool may_begin = commit_point->can_prepare();; may_begin = false) {
+    {
+      const MutexLock lock(&mu_);
+      Current& current = current_[commit_point];
+      // A span serves beyond its time, because Tend may come late.
+      if (Span* const span = Find(commit_point, stem, now - kIdleSpanLength)) {
+        if (!std::exchange(span->is_used, true))
+          span->due = std::min(span->due, now + kSpanLength);
+        ++span->running;
+        return current.name;
+      }
+      if (!may_begin || now < current.next_try) return stem;
+      current.next_try = now + kSpanLength;
+    }
+    Begin(commit_point, now);
+  }
+}
+
+void CommitSpans::Leave(const TxnId& id, bool is_open) {
+  const MutexLock lock(&mu_);
+  const auto found = spans_.find(id.coordinator);
+  if (found == spans_.end()) return;
+  Span& span = found->second;
+  --span.running;
+  if (is_open && span.open.size() <= kOpenInSpanMax) span.open.push_back(id);
+}
+
+void CommitSpans::Tend(Database* commit_point, Clock::time_point now) {
+  const std::string stem = Stem(commit_point);
+  bool is_due = false;
+  {
+    const MutexLock lock(&mu_);
+    if (current_.count(commit_point) == 0) return;  // It has decided nothing.
+    is_due = Find(commit_point, stem, now) == nullptr;
+  }
+  if (is_due) Begin(commit_point, now);
+  EndEarlier(commit_point);
+}
+
+void CommitSpans::Close(Database* commit_point) {
+  {
+    const MutexLock lock(&mu_);
+    current_[commit_point] = {};
+  }
+  EndEarlier(commit_point);
+}
+
+std::string CommitSpans::Stem(Database* commit_point) const {
+  return CoordinatorName(commit_point->decision_table_id(),
+                         commit_point->generation(), process_);
+}
+
+CommitSpans::Span* CommitSpans::Find(Database* commit_point,
+                                     const std::string& stem,
+                                     Clock::time_point due_min) {
+  const auto found = spans_.find(current_[commit_point].name);
+  if (found == spans_.end()) return nullptr;
+  Span& span = found->second;
+  return span.stem == stem && span.due >= due_min ? &span : nullptr;
+}
+
+void CommitSpans::Begin(Database* commit_point, Clock::time_point now) {
+  const std::string stem = Stem(commit_point);
+  std::string name;
+  {
+    const MutexLock lock(&mu_);
+    name = SpanName(stem, ++count_);
+  }
+  if (!commit_point->Settle(BeginRow(name)).ok()) return;
+  const MutexLock lock(&mu_);
+  spans_.emplace(name, Span{commit_point, stem, now + kIdleSpanLength});
+  current_[commit_point] = {name};
+}
+
+void CommitSpans::EndEarlier(Database* commit_point) {
+  std::vector<std::pair<std::string, Span>> earlier;
+  {
+    const MutexLock lock(&mu_);
+    for (const auto& [name, span] : spans_) {
+      if (span.commit_point == commit_point && span.running == 0 &&
+          name != current_[commit_point].name)
+        earlier.emplace_back(name, span);
+    }
+  }
+  for (const auto& [name, span] : earlier) {
+    if (span.is_used && span.open.size() <= kOpenInSpanMax &&
+        absl::IsUnavailable(WriteEndRow(commit_point, name, span.open)))
+      return;
+    const MutexLock lock(&mu_);
+    spans_.erase(name);
+  }
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// When a span begins and ends, and what its rows then prove.
+
+#include "src/databases/commit_spans.h"
+
+#include <chrono>
+#include <cstdint>
+#include <fstream>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace commit_spans_test {
+namespace {
+
+using ::std::chrono::hours;
+using ::std::chrono::seconds;
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+using ::testing::SizeIs;
+
+// A table that has only abort rows.
+struct Table : Database {
+  const std::string& id() const override { return name; }
+  bool can_prepare() const override { return prepares; }
+  uint64_t generation() override { return promotions; }
+  absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
+    ++writes;
+    if (!error.ok()) return error;
+    rows.insert(txn.ToString());
+    return DecisionRow{txn, std::nullopt};
+  }
+  absl::StatusOr<std::vector<DecisionRow>> ReadDecisions(
+      const TxnId* only) override {
+    return std::vector<DecisionRow>(rows.count(only->ToString()),
+                                    {*only, std::nullopt});
+  }
+
+  const std::string name = "pg.7001.5-public";
+  bool prepares = true;
+  uint64_t promotions = 2;
+  absl::Status error;
+  int writes = 0;
+  std::set<std::string> rows;
+};
+
+struct CommitSpansTest : ::testing::Test {
+  TxnId Enter() { return {spans.Enter(&table, now), {0, ++sequence}}; }
+  TxnId Commit(bool is_open = false) {
+    TxnId id = Enter();
+    spans.Leave(id, is_open);
+    return id;
+  }
+  void TendAfter(seconds time) { spans.Tend(&table, now += time); }
+  std::string Verdict(const TxnId& id) {
+    return internal::CheckMaySettle(&table, id).ToString();
+  }
+
+  Table table;
+  internal::CommitSpans spans{"ffffffffffffff0123456789abcdef01"};
+  internal::CommitSpans::Clock::time_point now =
+      internal::CommitSpans::Clock::now();
+  uint64_t sequence = 6;
+};
+
+TEST_F(CommitSpansTest, WritesAndReadsTheGoldenRows) {
+  std::ifstream golden("tests/golden/database_id_v4.txt");
+  std::string id;
+  std::string begin;
+  std::string end;
+  ASSERT_TRUE(golden >> id >> begin >> end);
+  EXPECT_EQ(Commit().ToString(), id);
+  spans.Close(&table);
+  EXPECT_THAT(table.rows, ElementsAre(begin, end));
+
+  const TxnId txn = TxnId::Parse(id).value();
+  EXPECT_THAT(Verdict(txn), HasSubstr("its decision was deleted"));
+  table.rows = {begin};
+  EXPECT_EQ(Verdict(txn), "OK");
+  table.rows = {};
+  EXPECT_THAT(Verdict(txn), HasSubstr("has lost the rows of its time"));
+  table.rows = {id};
+  EXPECT_EQ(Verdict(txn), "OK");
+}
+
+TEST_F(CommitSpansTest, ASpanEndsWithinAMinuteButAfterItsTransactions) {
+  const TxnId first = Commit();
+  const TxnId slow = Enter();
+  TendAfter(seconds(40));
+  EXPECT_EQ(Commit().coordinator, first.coordinator);
+  TendAfter(seconds(10));
+  const TxnId later = Commit();
+  EXPECT_NE(later.coordinator, first.coordinator);
+  EXPECT_EQ(Verdict(first), "OK");
+  spans.Leave(slow, /*is_open=*/false);
+  TendAfter(seconds(5));
+  EXPECT_THAT(Verdict(first), HasSubstr("it had ended"));
+  EXPECT_EQ(Verdict(later), "OK");
+}
+
+TEST_F(CommitSpansTest, AnIdleProcessWritesOneRowAnHour) {
+  TendAfter(hours(2));
+  EXPECT_THAT(table.rows, IsEmpty());
+  Commit();
+  TendAfter(seconds(50));
+  table.writes = 0;
+  for (int minute = 0; minute < 150; ++minute) TendAfter(seconds(60));
+  EXPECT_EQ(table.writes, 2);
+}
+
+TEST_F(CommitSpansTest, ASpanThatNobodyTendsIsReplacedBeforeItsRowExpires) {
+  const TxnId first = Commit();
+  now += hours(3);
+  EXPECT_NE(Commit().coordinator, first.coordinator);
+}
+
+TEST_F(CommitSpansTest, ABranchThatMayBePreparedCanStillBeAborted) {
+  const TxnId open = Commit(/*is_open=*/true);
+  spans.Close(&table);
+  EXPECT_THAT(table.rows, Contains(open.ToString()));
+  EXPECT_EQ(Verdict(open), "OK");
+
+  std::vector<TxnId> many(100);
+  for (TxnId& id : many) id = Commit(/*is_open=*/true);
+  table.writes = 0;
+  spans.Close(&table);
+  EXPECT_EQ(table.writes, 0);
+  for (const TxnId& id : many) EXPECT_EQ(Verdict(id), "OK");
+}
+
+TEST_F(CommitSpansTest, ATableThatWentBackGetsNoAbortFromTheEndOfASpan) {
+  Commit(/*is_open=*/true);
+  table.rows.clear();
+  spans.Close(&table);
+  EXPECT_THAT(table.rows, IsEmpty());
+}
+
+TEST_F(CommitSpansTest, AFailOverBeginsASpanAndMayHaveLostTheLastOne) {
+  const TxnId before = Commit();
+  table.rows.clear();
+  ++table.promotions;
+  EXPECT_EQ(Verdict(before), "OK");
+  Commit();
+  EXPECT_THAT(table.rows, ElementsAre(HasSubstr("#3.")));
+}
+
+TEST_F(CommitSpansTest, CommitsGoOnWithoutASpanAndDoNotRepeatItsWrite) {
+  table.error = absl::UnavailableError("no standby");
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(Verdict(Commit()), "OK");
+  EXPECT_EQ(table.writes, 1);
+  table.error = absl::OkStatus();
+  TendAfter(seconds(5));
+  EXPECT_THAT(Commit().coordinator, EndsWith("-2"));
+}
+
+TEST_F(CommitSpansTest, ACommitWritesNoRowBesideItsOwnLock) {
+  table.prepares = false;
+  EXPECT_THAT(Commit().coordinator, Not(EndsWith("-1")));
+  EXPECT_THAT(table.rows, IsEmpty());
+  TendAfter(seconds(5));
+  EXPECT_THAT(Commit().coordinator, EndsWith("-1"));
+  EXPECT_THAT(table.rows, SizeIs(1));
+}
+
+}  // namespace
+}  // namespace commit_spans_test
+}  // namespace trivet
