@@ -128,22 +128,35 @@ void Advance(TxnNumber limit, Tally* tally, MarkerTables* tables) {
   tally->horizon = limit;
 }
 
+AuditRequest RequestForAlone(TxnNumber last_commit) {
+  AuditRequest alone;
+  alone.lost = {last_commit};
+  return alone;
+}
+
+std::string CheckLastCommit(const std::string& coordinator,
+                            TxnNumber last_commit, Tally tally,
+                            MarkerTables* tables) {
+  const AuditRequest alone = RequestForAlone(last_commit);
+  const Difference difference = Compare(tally, alone, tables);
+  tally.finding = EncodeAudit(alone);
+  if (!difference.IsEmpty()) tables->WriteTally(tally);
+  return Explain(coordinator, difference);
+}
+
 // The only evidence then is an earlier finding, and the last commit.
 absl::StatusOr<std::string> CheckWithoutCount(const std::string& coordinator,
                                               const AuditRequest& request,
-                                              Tally tally,
+                                              const Tally& tally,
                                               MarkerTables* tables) {
   absl::StatusOr<std::string> earlier =
       request.statement ? "" : ReviewFinding(coordinator, "", tables);
   if (!earlier.ok() || !earlier->empty() || !request.last_commit)
     return earlier;
-  AuditRequest alone;
-  alone.lost = {*request.last_commit};
-  const Difference difference = Compare(tally, alone, tables);
-  tally.finding = EncodeAudit(alone);
-  if (!difference.IsEmpty()) tables->WriteTally(tally);
+  std::string finding =
+      CheckLastCommit(coordinator, *request.last_commit, tally, tables);
   if (!tables->status().ok()) return tables->status();
-  return Explain(coordinator, difference);
+  return finding;
 }
 
 // What still differs of the stored finding.
@@ -222,13 +235,20 @@ absl::StatusOr<AuditResult> RunAudit(const std::string& coordinator,
   const Difference difference = Compare(tally, request, tables);
   result.is_conclusive = is_current || !statement || !tally.count;
   result.finding = Explain(coordinator, difference);
+  const std::optional<TxnNumber> last = tables->LastMarker();
+  // The counts also agree if the coordinator's log went back with the data.
+  if (difference.IsEmpty() && last < request.last_commit) {
+    result.finding = CheckLastCommit(
+        coordinator, request.last_commit.value_or(TxnNumber()), tally, tables);
+    if (!tables->status().ok()) return tables->status();
+    if (!result.finding.empty()) return result;
+  }
   if (!difference.IsEmpty()) {
     tally.finding = EncodeAudit(request);
   } else if (is_current) {
     tally.finding.clear();
     Advance(std::min(request.horizon, request.advance_to), &tally, tables);
   }
-  const std::optional<TxnNumber> last = tables->LastMarker();
   result.seen = last ? std::max(tally.horizon, After(*last)) : tally.horizon;
   // No id shows that the log is outdated if it has lost only the end of a term.
   if (statement && difference.missing < 0 && difference.lost.empty())
@@ -297,9 +317,12 @@ absl::StatusOr<Review> ReviewAgainstLogs(const std::string& coordinator,
           ? Compare(tally, RequestFor(account, tally, has_count), tables)
           : *earlier;
   // Data that fits the log again has still lost what an audit has found.
-  const bool shows_earlier = difference.IsEmpty() && earlier->IsInData();
-  Review review = {Explain(coordinator, shows_earlier ? *earlier : difference),
-                   difference.missing < 0};
+  Difference shown =
+      difference.IsEmpty() && earlier->IsInData() ? *earlier : difference;
+  if (shown.IsEmpty() && account.last_commit &&
+      !MayHaveCommitted(*account.last_commit, tables))
+    shown = Compare(tally, RequestForAlone(*account.last_commit), tables);
+  Review review = {Explain(coordinator, shown), difference.missing < 0};
   if (!review.text.empty() && review.text == accepted) {
     Accept(difference, &tally, tables);
     if (has_count) tally.origin = *account.origin;

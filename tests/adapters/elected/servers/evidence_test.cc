@@ -38,6 +38,32 @@ TEST_P(ServiceLossTest, RestartsKeepTheLastCommitInTheLog) {
   EXPECT_THAT(LossOf(Start("east")), HasSubstr("there is no count to compare"));
 }
 
+TEST_P(ServiceLossTest, TheLastCommitShowsABackupOfLogAndDataTogether) {
+  StartAll();
+  bank.reset();
+  ASSERT_EQ(InEast(Save(data_tables)), "");
+  ASSERT_EQ(InLogs(Save(log_tables, "name IN ('bank', 'bank.home')")), "");
+  const auto pay = [&](const std::string& key) {
+    return bank->RunOnceOrError(key, {{"east", key + " -1"}}, kPatience)
+        .status();
+  };
+  StartBank();
+  ASSERT_EQ(pay("lost"), absl::OkStatus());
+  AwaitQuiet();
+  bank.reset();
+  roles.clear();
+  ASSERT_EQ(InEast(Restore(data_tables)), "");
+  ASSERT_EQ(InLogs(Restore(log_tables, "name IN ('bank', 'bank.home')")), "");
+  EXPECT_THAT(TxnTool({Sources()}), HasSubstr("earlier commits may be"));
+  StartBank();
+  EXPECT_THAT(LossOf(Start("east")), HasSubstr("earlier commits may be"));
+  EXPECT_THAT(Accept(), HasSubstr("accepted: "));
+  StartBank();
+  Start("east");
+  EXPECT_EQ(pay("next"), absl::OkStatus());
+  Eventually([&] { return TxnTool({Sources()}) == "0 unfinished\n"; });
+}
+
 TEST_P(ServiceLossTest, AKeyIsNotDatedBeforeTheStoredClock) {
   StartAll();
   Eventually(
