@@ -108,7 +108,7 @@ class LogSource : public TxnSource {
       report.is_resent = ended.count(txn) == 0 && !commit->yes_voters.empty();
       report.is_unfinished |= report.is_resent;
       for (const PeerId voter : commit->yes_voters)
-        report.branches.try_emplace(peers.Name(voter));
+        report.branches[peers.Name(voter)].is_awaited = report.is_resent;
     }
 
     const internal::LoggedBranches log(records);

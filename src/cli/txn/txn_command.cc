@@ -195,12 +195,15 @@ absl::Status CheckDataIsNamed(const TxnSources& sources,
   }
   for (const auto& [id, report] : reports) {
     const auto branch = report.branches.find(participant);
-    if (branch == report.branches.end() || !branch->second.is_prepared)
+    if (branch == report.branches.end() || !branch->second.is_prepared ||
+        (!branch->second.is_awaited &&
+         LogOf(sources, id.coordinator) != nullptr))
       continue;
     return absl::FailedPreconditionError(absl::StrCat(
         "the log of ", Brief(participant), " has ", Shown(id.ToString()),
-        " as prepared; name its database too. If that is lost for good, name "
-        "only the coordinator's log, with ?log=NAME"));
+        " as prepared; name its database too. If that is lost for good, run "
+        "the command with only the coordinator's log, as in URL?log=NAME, and "
+        "then with both logs"));
   }
   return absl::OkStatus();
 }

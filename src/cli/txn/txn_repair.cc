@@ -278,6 +278,34 @@ Records CommitsWithout(StoredLog* log, const std::string& participant) {
   return records;
 }
 
+// Returns records that end the unfinished branches of a participant's log, one
+// for each. A branch in doubt gets no decision, because none is known.
+Records EndsOfBranches(const StoredLog& log) {
+  Records records;
+  const internal::LoggedBranches logged(log.records());
+  for (const auto& [txn, branch] : logged.branches) {
+    if (!branch.IsDecided()) {
+      records.emplace_back(
+          HorizonPassed{txn.coordinator, internal::After(txn.number)});
+    } else if (!branch.IsApplied()) {
+      records.emplace_back(Applied{txn});
+    }
+  }
+  return records;
+}
+
+void AddLeftBranches(StoredLog* log, std::vector<Repair>* repairs) {
+  const size_t count = EndsOfBranches(*log).size();
+  if (count == 0) return;
+  repairs->push_back(
+      {absl::StrCat("the log ", Shown(log->name()), " has ", count,
+                    count == 1 ? " unfinished branch" : " unfinished branches",
+                    ", and forgets the work that `trivet txn show` prints"),
+       [log] {
+         return log->Amend(0, [log] { return EndsOfBranches(*log); });
+       }});
+}
+
 // Nothing audits a retired participant, so its losses would go unreported.
 absl::Status CheckMayRetire(const TxnSources& sources,
                             const Named& participant) {
@@ -375,6 +403,9 @@ absl::StatusOr<std::vector<Repair>> PlanRetirement(
     absl::Status status =
         AddWhatNoAuditCovers(sources, data, &repairs.back().text);
     if (!status.ok()) return status;
+  }
+  for (StoredLog* const log : named.logs) {
+    if (named.data.empty()) AddLeftBranches(log, &repairs);
   }
   if (repairs.empty()) return repairs;
   if (absl::Status status = CheckMayRetire(sources, named); !status.ok())

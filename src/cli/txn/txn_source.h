@@ -46,6 +46,7 @@ struct BranchReport {
   bool lacks_marker = false;
   // It has a marker, but its participant's log still awaits the decision.
   bool is_doubted = false;
+  bool is_awaited = false;  // Its coordinator's log awaits an acknowledgement.
 };
 
 // What the sources together record about one transaction.

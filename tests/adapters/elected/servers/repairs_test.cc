@@ -206,6 +206,23 @@ TEST_F(ServiceOnSqlite, RetiringNeedsAStoppedParticipantAndCanBeUndone) {
   EXPECT_EQ(TxnTool({Sources()}), "0 unfinished\n");
 }
 
+TEST_F(ServiceOnSqlite, RetiringWithoutTheDataLeavesNothingUnfinished) {
+  StartAll();
+  CommitWithoutEast();
+  AwaitCommitAtWest();
+  const Words left = {Url("postgres"), Url("west")};
+  const auto retire = [](const Words& sources) {
+    cli::TxnCommand command = {sources};
+    command.retired = "east";
+    return TxnTool(command, "retire");
+  };
+  EXPECT_THAT(retire(left), HasSubstr("and then with both logs"));
+  EXPECT_THAT(retire({Url("postgres") + "?log=bank"}), HasSubstr("ended: "));
+  EXPECT_THAT(retire(left), HasSubstr("has 1 unfinished branch"));
+  AwaitQuiet();
+  Eventually([&] { return TxnTool({left}) == "0 unfinished\n"; });
+}
+
 TEST_F(ServiceOnSqlite, TheToolDoesNotTakeACopyForTheData) {
   StartAll();
   const std::string copy = "sqlite://" + folder.Sub("copy");
