@@ -124,7 +124,31 @@ absl::Status BetterCopyError(const std::string& id, const std::string& better,
       "as empty"));
 }
 
+// The nodes that have left the table, but whose disks may have a copy from
+// `epoch` or later. A drain says that a node has none.
+std::vector<std::string> AbsentSince(const ClusterView& view, uint64_t epoch) {
+  std::vector<std::string> ids;
+  for (const std::string& id : view.head.marked) {
+    const NodeView& node = view.Node(id);
+    if (view.table->replicas > 1 && view.table->Find(id) == kNoMember &&
+        node.floor > 0 && node.floor >= epoch &&
+        node.status.drain != NodeStatus::Drain::kLasting)
+      ids.push_back(id);
+  }
+  return ids;
+}
+
+constexpr char kForAnAbsentNode[] =
+    "start it before you accept a disk. If its own is lost, start it with an "
+    "empty one, or run `trivet shards drain` for it";
+
 }  // namespace
+
+ClusterStore::Ids NodesToAccept(const ClusterView& view) {
+  ClusterStore::Ids ids = MembersOf(*view.table);
+  ids.insert(view.head.marked.begin(), view.head.marked.end());
+  return ids;
+}
 
 absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
                                           const std::string& id) {
@@ -159,6 +183,7 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
   ShardTable next = table;
   bool is_changed = false;
   size_t own = 0;
+  uint64_t oldest = UINT64_MAX;  // Of the copies that would count.
   std::map<std::string, size_t> better;
   for (size_t shard = 0; shard < table.rows.size(); ++shard) {
     ShardRow& row = next.rows[shard];
@@ -166,7 +191,10 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
     const bool waits = spares_silent && remains.HasSilentCopy(row, node);
     const MemberIndex best = waits ? kNoMember : remains.Best(shard, node);
     if (best != node && !row.Has(node)) continue;
-    if (!waits) ++(best == node ? own : better[table.members[best].id]);
+    if (!waits) {
+      ++(best == node ? own : better[table.members[best].id]);
+      oldest = std::min(oldest, remains.Held(best, shard).value_or(0));
+    }
     // A listed node takes its shards as it enters, unless a live copy is back.
     if (best == node && row.Has(node)) continue;
     is_changed = true;
@@ -177,6 +205,13 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
     } else {
       row.copies = {best};
     }
+  }
+  if (const auto absent = AbsentSince(view, oldest); !absent.empty()) {  // S56
+    return absl::FailedPreconditionError(absl::StrCat(
+        Quoted(absent.front()),
+        " is down, and may have newer copies of the lost shards, so nothing "
+        "was changed; ",
+        kForAnAbsentNode));
   }
   if (own > 0) {
     return Acceptance{
@@ -196,10 +231,13 @@ void AddBestCopyNotes(const ClusterView& view,
   const ShardTable& table = *view.table;
   const Remains remains(view);
   std::map<std::string, size_t> counts;
+  uint64_t oldest = UINT64_MAX;
   for (size_t shard = 0; shard < table.rows.size(); ++shard) {
     if (!table.IsLost(table.rows[shard])) continue;
     const MemberIndex best = remains.Best(shard, table.rows[shard].leader());
-    if (remains.Held(best, shard).has_value()) ++counts[table.members[best].id];
+    const std::optional<uint64_t> held = remains.Held(best, shard);
+    if (held.has_value()) ++counts[table.members[best].id];
+    oldest = std::min(oldest, held.value_or(0));
   }
   for (const auto& [id, count] : counts) {
     notes->push_back(
@@ -208,13 +246,12 @@ void AddBestCopyNotes(const ClusterView& view,
                       CountText(count, "waiting shard"),
                       "; if their latest disks are lost, accept this node")});
   }
-  if (table.LossDigest() == 0) return;
-  for (const std::string& id : view.head.marked) {
-    if (table.Find(id) != kNoMember) continue;
-    notes->push_back({id, "absent",
-                      "is down and no longer listed, but its disk may have "
-                      "copies of the waiting shards; if it still has that "
-                      "disk, start it before you accept another"});
+  for (const std::string& id : AbsentSince(view, oldest)) {
+    notes->push_back(
+        {id, "absent",
+         absl::StrCat("is down and no longer listed, but its disk may have "
+                      "copies of the waiting shards; ",
+                      kForAnAbsentNode)});
   }
 }
 

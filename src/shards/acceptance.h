@@ -25,7 +25,10 @@ struct Acceptance {
   bool needs_mark = false;          // The node waits until its mark admits it.
 };
 
-// Both need a view with a table, and with the registers of its members.
+// REQUIRES: the view has a table.
+ClusterStore::Ids NodesToAccept(const ClusterView& view);
+
+// Both need a view with a table, and with the registers of NodesToAccept.
 TRIVET_EXPORT absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
                                                         const std::string& id);
 void AddBestCopyNotes(const ClusterView& view,

@@ -77,7 +77,8 @@ void AnswerMachine::OnDone(const StepContext& context,
   } else if (step_ == Step::kReadMark) {
     step_ = Step::kReadDate;
   } else if (step_ == Step::kReadDate) {
-    answer_.date = DecodeDate(*result).value_or(0);
+    // A damaged date makes the disk look old, so an operator must judge it.
+    answer_.date = DecodeDate(*result).value_or(1);
     step_ = Step::kRead;
   } else if (step_ == Step::kRead && result->value != EncodeAnswer(answer_)) {
     version_ = result->version;

@@ -178,7 +178,7 @@ void ClusterStore::ReadNodes(ClusterView view, const Ids& ids,
   });
 }
 
-void ClusterStore::ReadTrusted(std::function<Ids(const ShardTable&)> choose,
+void ClusterStore::ReadTrusted(std::function<Ids(const ClusterView&)> choose,
                                ViewDone done) const {
   // The floors may be compared only with a table that is read after them.
   auto judge = [self = *this, done = std::move(done)](
@@ -198,7 +198,7 @@ void ClusterStore::ReadTrusted(std::function<Ids(const ShardTable&)> choose,
       [self = *this, choose = std::move(choose),
        judge = std::move(judge)](absl::StatusOr<ClusterView> view) mutable {
         if (!view.ok() || !view->table.ok()) return judge(std::move(view));
-        const Ids ids = choose(*view->table);
+        const Ids ids = choose(*view);
         self.ReadNodes(*std::move(view), ids, std::move(judge));
       });
 }

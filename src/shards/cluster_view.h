@@ -74,7 +74,7 @@ struct ClusterStore {
   void ReadNodes(ClusterView view, const Ids& ids, ViewDone done) const;
   // Both, for a command that relies on the table. Fails during an alarm, and if
   // one of the chosen nodes has saved a later table.
-  void ReadTrusted(std::function<Ids(const ShardTable&)> choose,
+  void ReadTrusted(std::function<Ids(const ClusterView&)> choose,
                    ViewDone done) const;
 
   VersionedStore* store = nullptr;

@@ -54,6 +54,13 @@ bool HaveNoCommonNode(const ShardTable& a, const ShardTable& b) {
                       });
 }
 
+bool LacksCopies(const ShardTable& table) {
+  return std::any_of(table.rows.begin(), table.rows.end(),
+                     [&](const ShardRow& row) {
+                       return table.LiveCopies(row) < table.replicas;
+                     });
+}
+
 // The members whose floors a node reads. In a large cluster, reading all would
 // take a number of requests that grows with its square. Those that share a
 // shard with the node come first, because it acts only on such shards.
@@ -226,6 +233,11 @@ std::optional<ClusterHead> GuardMachine::NextHead(const StepContext& context,
     if (member.id == id_ || head_.marked.count(member.id) > 0)
       next.marked.insert(member.id);
   }
+  // A node that has left may have the best copy of a shard that lacks some.
+  constexpr size_t kAbsentMax = 64;
+  if (LacksCopies(context.table) &&
+      head_.marked.size() <= next.marked.size() + kAbsentMax)
+    next.marked.insert(head_.marked.begin(), head_.marked.end());
   return next;
 }
 

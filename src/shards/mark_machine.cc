@@ -154,8 +154,13 @@ absl::Status MarkMachine::Judge(const StepContext& context) {
   // A disk with the count 1 has never served, so it counts as empty.
   if (local_.series != shared_.series && local_.count <= 1)
     local_ = {next_.table, next_.id, shared_.series};
+  // A recovery has given this disk up, and the node has since run on another.
+  is_replaced_ = local_.series != shared_.series && shared_.count > 2 &&
+                 context.record != nullptr && context.record->has_served() &&
+                 context.record->saved().cluster != 0 && !has_risen_;
   // After a crash between the two writes, the disk is ahead by one.
-  if (local_.series != shared_.series || local_.count > shared_.count + 1) {
+  if (!is_replaced_ &&
+      (local_.series != shared_.series || local_.count > shared_.count + 1)) {
     absl::Status foreign = CheckOwner(local_, next_.table, next_.id);  // S17
     is_ahead_ = foreign.ok();
     if (is_ahead_) return OtherStoreError();
@@ -167,7 +172,8 @@ absl::Status MarkMachine::Judge(const StepContext& context) {
   const bool has_lost_both =  // S53
       local_.count == 0 && context.record != nullptr &&
       (context.record->has_served() || context.is_marked);
-  is_behind_ = !kept_data_ || local_.count < shared_.count || has_lost_both;
+  is_behind_ = !kept_data_ || local_.count < shared_.count || has_lost_both ||
+               is_replaced_;
   if (is_behind_ && is_proven()) {
     return absl::DataLossError(
         "the disk was replaced while the node ran, or another process has its "
@@ -193,7 +199,9 @@ absl::Status MarkMachine::Conclude(const StepContext& context,
   const uint64_t seen = std::max(local_.table_version, shared_.table_version);
   if (knows_table && compares_versions_ && table.version < seen)
     return TableWentBackError(WentBackText("version", seen, table.version));
-  if (!knows_table || (is_behind_ && table.Listings(next_.id) > 0)) {  // S15
+  // The store may also be a rehearsal's, so a replaced disk keeps its data.
+  const bool waits = is_replaced_ || table.Listings(next_.id) > 0;  // S15
+  if (!knows_table || (is_behind_ && waits)) {
     if (context.IsDue(next_round_)) step_ = Step::kReadLocal;
     return absl::OkStatus();
   }
@@ -228,6 +236,8 @@ absl::Status MarkMachine::OtherStoreError() const {
 
 std::string MarkMachine::DescribeDisk() const {
   if (local_.count == 0) return "it has no mark";
+  if (is_replaced_)
+    return "a backup from before a recovery, which it keeps until you empty it";
   if (!kept_data_) return "kept_data is cleared";
   return absl::StrCat("a backup with mark ", local_.count, " of ",
                       shared_.count);

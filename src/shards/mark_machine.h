@@ -123,6 +123,7 @@ class TRIVET_EXPORT MarkMachine {
   uint64_t rounds_ = 0;     // Completed under this lease.
   bool is_behind_ = false;  // The disk is older than the register.
   bool is_ahead_ = false;
+  bool is_replaced_ = false;  // The register has the series of a later disk.
   bool notes_versions_ = false;
   bool compares_versions_ = true;
   bool must_yield_ = false;    // It was accepted, and the node has not entered.

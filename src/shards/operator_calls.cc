@@ -109,7 +109,7 @@ void OperatorCalls::Diagnose(VersionedStore::Done<ShardReport> done) const {
     if (!view->table.ok())
       return std::move(done)(OfTable(calls.name, view->table.status()));
     const Ids ids =
-        view->table->LossDigest() != 0 ? MembersOf(*view->table) : Ids();
+        view->table->LossDigest() != 0 ? NodesToAccept(*view) : Ids();
     const ClusterView without_nodes = *view;
     calls.ReadNodes(*std::move(view), ids,
                     [calls, without_nodes, done = std::move(done)](
@@ -121,29 +121,31 @@ void OperatorCalls::Diagnose(VersionedStore::Done<ShardReport> done) const {
 }
 
 void OperatorCalls::AcceptDisk(const std::string& id, Done done) const {
-  ReadTrusted(MembersOf, [calls = *this, id, done = std::move(done)](
-                             const absl::StatusOr<ClusterView>& view) mutable {
-    const absl::StatusOr<Acceptance> plan =
-        view.ok() ? PlanAcceptance(*view, id) : view.status();
-    if (!plan.ok()) return std::move(done)(plan.status());
-    std::vector<RegisterWrite> table;
-    if (plan->table.has_value())
-      table.push_back(
-          {calls.name, view->version, EncodeShardTable(*plan->table)});
-    // A conflict here means that the node has returned with its latest disk.
-    std::vector<RegisterWrite> mark;
-    if (plan->needs_mark) {
-      DiskMark accepted = view->Node(id).mark;
-      accepted.is_accepted = true;
-      mark.push_back({MarkKey(calls.name, id), view->Node(id).mark_version,
-                      EncodeMark(accepted)});
-    }
-    calls.WriteAll(std::move(table), [calls, mark, done = std::move(done)](
-                                         absl::Status status) mutable {
-      if (!status.ok()) return std::move(done)(std::move(status));
-      calls.WriteAll(std::move(mark), std::move(done));
-    });
-  });
+  ReadTrusted(
+      NodesToAccept, [calls = *this, id, done = std::move(done)](
+                         const absl::StatusOr<ClusterView>& view) mutable {
+        const absl::StatusOr<Acceptance> plan =
+            view.ok() ? PlanAcceptance(*view, id) : view.status();
+        if (!plan.ok()) return std::move(done)(plan.status());
+        std::vector<RegisterWrite> table;
+        if (plan->table.has_value())
+          table.push_back(
+              {calls.name, view->version, EncodeShardTable(*plan->table)});
+        // A conflict here means that the node has returned with its latest
+        // disk.
+        std::vector<RegisterWrite> mark;
+        if (plan->needs_mark) {
+          DiskMark accepted = view->Node(id).mark;
+          accepted.is_accepted = true;
+          mark.push_back({MarkKey(calls.name, id), view->Node(id).mark_version,
+                          EncodeMark(accepted)});
+        }
+        calls.WriteAll(std::move(table), [calls, mark, done = std::move(done)](
+                                             absl::Status status) mutable {
+          if (!status.ok()) return std::move(done)(std::move(status));
+          calls.WriteAll(std::move(mark), std::move(done));
+        });
+      });
 }
 
 void OperatorCalls::SetDrained(const std::string& id, bool is_drained,
@@ -200,8 +202,11 @@ void OperatorCalls::SetCopies(uint32_t copies, Executor* executor,
 }
 
 void OperatorCalls::WriteCopies(uint32_t copies, Done done) const {
-  ReadTrusted(MembersOf, [calls = *this, copies, done = std::move(done)](
-                             const absl::StatusOr<ClusterView>& view) mutable {
+  const auto members = [](const ClusterView& view) {
+    return MembersOf(*view.table);
+  };
+  ReadTrusted(members, [calls = *this, copies, done = std::move(done)](
+                           const absl::StatusOr<ClusterView>& view) mutable {
     if (!view.ok() || view->table->replicas == copies)
       return std::move(done)(view.status());
     if (absl::Status status = CheckMayHaveCopies(*view, copies); !status.ok())

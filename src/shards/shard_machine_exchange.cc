@@ -192,6 +192,7 @@ void ShardMachine::Adopt(ShardTable table) {
     (HasLease() ? stopped_ : read_error_) = std::move(layout);
     return status_.Hurry();
   }
+  const bool was_member = IsMember();
   table_ = std::move(table);
   // The wait for a recovery must not count against the time to enter.
   if (!has_table_ && guard_.has_recovered()) waiting_since_ = now_;
@@ -200,6 +201,8 @@ void ShardMachine::Adopt(ShardTable table) {
   write_.reset();
   write_error_ = absl::OkStatus();
   me_ = table_.Find(self_.id);
+  if (was_member && !table_.IsLive(me_))
+    false_deaths_.Add(now_, leases_.grants);
   if (table_.IsLive(me_)) {
     const bool is_ours =
         table_.members[me_].session - first_session_ < sessions_;

@@ -36,6 +36,10 @@ constexpr char kOneCopyText[] =
     "has min_copies=1, so it acknowledges writes on one disk while the other "
     "copies are away; ShardOptions::Durable sets a majority";
 
+constexpr char kOtherLocksText[] =
+    "is declared dead again and again while it holds its lease, so the nodes "
+    "use different lock stores; stop the node whose URL differs";
+
 // These bound the size of the status register.
 constexpr size_t kHostErrorNotesMax = 5;
 constexpr size_t kWaitNotesMax = 10;
@@ -150,6 +154,8 @@ std::vector<NodeStatus::Note> ShardMachine::UnsafeOptions() const {
                                   ", but the table has ", table_.replicas,
                                   "; `trivet shards set-copies` raises that")});
   }
+  if (false_deaths_.GoOn(now_, options_.ttl))
+    notes.push_back({kOtherLocksNote, kOtherLocksText});
   if (!options_.kept_data || options_.begin_anew) return notes;
   if (options_.local == nullptr) notes.push_back({kNoLocalNote, kNoLocalText});
   if (options_.local != nullptr && guard_.is_headless()) {

@@ -125,10 +125,11 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
         done_(std::move(done)) {}
 
   void Read() {
-    const auto choose = [id = id_](const ShardTable& table) {
+    const auto choose = [id = id_](const ClusterView& view) {
       ClusterStore::Ids ids;
       if (!id.empty()) ids.insert(id);
-      for (const auto& [peer, epoch] : PeersOf(table, id)) ids.insert(peer);
+      for (const auto& [peer, epoch] : PeersOf(*view.table, id))
+        ids.insert(peer);
       return ids;
     };
     store_.ReadTrusted(

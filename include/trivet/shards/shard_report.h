@@ -40,6 +40,7 @@ struct ShardReport {
   // and later releases may add more:
   //   no_local      It keeps data without ShardOptions::local.
   //   no_rights     It may not read the registers that protect the table.
+  //   other_locks   Another node has its leases in another store.
   //   one_copy      It acknowledges writes on one of several copies.
   //   fewer_copies  The table has fewer copies than its ShardOptions::replicas.
   //   no_status     Its status is missing or unreadable.

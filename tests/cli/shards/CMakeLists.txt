@@ -6,9 +6,9 @@ target_compile_definitions(cli_shards_test
 add_dependencies(cli_shards_test trivet_cli)
 
 if(TRIVET_SERVERS AND TARGET trivet_etcd)
-  trivet_test(NAME cli_shards_full_store_test SOURCES full_store_test.cc
+  trivet_test(NAME cli_shards_store_faults_test SOURCES store_faults_test.cc
               DEPS trivet::backends trivet::shards trivet_test_servers LABELS servers)
-  target_compile_definitions(cli_shards_full_store_test
+  target_compile_definitions(cli_shards_store_faults_test
                              PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>")
-  add_dependencies(cli_shards_full_store_test trivet_cli)
+  add_dependencies(cli_shards_store_faults_test trivet_cli)
 endif()

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `trivet shards status` on an etcd that has reached its quota.
+// `trivet shards` on an etcd that is full or down.
 
 #include <cstdint>
 #include <string>
@@ -10,15 +10,18 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/shards/node_format.h"
+#include "src/shards/shard_table.h"
 #include "src/shards/table_format.h"
 #include "tests/servers/etcd_server.h"
 #include "tests/shards/table_text.h"
 #include "tests/support/process.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
+#include "trivet/host/versioned_store.h"
 
 namespace trivet {
-namespace full_store_test {
+namespace store_faults_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -50,6 +53,36 @@ TEST(ShardsFullStoreTest, TheStatusSaysWhatTheNodesCannotReport) {
                                          HasSubstr("--quota-backend-bytes")));
 }
 
+TEST(ShardsOutageTest, TheWaitForADrainOutlastsARestartOfTheStore) {
+  EtcdServer server;
+  const std::string url = absl::StrCat("etcd://127.0.0.1:", server.ports()[0]);
+  const auto set = [&](const std::string& key, const std::string& value) {
+    const auto store = OpenVersionedStore(url).value();
+    Awaiter<absl::StatusOr<VersionedValue>> old;
+    store->Get(key, old.Done());
+    Awaiter<absl::StatusOr<uint64_t>> version;
+    store->CompareAndSet(key, old.Wait().value().version, value,
+                         version.Done());
+    return version.Wait().status();
+  };
+  ASSERT_EQ(set("shards", internal::EncodeShardTable(TableOf({"ab"}))),
+            absl::OkStatus());
+  ASSERT_EQ(set("shards/status/a", internal::EncodeStatus({{}, 0, 1})),
+            absl::OkStatus());
+  Process tool({TRIVET_TOOL, "shards", "drain", url, "a", "--wait"});
+  tool.AwaitSaying("a: ");
+  server.Kill();
+  tool.AwaitSaying("waiting: ");
+  server.Start();
+  internal::ShardTable drained = TableOf({"ab"});
+  drained.members[0].weight = 0;
+  drained.rows[0].copies = {1};
+  ASSERT_EQ(set("shards", internal::EncodeShardTable(drained)),
+            absl::OkStatus());
+  EXPECT_EQ(tool.Status(), 0);
+  EXPECT_THAT(tool.said(), HasSubstr("a has no shards left"));
+}
+
 }  // namespace
-}  // namespace full_store_test
+}  // namespace store_faults_test
 }  // namespace trivet

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -27,6 +28,18 @@ using ::testing::HasSubstr;
 struct ShardChecksTest : ShardOperationsTest {
   absl::Status Accept(const std::string& id) {
     return router.AcceptDisk(id, kFuture).get();
+  }
+  // The disk of b then has all acknowledged writes.
+  void LoseADiskWhileBIsAbsent() {
+    options.min_copies = 2;
+    Begin("ab", 2);
+    Kill("b");
+    Await([&] { return Member('b').copies == 0; });
+    EXPECT_THAT(CanStop("b").ToString(), HasSubstr("only one live copy"));
+    Kill("a");
+    volume('a') = {};
+    Start("a");
+    ExpectNote("b absent: is down and no longer listed");
   }
   void Restart(const std::string& name) {
     Kill(name);
@@ -81,16 +94,41 @@ TEST_F(ShardChecksTest, AnEmptyDiskDoesNotReplaceAStruckCopy) {
   ExpectAllCopies("abc", 2);
 }
 
-TEST_F(ShardChecksTest, TheStatusNamesAStoppedNodeWhoseCopiesWereStruck) {
-  options.min_copies = 2;
+TEST_F(ShardChecksTest, AnEmptyDiskDoesNotReplaceTheCopyOfAnAbsentNode) {
+  LoseADiskWhileBIsAbsent();
+  Start("c");  // A new member rewrites the list of nodes that have had a disk.
+  ExpectHealth('c', "OK");
+  EXPECT_THAT(Accept("a").ToString(),
+              HasSubstr(R"("b" is down, and may have)"));
+  Start("b");
+  ExpectNote("b best_copy");
+  EXPECT_EQ(Accept("b"), absl::OkStatus());
+  ExpectAllCopies("abc", 1);
+}
+
+TEST_F(ShardChecksTest, ADrainGivesAnAbsentNodeUp) {
+  LoseADiskWhileBIsAbsent();
+  ASSERT_EQ(router.SetDrained("b", true, kFuture).get(), absl::OkStatus());
+  EXPECT_THAT(Notes(), ::testing::Not(HasSubstr("absent")));
+  EXPECT_EQ(Accept("a"), absl::OkStatus());
+}
+
+TEST_F(ShardChecksTest, ADiskThatRefusesItsDateStopsItsNode) {
   Begin("ab", 2);
-  Kill("b");
-  Await([&] { return Member('b').copies == 0; });
-  EXPECT_THAT(CanStop("b").ToString(), HasSubstr("only one live copy"));
-  Kill("a");
-  volume('a') = {};
-  Start("a");
-  ExpectNote("b absent: is down and no longer listed");
+  volume('a').mark.is_denied = [](const std::string& key) {
+    return key == internal::kLocalDateKey;
+  };
+  ExpectHealth('a', "the local store failed");
+}
+
+TEST_F(ShardChecksTest, NodesNoticeThatTheirLockStoresDiffer) {
+  Begin("ab", 2);
+  machines['c'].lock_url = "other";
+  Start("c");
+  ExpectNote("other_locks: is declared dead again and again");
+  Kill("c");
+  Await([&] { return !absl::StrContains(Notes(), "other_locks"); });
+  ExpectAllCopies("ab", 1);
 }
 
 TEST_F(ShardChecksTest, AnOlderBackupDoesNotReplaceALaterOne) {

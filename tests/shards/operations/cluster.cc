@@ -95,7 +95,9 @@ class Process final : public ShardHost {
                }),
         lock_store_(
             host->versioned_store(),
-            [url = machine_.url](const std::string& key) { return url + key; },
+            [url =
+                 machine_.lock_url.empty() ? machine_.url : machine_.lock_url](
+                const std::string& key) { return url + key; },
             &machine_.lease_error),
         locks_(host->executor(), &lock_store_) {
     ShardOptions options = test->options;

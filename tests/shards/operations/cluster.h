@@ -59,6 +59,7 @@ class Process;
 struct Machine {
   std::string id;  // Empty: the machine's name.
   std::string url = "store";
+  std::string lock_url;  // Empty: the same.
   std::string zone;
   bool has_local = true;
   // Uses no register but the table, like a release without marks and status.

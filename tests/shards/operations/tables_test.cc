@@ -271,6 +271,9 @@ TEST_F(ShardTableLossTest, ABackupFromBeforeARecoveryIsNoLatestDisk) {
   Kill("a");
   const Volume latest = std::exchange(volume('a'), backup);
   Start("a");
+  ExpectHealth('a', "a backup from before a recovery");
+  EXPECT_EQ(node('b').Health(), absl::OkStatus());
+  store().values.erase("shards");
   ExpectAlarm("b");
   EXPECT_THAT(Recover().ToString(), HasSubstr("empty or outdated disk"));
   Kill("a");
@@ -278,6 +281,38 @@ TEST_F(ShardTableLossTest, ABackupFromBeforeARecoveryIsNoLatestDisk) {
   Start("a");
   ASSERT_EQ(Recover(), absl::OkStatus());
   Await([&] { return Readable(2) == kKeys; });
+}
+
+TEST_F(ShardTableLossTest, ABackupFromBeforeARecoveryWaitsAloneWithItsData) {
+  Found("ab", 2);
+  const Volume backup = volume('a');
+  Kill("ab");
+  store() = {};
+  Start("b");
+  ASSERT_EQ(Recover({{"a"}}), absl::OkStatus());
+  volume('a') = {};
+  Start("a");
+  ExpectAllCopies("ab", 1);
+  Fill(2);
+  Kill("a");
+  volume('a') = backup;
+  Start("a");
+  Wait(absl::Minutes(5));
+  ExpectHealth('a', "a backup from before a recovery");
+  EXPECT_EQ(Readable(2), kKeys);
+  EXPECT_EQ(Stored('a', 1), kKeys);
+
+  Kill("a");
+  volume('a') = {};
+  Start("a");
+  ExpectAllCopies("ab", 2);
+  Kill("ab");  // The backup is now the last copy.
+  volume('a') = backup;
+  volume('b') = {};
+  Start("ab");
+  ExpectNote("a best_copy");
+  ASSERT_EQ(router.AcceptDisk("a", kFuture).get(), absl::OkStatus());
+  ExpectAllCopies("ab", 1);
 }
 
 TEST_F(ShardTableLossTest, AnEmptyDiskOfAGoneNodeMustBeAccepted) {
