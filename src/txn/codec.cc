@@ -34,6 +34,7 @@ namespace internal {
 namespace {
 
 constexpr uint8_t kVersion = 1;
+constexpr uint8_t kVersionWithLastCommit = 2;  // Of an audit's finding.
 constexpr size_t kFrameHeadSize = 10;
 
 // These are no alternatives of TxnMessage or TxnRecord, because a new one would
@@ -501,16 +502,18 @@ absl::StatusOr<TxnRecord> DecodeRecord(std::string_view bytes,
 }
 
 std::string EncodeAudit(const AuditRequest& request) {
-  std::string bytes(1, kVersion);
+  std::string bytes(1, request.last_commit ? kVersionWithLastCommit : kVersion);
   const bool has_statement = request.statement.has_value();
   FieldWriter(PeerTable(), &bytes)
       .WriteAll(std::tie(request.horizon, request.lost, has_statement,
-                         request.statement));
+                         request.statement, request.last_commit));
   return bytes;
 }
 
 std::optional<AuditRequest> DecodeAudit(std::string_view bytes) {
-  if (bytes.empty() || bytes[0] != kVersion) return std::nullopt;
+  if (bytes.empty() ||
+      (bytes[0] != kVersion && bytes[0] != kVersionWithLastCommit))
+    return std::nullopt;
   const auto no_names = [](std::string_view) {
     return std::optional<PeerId>();
   };
@@ -519,6 +522,7 @@ std::optional<AuditRequest> DecodeAudit(std::string_view bytes) {
   bool has_statement = false;
   reader.ReadSome(std::tie(request.horizon, request.lost, has_statement));
   if (has_statement) reader.ReadSome(std::tie(request.statement));
+  if (bytes[0] != kVersion) reader.ReadSome(std::tie(request.last_commit));
   if (!reader.ReadAll(std::tie())) return std::nullopt;
   return request;
 }

@@ -88,7 +88,8 @@ TRIVET_EXPORT absl::StatusOr<TxnRecord> DecodeRecord(std::string_view bytes,
                                                      PeerTable* peers);
 
 // What an audit stores with a finding: u8 version | horizon | lost | u8 1 and
-// the statement, or u8 0. The second returns nullopt for any other bytes.
+// the statement, or u8 0 | in version 2, the last commit. The second returns
+// nullopt for any other bytes.
 TRIVET_EXPORT std::string EncodeAudit(const AuditRequest& request);
 TRIVET_EXPORT std::optional<AuditRequest> DecodeAudit(std::string_view bytes);
 
