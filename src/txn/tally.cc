@@ -28,12 +28,17 @@ namespace {
 
 // How the data differs from a coordinator's account.
 struct Difference {
-  bool IsEmpty() const { return lost.empty() && missing == 0; }
-  bool IsInData() const { return !lost.empty() || missing > 0; }
+  bool IsEmpty() const { return !IsInData() && missing == 0; }
+  bool IsInData() const {
+    return !lost.empty() || missing > 0 || last.has_value();
+  }
 
   std::vector<TxnNumber> lost;  // Committed, but neither prepared nor marked.
   int64_t missing = 0;          // Negative if the data has more commits.
   bool is_counted = true;
+  // The participant's last commit, if it is gone and not in `lost`.
+  std::optional<TxnNumber> last = std::nullopt;
+  bool counts_last = false;  // The statement would count its marker.
 };
 
 std::vector<TxnNumber> PendingIn(const CommitStatement& statement) {
@@ -72,6 +77,23 @@ std::vector<TxnNumber> FindLost(const Tally& tally, const AuditRequest& request,
   return unmarked;
 }
 
+// The counts also agree if the coordinator's log has gone back with the data.
+void CompareLastCommit(const Tally& tally, const CommitStatement& statement,
+                       TxnNumber last, MarkerTables* tables,
+                       Difference* difference) {
+  const auto has_last = [last](const std::vector<TxnNumber>& numbers) {
+    return std::count(numbers.begin(), numbers.end(), last) > 0;
+  };
+  AuditRequest alone;
+  alone.lost = {last};
+  if (has_last(difference->lost) || MayHaveCommitted(last, tables) ||
+      FindLost(tally, alone, tables).empty())
+    return;
+  difference->last = last;
+  difference->counts_last =
+      last < statement.next && !has_last(PendingIn(statement));
+}
+
 Difference Compare(const Tally& tally, const AuditRequest& request,
                    MarkerTables* tables) {
   Difference difference = {FindLost(tally, request, tables)};
@@ -79,6 +101,10 @@ Difference Compare(const Tally& tally, const AuditRequest& request,
   if (request.statement && tally.count && request.horizon >= tally.horizon) {
     difference.missing =
         CountBelowHorizon(tally, *request.statement, tables) - *tally.count;
+    if (request.last_commit) {
+      CompareLastCommit(tally, *request.statement, *request.last_commit, tables,
+                        &difference);
+    }
   }
   return difference;
 }
@@ -114,6 +140,12 @@ std::string Explain(const std::string& coordinator,
         " of the commits in the data, so that log has gone back in "
         "time, or a branch was committed by hand"));
   }
+  if (difference.last && difference.missing <= 0) {
+    facts.push_back(absl::StrCat(
+        "the data lacks ", TxnId{coordinator, *difference.last}.ToString(),
+        ", which the participant has applied; no count shows that, so earlier "
+        "commits may be missing too"));
+  }
   return absl::StrJoin(facts, "; ");
 }
 
@@ -128,35 +160,22 @@ void Advance(TxnNumber limit, Tally* tally, MarkerTables* tables) {
   tally->horizon = limit;
 }
 
-AuditRequest RequestForAlone(TxnNumber last_commit) {
-  AuditRequest alone;
-  alone.lost = {last_commit};
-  return alone;
-}
-
-std::string CheckLastCommit(const std::string& coordinator,
-                            TxnNumber last_commit, Tally tally,
-                            MarkerTables* tables) {
-  const AuditRequest alone = RequestForAlone(last_commit);
-  const Difference difference = Compare(tally, alone, tables);
-  tally.finding = EncodeAudit(alone);
-  if (!difference.IsEmpty()) tables->WriteTally(tally);
-  return Explain(coordinator, difference);
-}
-
 // The only evidence then is an earlier finding, and the last commit.
 absl::StatusOr<std::string> CheckWithoutCount(const std::string& coordinator,
                                               const AuditRequest& request,
-                                              const Tally& tally,
+                                              Tally tally,
                                               MarkerTables* tables) {
   absl::StatusOr<std::string> earlier =
       request.statement ? "" : ReviewFinding(coordinator, "", tables);
   if (!earlier.ok() || !earlier->empty() || !request.last_commit)
     return earlier;
-  std::string finding =
-      CheckLastCommit(coordinator, *request.last_commit, tally, tables);
+  AuditRequest alone;
+  alone.lost = {*request.last_commit};
+  const Difference difference = Compare(tally, alone, tables);
+  tally.finding = EncodeAudit(alone);
+  if (!difference.IsEmpty()) tables->WriteTally(tally);
   if (!tables->status().ok()) return tables->status();
-  return finding;
+  return Explain(coordinator, difference);
 }
 
 // What still differs of the stored finding.
@@ -171,9 +190,22 @@ absl::StatusOr<Difference> CompareAgain(const Tally& tally,
       "one");
 }
 
+// The participant looks for the marker of its last commit, whatever the count.
+void AcceptLastCommit(std::optional<TxnNumber> last, Tally* tally,
+                      MarkerTables* tables) {
+  if (!last || *last < tally->horizon || tables->HasMarker(*last)) return;
+  tables->AddMarkerOfLoss(*last);
+  if (tally->count) --*tally->count;
+}
+
 void Accept(const Difference& difference, Tally* tally, MarkerTables* tables) {
   for (const TxnNumber lost : difference.lost) tables->AddMarkerOfLoss(lost);
   if (tally->count) *tally->count += difference.missing;
+  if (difference.counts_last) {
+    AcceptLastCommit(difference.last, tally, tables);
+  } else if (difference.last) {
+    tables->AddMarkerOfLoss(*difference.last);
+  }
   tally->finding.clear();
 }
 
@@ -188,6 +220,7 @@ AuditRequest RequestFor(const LoggedAccount& account, const Tally& tally,
     if (account.last_commit) request.lost.push_back(*account.last_commit);
     return request;
   }
+  request.last_commit = account.last_commit;
   CommitStatement& statement = request.statement.emplace();
   statement.next = {std::numeric_limits<int64_t>::max(), 0};
   for (const TxnNumber number : account.unended) {
@@ -235,20 +268,13 @@ absl::StatusOr<AuditResult> RunAudit(const std::string& coordinator,
   const Difference difference = Compare(tally, request, tables);
   result.is_conclusive = is_current || !statement || !tally.count;
   result.finding = Explain(coordinator, difference);
-  const std::optional<TxnNumber> last = tables->LastMarker();
-  // The counts also agree if the coordinator's log went back with the data.
-  if (difference.IsEmpty() && last < request.last_commit) {
-    result.finding = CheckLastCommit(
-        coordinator, request.last_commit.value_or(TxnNumber()), tally, tables);
-    if (!tables->status().ok()) return tables->status();
-    if (!result.finding.empty()) return result;
-  }
   if (!difference.IsEmpty()) {
     tally.finding = EncodeAudit(request);
   } else if (is_current) {
     tally.finding.clear();
     Advance(std::min(request.horizon, request.advance_to), &tally, tables);
   }
+  const std::optional<TxnNumber> last = tables->LastMarker();
   result.seen = last ? std::max(tally.horizon, After(*last)) : tally.horizon;
   // No id shows that the log is outdated if it has lost only the end of a term.
   if (statement && difference.missing < 0 && difference.lost.empty())
@@ -317,21 +343,16 @@ absl::StatusOr<Review> ReviewAgainstLogs(const std::string& coordinator,
           ? Compare(tally, RequestFor(account, tally, has_count), tables)
           : *earlier;
   // Data that fits the log again has still lost what an audit has found.
-  Difference shown =
-      difference.IsEmpty() && earlier->IsInData() ? *earlier : difference;
-  if (shown.IsEmpty() && account.last_commit &&
-      !MayHaveCommitted(*account.last_commit, tables))
-    shown = Compare(tally, RequestForAlone(*account.last_commit), tables);
-  Review review = {Explain(coordinator, shown), difference.missing < 0};
+  const bool shows_earlier = difference.IsEmpty() && earlier->IsInData();
+  const Difference& shown = shows_earlier ? *earlier : difference;
+  const bool lacks_last = has_count && shown.last && difference.missing == 0;
+  Review review = {Explain(coordinator, shown),
+                   difference.missing < 0 || lacks_last};
   if (!review.text.empty() && review.text == accepted) {
     Accept(difference, &tally, tables);
     if (has_count) tally.origin = *account.origin;
-    // The participant looks for this marker whenever it gets no count.
-    if (account.last_commit && *account.last_commit >= tally.horizon &&
-        !tables->HasMarker(*account.last_commit)) {
-      tables->AddMarkerOfLoss(*account.last_commit);
-      if (tally.count) --*tally.count;
-    }
+    AcceptLastCommit(account.last_commit, &tally, tables);
+    AcceptLastCommit(earlier->last, &tally, tables);
     tables->WriteTally(tally);
   }
   if (!tables->status().ok()) return tables->status();

@@ -57,7 +57,10 @@ TEST_P(ServiceLossTest, TheLastCommitShowsABackupOfLogAndDataTogether) {
   EXPECT_THAT(TxnTool({Sources()}), HasSubstr("earlier commits may be"));
   StartBank();
   EXPECT_THAT(LossOf(Start("east")), HasSubstr("earlier commits may be"));
-  EXPECT_THAT(Accept(), HasSubstr("accepted: "));
+  // The data has the finding, so the participant's log may be out of reach.
+  cli::TxnCommand command = {{Url("postgres") + "?log=bank", Sources().back()}};
+  command.accepts = true;
+  EXPECT_THAT(TxnTool(command, "accept"), HasSubstr("accepted: "));
   StartBank();
   Start("east");
   EXPECT_EQ(pay("next"), absl::OkStatus());
