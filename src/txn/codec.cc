@@ -34,7 +34,7 @@ namespace internal {
 namespace {
 
 constexpr uint8_t kVersion = 1;
-constexpr uint8_t kVersionWithLastCommit = 2;  // Of an audit's finding.
+constexpr char kVersionWithLastCommit = 2;  // Of an audit's finding.
 constexpr size_t kFrameHeadSize = 10;
 
 // These are no alternatives of TxnMessage or TxnRecord, because a new one would
@@ -502,7 +502,8 @@ absl::StatusOr<TxnRecord> DecodeRecord(std::string_view bytes,
 }
 
 std::string EncodeAudit(const AuditRequest& request) {
-  std::string bytes(1, request.last_commit ? kVersionWithLastCommit : kVersion);
+  std::string bytes(
+      1, request.last_commit ? kVersionWithLastCommit : char{kVersion});
   const bool has_statement = request.statement.has_value();
   FieldWriter(PeerTable(), &bytes)
       .WriteAll(std::tie(request.horizon, request.lost, has_statement,
