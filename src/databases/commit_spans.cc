@@ -18,6 +18,7 @@
 #include "src/databases/decision_format.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
+#include "src/internal/status.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 
@@ -109,12 +110,13 @@ std::string CommitSpans::Enter(Database* commit_point, Clock::time_point now) {
       if (!may_begin || now < current.next_try) return stem;
       current.next_try = now + kSpanLength;
     }
-    Begin(commit_point, now);
+    Begin(commit_point, now).IgnoreError();  // Tend repeats and reports it.
   }
 }
 
-void CommitSpans::Leave(const TxnId& id, bool is_open) {
+void CommitSpans::Leave(Database* commit_point, const TxnId& id, bool is_open) {
   const MutexLock lock(&mu_);
+  tended_.insert(commit_point);
   const auto found = spans_.find(id.coordinator);
   if (found == spans_.end()) return;
   Span& span = found->second;
@@ -122,16 +124,20 @@ void CommitSpans::Leave(const TxnId& id, bool is_open) {
   if (is_open && span.open.size() <= kOpenInSpanMax) span.open.push_back(id);
 }
 
-void CommitSpans::Tend(Database* commit_point, Clock::time_point now) {
+absl::Status CommitSpans::Tend(Database* commit_point, Clock::time_point now) {
   const std::string stem = Stem(commit_point);
   bool is_due = false;
   {
     const MutexLock lock(&mu_);
-    if (current_.count(commit_point) == 0) return;  // It has decided nothing.
+    if (tended_.count(commit_point) == 0) return absl::OkStatus();
     is_due = Find(commit_point, stem, now) == nullptr;
   }
-  if (is_due) Begin(commit_point, now);
-  EndEarlier(commit_point);
+  absl::Status status = is_due ? Begin(commit_point, now) : absl::OkStatus();
+  status.Update(EndEarlier(commit_point));
+  return WithContext(
+      "cannot record this process's progress in trivet_decision, so a restore "
+      "could go unnoticed",
+      status);
 }
 
 void CommitSpans::Close(Database* commit_point) {
@@ -139,7 +145,7 @@ void CommitSpans::Close(Database* commit_point) {
     const MutexLock lock(&mu_);
     current_[commit_point] = {};
   }
-  EndEarlier(commit_point);
+  EndEarlier(commit_point).IgnoreError();  // The same as after a crash.
 }
 
 std::string CommitSpans::Stem(Database* commit_point) const {
@@ -156,20 +162,22 @@ CommitSpans::Span* CommitSpans::Find(Database* commit_point,
   return span.stem == stem && span.due >= due_min ? &span : nullptr;
 }
 
-void CommitSpans::Begin(Database* commit_point, Clock::time_point now) {
+absl::Status CommitSpans::Begin(Database* commit_point, Clock::time_point now) {
   const std::string stem = Stem(commit_point);
   std::string name;
   {
     const MutexLock lock(&mu_);
     name = SpanName(stem, ++count_);
   }
-  if (!commit_point->Settle(BeginRow(name)).ok()) return;
+  if (const auto row = commit_point->Settle(BeginRow(name)); !row.ok())
+    return row.status();
   const MutexLock lock(&mu_);
   spans_.emplace(name, Span{commit_point, stem, now + kIdleSpanLength});
   current_[commit_point] = {name};
+  return absl::OkStatus();
 }
 
-void CommitSpans::EndEarlier(Database* commit_point) {
+absl::Status CommitSpans::EndEarlier(Database* commit_point) {
   std::vector<std::pair<std::string, Span>> earlier;
   {
     const MutexLock lock(&mu_);
@@ -179,13 +187,17 @@ void CommitSpans::EndEarlier(Database* commit_point) {
         earlier.emplace_back(name, span);
     }
   }
+  absl::Status status;
   for (const auto& [name, span] : earlier) {
-    if (span.is_used && span.open.size() <= kOpenInSpanMax &&
-        absl::IsUnavailable(WriteEndRow(commit_point, name, span.open)))
-      return;
+    if (span.is_used && span.open.size() <= kOpenInSpanMax) {
+      absl::Status written = WriteEndRow(commit_point, name, span.open);
+      if (absl::IsUnavailable(written)) return written;
+      status.Update(written);
+    }
     const MutexLock lock(&mu_);
     spans_.erase(name);
   }
+  return status;
 }
 
 }  // namespace internal

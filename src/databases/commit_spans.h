@@ -52,12 +52,12 @@ class TRIVET_EXPORT CommitSpans {
   // first. If it cannot, the name has none.
   std::string Enter(Database* commit_point, Clock::time_point now);
   // `is_open`: a branch may still be prepared, although there may be no row.
-  void Leave(const TxnId& id, bool is_open);
+  void Leave(Database* commit_point, const TxnId& id, bool is_open);
 
   // Replaces a span that is due, and ends the earlier ones. After an error, the
   // next call tries again.
-  void Tend(Database* commit_point, Clock::time_point now);
-  // Ends all spans. REQUIRES: every transaction has left.
+  absl::Status Tend(Database* commit_point, Clock::time_point now);
+  // Ends all spans, as far as it can. REQUIRES: every transaction has left.
   void Close(Database* commit_point);
 
  private:
@@ -78,14 +78,16 @@ class TRIVET_EXPORT CommitSpans {
   // Returns the current span, unless it was due before `due_min`.
   Span* Find(Database* commit_point, const std::string& stem,
              Clock::time_point due_min) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void Begin(Database* commit_point, Clock::time_point now);
-  void EndEarlier(Database* commit_point);
+  absl::Status Begin(Database* commit_point, Clock::time_point now);
+  absl::Status EndEarlier(Database* commit_point);
 
   const std::string process_;
   absl::Mutex mu_;
   uint64_t count_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<std::string, Span> spans_ ABSL_GUARDED_BY(mu_);  // By name.
   std::map<Database*, Current> current_ ABSL_GUARDED_BY(mu_);
+  // Tend starts after a first commit, so as not to wait for its write lock.
+  std::set<Database*> tended_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace internal

@@ -61,7 +61,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
         outcome_.decision.has_value() && Finish(*outcome_.decision);
     // While any branch is prepared, a missing row would abort it.
     const bool forget = finished && outcome_.decision == Decision::kCommit;
-    all_.EndCommit(outcome_, forget, /*is_open=*/!finished || may_be_prepared_);
+    all_.EndCommit(commit_point->database, outcome_, forget,
+                   /*is_open=*/!finished || may_be_prepared_);
     return outcome_;
   }
 

@@ -85,9 +85,9 @@ TxnId Databases::Impl::StartCommit(Database& commit_point) {
   return *committing_.insert({std::move(coordinator), {0, ++sequence_}}).first;
 }
 
-void Databases::Impl::EndCommit(const Outcome& outcome, bool forget,
-                                bool is_open) {
-  spans_.Leave(outcome.id, is_open);
+void Databases::Impl::EndCommit(Database* commit_point, const Outcome& outcome,
+                                bool forget, bool is_open) {
+  spans_.Leave(commit_point, outcome.id, is_open);
   const internal::MutexLock lock(&mu_);
   committing_.erase(outcome.id);
   if (forget) to_forget_.insert(outcome.id);
@@ -144,7 +144,8 @@ absl::Status Databases::Impl::Recover() {
   });
   for (Database* const database : databases_.all()) {
     if (recovery_.HasReached(database))
-      spans_.Tend(database, internal::CommitSpans::Clock::now());
+      findings.status.health.Update(
+          spans_.Tend(database, internal::CommitSpans::Clock::now()));
   }
   const internal::MutexLock lock(&mu_);
   findings_ = std::move(findings);

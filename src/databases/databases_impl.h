@@ -49,7 +49,8 @@ class Databases::Impl : public internal::ForkGuard {
   // Recovery skips a transaction between these calls. `forget` has its row
   // deleted in the background. `is_open`: a branch may still be prepared.
   TxnId StartCommit(Database& commit_point);
-  void EndCommit(const Outcome& outcome, bool forget, bool is_open);
+  void EndCommit(Database* commit_point, const Outcome& outcome, bool forget,
+                 bool is_open);
 
   bool HasReported(const TxnId& id);
   absl::Status Recover();

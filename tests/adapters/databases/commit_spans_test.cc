@@ -25,6 +25,7 @@ namespace {
 
 using ::std::chrono::hours;
 using ::std::chrono::seconds;
+using ::testing::AllOf;
 using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::EndsWith;
@@ -62,10 +63,12 @@ struct CommitSpansTest : ::testing::Test {
   TxnId Enter() { return {spans.Enter(&table, now), {0, ++sequence}}; }
   TxnId Commit(bool is_open = false) {
     TxnId id = Enter();
-    spans.Leave(id, is_open);
+    spans.Leave(&table, id, is_open);
     return id;
   }
-  void TendAfter(seconds time) { spans.Tend(&table, now += time); }
+  void TendAfter(seconds time) {
+    EXPECT_EQ(spans.Tend(&table, now += time), absl::OkStatus());
+  }
   std::string Verdict(const TxnId& id) {
     return internal::CheckMaySettle(&table, id).ToString();
   }
@@ -106,7 +109,7 @@ TEST_F(CommitSpansTest, ASpanEndsWithinAMinuteButAfterItsTransactions) {
   const TxnId later = Commit();
   EXPECT_NE(later.coordinator, first.coordinator);
   EXPECT_EQ(Verdict(first), "OK");
-  spans.Leave(slow, /*is_open=*/false);
+  spans.Leave(&table, slow, /*is_open=*/false);
   TendAfter(seconds(5));
   EXPECT_THAT(Verdict(first), HasSubstr("it had ended"));
   EXPECT_EQ(Verdict(later), "OK");
@@ -165,6 +168,25 @@ TEST_F(CommitSpansTest, CommitsGoOnWithoutASpanAndDoNotRepeatItsWrite) {
   table.error = absl::OkStatus();
   TendAfter(seconds(5));
   EXPECT_THAT(Commit().coordinator, EndsWith("-2"));
+}
+
+TEST_F(CommitSpansTest, RecoveryReportsASpanThatCannotBeginOrEnd) {
+  Commit();
+  table.error = absl::UnavailableError("no standby");
+  const auto error = [&] {
+    return spans.Tend(&table, now += seconds(50)).ToString();
+  };
+  EXPECT_THAT(error(),
+              AllOf(HasSubstr("cannot record"), HasSubstr("no standby")));
+  table.error = absl::OkStatus();
+  const TxnId slow = Enter();
+  TendAfter(seconds(5));
+  spans.Leave(&table, slow, /*is_open=*/false);
+  table.error = absl::UnavailableError("no standby");
+  EXPECT_THAT(error(), HasSubstr("no standby"));
+  table.error = absl::OkStatus();
+  TendAfter(seconds(5));
+  EXPECT_THAT(Verdict(slow), HasSubstr("it had ended"));
 }
 
 TEST_F(CommitSpansTest, ACommitWritesNoRowBesideItsOwnLock) {
