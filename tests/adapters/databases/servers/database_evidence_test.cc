@@ -90,6 +90,23 @@ struct DatabaseEvidenceTest : TwoServers {
                 [&] { New().Move().IgnoreError(); });
   }
 
+  // West is then like a replica that has the PREPARE, but not the COMMIT.
+  TxnId CommitAndPrepareAgain() const {
+    std::string gid;
+    Once("COMMIT PREPARED", kBefore, [&](PGconn*) {
+      gid = Session(west).Run("SELECT gid FROM pg_prepared_xacts");
+    });
+    const Outcome outcome = New().Move().value();
+    EXPECT_EQ(outcome.decision, Decision::kCommit);
+    EXPECT_EQ(Session(west).Run("UPDATE account SET money = 0"), "");
+    EXPECT_EQ(
+        Session(UrlOf(west.port()))
+            .Run("BEGIN; UPDATE account SET money = 1; PREPARE TRANSACTION '" +
+                 gid + "'"),
+        "");
+    return outcome.id;
+  }
+
   PostgresServer standby{{"max_prepared_transactions=4"}};
   int sequence = 0;
 };
@@ -201,18 +218,7 @@ TEST_F(DatabaseEvidenceTest, WritesAndReadsTheGoldenReceipts) {
 
 TEST_F(DatabaseEvidenceTest, ABranchThatIsPreparedAgainWithinAMinuteCommits) {
   ASSERT_EQ(Session(east).Run("DROP TRIGGER forget ON trivet_decision"), "");
-  std::string gid;
-  Once("COMMIT PREPARED", kBefore, [&](PGconn*) {
-    gid = Session(west).Run("SELECT gid FROM pg_prepared_xacts");
-  });
-  ASSERT_EQ(New().Move()->decision, Decision::kCommit);
-  // As on a replica that has the PREPARE, but not the COMMIT.
-  ASSERT_EQ(Session(west).Run("UPDATE account SET money = 0"), "");
-  ASSERT_EQ(
-      Session(UrlOf(west.port()))
-          .Run("BEGIN; UPDATE account SET money = 1; PREPARE TRANSACTION '" +
-               gid + "'"),
-      "");
+  CommitAndPrepareAgain();
   ASSERT_EQ(
       Session(east).Run(
           "UPDATE trivet_decision SET finished = finished - interval '61 s'"),
@@ -226,17 +232,7 @@ TEST_F(DatabaseEvidenceTest, ABranchThatIsPreparedAgainWithinAMinuteCommits) {
 }
 
 TEST_F(DatabaseEvidenceTest, ANewProcessLeavesABranchWhoseDecisionIsDeleted) {
-  std::string gid;
-  Once("COMMIT PREPARED", kBefore, [&](PGconn*) {
-    gid = Session(west).Run("SELECT gid FROM pg_prepared_xacts");
-  });
-  const TxnId id = New().Move().value().id;
-  ASSERT_EQ(Session(west).Run("UPDATE account SET money = 0"), "");
-  ASSERT_EQ(
-      Session(UrlOf(west.port()))
-          .Run("BEGIN; UPDATE account SET money = 1; PREPARE TRANSACTION '" +
-               gid + "'"),
-      "");
+  const TxnId id = CommitAndPrepareAgain();
   Service service = New();
   EXPECT_THAT(service.all.Recover().ToString(),
               HasSubstr("it had ended, and its decision was deleted"));
