@@ -64,6 +64,16 @@ struct ShardTableLossTest : ShardOperationsTest {
     ExpectAllCopies(names, value);
     Fill(value + 1);
   }
+  // Returns the disk that the recovery has given up.
+  Volume ReplaceTheDiskOfAInARecovery() {
+    Kill("ab");
+    store() = {};
+    Start("b");
+    EXPECT_EQ(Recover({{"a"}}), absl::OkStatus());
+    Volume old = std::exchange(volume('a'), {});
+    Start("a");
+    return old;
+  }
   Registers& store() { return stores[url]; }
 
   std::string url = "store";
@@ -258,13 +268,7 @@ TEST_F(ShardTableLossTest, AGoneNodeThatReturnsKeepsItsData) {
 
 TEST_F(ShardTableLossTest, ABackupFromBeforeARecoveryIsNoLatestDisk) {
   Found("ab", 1);
-  const Volume backup = volume('a');
-  Kill("ab");
-  store() = {};
-  Start("b");
-  ASSERT_EQ(Recover({{"a"}}), absl::OkStatus());
-  volume('a') = {};
-  Start("a");
+  const Volume backup = ReplaceTheDiskOfAInARecovery();
   Wait(absl::Minutes(1));
   ASSERT_EQ(router.AcceptDisk("a", kFuture).get(), absl::OkStatus());
   Await([&] { return Write(2) == kKeys; });
@@ -285,13 +289,7 @@ TEST_F(ShardTableLossTest, ABackupFromBeforeARecoveryIsNoLatestDisk) {
 
 TEST_F(ShardTableLossTest, ABackupFromBeforeARecoveryWaitsAloneWithItsData) {
   Found("ab", 2);
-  const Volume backup = volume('a');
-  Kill("ab");
-  store() = {};
-  Start("b");
-  ASSERT_EQ(Recover({{"a"}}), absl::OkStatus());
-  volume('a') = {};
-  Start("a");
+  const Volume backup = ReplaceTheDiskOfAInARecovery();
   ExpectAllCopies("ab", 1);
   Fill(2);
   Kill("a");
