@@ -113,6 +113,19 @@ TEST_F(ShardChecksTest, ADrainGivesAnAbsentNodeUp) {
   EXPECT_EQ(Accept("a"), absl::OkStatus());
 }
 
+TEST_F(ShardChecksTest, ABackupWithADamagedDateCountsAsTheOlderOne) {
+  Begin("ab", 2);
+  Volume damaged = volume('a');
+  damaged.mark.values.at(internal::kLocalDateKey).value.back() ^= 1;
+  const Volume intact = volume('b');
+  Wait(options.poll * 1.1);
+  Kill("ab");
+  volume('a') = damaged;
+  volume('b') = intact;
+  Start("ab");
+  ExpectNote("b best_copy: has the newest copy that is at hand of 24");
+}
+
 TEST_F(ShardChecksTest, ADiskThatRefusesItsDateStopsItsNode) {
   Begin("ab", 2);
   volume('a').mark.is_denied = [](const std::string& key) {
