@@ -93,8 +93,9 @@ class TRIVET_EXPORT Databases {
   explicit Databases(const std::vector<Database*>& databases,
                      DatabasesOptions options = {});
 
-  // Waits for the current step of recovery, and deletes the rows of finished
-  // transactions. REQUIRES: no DatabaseTransaction uses this.
+  // Waits for the current step of recovery, and then records in each commit
+  // point that its transactions have ended. REQUIRES: no DatabaseTransaction
+  // uses this.
   ~Databases();
 
   Databases(const Databases&) = delete;
