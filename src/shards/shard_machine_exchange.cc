@@ -224,6 +224,7 @@ void ShardMachine::Adopt(ShardTable table) {
   keeper_.Observe(options_, now_, table_);
   keeper_.ObserveEvictions(options_, now_,
                            leases_.is_keeper ? &table_ : nullptr);
+  late_.Observe(now_, table_);
   zones_.Observe(table_);
   failing_.Observe(table_);
   ObserveForRecord();

@@ -211,6 +211,26 @@ ShardReport ShardMachine::Report() const {
   return report;
 }
 
+void ShardMachine::AddLateNodesNote(
+    std::vector<NodeStatus::Note>* notes) const {
+  if (!IsMember() || now_ >= late_.until()) return;
+  std::set<std::string> awaited;
+  size_t shards = 0;
+  for (const ShardRow& row : table_.rows) {
+    if (table_.NextLeader(row) != me_) continue;
+    const std::vector<std::string> ids = late_.AwaitedBy(options_, table_, row);
+    awaited.insert(ids.begin(), ids.end());
+    shards += ids.empty() ? 0U : 1U;
+  }
+  if (shards == 0) return;
+  notes->push_back(
+      {kAwaitsNote,
+       absl::StrCat("has just restarted, and lets ", CountText(shards, "shard"),
+                    " wait for ", NodesText({awaited.begin(), awaited.end()}),
+                    " for ", AgeText(late_.until() - now_),
+                    " more, as rebuild_after says; start the other nodes")});
+}
+
 std::vector<NodeStatus::Note> ShardMachine::Notes() const {
   std::vector<NodeStatus::Note> notes = UnsafeOptions();
   const absl::Status disk = DiskHealth();
@@ -237,6 +257,7 @@ std::vector<NodeStatus::Note> ShardMachine::Notes() const {
                       options_.min_copies,
                       "; if no move is under way, start or add a node")});
   }
+  AddLateNodesNote(&notes);
   for (const auto& [id, wait] : keeper_.absences().Waits(now_)) {
     if (!leases_.is_keeper || notes.size() > kWaitNotesMax) break;
     notes.push_back(

@@ -22,6 +22,8 @@ ShardOptions ShardOptions::Durable(VersionedStore* local, uint32_t replicas) {
   options.replicas = replicas;
   options.min_copies = replicas / 2 + 1;
   options.rebuild_after = absl::Minutes(1);
+  // Moves that run together share their round trips and writes of the table.
+  options.moves_per_node = 8;
   return options;
 }
 

@@ -28,6 +28,7 @@ inline bool ReusesLeftovers(const ShardOptions& options,
   return !table.begin_anew && options.rebuild_after > absl::ZeroDuration();
 }
 
+class LateNodes;
 class RecordMachine;
 
 struct StepContext {
@@ -48,6 +49,7 @@ struct StepContext {
   // The table may still show nodes as live that died while this one was away.
   bool keeps_leftovers = false;
   bool is_marked = false;  // See ClusterHead::marked.
+  const LateNodes* late = nullptr;
 };
 
 }  // namespace internal

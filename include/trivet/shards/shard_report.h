@@ -49,7 +49,7 @@ struct ShardReport {
   //   host_error    A call of its host fails or hangs.
   //   no_shards     It is a member, and waits for its first shards.
   //   read_only     It leads shards with fewer than ShardOptions::min_copies.
-  //   awaits        It plans the moves, and lets shards wait for a dead node.
+  //   awaits        It lets shards wait for a dead node; see rebuild_after.
   //   no_zone       Others have a zone and it has none, or it cannot read them.
   //   zone_typo     Its zone differs from another only in case or punctuation.
   //   few_zones     It shares a zone, and there are fewer zones than copies.

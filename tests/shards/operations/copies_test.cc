@@ -3,6 +3,7 @@
 // Where copies go and how many a write needs: zones, reboots and the floor.
 
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -13,6 +14,7 @@
 #include "tests/shards/operations/cluster.h"
 #include "trivet/host/completion.h"
 #include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
 #include "trivet/shards/shard_report.h"
 
 namespace trivet {
@@ -108,6 +110,75 @@ TEST_F(ShardCopiesTest, ANodeThatStaysAwayIsReplaced) {
   ExpectNote("awaits: lets 16 shards wait for \"c\" for ");
   ExpectAllCopies("ab", 1);
   EXPECT_EQ(Notes(), "");
+}
+
+TEST_F(ShardCopiesTest, NodesThatBootOneAfterAnotherKeepTheirCopies) {
+  options = ShardOptions::Durable(nullptr, 2);
+  options.create_table = true;
+  options.shards = 24;
+  Begin("abc", 2);
+  Kill("abc");
+  sends = 0;
+  for (const char* const name : {"a", "b", "c"}) {
+    Wait(absl::Seconds(20));
+    Start(name);
+  }
+  Wait(options.ttl);
+  EXPECT_EQ(Write(2), kKeys);
+  ExpectAllCopies("abc", 2);
+  EXPECT_EQ(sends, 0U);
+}
+
+TEST_F(ShardCopiesTest, ABootWaitsOnlyForTheCopiesThatWritesNeed) {
+  options.min_copies = 2;
+  options.rebuild_after = absl::Minutes(1);
+  Begin("abc", 3);
+  Kill("abc");
+  Start("a");
+  ExpectNote(
+      R"(a awaits: has just restarted, and lets 24 shards wait for "b")");
+  Wait(absl::Seconds(30));
+  Start("b");
+  Wait(options.ttl);
+  EXPECT_EQ(Write(2), kKeys);
+  Start("c");
+  ExpectAllCopies("abc", 2);
+}
+
+TEST_F(ShardCopiesTest, ANodeThatDoesNotBootWithItsDiskIsReplaced) {
+  options.min_copies = 2;
+  options.rebuild_after = absl::Minutes(1);
+  Begin("ab", 2);
+  Kill("ab");
+  volume('b') = {};
+  Start("ab");
+  Wait(options.rebuild_after + 4 * options.ttl);
+  EXPECT_EQ(Write(2), kKeys);
+}
+
+TEST_F(ShardCopiesTest, ADeathAfterARestartDelaysNoUrgentRebuild) {
+  options.min_copies = 2;
+  options.rebuild_after = absl::Minutes(10);
+  Begin("abc", 2);
+  Kill("abc");
+  Start("abc");
+  Wait(absl::Seconds(30));
+  Kill("c");
+  Wait(4 * options.ttl);
+  EXPECT_EQ(Write(2), kKeys);
+}
+
+TEST_F(ShardCopiesTest, DurableMovesShareTheirWritesOfTheTable) {
+  options = ShardOptions::Durable(nullptr, 2);
+  options.create_table = true;
+  options.shards = 240;
+  Begin("abcd", 2);
+  const uint64_t before = stores["store"].values["shards"].version;
+  sends = 0;
+  Kill("d");
+  ExpectAllCopies("abc", 1);
+  EXPECT_GE(sends, 120U);
+  EXPECT_LT(stores["store"].values["shards"].version - before, sends);
 }
 
 TEST_F(ShardCopiesTest, ALoneNodeServesReadsAndRefusesWrites) {
