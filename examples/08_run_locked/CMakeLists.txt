@@ -3,7 +3,7 @@ cmake_minimum_required(VERSION 3.22)
 project(run_locked LANGUAGES CXX)
 
 # It needs a trivet with these components: backends sqlite
-find_package(trivet 0.8 CONFIG REQUIRED)
+find_package(trivet 0.9 CONFIG REQUIRED)
 
 add_executable(run_locked main.cc)
 target_link_libraries(run_locked PRIVATE trivet::trivet)
