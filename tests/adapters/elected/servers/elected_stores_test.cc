@@ -61,8 +61,8 @@ struct ElectedStoresTest : ::testing::Test {
   };
 
   std::string Url(const std::string& database) const {
-    return absl::StrCat("postgres://postgres@127.0.0.1:", server.port(), "/",
-                        database);
+    return absl::StrCat("postgres://postgres@127.0.0.1:", server.port(),
+                        more_hosts, "/", database);
   }
   Account Start(const std::string& name, const std::string& database) const {
     Session(server).Run("CREATE DATABASE " + database);
@@ -79,6 +79,7 @@ struct ElectedStoresTest : ::testing::Test {
   }
 
   PostgresServer server{{"max_prepared_transactions=8"}};
+  std::string more_hosts;  // Listed after `server` in each URL.
   const std::unique_ptr<ThreadExecutor> threads =
       ThreadExecutor::Create().value();
   InProcessTransport transport{threads.get()};
@@ -103,6 +104,30 @@ TEST_F(ElectedStoresTest, ARoleOpensAgainAfterAFailedWrite) {
   const Outcome second = Pay(*bank, "b");
   EXPECT_EQ(second.id.number.epoch, first.number.epoch + 2);
   EXPECT_THAT(second.results, ::testing::ElementsAre("99998", "100002"));
+}
+
+TEST_F(ElectedStoresTest, RequestsApplyOnceAcrossASynchronousFailOver) {
+  PostgresServer standby({"max_prepared_transactions=8"});
+  Session(server).Run("ALTER SYSTEM SET synchronous_standby_names = '*'");
+  standby.Follow(&server);
+  Eventually([&] {
+    return Session(server).Run("SELECT sync_state FROM pg_stat_replication") ==
+           "sync";
+  });
+  more_hosts = absl::StrCat(",127.0.0.1:", standby.port());
+  options.store = Url("postgres");
+  options.lease_ttl = absl::Seconds(2);
+  const Account east = Start("east", "east");
+  const Account west = Start("west", "west");
+  const auto bank = ElectedCoordinator::Start(net, "bank", options).value();
+  const Outcome first = Pay(*bank, "a");
+
+  // A commit is reported before it is applied, so branches may be prepared.
+  server.Kill();
+  ASSERT_EQ(Session(standby).Run("SELECT pg_promote()"), "t");
+  EXPECT_THAT(Pay(*bank, "b").results,
+              ::testing::ElementsAre("99998", "100002"));
+  EXPECT_EQ(Pay(*bank, "a").results, first.results);
 }
 
 TEST_F(ElectedStoresTest, AReaderThatLocksNeverSeesHalfATransfer) {

@@ -2,6 +2,7 @@
 //
 // Former primaries, copies at the same address, and old lock rows.
 
+#include <cstdint>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -63,6 +64,31 @@ TEST(PostgresPrimaryTest, TheOldPrimaryDoesNotComeBack) {
   });
   EXPECT_THAT(database->ListPrepared().status().ToString(),
               HasSubstr("left behind"));
+}
+
+TEST(PostgresPrimaryTest, ALeaseSurvivesASynchronousFailOver) {
+  PostgresServer old;
+  PostgresServer next;
+  Session(old).Run("ALTER SYSTEM SET synchronous_standby_names = '*'");
+  next.Follow(&old);
+  Eventually([&] {
+    return Session(old).Run("SELECT sync_state FROM pg_stat_replication") ==
+           "sync";
+  });
+  const LeaseKey first = {"job", "1", "host"};
+  const LeaseKey second = {"job", "2", "host"};
+  const auto holder = Open(AtBoth(old, next));
+  const uint64_t token = TokenOf(AcquireWhenUp(holder.get(), first, kTtl));
+  ASSERT_GT(token, 0U);
+
+  old.Kill();
+  ASSERT_EQ(Session(next).Run("SELECT pg_promote()"), "t");
+  const auto rival = Open(AtBoth(old, next));
+  EXPECT_EQ(TokenOf(AcquireWhenUp(rival.get(), second, kTtl)), 0U);
+  EXPECT_EQ(TokenOf(WhenUp([&] { return Renew(holder.get(), first, kTtl); })),
+            token);
+  EXPECT_TRUE(Release(holder.get(), first).value());
+  EXPECT_GT(TokenOf(AcquireWhenUp(rival.get(), second, kTtl)), token);
 }
 
 TEST(PostgresPrimaryTest, ADatabaseThatIsFrozenForAMoveGrantsNothing) {
