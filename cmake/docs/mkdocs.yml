@@ -34,6 +34,7 @@ nav:
       - start/first-transaction.md
       - start/first-request.md
   - Concepts:
+      - concepts/guarantees.md
       - concepts/leases-and-fencing-tokens.md
       - concepts/two-phase-commit.md
       - concepts/shards.md
