@@ -100,6 +100,12 @@ absl::Status CheckCallersConnection(MYSQL* connection) {
         "trivet cannot use; compile and link the program with libmariadb "
         "instead");
   }
+  // Until a login has succeeded, some functions of libmariadb follow null
+  // pointers. A failed reconnect leaves the handle in that state too.
+  if (connection == nullptr ||
+      Mariadb().get_server_info(connection) == nullptr ||
+      Mariadb().get_socket(connection) < 0)
+    return absl::UnavailableError("the connection is not open; reconnect it");
   my_bool reconnects = 0;
   mysql_get_optionv(connection, MYSQL_OPT_RECONNECT, &reconnects);
   if (reconnects == 0) return absl::OkStatus();

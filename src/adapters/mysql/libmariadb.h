@@ -63,6 +63,7 @@ inline MysqlHandle NewMysqlHandle() {
 
 // kFailedPrecondition: the caller's connection is not libmariadb's, or its
 // statements after a reconnect would commit on their own.
+// kUnavailable: it is null or closed, or has not connected.
 absl::Status CheckCallersConnection(MYSQL* connection);
 
 }  // namespace internal

@@ -293,8 +293,14 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
 
   absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginBranch(
       sqlite3* connection) {
-    const std::string file =
-        connection == nullptr ? "" : sqlite3_db_filename(connection, "main");
+    // A handle whose open has failed has no file name.
+    const char* const file = connection == nullptr
+                                 ? nullptr
+                                 : sqlite3_db_filename(connection, "main");
+    if (file == nullptr) {
+      return absl::FailedPreconditionError(
+          "the connection is not open; check the result of sqlite3_open");
+    }
     if (file != file_) {
       return absl::FailedPreconditionError(
           absl::StrCat("the connection leads to ", Quoted(file, 512),

@@ -34,7 +34,7 @@ absl::StatusOr<SqlRow> Run(sqlite3* db, std::string_view sql,
 
 absl::Status AdmitInSqlite(sqlite3* db, std::string_view resource,
                            FencingToken token) {
-  if (sqlite3_get_autocommit(db) != 0) {
+  if (db == nullptr || sqlite3_get_autocommit(db) != 0) {
     return absl::FailedPreconditionError(
         "AdmitInSqlite: no transaction is open; call it inside the transaction "
         "that writes the data");
