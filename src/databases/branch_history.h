@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "src/databases/assumptions.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
@@ -48,8 +49,6 @@ class BranchHistory {
 
   // Whether the branch is older than a listing that lacked it.
   bool HasReturned(const Branch& branch, Clock::time_point now) const {
-    // A branch is listed only some time after its age has begun to count.
-    constexpr absl::Duration kTimeToPrepare = absl::Seconds(10);
     return before_gap_.has_value() && before_gap_->ids.count(branch.id) == 0 &&
            branch.age.value_or(absl::ZeroDuration()) >
                absl::FromChrono(now - before_gap_->asked) + kTimeToPrepare;

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <set>
 #include <string>
@@ -14,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "src/databases/assumptions.h"
 #include "src/databases/database_set.h"
 #include "src/databases/decision_format.h"
 #include "src/internal/mutex_lock.h"
@@ -26,14 +26,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
-
-// From the first transaction on. A span then ends before its first decision is
-// deleted.
-constexpr std::chrono::seconds kSpanLength(45);
-// The row of an unused span must not expire.
-constexpr std::chrono::hours kIdleSpanLength(1);
-// With more open transactions, a span gets no end row. Each costs a write.
-constexpr size_t kOpenInSpanMax = 16;
 
 absl::StatusOr<bool> HasRow(Database* database, const TxnId& id) {
   const auto rows = database->ReadDecisions(&id);

@@ -33,11 +33,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Database::Forget of the built-in stores dates a row back by this much, so
-// that Expire deletes it after a minute instead of a day. Until then, the row
-// commits a branch that a lagging replica has prepared again.
-inline constexpr int64_t kForgottenAgeSeconds = 24 * 3600 - 60;
-
 using Receipts = std::map<std::string, std::string>;  // By database id.
 
 // Whether `text` is a valid id or receipt: not empty, and only [A-Za-z0-9._-].

@@ -16,6 +16,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/time/time.h"
+#include "src/databases/assumptions.h"
 #include "src/databases/sql_markers.h"
 #include "src/internal/plain_mutex.h"
 #include "trivet/config.h"
@@ -40,24 +41,21 @@ class ExpiryClock {
         tables == nullptr ? std::nullopt : tables->ReadClock();
     const absl::Time time = Advance(in_database, now, stored);
     if (tables != nullptr &&
-        (!stored || absl::AbsDuration(time - *stored) > kPrecision))
+        (!stored || absl::AbsDuration(time - *stored) > kExpiryClockPrecision))
       tables->WriteClock(time);
     return time - retention_;
   }
 
  private:
-  static constexpr double kGain = 0.1;
-  static constexpr absl::Duration kPrecision =
-      absl::Minutes(1);  // Of the stored time.
-
   absl::Time Advance(absl::Time in_database, Steady::time_point now,
                      std::optional<absl::Time> stored) {
     const PlainLock lock(&mu_);
     absl::Time limit = absl::InfiniteFuture();
     if (time_.has_value()) {
-      limit = *time_ + absl::FromChrono(now - read_at_) * (1 + kGain);
+      limit =
+          *time_ + absl::FromChrono(now - read_at_) * (1 + kExpiryClockGain);
     } else if (stored.has_value()) {
-      limit = *stored + kPrecision + retention_ * kGain;
+      limit = *stored + kExpiryClockPrecision + retention_ * kExpiryClockGain;
     }
     read_at_ = now;
     return time_.emplace(std::min(in_database, limit));

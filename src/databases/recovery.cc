@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/databases/assumptions.h"
 #include "src/databases/branch_history.h"
 #include "src/databases/commit_spans.h"
 #include "src/databases/database_set.h"
@@ -68,9 +69,9 @@ DatabaseRecovery::Findings DatabaseRecovery::Run(
   }
   // A database that is down may return as a replica that lags, and then needs
   // the latest decisions.
-  constexpr std::chrono::hours kPauseMax(1);
   if (unreachable_.empty()) all_reached_at_ = findings_.time;
-  if (!unreachable_.empty() && findings_.time < all_reached_at_ + kPauseMax)
+  if (!unreachable_.empty() &&
+      findings_.time < all_reached_at_ + kExpiryPauseMax)
     return findings_;
   for (Database* const database : databases_.all()) {
     if (HasReached(database)) health.Update(database->Expire());

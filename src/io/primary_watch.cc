@@ -21,6 +21,7 @@
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
+#include "src/io/assumptions.h"
 #include "src/io/dialer.h"
 #include "src/io/poll_loop.h"
 #include "trivet/host/monotonic_time.h"
@@ -87,7 +88,7 @@ absl::Status FrozenError(const ServerView& server) {
 
 PrimaryWatch::PrimaryWatch(absl::Duration answer_timeout, std::string way_back,
                            const std::string& servers)
-    : timeout_(std::min(answer_timeout / 2, absl::Seconds(1))),
+    : timeout_(std::min(answer_timeout / 2, kPrimaryProbeTimeMax)),
       way_back_(std::move(way_back)),
       latest_(Generations::For(servers)) {}
 
@@ -107,7 +108,7 @@ absl::Status PrimaryWatch::Admit(const ServerView& own, const Probes& others) {
       PollLoop::Block({look->fd(), POLLIN, MonotonicTime::InfiniteFuture()});
   }
   const PlainLock lock(&mu_);
-  recheck_at_ = PollLoop::Now() + kRecheckEvery;
+  recheck_at_ = PollLoop::Now() + kPrimaryRecheckEvery;
   Collect(looks);
   See(own);
   return Judge(own);
@@ -134,7 +135,7 @@ absl::Status PrimaryWatch::Recheck(const ServerView& own, MonotonicTime now,
                                    absl::FunctionRef<Probes()> all) {
   const PlainLock lock(&mu_);
   if (rechecks_.empty() && now >= recheck_at_) {
-    recheck_at_ = now + kRecheckEvery;
+    recheck_at_ = now + kPrimaryRecheckEvery;
     silent_.clear();
     rechecks_ = Start(all());
   }

@@ -64,8 +64,6 @@ class TRIVET_EXPORT PrimaryWatch {
   };
   using Probes = std::vector<Probe>;
 
-  static constexpr absl::Duration kRecheckEvery = absl::Seconds(10);
-
   // `way_back` says how to use a former primary on purpose. Watches with the
   // same `servers`, if not empty, share the latest generation that any has
   // seen.

@@ -18,6 +18,7 @@
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
 #include "src/internal/wait.h"
+#include "src/lock/assumptions.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_client_impl.h"

@@ -42,10 +42,6 @@ inline constexpr size_t kMarkPlaces = 3;
 
 inline constexpr size_t kNotePlaces = 3;  // They follow those of the marks.
 
-// A mark lasts as long as the store allows, and at least for its period and
-// this long. Without it, a finished period would run again.
-inline constexpr absl::Duration kMarkRetention = absl::Hours(24);
-
 TRIVET_EXPORT std::string MarkName(std::string_view lock, absl::Duration period,
                                    size_t place);
 TRIVET_EXPORT bool IsMarkName(std::string_view name);  // Also that of a note.

@@ -16,6 +16,7 @@
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/status.h"
+#include "src/lock/assumptions.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/shared_names.h"
 #include "trivet/host/monotonic_time.h"

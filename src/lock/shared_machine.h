@@ -36,6 +36,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "src/lock/assumptions.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/shared_names.h"
 #include "trivet/config.h"

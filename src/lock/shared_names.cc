@@ -13,6 +13,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/strings.h"
+#include "src/lock/assumptions.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"

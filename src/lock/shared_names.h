@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "src/lock/assumptions.h"
 #include "trivet/config.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -24,9 +25,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 inline constexpr char kSharedSuffix[] = "#shared";
-inline constexpr int kSlots = 64;
 inline constexpr int kNoSlot = -1;
 inline constexpr size_t kSlotSuffixMax = 3;  // ".63"
+static_assert(kSlots <= 100, "a slot's number has at most two digits");
 
 // Whether `lock` can have shared holders in a store with these limits.
 TRIVET_EXPORT bool IsSharedName(std::string_view lock,

@@ -17,6 +17,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/quoted.h"
+#include "src/shards/assumptions.h"
 #include "src/shards/cluster_format.h"
 #include "src/shards/cluster_view.h"
 #include "src/shards/message_text.h"

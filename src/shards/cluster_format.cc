@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/bytes.h"
+#include "src/shards/assumptions.h"
 #include "src/shards/frame.h"
 #include "src/shards/node_format.h"
 #include "src/shards/shard_table.h"
@@ -143,7 +144,7 @@ absl::StatusOr<NodeFloor> DecodeFloor(const VersionedValue& stored) {
   return DecodeRegister<NodeFloor>(
       kFloorMagic, stored, [](ByteReader& reader, NodeFloor& floor) {
         floor.clock = reader.Varint();
-        floor.runs.resize(ReadBelow<size_t>(NodeFloor::kRunsMax + 1, &reader));
+        floor.runs.resize(ReadBelow<size_t>(kFloorRunsMax + 1, &reader));
         for (NodeFloor::Run& run : floor.runs) {
           run.id = reader.U64();
           run.first_clock = reader.Varint();

@@ -57,7 +57,6 @@ struct NodeFloor {
     uint64_t id = 0;
     uint64_t first_clock = 0;
   };
-  static constexpr size_t kRunsMax = 32;
 
   uint64_t clock = 0;
   std::vector<Run> runs = {};  // The latest ones, oldest first.
@@ -98,8 +97,6 @@ inline constexpr char kLocalRecordKey[] = "shard-record";
 // When the node last raised its mark, by its own clock. It tells a backup from
 // a later disk.
 inline constexpr char kLocalDateKey[] = "shard-date";
-// Dates that are closer count as equal.
-inline constexpr uint64_t kDateToleranceSeconds = 60;
 TRIVET_EXPORT std::string HeadKey(const std::string& table);
 TRIVET_EXPORT std::string FloorKey(const std::string& table, uint64_t era,
                                    const std::string& id);

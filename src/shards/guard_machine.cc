@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/quoted.h"
+#include "src/shards/assumptions.h"
 #include "src/shards/cluster_format.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node_format.h"
@@ -66,7 +67,6 @@ bool LacksCopies(const ShardTable& table) {
 // shard with the node come first, because it acts only on such shards.
 std::set<std::string> Witnesses(const ShardTable& table,
                                 const std::string& id) {
-  constexpr size_t kWitnessesMax = 32;
   const MemberIndex me = table.Find(id);
   std::set<std::string> ids;
   const auto add = [&](size_t member) {
@@ -234,9 +234,8 @@ std::optional<ClusterHead> GuardMachine::NextHead(const StepContext& context,
       next.marked.insert(member.id);
   }
   // A node that has left may have the best copy of a shard that lacks some.
-  constexpr size_t kAbsentMax = 64;
   if (LacksCopies(context.table) &&
-      head_.marked.size() <= next.marked.size() + kAbsentMax)
+      head_.marked.size() <= next.marked.size() + kAbsentNodesMax)
     next.marked.insert(head_.marked.begin(), head_.marked.end());
   return next;
 }

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/internal/shard_mark_key.h"
+#include "src/shards/assumptions.h"
 #include "src/shards/cluster_format.h"
 #include "src/shards/mark_machine.h"
 #include "src/shards/node_format.h"
@@ -114,7 +115,7 @@ void RecordMachine::ChooseStep(const StepContext& context) {
     std::vector<NodeFloor::Run>& runs = next_floor_.runs;
     const bool is_new_run = runs.empty() || runs.back().id != run_;
     if (is_new_run) runs.push_back({run_, next_.table.clock});
-    if (runs.size() > NodeFloor::kRunsMax) runs.erase(runs.begin());
+    if (runs.size() > kFloorRunsMax) runs.erase(runs.begin());
     step_ = is_new_run || floor_->clock < next_.table.clock
                 ? Step::kWriteFloor  // S33
                 : Step::kWriteRecord;

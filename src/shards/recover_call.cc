@@ -16,6 +16,7 @@
 #include "absl/time/time.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
+#include "src/shards/assumptions.h"
 #include "src/shards/cluster_format.h"
 #include "src/shards/cluster_view.h"
 #include "src/shards/message_text.h"
@@ -37,8 +38,6 @@ namespace internal {
 namespace {
 
 constexpr absl::Duration kAnswerPoll = absl::Milliseconds(250);
-// A running node reads the head every second during an alarm.
-constexpr absl::Duration kTimeToAnswerAgain = absl::Seconds(5);
 
 // The methods run in their order.
 class RecoverCall : public std::enable_shared_from_this<RecoverCall> {

@@ -19,6 +19,7 @@
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/quoted.h"
+#include "src/shards/assumptions.h"
 #include "src/shards/cluster_format.h"
 #include "src/shards/cluster_view.h"
 #include "src/shards/message_text.h"

@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/quoted.h"
+#include "src/shards/assumptions.h"
 #include "src/shards/cluster_format.h"
 #include "src/shards/guard_machine.h"
 #include "src/shards/keeper.h"
@@ -239,7 +240,7 @@ void ShardMachine::Exchange(const StepContext& context) {
   absl::Duration pause = options_.poll;
   if (awaits_peer_ || (any_move_ && leases_.is_keeper))
     pause = std::min(pause, kFastPoll);
-  if (guard_.is_halted()) pause = std::min(pause, absl::Seconds(1));
+  if (guard_.is_halted()) pause = std::min(pause, kHaltedPollMax);
   wants_read_ = guard_.TakeWishToRead() || wants_read_;
   if (wants_read_) pause = read_pause_;
   if (reading_.has_value() || !guard_.may_read() ||

@@ -29,6 +29,7 @@
 #include "src/io/poll_loop.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/cas/cas_register.h"
+#include "src/store/assumptions.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/lock/lock_backend.h"
@@ -43,9 +44,6 @@ constexpr size_t kKnownMax = 1024;
 
 // How long a request that has worked may be refused before that ends a wait.
 constexpr absl::Duration kRefusalGrace = absl::Minutes(1);
-
-// One check of the Date serves a whole list of ended leases.
-constexpr absl::Duration kDateCheckLasts = absl::Seconds(10);
 
 constexpr char kRepeatedWrite[] =
     "a write was sent again after a broken connection or a busy server, and "
@@ -134,7 +132,7 @@ absl::Duration ObjectSession::SureAge(const VersionedValue& content) const {
   if (clock_skew_ == absl::InfiniteDuration() || content.version == 0 ||
       http_.target()->has_wrong_date)
     return absl::ZeroDuration();
-  return std::max(content.age - clock_skew_ - absl::Seconds(1),
+  return std::max(content.age - clock_skew_ - kDateRounding,
                   absl::Nanoseconds(1));
 }
 

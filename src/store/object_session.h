@@ -48,10 +48,6 @@ std::optional<std::string> LockOfRegister(const std::string& key);
 // Returns "" if the environment has no such variable.
 std::string Environment(const char* name);
 
-// A Date that is this far ahead of another clock may still be right: the
-// comparison takes time, and both clocks are rounded.
-inline constexpr absl::Duration kDateError = absl::Seconds(3);
-
 class ObjectSession {
  public:
   // `clock_skew` is how far the server's clock may jump.

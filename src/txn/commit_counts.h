@@ -24,6 +24,7 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/types/span.h"
+#include "src/txn/assumptions.h"
 #include "src/txn/peer_table.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
@@ -38,10 +39,6 @@ namespace internal {
 
 class TRIVET_EXPORT CommitCounts {
  public:
-  // With more names, counting begins anew. Otherwise participants whose names
-  // change would fill the log.
-  static constexpr size_t kParticipantsMax = 4096;
-
   explicit CommitCounts(absl::Span<const LoggedRecord> recovered);
 
   // Missing if the log has lost count, as after a compaction by release 0.7.
@@ -52,7 +49,7 @@ class TRIVET_EXPORT CommitCounts {
     return origin_.has_value() ? needed_from_ : 0;
   }
   bool MustRestart() const {
-    return !origin_.has_value() || commits_.size() > kParticipantsMax;
+    return !origin_.has_value() || commits_.size() > kCountedParticipantsMax;
   }
   void Restart(TxnNumber origin);
 

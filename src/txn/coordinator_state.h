@@ -26,6 +26,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/types/span.h"
+#include "src/txn/assumptions.h"
 #include "src/txn/commit_counts.h"
 #include "src/txn/live_records.h"
 #include "src/txn/timer_queue.h"
@@ -117,9 +118,8 @@ class CoordinatorState {
 
   // The limit keeps a deep pipeline of requests linear in time and size.
   std::vector<TxnNumber> UnackedAt(PeerId participant) {
-    constexpr size_t kNamedMax = 1024;
     const absl::btree_set<TxnNumber>& all = unacked_[participant];
-    std::vector<TxnNumber> oldest(std::min(all.size(), kNamedMax));
+    std::vector<TxnNumber> oldest(std::min(all.size(), kNamedCommitsMax));
     std::copy_n(all.begin(), oldest.size(), oldest.begin());
     return oldest;
   }

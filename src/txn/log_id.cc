@@ -2,7 +2,6 @@
 
 #include "src/txn/log_id.h"
 
-#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -10,13 +9,13 @@
 #include "src/internal/crc32c.h"
 #include "src/internal/random.h"
 #include "src/internal/strings.h"
+#include "src/txn/assumptions.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-constexpr size_t kRandomDigits = 12;
 constexpr std::string_view kOwnerMarker = "6f776e65723a";
 
 std::string OwnerDigits(std::string_view owner) {
@@ -27,12 +26,12 @@ std::string OwnerDigits(std::string_view owner) {
 }  // namespace
 
 std::string NewLogId(std::string_view owner) {
-  return UniqueId().substr(0, kRandomDigits) + OwnerDigits(owner);
+  return UniqueId().substr(0, kLogIdRandomDigits) + OwnerDigits(owner);
 }
 
 bool NamesAnotherOwner(std::string_view id, std::string_view owner) {
-  return id.find(kOwnerMarker, kRandomDigits) == kRandomDigits &&
-         id.substr(kRandomDigits) != OwnerDigits(owner);
+  return id.find(kOwnerMarker, kLogIdRandomDigits) == kLogIdRandomDigits &&
+         id.substr(kLogIdRandomDigits) != OwnerDigits(owner);
 }
 
 }  // namespace internal

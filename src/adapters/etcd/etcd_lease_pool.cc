@@ -19,15 +19,13 @@
 #include "src/internal/mutex_lock.h"
 #include "src/internal/random.h"
 #include "src/io/poll_loop.h"
+#include "src/store/assumptions.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
-
-// A generous bound on how much faster etcd's clock runs than the local one.
-constexpr double kClockRate = 1.1;
 
 // Adds slack to `ttl`, so that requests within the slack can share the lease.
 absl::Duration LengthFor(absl::Duration ttl) {
@@ -54,7 +52,7 @@ int64_t FirstIdOfJob(std::string_view job) {
 }  // namespace
 
 absl::Duration EtcdLease::LeftAt(MonotonicTime now) const {
-  return std::min((ends_at - now) * kClockRate, ttl);
+  return std::min((ends_at - now) * kEtcdClockRate, ttl);
 }
 
 void EtcdLeasePool::Get(absl::Duration ttl, MonotonicTime now, Done done) {
@@ -78,7 +76,7 @@ struct EtcdLeasePool::Search {
   bool Add(int64_t id, int64_t ttl_seconds) {
     const absl::Duration left = absl::Seconds(ttl_seconds);
     const MutexLock lock(&mu);
-    if (left > longest.ttl) longest = {id, left, now + left / kClockRate};
+    if (left > longest.ttl) longest = {id, left, now + left / kEtcdClockRate};
     if (ttl_seconds < 0 && (unused == 0 || id < unused)) unused = id;
     return ++answers == kIdsPerJob;
   }
@@ -143,14 +141,15 @@ EtcdLease EtcdLeasePool::NewestOf(absl::Duration length) {
 }
 
 void EtcdLeasePool::Grant(absl::Duration length) {
-  SendGrant(LeaseIdFor(PollLoop::Now() + length / kClockRate), length,
+  SendGrant(LeaseIdFor(PollLoop::Now() + length / kEtcdClockRate), length,
             [this, length](const absl::StatusOr<EtcdLease>& lease) {
               HandleGrant(lease, length);
             });
 }
 
 void EtcdLeasePool::SendGrant(int64_t id, absl::Duration length, Done done) {
-  const EtcdLease lease = {id, length, PollLoop::Now() + length / kClockRate};
+  const EtcdLease lease = {id, length,
+                           PollLoop::Now() + length / kEtcdClockRate};
   trivet_etcd::LeaseGrantRequest request;
   request.set_ttl(absl::ToInt64Seconds(length));
   request.set_id(id);

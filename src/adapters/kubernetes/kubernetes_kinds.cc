@@ -21,6 +21,7 @@
 #include "absl/time/time.h"
 #include "src/lock/cas/cas_register.h"
 #include "src/lock/once_mark.h"
+#include "src/store/assumptions.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -39,8 +40,6 @@ constexpr char kTransitions[] = "trivet/transitions";
 // change the object, which would otherwise keep its resourceVersion.
 constexpr char kReplaces[] = "trivet/replaces";
 constexpr char kOffset[] = "trivet/offset";
-
-constexpr int64_t kUsualSeconds = 15;  // Of client-go's leases and trivet's.
 
 int64_t SpecNumber(const Json& lease, const char* field, int64_t otherwise) {
   const Json& number = JsonAt(lease, {"spec", field});
@@ -151,7 +150,7 @@ CasRegister ForeignHolder(const Json& object, const std::string& holder,
   if (TextAt(object, {"spec", "renewTime"}).empty() ||
       (!counted.empty() && count <= NumberIn(counted))) {
     lease.ttl = std::max(
-        {ttl, StoredRegister(object).ttl, absl::Seconds(kUsualSeconds)});
+        {ttl, StoredRegister(object).ttl, absl::Seconds(kUsualTtlSeconds)});
     lease.beat = kCopiedBeat;
   }
   return lease;
@@ -178,8 +177,8 @@ absl::StatusOr<std::string> DecodeLease(const Json& object) {
     if (holder.empty() || holder == HolderIdentity(*lease)) return value;
   }
   if (holder.empty()) return EncodeCasRegister({});
-  const absl::Duration ttl =
-      absl::Seconds(SpecNumber(object, "leaseDurationSeconds", kUsualSeconds));
+  const absl::Duration ttl = absl::Seconds(
+      SpecNumber(object, "leaseDurationSeconds", kUsualTtlSeconds));
   const std::optional<CasRegister> mark = MarkIn(holder, ttl);
   return EncodeCasRegister(
       mark.has_value() ? *mark : ForeignHolder(object, holder, ttl));
@@ -251,7 +250,7 @@ std::string ErasedHolderOf(const Json& object) {
   return EncodeCasRegister(
       {kDeletedLeaseId, "a possible holder of a new or reset Lease",
        absl::Seconds(std::max(SpecNumber(object, "leaseDurationSeconds", 0),
-                              kUsualSeconds)),
+                              kUsualTtlSeconds)),
        VersionOf(object)});
 }
 

@@ -15,7 +15,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/substitute.h"
-#include "absl/time/time.h"
+#include "src/adapters/mysql/assumptions.h"
 #include "src/adapters/mysql/libmariadb.h"
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_own_connection.h"
@@ -164,7 +164,7 @@ class MysqlBranch final : public DatabaseBranch {
     query_.HangUp();
     // Database::Finish follows. It must not race with the server's handling of
     // the disconnect (see mysql_prepared.cc), of whose end there is no sign.
-    PollLoop::Pause(absl::Milliseconds(100));
+    PollLoop::Pause(kMysqlDisconnectTime);
     return status;
   }
 
@@ -238,7 +238,7 @@ class MysqlBranch final : public DatabaseBranch {
     query_.Send(absl::StrCat(
         "INSERT INTO ", tables_, table_and_values,
         " FROM DUAL WHERE @trivet_xid = ", MysqlBytes(word_), " AND ",
-        kMysqlNow, " < @trivet_began + ", kMysqlRetention / 2));
+        kMysqlNow, " < @trivet_began + ", kMysqlTransactionAgeMax));
     const MysqlReply server = query_.Await();
     const MysqlReply row = query_.Await();
     if (!server.status.ok()) return AbortOf(server);

@@ -24,6 +24,7 @@
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_target.h"
 #include "src/internal/status.h"
+#include "src/io/assumptions.h"
 #include "src/io/credentials.h"
 #include "src/io/dialer.h"
 #include "src/io/poll_loop.h"
@@ -132,7 +133,7 @@ void MysqlConnection::Close() {
 
 void MysqlConnection::FollowAddress(bool is_urgent) {
   if (mysql_ == nullptr ||
-      (!is_urgent && PollLoop::Now() < followed_at_ + absl::Seconds(1)))
+      (!is_urgent && PollLoop::Now() < followed_at_ + kAddressCheckLasts))
     return;
   const PrimaryWatch::Probes all =
       MysqlProbes(*target_, CredentialSource::Of(target_->options));

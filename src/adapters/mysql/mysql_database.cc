@@ -22,7 +22,7 @@
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/adapters/mysql/mysql_target.h"
-#include "src/databases/decision_format.h"
+#include "src/databases/assumptions.h"
 #include "src/databases/inventory.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_options.h"

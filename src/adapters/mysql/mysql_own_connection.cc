@@ -19,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/mysql/assumptions.h"
 #include "src/adapters/mysql/libmariadb.h"
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_query.h"

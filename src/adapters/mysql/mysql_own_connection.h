@@ -29,9 +29,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Finished rows are deleted after this many microseconds, a day.
-inline constexpr uint64_t kMysqlRetention = uint64_t{24} * 3600 * 1000 * 1000;
-
 struct MysqlIdentity {
   std::string stored;  // The row of trivet_identity.
 

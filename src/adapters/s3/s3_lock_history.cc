@@ -14,6 +14,7 @@
 #include "src/internal/random.h"
 #include "src/lock/cas/cas_register.h"
 #include "src/lock/once_mark.h"
+#include "src/store/assumptions.h"
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
@@ -26,9 +27,6 @@ namespace {
 constexpr uint64_t kHalfSecond = 500'000;
 
 constexpr size_t kLocksMax = 4096;
-
-// A contender raises it to its own ttl.
-constexpr absl::Duration kUsualTtl = absl::Seconds(15);
 
 uint64_t MicrosOf(absl::Time time) {
   return static_cast<uint64_t>(
@@ -85,8 +83,8 @@ void S3LockHistory::Judge(const std::string& lock, const std::string& nonce,
   if (!lease.ok()) return;
   if (lease->IsFree()) {
     *lease = {kDeletedLeaseId,
-              "a possible holder whose object a copy has replaced", kUsualTtl,
-              content->version};
+              "a possible holder whose object a copy has replaced",
+              absl::Seconds(kUsualTtlSeconds), content->version};
   }
   lease->beat |= kCopiedBeat;
   content->value = EncodeCasRegister(*lease);

@@ -23,9 +23,6 @@ namespace internal {
 
 class S3LockHistory {
  public:
-  // An object that arrives later than this after its time looks like a copy.
-  static constexpr absl::Duration kWriteTimeMax = absl::Seconds(2);
-
   // Returns a version above those that a lock has had until `now`.
   static uint64_t VersionAbove(absl::Time now);
 

@@ -15,7 +15,7 @@
 #include "src/io/background_thread.h"
 #include "src/io/http_client.h"
 #include "src/io/poll_loop.h"
-#include "src/store/object_session.h"
+#include "src/store/assumptions.h"
 #include "trivet/adapters/s3/s3_options.h"
 
 namespace trivet {

@@ -36,6 +36,7 @@
 #include "src/io/http_client.h"
 #include "src/io/poll_loop.h"
 #include "src/lock/cas/cas_register.h"
+#include "src/store/assumptions.h"
 #include "src/store/object_locks.h"
 #include "src/store/object_session.h"
 #include "trivet/adapters/s3/s3_lock_backend.h"
@@ -152,7 +153,7 @@ class S3Session final : public ObjectSession {
     // With the time of `before`, this write would look like a copy. The caller
     // reads again.
     if (LockOfRegister(key).has_value() &&
-        PollLoop::Now() - began > absl::Seconds(1))
+        PollLoop::Now() - began > kWriteDelayMax)
       return Conflict({});
     if (before.content.version == 0) return Create(key, before, value);
     const uint64_t version = before.content.version + 1;
@@ -191,8 +192,8 @@ class S3Session final : public ObjectSession {
     for (int repeats = 0; after.ok() && repeats < kRepeatsMax; ++repeats) {
       const absl::Duration took = after->date - sent;
       if (after->date == absl::InfinitePast() ||
-          (took >= expected - absl::Seconds(1) &&  // Both are rounded.
-           took <= expected + S3LockHistory::kWriteTimeMax))
+          (took >= expected - kDateRounding &&
+           took <= expected + kWriteTimeMax))
         break;
       expected =
           std::clamp(took, absl::ZeroDuration(), options_.answer_timeout);
@@ -223,8 +224,7 @@ class S3Session final : public ObjectSession {
         Put(key, before, lease.token, EncodeCasRegister(lease));
     // A late grant may have a used token: MinIO accepts any If-Match for an
     // object that was deleted meanwhile.
-    if (after.ok() &&
-        after->date > before.date + S3LockHistory::kWriteTimeMax) {
+    if (after.ok() && after->date > before.date + kWriteTimeMax) {
       now = probe_->StoreTime(http(), options_, after->date);
       if (!now.ok()) return now.status();
       lease.token =

@@ -24,7 +24,7 @@
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/connection_count.h"
 #include "src/adapters/sqlite/file_checks.h"
-#include "src/databases/decision_format.h"
+#include "src/databases/assumptions.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
@@ -278,7 +278,8 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
   // No open transaction has an abort, because it holds the write lock.
   absl::Status Expire() override {
     const std::string old =
-        " FROM trivet_decision WHERE finished < strftime('%s') - 86400";
+        absl::StrCat(" FROM trivet_decision WHERE finished < strftime('%s') - ",
+                     kDecisionRetention.count());
     const auto any = Query("SELECT txn" + old + " LIMIT 1");
     return !any.ok() || any->empty() ? any.status()
                                      : WriteLazily("DELETE" + old);

@@ -24,6 +24,7 @@
 #include "src/cli/text.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/lock/assumptions.h"
 #include "src/lock/inspect_all.h"
 #include "src/lock/once_mark.h"
 #include "src/lock/shared_names.h"

@@ -21,6 +21,7 @@
 #include "src/internal/call_gate.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/status.h"
+#include "src/lock/assumptions.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/cas/cas_register.h"
 #include "src/lock/cas/cas_watch.h"
@@ -50,12 +51,6 @@ constexpr int kConflictsMax = 16;
 constexpr int kUsualConflicts = 4;
 
 constexpr absl::Duration kTtlMax = absl::Nanoseconds(INT64_MAX);
-
-// How far clocks of the same name may differ; see Executor::ClockName.
-constexpr absl::Duration kSameClockError = absl::Seconds(1);
-
-// Later, a missing register is more likely a free one that was cleaned up.
-constexpr absl::Duration kRemembersHolderFor = absl::Minutes(10);
 
 enum class Method { kAcquire, kRenew, kRelease, kBreak };
 
@@ -277,7 +272,7 @@ CasRegister CasLockBackend::Impl::ErasedHolder(const Call& call,
   const CasWatch* const watch = watches_.Find(call.store_key);
   if (watch == nullptr || watch->lease_id.empty() ||
       version >= watch->version ||
-      now - watch->read_at >= watch->ttl + kRemembersHolderFor ||
+      now - watch->read_at >= watch->ttl + internal::kRemembersHolderFor ||
       internal::IsMarkName(call.key.lock))
     return {};
   return {internal::kDeletedLeaseId, internal::kDeletedOwner,
@@ -323,7 +318,7 @@ void CasLockBackend::Impl::OnNote(const CallPtr& call, const Seen& seen,
   if (note->version != seen.version || note->lease_id != seen.lease.lease_id)
     note = CasWatchNote{seen.version, seen.lease.lease_id};
   if (const std::optional<MonotonicTime> start = note->StartOn(clock)) {
-    if (executor_->Now() - *start < seen.lease.ttl + kSameClockError)
+    if (executor_->Now() - *start < seen.lease.ttl + internal::kSameClockError)
       return Finish(call, std::nullopt);
     return Grant(call, seen.version);
   }

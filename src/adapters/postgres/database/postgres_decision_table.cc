@@ -12,6 +12,7 @@
 #include "absl/strings/strip.h"
 #include "absl/strings/substitute.h"
 #include "src/adapters/postgres/postgres_query.h"
+#include "src/databases/assumptions.h"
 #include "src/databases/decision_format.h"
 #include "src/internal/random.h"
 #include "trivet/adapters/databases/database.h"
@@ -33,7 +34,7 @@ RETURNING txn, parts IS NOT NULL, parts)sql";
 // this statement, so it is short and waits for no other process.
 constexpr char kExpire[] = R"sql(
 DELETE FROM $0 WHERE txn = ANY (ARRAY(
-  SELECT txn FROM $0 WHERE finished < least(now() - interval '1 day',
+  SELECT txn FROM $0 WHERE finished < least(now() - interval '$1 s',
     (SELECT min(xact_start) FROM pg_stat_activity))
   LIMIT 50000 FOR UPDATE SKIP LOCKED)))sql";
 
@@ -77,11 +78,11 @@ absl::Status PostgresDecisionTable::Check() {
     const std::string stem = absl::StrCat(id(), "#", UniqueId(), "/0.");
     const std::string abort = SqlLiteral(stem + "1000000000");
     const std::string commit = SqlLiteral(stem + "2000000000");
-    reply = own_.WriteAndRollBack(
-        absl::Substitute(kRehearse, name_, abort, commit,
-                         absl::Substitute(kSettle, name_, abort),
-                         absl::Substitute(kSettle, name_, commit),
-                         absl::Substitute(kExpire, name_)));
+    reply = own_.WriteAndRollBack(absl::Substitute(
+        kRehearse, name_, abort, commit,
+        absl::Substitute(kSettle, name_, abort),
+        absl::Substitute(kSettle, name_, commit),
+        absl::Substitute(kExpire, name_, kDecisionRetention.count())));
   }
   if (absl::IsUnavailable(reply.status) && reply.sqlstate != "P0001")
     return reply.status;  // P0001 comes from a trigger.
@@ -186,7 +187,9 @@ absl::Status PostgresDecisionTable::Expire() {
   if (!exists_) return absl::OkStatus();
   // Recovery calls this in every round, so Health shows an unfit table.
   if (absl::Status fit = Check(); !fit.ok()) return fit;
-  return own_.WriteLazily(absl::Substitute(kExpire, name_)).status;
+  return own_
+      .WriteLazily(absl::Substitute(kExpire, name_, kDecisionRetention.count()))
+      .status;
 }
 
 absl::StatusOr<bool> PostgresDecisionTable::Exists() {

@@ -25,6 +25,7 @@
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
+#include "src/io/assumptions.h"
 #include "src/io/poll_loop.h"
 #include "src/io/primary_watch.h"
 
@@ -125,7 +126,7 @@ void PostgresOwnConnection::FollowAddress(bool is_urgent) {
   if (IsForked()) return;
   const MutexLock lock(&mu_);
   if (connection_->handle() == nullptr ||
-      (!is_urgent && PollLoop::Now() < followed_at_ + absl::Seconds(1)))
+      (!is_urgent && PollLoop::Now() < followed_at_ + kAddressCheckLasts))
     return;
   if (!target_.RecheckAddress(view()).ok()) connection_->Close();
   followed_at_ = PollLoop::Now();

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The constants on which the safety of XA branches depends, each with what
+// breaks beyond it. See also those of src/databases and src/io.
+
+#ifndef TRIVET_SRC_ADAPTERS_MYSQL_ASSUMPTIONS_H_
+#define TRIVET_SRC_ADAPTERS_MYSQL_ASSUMPTIONS_H_
+
+#include <chrono>
+#include <cstdint>
+
+#include "absl/time/time.h"
+#include "src/databases/assumptions.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// Finished rows are deleted after this many microseconds. Beyond it, a branch
+// that was rolled back by hand is no longer reported as lost.
+inline constexpr uint64_t kMysqlRetention =
+    std::chrono::microseconds(kDecisionRetention).count();
+
+// A transaction that is older than this many microseconds cannot commit. Beyond
+// the retention, it could overturn an abort whose row has expired.
+inline constexpr uint64_t kMysqlTransactionAgeMax = kMysqlRetention / 2;
+static_assert(kMysqlTransactionAgeMax < kMysqlRetention);
+
+// The server handles a disconnect within this time. Beyond it, MariaDB can
+// answer OK to another connection's XA COMMIT, and yet keep the branch prepared
+// until it restarts; see ReminderOf in mysql_prepared.cc.
+inline constexpr absl::Duration kMysqlDisconnectTime = absl::Milliseconds(100);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_MYSQL_ASSUMPTIONS_H_
