@@ -25,6 +25,7 @@ trivet_library(
           tally.cc
           transaction.cc
           txn_options.cc
+          vote_cause.cc
   PUBLIC_DEPS trivet::host absl::any_invocable absl::btree absl::flat_hash_map
               absl::flat_hash_set absl::function_ref absl::hash absl::inlined_vector
               absl::span absl::status

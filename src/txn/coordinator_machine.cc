@@ -24,9 +24,9 @@
 #include "src/internal/invariant.h"
 #include "src/txn/below_horizon.h"
 #include "src/txn/coordinator_state.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
-#include "trivet/txn/resource.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
@@ -232,13 +232,15 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     // C5: only the first vote of a participant counts.
     TRIVET_INVARIANT(!member->vote, "C5");
     member->vote = vote.kind;
-    if (vote.kind == Vote::kNo && vote.reason == internal::kBelowHorizon) {
+    if (vote.kind == Vote::kNo && internal::VoteCauseOf(vote.reason) ==
+                                      internal::VoteCause::kPastThisId) {
       return OnBelowHorizon(number, txn);
     }
     const bool is_no = vote.kind == Vote::kNo;
     // CO-33: another participant may know that the key has committed.
-    const bool may_hide_commit = vote.is_refusal && !txn->key.empty() &&
-                                 vote.reason != Resource::kOtherWork;
+    const bool may_hide_commit =
+        vote.is_refusal && !txn->key.empty() &&
+        internal::VoteCauseOf(vote.reason) != internal::VoteCause::kOtherWork;
     if (is_no && !may_hide_commit) {
       return AbortForVote(number, txn, member->participant, vote);  // CO-4
     }
@@ -251,7 +253,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
                     const Vote& no) {
     const bool key_has_committed =
         no.is_refusal && !txn->key.empty() &&
-        (no.reason == Resource::kOtherWork ||
+        (internal::VoteCauseOf(no.reason) == internal::VoteCause::kOtherWork ||
          std::any_of(
              txn->members.begin(), txn->members.end(),
              [](const Member& m) { return m.vote == Vote::kReadOnly; }));

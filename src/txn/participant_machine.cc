@@ -23,6 +23,7 @@
 #include "src/txn/below_horizon.h"
 #include "src/txn/participant_state.h"
 #include "src/txn/tally.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/role_status.h"
@@ -254,7 +255,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   }
 
   void OnHostRefused(Vote* vote) {
-    if (vote->reason == internal::kBelowHorizon) {
+    if (internal::VoteCauseOf(vote->reason) ==
+        internal::VoteCause::kPastThisId) {
       vote->reason.insert(0, "the resource says: ");
     }
     // PA-36: a fence shows in Prepare only as a no vote, and those would abort

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "src/txn/participant_state.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/participant_machine.h"
-#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_message.h"
 
@@ -63,7 +63,7 @@ void ParticipantState::RunQueue(
 void ParticipantState::DoubtRefusal(const LocalBranch& branch,
                                     Vote* vote) {  // PA-51
   if (!branch.may_miss_commit || !vote->is_refusal ||
-      vote->reason == Resource::kOtherWork)
+      VoteCauseOf(vote->reason) == VoteCause::kOtherWork)
     return;
   vote->is_refusal = false;
   vote->reason.insert(

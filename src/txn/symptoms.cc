@@ -15,7 +15,7 @@
 #include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
 #include "src/txn/peer_table.h"
-#include "src/txn/tally.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 
@@ -96,7 +96,8 @@ void Symptoms::NoteOwnVote(Vote* vote, MonotonicTime now) {
     return;
   }
   // The resource names a held row itself.
-  if (vote->obstacle == Vote::kHeldRow || vote->reason == kKeyInProgress)
+  if (vote->obstacle == Vote::kHeldRow ||
+      VoteCauseOf(vote->reason) == VoteCause::kKeyIsBusy)
     return;
   if (vote->obstacle == Vote::kOverload) {
     if (failures_.IsRecent(now))

@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -22,6 +23,7 @@
 #include "src/internal/crc32c.h"
 #include "src/txn/describe.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/vote_cause.h"
 #include "tests/support/hex.h"
 #include "tests/txn/script_parser.h"
 #include "trivet/txn/txn_message.h"
@@ -104,6 +106,30 @@ TEST_F(CodecTest, MessagesAreTheGoldenBytes) {
     const DecodedPayload decoded = Decode(bytes);
     EXPECT_EQ(decoded.dropped, 0u);
     EXPECT_THAT(Texts(decoded), ElementsAre(text));
+  }
+}
+
+// Released peers send and expect exactly these texts.
+TEST_F(CodecTest, ReleasedReasonsKeepTheirCauses) {
+  using internal::VoteCause;
+  const std::pair<std::string, VoteCause> reasons[] = {
+      {"finished long ago", VoteCause::kPastThisId},
+      {"the key was used for other work", VoteCause::kOtherWork},
+      {"another transaction with this key is in progress",
+       VoteCause::kKeyIsBusy},
+      {"the key has not committed", VoteCause::kKeyNotFound},
+      {"the resource does not implement PrepareOnce, which a request key needs",
+       VoteCause::kNoPrepareOnce},
+      {"the resource says: finished long ago", VoteCause::kOther},
+      {"finished long ago.", VoteCause::kOther},
+      {"", VoteCause::kOther}};
+  VoteReply reply =
+      std::get<VoteReply>(Message("VoteReply id=bank#1/2.5 no").value());
+  for (const auto& [reason, cause] : reasons) {
+    reply.vote.reason = reason;
+    const auto received =
+        std::get<VoteReply>(Decode(Frame(reply, peers_)).messages.at(0));
+    EXPECT_EQ(internal::VoteCauseOf(received.vote.reason), cause) << reason;
   }
 }
 

@@ -33,6 +33,7 @@
 #include "src/internal/wait.h"
 #include "src/txn/describe_pending.h"
 #include "src/txn/results.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
@@ -427,7 +428,9 @@ absl::StatusOr<std::optional<std::string>> ElectedCoordinator::LookUp(
       {std::nullopt, key, /*is_look_up=*/true}, {{participant, ""}}, timeout);
   if (!outcome.ok()) return outcome.status();
   if (!outcome->is_refusal) return std::move(outcome->results.front());
-  if (outcome->reason == RunOptions::kKeyNotFound) return std::nullopt;
+  if (internal::VoteCauseOf(outcome->reason) ==
+      internal::VoteCause::kKeyNotFound)
+    return std::nullopt;
   return absl::UnimplementedError(CauseOf(outcome));
 }
 

@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "src/internal/random.h"
 #include "src/testing/conformance/resource_client.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/testing/conformance/promise.h"
 #include "trivet/testing/conformance/resource_suite.h"
 #include "trivet/txn/resource.h"
@@ -33,7 +34,8 @@ std::optional<Request> PrepareNewKey(ResourceClient& client) {
   Part part = client.NewPart();
   part.key = std::string("\0\xff'", 3) + UniqueId();
   Vote vote = client.Request(&part);
-  if (vote.reason == Resource::kNoPrepareOnce) return std::nullopt;
+  if (internal::VoteCauseOf(vote.reason) == internal::VoteCause::kNoPrepareOnce)
+    return std::nullopt;
   client.trial().Expect(vote.kind == Vote::kYes,
                         "PrepareOnce did not vote yes on a new key");
   return Request{std::move(part), std::move(vote.result)};
