@@ -14,7 +14,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/quoted.h"
 #include "src/shards/assumptions.h"
@@ -35,9 +34,7 @@ namespace {
 bool WaitsWithBackup(const NodeStatus& status) {
   return std::any_of(status.notes.begin(), status.notes.end(),
                      [](const NodeStatus::Note& note) {
-                       return note.kind == "not_joined" &&
-                              absl::StrContains(note.text,
-                                                "(a backup with mark ");
+                       return note.topic == NodeStatus::Topic::kWaitsWithBackup;
                      });
 }
 

@@ -125,6 +125,7 @@ std::vector<ShardHostError> HostCalls::Errors(MonotonicTime now) const {
     const char* const call =
         std::array{"Open", "Send", "Drop", "SendAhead",
                    "Pass"}[static_cast<size_t>(attempt->kind)];
+    // The first word is part of the stored status; see node_format.cc.
     std::string text = absl::StrCat(call, " of shard ", shard);
     if (!attempt->peers.empty()) {
       absl::StrAppend(&text, attempt->kind == Kind::kOpen ? " with " : " to ",

@@ -10,10 +10,12 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "src/internal/bytes.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/shards/frame.h"
+#include "src/shards/report.h"
 #include "src/shards/shard_table.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/shards/shard_host.h"
@@ -26,6 +28,17 @@ namespace {
 constexpr std::string_view kMarkMagic = "TVM1";
 constexpr std::string_view kStatusMagic = "TVN1";
 constexpr std::string_view kZonesMagic = "TVZ1";
+
+// Released nodes state a topic only by these words, and released tools look for
+// them. So they are part of the format.
+NodeStatus::Topic TopicOf(const NodeStatus::Note& note) {
+  if (note.kind == kHostErrorNote && absl::StartsWith(note.text, "Open "))
+    return NodeStatus::Topic::kOpenFails;
+  if (note.kind == kNotJoinedNote &&
+      absl::StrContains(note.text, "(a backup with mark "))
+    return NodeStatus::Topic::kWaitsWithBackup;
+  return NodeStatus::Topic::kOther;
+}
 
 }  // namespace
 
@@ -94,6 +107,7 @@ absl::StatusOr<NodeStatus> DecodeStatus(const VersionedValue& stored) {
           const auto shard = ReadBelow<ShardId>(kShardsMax + 1, &reader);
           if (shard > 0) note.shard = shard - 1;
           note.text = reader.Bytes(SIZE_MAX);
+          note.topic = TopicOf(note);
         }
       });
 }

@@ -52,10 +52,17 @@ inline bool IsSessionOf(uint64_t process, uint64_t session) {
 // Stored in TABLE/status/ID. See status_machine.h.
 struct NodeStatus {
   enum class Drain { kNone, kUntilRestart, kLasting };
+  // What a note means for a decision.
+  enum class Topic {
+    kOther,
+    kOpenFails,        // ShardHost::Open fails or hangs.
+    kWaitsWithBackup,  // The node has not joined, because its disk is a backup.
+  };
   struct Note {
     std::string kind;  // As in ShardReport::Note.
     std::string text;
     std::optional<ShardId> shard = std::nullopt;
+    Topic topic = Topic::kOther;  // Not stored; DecodeStatus derives it.
   };
 
   // Whether the process that has this session wrote the status.

@@ -13,7 +13,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/quoted.h"
@@ -103,7 +102,7 @@ absl::Status CheckPeers(const ClusterView& view, const std::string& id) {
     for (const NodeStatus::Note& note : node.status.notes) {
       // A note without a shard stands for any.
       const bool matters = !note.shard.has_value() ||
-                           (absl::StartsWith(note.text, "Open ") &&
+                           (note.topic == NodeStatus::Topic::kOpenFails &&
                             *note.shard < table.rows.size() &&
                             Concerns(table, table.rows[*note.shard], id));
       if (note.kind == kHostErrorNote && matters)

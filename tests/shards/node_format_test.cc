@@ -65,6 +65,25 @@ struct ShardNodeFormatTest : ::testing::Test {
   std::string date;
 };
 
+TEST_F(ShardNodeFormatTest, ReleasedNotesKeepTheirTopics) {
+  using Topic = NodeStatus::Topic;
+  const auto topic = [](const char* kind, const char* text) {
+    NodeStatus value;
+    value.notes.push_back({kind, text});
+    return internal::DecodeStatus({internal::EncodeStatus(value), 1})
+        .value()
+        .notes.at(0)
+        .topic;
+  };
+  const char* const open = "Open of shard 3 has not ended after 5s";
+  const char* const backup = "its disk (a backup with mark 2 of 7)";
+  EXPECT_EQ(topic("host_error", open), Topic::kOpenFails);
+  EXPECT_EQ(topic("not_joined", backup), Topic::kWaitsWithBackup);
+  EXPECT_EQ(topic("not_joined", open), Topic::kOther);
+  EXPECT_EQ(topic("host_error", backup), Topic::kOther);
+  EXPECT_EQ(topic("host_error", "Send of shard 3: Open failed"), Topic::kOther);
+}
+
 TEST_F(ShardNodeFormatTest, HasTheGoldenKeysAndBytes) {
   EXPECT_EQ(internal::MarkKey("t", "a"), "t/disk/a");
   EXPECT_EQ(internal::StatusKey("t", "a"), "t/status/a");
