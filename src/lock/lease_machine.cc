@@ -13,7 +13,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
@@ -43,20 +42,13 @@ const LeaseGrant* GrantOf(const GrantReply& reply) {
   return grant.has_value() ? &*grant : nullptr;
 }
 
-absl::Status NoAnswer(const absl::Status& error) {
-  const std::string text(error.message());
-  const bool is_silence = absl::StartsWith(text, "timed out");
-  return absl::UnavailableError(
-      (is_silence ? "the backend did not answer: " : "the request failed: ") +
-      text);
-}
-
 // A backend may need longer than one request's timeout to find the cause, such
 // as a TLS handshake that gets no answer. Later timeouts must not hide it.
 absl::Status TimedOut(const absl::Status& last_reply) {
-  if (last_reply.ok()) return absl::UnavailableError("timed out");
-  return absl::UnavailableError("timed out; its last error: " +
-                                std::string(last_reply.message()));
+  const std::string text = "the backend did not answer: timed out";
+  if (last_reply.ok()) return absl::UnavailableError(text);
+  return absl::UnavailableError(
+      text + "; its last error: " + std::string(last_reply.message()));
 }
 
 }  // namespace
@@ -154,7 +146,8 @@ void LeaseMachine::HandleTimers(Effects* effects) {
     return;
   }
   if (state_ == LeaseState::kAcquiring && !confirming_) in_doubt_ = true;
-  HandleError(TimedOut(last_reply_), effects);
+  last_error_ = TimedOut(last_reply_);
+  ScheduleRetry(effects);
 }
 
 void LeaseMachine::On(Started&& event, Effects* effects) {
@@ -328,7 +321,8 @@ MonotonicTime LeaseMachine::CompleteRequest(uint64_t request) {
 }
 
 void LeaseMachine::HandleError(const absl::Status& error, Effects* effects) {
-  last_error_ = NoAnswer(error);
+  last_error_ = absl::UnavailableError("the request failed: " +
+                                       std::string(error.message()));
   if (internal::IsPermanent(error)) {
     if (IsPending()) return StartRelease(error, effects);
     if (state_ == LeaseState::kReleasing) {
