@@ -29,6 +29,7 @@ struct Inventory {
   std::vector<Log> logs;
   // The server's other databases in which trivet has prepared branches.
   std::vector<std::string> neighbors;
+  bool is_replica = false;  // Its primary may have more.
 };
 
 }  // namespace internal

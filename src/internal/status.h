@@ -27,10 +27,23 @@ inline absl::Status Permanent(absl::Status error) {
   return error;
 }
 
-// Removes the mark of Permanent. Call it wherever a store's error leaves
-// trivet.
+inline constexpr char kMissingTablePayload[] = "trivet/missing";
+
+// The error of a store whose database exists, but lacks trivet's table.
+inline absl::Status MissingTableError(const std::string& message) {
+  absl::Status error = Permanent(absl::NotFoundError(message));
+  error.SetPayload(kMissingTablePayload, absl::Cord("a table"));
+  return error;
+}
+inline bool IsMissingTable(const absl::Status& error) {
+  return error.GetPayload(kMissingTablePayload).has_value();
+}
+
+// Removes the marks of Permanent and MissingTableError. Call it wherever a
+// store's error leaves trivet.
 inline absl::Status Unmarked(absl::Status status) {
   status.ErasePayload(kPermanentPayload);
+  status.ErasePayload(kMissingTablePayload);
   return status;
 }
 template <typename T>

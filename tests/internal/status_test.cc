@@ -20,6 +20,16 @@ TEST(WithContext, KeepsTheCodeAndEveryPayload) {
   EXPECT_EQ(named.GetPayload("other"), absl::Cord("value"));
 }
 
+TEST(MissingTableTest, IsKnownByItsMarkAndNotByItsText) {
+  const absl::Status error =
+      internal::WithContext("store", internal::MissingTableError("gone"));
+  EXPECT_TRUE(internal::IsMissingTable(error));
+  EXPECT_TRUE(internal::IsPermanent(error));
+  EXPECT_EQ(internal::Unmarked(error), absl::NotFoundError("store: gone"));
+  EXPECT_FALSE(
+      internal::IsMissingTable(absl::NotFoundError("there is no table")));
+}
+
 }  // namespace
 }  // namespace internal
 }  // namespace trivet

@@ -16,6 +16,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -75,9 +76,12 @@ absl::Status CheckNoCommitWaits(MysqlQuery& query, absl::Duration timeout) {
       "replica, or switch semi-synchronous replication off");
 }
 
-absl::Status ReadOnlyError() {
-  return absl::UnavailableError(
+absl::Status ReadOnlyError(MysqlTarget::Use use) {
+  absl::Status error = absl::UnavailableError(
       "the server is read-only, like a replica; a listed primary must be up");
+  if (use == MysqlTarget::Use::kInspection)
+    error.SetPayload(kMysqlReadOnlyPayload, absl::Cord());
+  return error;
 }
 
 }  // namespace
@@ -103,7 +107,7 @@ MysqlReply MysqlConnection::Exchange(const std::string& sql) {
         MysqlQuery(mysql_.get(), timeout_.At(PollLoop::Now())).RunToEnd(sql);
     used_at_ = PollLoop::Now();
     const bool has_not_run = reply.error == ER_WRONG_VALUE_FOR_VAR;
-    if (has_not_run) reply.status = ReadOnlyError();
+    if (has_not_run) reply.status = ReadOnlyError(target_->use);
     // The set-up of the next connection deals with a missing table.
     if (reply.is_lost || SaysReadOnly(reply) ||
         reply.error == ER_NO_SUCH_TABLE) {
@@ -249,7 +253,7 @@ absl::Status MysqlConnection::Prepare(const Dialer::Winner& server,
     *is_refused = !admitted.ok();
     if (*is_refused) return admitted;
   } else if (target_->use != MysqlTarget::Use::kReplica) {
-    return ReadOnlyError();
+    return ReadOnlyError(target_->use);
   }
   endpoint_ = server.endpoint;
   view_ = *std::move(view);

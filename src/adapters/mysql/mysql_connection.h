@@ -34,6 +34,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// Marks the error of an inspection that has reached a read-only server.
+inline constexpr char kMysqlReadOnlyPayload[] = "trivet/read-only";
+
 // SQL for whether a reported commit survives a power loss, and what to say if
 // it does not.
 inline constexpr char kMysqlIsDurable[] =

@@ -13,9 +13,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/adapters/mysql/mysql_branch.h"
+#include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_inventory.h"
 #include "src/adapters/mysql/mysql_own_connection.h"
 #include "src/adapters/mysql/mysql_prepared.h"
@@ -168,12 +168,15 @@ absl::StatusOr<std::unique_ptr<MysqlDatabaseImpl>> NewMysqlDatabase(
 absl::StatusOr<Inventory> TakeMysqlInventory(const MysqlOptions& options) {
   using Use = MysqlTarget::Use;
   auto database = NewMysqlDatabase(options, Use::kInspection, /*connect=*/true);
-  if (absl::StrContains(database.status().message(), "the server is read-only"))
+  const bool is_replica =
+      database.status().GetPayload(kMysqlReadOnlyPayload).has_value();
+  if (is_replica)
     database = NewMysqlDatabase(options, Use::kReplica, /*connect=*/true);
   if (!database.ok()) return database.status();
   auto neighbors = (*database)->ListNeighbors();
   if (!neighbors.ok()) return neighbors.status();
   Inventory inventory;
+  inventory.is_replica = is_replica;
   inventory.neighbors = *std::move(neighbors);
   inventory.databases.push_back(*std::move(database));
   return inventory;

@@ -42,9 +42,9 @@ absl::Status EnsureMysqlTable(MysqlQuery& query, const MysqlTable& table,
   if (found.rows.empty()) {
     if (create)
       return query.Run("CREATE TABLE IF NOT EXISTS " + definition).status;
-    return Permanent(absl::NotFoundError(absl::StrCat(
+    return MissingTableError(absl::StrCat(
         "there is no table ", table.name,
-        " that this user may read; is this the right server and database?")));
+        " that this user may read; is this the right server and database?"));
   }
   if (found.Text(0) == "InnoDB" && found.Text(1) == key)
     return absl::OkStatus();

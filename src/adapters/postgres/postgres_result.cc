@@ -115,6 +115,8 @@ absl::Status PostgresError(std::string_view sqlstate,
   if (StartsWithAny(sqlstate, {"42"})) {
     return absl::UnimplementedError(text);
   }
+  // Raised by kFind in postgres_sql.cc.
+  if (sqlstate == "3DT01") return MissingTableError(text);
   if (StartsWithAny(sqlstate, {"3D"}) || pooler_says("no such database")) {
     return Permanent(absl::NotFoundError(text));
   }

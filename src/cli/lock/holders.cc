@@ -150,9 +150,7 @@ template <typename Start>
 absl::StatusOr<std::vector<HeldLease>> HolderStore::Read(Start start) const {
   if (!missing_->ok()) return std::vector<HeldLease>();
   auto leases = Call<std::vector<HeldLease>>(start);
-  if (!absl::IsNotFound(leases.status()) ||
-      !absl::StrContains(leases.status().message(), "there is no table"))
-    return leases;
+  if (!internal::IsMissingTable(leases.status())) return leases;
   *missing_ = leases.status();
   return std::vector<HeldLease>();
 }

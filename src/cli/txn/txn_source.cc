@@ -225,7 +225,7 @@ class SourceOpener {
     const std::string place = server + url.path;
     const std::string name = found->databases.front()->display_name();
     named_.insert(place);
-    if (absl::EndsWith(name, ", a replica"))
+    if (found->is_replica)
       inputs_.unread.push_back("the primary of " + name + " that may lag");
     for (const auto& [schema, log] : found->logs) {
       if (absl::EndsWith(log, internal::kHomeSuffix)) continue;

@@ -64,6 +64,12 @@ TEST_P(MysqlToolTest, TheToolNamesADatabaseThatItDidNotRead) {
   EXPECT_THAT(TxnTool({{url, mysql.Url()}}), Not(HasSubstr("not read: ")));
 }
 
+TEST_P(MysqlToolTest, TheToolListsNoLocksWithoutTheirTable) {
+  Process tool({TRIVET_TOOL, "lock", "list", "--backend", mysql.Url()});
+  EXPECT_EQ(tool.Status(), 0) << tool.said();
+  EXPECT_THAT(tool.said(), HasSubstr("there is no such store"));
+}
+
 // libmariadb ignores SIGPIPE, which a command would inherit.
 TEST_P(MysqlToolTest, TheToolsCommandGetsTheDefaultSigpipe) {
   Process tool({TRIVET_TOOL, "lock", "run", "--backend", mysql.Url(), "job",

@@ -39,12 +39,13 @@ $do$;
 COMMIT;
 )sql";
 
-// The code is that of a missing database.
+// The code is trivet's own, in the class of a missing database. PostgresError
+// translates it.
 constexpr char kFind[] = R"sql(
 DO $do$
 BEGIN
   IF pg_catalog.to_regclass('{lease}') IS NULL THEN
-    RAISE invalid_catalog_name USING MESSAGE = 'there is no table {lease}';
+    RAISE SQLSTATE '3DT01' USING MESSAGE = 'there is no table {lease}';
   END IF;
 END
 $do$;
