@@ -45,6 +45,7 @@ constexpr uint8_t kSeenFrame = 10;
 constexpr uint8_t kStatementFrame = 11;
 constexpr uint8_t kLookUpFrame = 12;
 constexpr uint8_t kAfterFrame = 13;
+constexpr uint8_t kTraceFrame = 14;
 constexpr uint8_t kPreparedWithResult = 11;
 constexpr uint8_t kOwnerWithResource = 12;
 constexpr uint8_t kRecordTypeMax = kOwnerWithResource;
@@ -326,13 +327,18 @@ bool ReadMessage(uint8_t type, FieldReader* reader, TxnMessage* message) {
     return reader->ReadAll(std::tie(request.txn, request.after)) &&
            !request.after.empty();
   }
+  if (type == kTraceFrame) {
+    auto& request = message->emplace<PrepareRequest>();
+    return reader->ReadAll(std::tie(request.txn, request.trace)) &&
+           !request.trace.empty();
+  }
   return type == kKeyedPrepareFrame &&
          ReadAllFields<PrepareRequest>(reader, message);
 }
 
 bool IsDetail(uint8_t type) {
   return type == kVoteDetailFrame || type == kSeenFrame ||
-         type == kStatementFrame || type == kAfterFrame;
+         type == kStatementFrame || type == kAfterFrame || type == kTraceFrame;
 }
 
 // Adds the fields of the previous frame to `message`. Returns false if they
@@ -348,7 +354,11 @@ bool AddDetail(TxnMessage* detail, TxnMessage* message) {
   } else if (auto* const prepare = std::get_if<PrepareRequest>(message)) {
     auto& from = std::get<PrepareRequest>(*detail);
     if (prepare->txn != from.txn) return false;
-    prepare->after = std::move(from.after);
+    if (!from.after.empty()) {
+      if (!prepare->after.empty()) return false;
+      prepare->after = std::move(from.after);
+    }
+    prepare->trace = std::move(from.trace);
   } else if (auto* const request = std::get_if<HorizonRequest>(message)) {
     const auto& from = std::get<HorizonRequest>(*detail);
     if (request->coordinator != from.coordinator) return false;
@@ -387,6 +397,10 @@ bool ReadRecord(uint8_t type, FieldReader* reader, TxnRecord* record) {
 void AppendFrame(const TxnMessage& message, const PeerTable& peers,
                  std::string* payload) {
   if (const auto* request = std::get_if<PrepareRequest>(&message)) {
+    // First, because an unknown frame makes 0.8 drop the detail before it.
+    if (!request->trace.empty())
+      WriteFrame(kTraceFrame, std::tie(request->txn, request->trace), peers,
+                 payload);
     if (!request->after.empty())
       WriteFrame(kAfterFrame, std::tie(request->txn, request->after), peers,
                  payload);
@@ -409,11 +423,12 @@ void AppendFrame(const TxnMessage& message, const PeerTable& peers,
       message);
 }
 
-size_t PrepareFrameSizeMax(size_t name_size, size_t work_size,
-                           size_t key_size) {
+size_t PrepareFrameSizeMax(size_t name_size, size_t work_size, size_t key_size,
+                           size_t trace_size) {
   constexpr size_t kVarints = 2 + 4 * 10 + 5;  // Two sizes and two numbers.
-  return kFrameHeadSize + kVarints + name_size + work_size +
-         (key_size == 0 ? 0 : 2 + key_size);
+  const size_t frame = kFrameHeadSize + kVarints + name_size;
+  return frame + work_size + (key_size == 0 ? 0 : 2 + key_size) +
+         (trace_size == 0 ? 0 : frame + trace_size);
 }
 
 DecodedPayload DecodePayload(std::string_view payload,
@@ -444,6 +459,8 @@ DecodedPayload DecodePayload(std::string_view payload,
       has_detail = false;
       continue;
     }
+    if (ok && type == kAfterFrame && has_detail && AddDetail(&detail, &message))
+      --decoded.dropped;
     ++decoded.dropped;  // For a detail: unless its message follows.
     has_detail = ok;
     if (ok) detail = std::move(message);

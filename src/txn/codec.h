@@ -19,13 +19,14 @@
 //   frame 11   coordinator, statement         before its HorizonNotice
 //   frame 12   txn, horizon, key              replaces a look-up's request
 //   frame 13   txn, after                     before its PrepareRequest
+//   frame 14   txn, trace                     before frame 13 and its request
 //   record 11  txn, work, result              replaces a Prepared
 //   record 12  participant, resource, epochs  replaces a LogOwner
 //
 // The kind of no is 1 for a refusal, 2 for overload, 3 for a held row, or 0. A
 // list of numbers follows its size. A statement is origin, next, two lists and
 // the count. A release that lacks these types or kinds reads the frames after
-// 8, 10, 11 and 13, never runs 9 or 12, and refuses a log with an unknown
+// 8, 10, 11, 13 and 14, never runs 9 or 12, and refuses a log with an unknown
 // record.
 //
 // A body must have no trailing bytes. Lengths are
@@ -57,10 +58,11 @@ namespace internal {
 TRIVET_EXPORT void AppendFrame(const TxnMessage& message,
                                const PeerTable& peers, std::string* payload);
 
-// Returns an upper bound for the frame of a PrepareRequest with a coordinator
-// name, work and key of these sizes, whatever its id and horizon.
+// Returns an upper bound for the frames of a PrepareRequest with a coordinator
+// name, work, key and trace of these sizes, whatever its id and horizon.
 TRIVET_EXPORT size_t PrepareFrameSizeMax(size_t name_size, size_t work_size,
-                                         size_t key_size = 0);
+                                         size_t key_size = 0,
+                                         size_t trace_size = 0);
 
 // Maps the coordinator named in a frame to its PeerId, or returns nullopt to
 // drop the frame. Called before the frame's other fields are read.

@@ -29,7 +29,8 @@ class Describer {
     return absl::StrCat("PrepareRequest", Id(m.txn), Horizon(m.horizon),
                         " work=", Literal(m.work), Optional("key", m.key),
                         m.is_look_up ? " look-up" : "",
-                        m.after.empty() ? "" : " after=" + Describe(m.after));
+                        m.after.empty() ? "" : " after=" + Describe(m.after),
+                        Optional("trace", m.trace));
   }
   std::string operator()(const VoteReply& m) const {
     return absl::StrCat("VoteReply", Id(m.txn), " ", Describe(m.vote));

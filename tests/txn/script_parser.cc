@@ -139,6 +139,7 @@ std::optional<TxnMessage> ParseMessage(const ScriptLine& line, size_t at,
                            line.Field("key").value_or(""), line.Has("look-up")};
     for (const std::string& number : Items(line, "after"))
       request.after.push_back(ParseNumber(number));
+    request.trace = line.Field("trace").value_or("");
     return request;
   }
   if (name == "VoteReply") return VoteReply{Id(line, peers), ParseVote(line)};

@@ -75,6 +75,7 @@ struct PrepareRequest {
   // With a key: the commits that this participant has not acknowledged, oldest
   // first. It applies them before it runs `work`.
   std::vector<TxnNumber> after = {};
+  std::string trace = {};  // See RunOptions.
 };
 
 // Answers a PrepareRequest. Only a participant's first vote counts.
