@@ -1,14 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # The interfaces that a host implements, and the small internals that more than
-# one module uses.
+# one module uses. The process's log is here so that all components share one.
 if(WIN32)
   set(random_library bcrypt)
 endif()
 trivet_library(
   NAME host
-  SOURCES monotonic_time.cc ../internal/crc32c.cc ../internal/random.cc
+  SOURCES event_log.cc monotonic_time.cc ../internal/crc32c.cc ../internal/random.cc
           ../internal/call_gate.cc ../internal/fork_generation.cc
+          ../internal/problem_log.cc ../io/process_log.cc ../io/standard_error.cc
   PUBLIC_DEPS absl::any_invocable absl::core_headers absl::function_ref
               absl::status absl::statusor absl::synchronization absl::time
               Threads::Threads
-  PRIVATE_DEPS ${random_library})
+  PRIVATE_DEPS absl::strings ${random_library})

@@ -40,6 +40,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/cleanup/cleanup.h"
 #include "absl/functional/any_invocable.h"
+#include "absl/time/time.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
@@ -144,12 +145,35 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
     PostCallbacks();
   }
 
+  // Calls CallBack after `delay`, unless the pump is closed by then. `callback`
+  // does not run during Close either.
+  void CallBackAfter(absl::Duration delay, Callback callback) {
+    if (!IsOpen()) return;
+    executor_->PostAt(executor_->Now() + delay, [weak = this->weak_from_this(),
+                                                 callback = std::move(
+                                                     callback)]() mutable {
+      const auto self = weak.lock();
+      if (self == nullptr || !self->IsOpen()) return;
+      self->CallBack([pump = self.get(), due = std::move(callback)]() mutable {
+        if (pump->IsOpen()) std::move(due)();
+      });
+    });
+  }
+
   // Calls `reader` with the machine, under the mutex. `reader` must not call
   // user code or a host interface.
   template <typename Reader>
   auto Inspect(Reader reader) const {
     const PlainLock lock(&machine_mu_);
     return reader(machine_);
+  }
+
+  // Runs `call` unless the pump is closed. Close waits for it.
+  template <typename Call>
+  void WhileOpen(Call call) {
+    if (!Enter()) return;
+    call();
+    gate_.Leave();
   }
 
   bool IsOpen() const { return gate_.IsOpen() && !IsForked(); }

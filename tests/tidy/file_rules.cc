@@ -212,9 +212,11 @@ Violations CheckForbiddenWords(const Source& source) {
       R"(\bgettimeofday\b)",
       R"(\b(std::)?time\((nullptr|NULL|0|&\w+)\))"};
   // A job's period is a time of day, and its caller reads that. So is the
-  // expiry that a credential_process prints, and the date of a node's disk.
+  // expiry that a credential_process prints, the date of a node's disk, and the
+  // time of a line in the log.
   if (source.path != "include/trivet/lock/once_options.h" &&
       source.path != "src/adapters/s3/aws_credentials.cc" &&
+      source.path != "src/io/process_log.cc" &&
       source.path != "src/shards/shard_node.cc") {
     words.push_back(R"(\babsl::Now\b)");
   }

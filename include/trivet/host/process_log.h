@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ProcessLog: the process's default EventLog, which writes to stderr.
+//
+// Locks, Databases, Node and the elected roles use it unless their options name
+// another log. The other classes log only if you pass them one:
+//
+//   ShardOptions options;
+//   options.event_log = ProcessLog();
+//
+// The environment variable TRIVET_LOG sets the level: off, error, warning (the
+// default), info or debug.
+//
+// A separate thread writes the events, so a blocked stderr or callback delays
+// nothing else. That thread exists only while events wait. If thousands wait,
+// later ones are dropped, and the log then says how many.
+//
+// Thread safety: thread-safe. A forked child keeps its parent's callback.
+
+#ifndef TRIVET_HOST_PROCESS_LOG_H_
+#define TRIVET_HOST_PROCESS_LOG_H_
+
+#include "trivet/config.h"
+#include "trivet/host/event_log.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+// Returns the process's log, which is never destroyed.
+TRIVET_EXPORT const EventLog* ProcessLog();
+
+// Sends the process's log to `callback`, or to stderr again if that is null.
+// `level` applies unless TRIVET_LOG is set. The callback gets one event at a
+// time. It may block, but must not throw or call this function. It may run
+// while the process exits, so let it own what it uses.
+//
+// Calls FlushProcessLog first, and waits for a running call of the previous
+// callback.
+TRIVET_EXPORT void RedirectProcessLog(
+    EventLog::Callback callback,
+    LogEvent::Level level = LogEvent::Level::kWarning);
+
+// Waits for up to a second until all events are written, and returns whether
+// they are. exit() does that too; call it before _exit() or abort().
+TRIVET_EXPORT bool FlushProcessLog();
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_HOST_PROCESS_LOG_H_
