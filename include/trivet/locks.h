@@ -9,6 +9,8 @@
 
 // IWYU pragma: begin_exports
 #include "trivet/adapters/backends/locks.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/process_log.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_client.h"
 #include "trivet/lock/once_options.h"

@@ -5,6 +5,7 @@ trivet_library(
   SOURCES cas/cas_lock_backend.cc
           cas/cas_register.cc
           cas/cas_watch.cc
+          client_log.cc
           fencing_token.cc
           inspect_all.cc
           leader_election.cc

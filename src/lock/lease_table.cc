@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -98,6 +99,19 @@ absl::Status LeaseTable::RenewalStatus(SessionId session) const {
   if (found == entries_.end()) return absl::OkStatus();
   return found->second->With(
       [](const auto& machine) { return machine.renewal_status(); });
+}
+
+std::optional<absl::Status> LeaseTable::StatusOfRetries() const {
+  std::optional<absl::Status> answered;
+  for (const Entry* const entry : wakeups_) {
+    absl::Status status = entry->With([&](const auto& machine) {
+      return IsWait(entry->state) ? machine.wait_status()
+                                  : machine.renewal_status();
+    });
+    if (absl::IsUnavailable(status)) return status;
+    if (!status.ok()) answered = absl::OkStatus();
+  }
+  return answered;
 }
 
 std::vector<std::shared_ptr<const LeaseKey>> LeaseTable::GroupKeys() const {

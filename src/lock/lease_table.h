@@ -18,6 +18,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <variant>
 #include <vector>
 
@@ -117,6 +118,10 @@ class TRIVET_EXPORT LeaseTable {
   // As in LeaseMachine. OK for a removed session.
   absl::Status WaitStatus(SessionId session) const;
   absl::Status RenewalStatus(SessionId session) const;
+
+  // Returns an error of the store that a wait or a renewal is retrying. Without
+  // one, returns OK if the store answers a waiter, and otherwise nullopt.
+  std::optional<absl::Status> StatusOfRetries() const;
 
   // The leases of all groups that the store may still have.
   std::vector<std::shared_ptr<const LeaseKey>> GroupKeys() const;

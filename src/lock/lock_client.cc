@@ -21,9 +21,11 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/problem_log.h"
 #include "src/internal/pump.h"
 #include "src/internal/random.h"
 #include "src/internal/wait.h"
+#include "src/lock/client_log.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_client_impl.h"
@@ -118,6 +120,10 @@ LockClient::Impl::Impl(Executor* executor, LockBackend* backend,
     : Pump(executor, LeaseTable(options.lease, backend)),
       backend_(backend),
       observer_(options.observer),
+      log_(options.event_log == nullptr
+               ? nullptr
+               : std::make_unique<internal::ClientLog>(options.event_log,
+                                                       options.lease.ttl)),
       owner_(std::move(owner)),
       options_(options.lease),
       traits_(backend->Traits()),
@@ -191,7 +197,32 @@ void LockClient::Impl::Refuse(absl::Status status, LockDone done) {
   });
 }
 
+void LockClient::Impl::Log(
+    const std::vector<internal::Observation>& observations) {
+  for (const internal::Observation& seen : observations) {
+    if (!log_->IsNews(seen)) continue;
+    CallBack([this, seen, session = Find(seen.session)] {
+      const MonotonicTime now = executor()->Now();
+      if (log_->Add(now, seen, session->key.lock) && IsOpen())
+        log_->Update(now, std::nullopt, backend_->SafetyWarnings());
+    });
+  }
+}
+
+// Only a step leads to a poll, so an idle client sets no timer.
+void LockClient::Impl::PollProblemsSoon() {
+  if (is_poll_due_ || is_poll_due_.exchange(true)) return;
+  CallBackAfter(internal::kProblemPoll, [this] {
+    is_poll_due_ = false;
+    const auto retries = Inspect(
+        [](const LeaseTable& table) { return table.StatusOfRetries(); });
+    log_->Update(executor()->Now(), retries, backend_->SafetyWarnings());
+    if (log_->HasPending()) PollProblemsSoon();
+  });
+}
+
 void LockClient::Impl::Perform(LeaseTable::Effects& effects) {
+  if (log_ != nullptr) Log(effects.observations);
   if (observer_ != nullptr) {
     for (const internal::Observation& seen : effects.observations) {
       CallBack([observer = observer_, seen, session = Find(seen.session)] {
@@ -220,6 +251,7 @@ void LockClient::Impl::Perform(LeaseTable::Effects& effects) {
     last = std::move(found->second);
     sessions_.erase(found);
   }
+  if (log_ != nullptr) PollProblemsSoon();
 }
 
 void LockClient::Impl::Send(const LeaseTable::Request& request) {
@@ -287,6 +319,7 @@ void LockClient::Impl::Shutdown(LockBackend* backend,
                                 const Released& released) {
   if (has_shut_down_.exchange(true)) return;
   Close();
+  if (log_ != nullptr) log_->Flush();
   if (observer_ != nullptr) {
     const auto last =
         Inspect([now = executor()->Now()](const LeaseTable& table) {

@@ -30,8 +30,10 @@
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/pump.h"
+#include "src/lock/client_log.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/lease_table.h"
+#include "src/lock/observation.h"
 #include "src/lock/once_machine.h"
 #include "src/lock/shared_names.h"
 #include "trivet/config.h"
@@ -163,12 +165,16 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   void Deliver(Lease::Session::Id session, internal::LeaseGroup::PartId part,
                MachineEvent event, MonotonicTime sent_at = {});
   void Perform(internal::LeaseTable::Effects& effects) override;
+  void Log(const std::vector<internal::Observation>& observations);
+  void PollProblemsSoon();
   void Send(const internal::LeaseTable::Request& request);
   std::shared_ptr<Lease::Session> Find(Lease::Session::Id id);
   std::vector<std::shared_ptr<Lease::Session>> AllSessions();
 
   LockBackend* const backend_;
-  LockObserver* const observer_;  // May be null.
+  LockObserver* const observer_;                    // May be null.
+  const std::unique_ptr<internal::ClientLog> log_;  // May be null.
+  std::atomic<bool> is_poll_due_{false};
   const std::string owner_;
   const LeaseOptions options_;
   const LockBackendTraits traits_;

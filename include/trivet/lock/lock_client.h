@@ -47,6 +47,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lease_options.h"
@@ -149,15 +150,17 @@ class TRIVET_EXPORT Lease {
   std::shared_ptr<Session> session_;
 };
 
-// The timing of a client's leases, its required fence and its observer.
+// The timing of a client's leases, its required fence, observer and log.
 struct LockClientOptions {
   LeaseOptions lease;
 
   // The weakest acceptable fence. Use kMonotonic if the tokens protect data.
   FenceStrength require_fence = FenceStrength::kNone;
 
-  // Optional. Not owned; must outlive the client.
+  // Both are optional. Not owned; they must outlive the client. Without a log,
+  // Locks use ProcessLog().
   LockObserver* observer = nullptr;
+  const EventLog* event_log = nullptr;
 };
 
 class TRIVET_EXPORT LockClient {

@@ -29,6 +29,7 @@
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/host/connection_log.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
@@ -193,6 +194,11 @@ absl::StatusOr<std::unique_ptr<Locks>> OpenLocks(
                            "wait_for_server", "true");
         LocksOptions options;
         options.client = client;
+        // The tool has its own messages for the same events.
+        static const EventLog silent(nullptr);
+        // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread sets a variable.
+        if (std::getenv("TRIVET_LOG") == nullptr)
+          options.client.event_log = &silent;
         options.log = std::move(log);
         // Each waiting process would take two of PostgreSQL's 100 connections.
         return Locks::Open(

@@ -63,6 +63,9 @@ class DrainingBackend final : public LockBackend {
   // The methods that a LockClient calls.
   LockBackendTraits Traits() const override { return backend_->Traits(); }
   uint64_t Progress() const override { return backend_->Progress(); }
+  std::vector<std::string> SafetyWarnings() const override {
+    return backend_->SafetyWarnings();
+  }
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override {
     ++requests_;

@@ -14,9 +14,12 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/problem_log.h"
+#include "src/internal/quoted.h"
 #include "src/internal/wait.h"
 #include "src/io/background_thread.h"
 #include "trivet/adapters/backends/locks.h"
+#include "trivet/host/event_log.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
@@ -34,7 +37,10 @@ class LockedWorker::Impl : public internal::ForkGuard {
                      "REQUIRES: locks and work");
     const internal::MutexLock guard(&mu_);
     status_ = thread_.Start([this] {
-      while (const auto stop = NextAttempt()) Attempt(*stop);
+      internal::ProblemLog log(locks_->event_log(), "lock",
+                               "the worker for " + internal::Quoted(lock_));
+      while (const auto stop = NextAttempt()) Attempt(*stop, &log);
+      log.Flush();
     });
   }
 
@@ -91,7 +97,7 @@ class LockedWorker::Impl : public internal::ForkGuard {
     }
   }
 
-  void Attempt(internal::StopState& stop) {
+  void Attempt(internal::StopState& stop, internal::ProblemLog* log) {
     absl::StatusOr<Lease> lease = Wait();
     absl::Status result = lease.status();
     {
@@ -99,8 +105,16 @@ class LockedWorker::Impl : public internal::ForkGuard {
       status_ = result;
       if (stopping_) return;
     }
+    // The client logs a failing store and a lost lease.
+    const bool is_news = lease.ok() || absl::IsInvalidArgument(result);
     if (lease.ok())
       result = locks_->RunWithLease(*std::move(lease), stop, work_);
+    if (!result.ErasePayload(internal::kLoggedPayload) && !result.ok() &&
+        is_news && !stop.requested()) {
+      log->Note(locks_->executor()->Now(), LogEvent::Level::kWarning,
+                "work_failed",
+                "it tries again after " + internal::LogText(result));
+    }
     const internal::MutexLock guard(&mu_);
     status_ = result;
     mu_.AwaitWithTimeout(absl::Condition(&stopping_), pause_);

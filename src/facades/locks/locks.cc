@@ -22,12 +22,14 @@
 #include "src/facades/locks/stop_state.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/call_gate.h"
+#include "src/internal/default_log.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "src/lock/lease_timing.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lease_options.h"
 #include "trivet/lock/lock_backend.h"
@@ -76,6 +78,7 @@ absl::StatusOr<std::unique_ptr<Locks>> Locks::OpenWith(
                                   "0 or more");
   }
   if (options.owner.empty()) options.owner = internal::DefaultOwner();
+  options.client = internal::WithDefaultLog(options.client);
   auto impl = internal::MakeForkSafe<Impl>();
   auto executor = ThreadExecutor::Create();
   if (!executor.ok()) return executor.status();
@@ -130,6 +133,9 @@ internal::StopListener::~StopListener() {
 
 LockClient* Locks::client() const { return impl_->client.get(); }
 LockBackend* Locks::backend() const { return impl_->backend->inner(); }
+const EventLog* Locks::event_log() const {
+  return impl_->options.client.event_log;
+}
 Executor* Locks::executor() const { return impl_->executor.get(); }
 
 absl::StatusOr<Lease> Locks::Lock(std::string_view lock,

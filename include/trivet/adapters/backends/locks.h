@@ -31,6 +31,7 @@
 #include "absl/time/time.h"
 #include "trivet/config.h"
 #include "trivet/host/connection_log.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -88,8 +89,9 @@ struct LocksOptions {
   std::string owner;  // Shown to other clients. Empty: "HOST:PID".
   LockClientOptions client;
 
-  // If renewals fail, work is asked to stop this long before its lease expires.
-  // Not negative. At most a third of the ttl is used.
+  // If renewals fail, work is asked to stop this long before its lease expires,
+  // unless the process is paused. Not negative. At most a third of the ttl is
+  // used.
   absl::Duration stop_before = absl::Seconds(5);
 
   // Receives the store's reconnects, fail-overs and skipped servers. Only for a
@@ -188,6 +190,7 @@ class TRIVET_EXPORT Locks {
   static absl::StatusOr<std::unique_ptr<Locks>> OpenWith(
       LocksOptions options, BackendOpener open_backend);
   explicit Locks(std::shared_ptr<Impl> impl);
+  const EventLog* event_log() const;
   absl::StatusOr<bool> RunJob(std::string_view lock,
                               absl::StatusOr<std::optional<Lease>> taken,
                               Work work, bool until_success);

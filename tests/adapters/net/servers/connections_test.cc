@@ -20,10 +20,12 @@
 #include "tests/support/lease_calls.h"
 #include "tests/support/logged_events.h"
 #include "tests/support/real_time.h"
+#include "tests/support/recorded_log.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/connection_log.h"
+#include "trivet/host/event_log.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 
@@ -98,6 +100,22 @@ TEST_P(ConnectionsTest, AnIdleConnectionIsProbedAndReplaced) {
   proxy_.Forget(/*idle_only=*/false);
   proxy_.AwaitForgottenClosed();
   EXPECT_NE(TokenOf(Acquire(backend.get(), b_, kTtl)), 0U);
+}
+
+TEST_P(ConnectionsTest, AnOutageIsLoggedWithoutThePassword) {
+  server_ = nullptr;
+  url_start_ = url_start_.substr(0, url_start_.find('/')) + "//app:secret@";
+  RecordedLog log(LogEvent::Level::kDebug);
+  LoggedEvents connections;
+  LocksOptions options;
+  options.client.event_log = &log;
+  options.log = connections.Log();
+  const auto locks = Locks::Open(UrlOf("127.0.0.1"), options).value();
+  EXPECT_FALSE(locks->TryLock("job").ok());
+  EXPECT_TRUE(log.Await("lock.store_failing"));
+  EXPECT_TRUE(log.Await("store.server_skipped"));
+  EXPECT_TRUE(connections.Await(ConnectionEvent::Kind::kServerSkipped));
+  EXPECT_THAT(log.Text(), ::testing::Not(::testing::HasSubstr("secret")));
 }
 
 TEST_P(ConnectionsTest, WithTheDefaultsASilentConnectionCostsNoWork) {
