@@ -12,7 +12,10 @@
 #include "trivet/adapters/elected/elected.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/process_log.h"
 #include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_observer.h"
 
 // These are installed only if trivet was built with them.
 #if __has_include("trivet/adapters/node/node.h")

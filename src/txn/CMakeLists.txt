@@ -2,7 +2,8 @@
 # Two-phase commit: the machines, which are pure, and the drivers around them.
 trivet_library(
   NAME txn
-  SOURCES codec.cc
+  SOURCES branch_trace.cc
+          codec.cc
           commit_counts.cc
           coordinator.cc
           coordinator_machine.cc
@@ -20,11 +21,13 @@ trivet_library(
           participant_order.cc
           participant_replay.cc
           resource_claim.cc
+          role_problems.cc
           step_hook.cc
           symptoms.cc
           tally.cc
           transaction.cc
           txn_options.cc
+          txn_tracker.cc
           vote_cause.cc
   PUBLIC_DEPS trivet::host absl::any_invocable absl::btree absl::flat_hash_map
               absl::flat_hash_set absl::function_ref absl::hash absl::inlined_vector

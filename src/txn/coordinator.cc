@@ -34,8 +34,10 @@
 #include "src/txn/mailer.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/results.h"
+#include "src/txn/role_problems.h"
 #include "src/txn/step_hook.h"
 #include "src/txn/txn_driver.h"
+#include "src/txn/txn_tracker.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
@@ -161,7 +163,7 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   static absl::Status CheckArguments(const std::vector<Branch>& branches,
                                      const RunOptions& options);
   absl::Status CheckRoutes(const std::vector<Branch>& branches,
-                           size_t key_size) const;
+                           const RunOptions& options) const;
   void Complete(RunDone done, absl::StatusOr<Outcome> outcome);
 
   const RoleIdentity self_;
@@ -197,19 +199,23 @@ absl::Status Coordinator::Impl::CheckArguments(
   }
   absl::Status key = internal::CheckSize(
       "key", options.key, options.is_look_up ? 1 : 0, RunOptions::kKeyBytesMax);
+  if (!options.trace.empty())
+    key.Update(internal::CheckSize("trace", options.trace, 0,
+                                   RunOptions::kTraceBytesMax));
   if (!key.ok() || !options.prepare_timeout.has_value()) return key;
   return internal::CheckPositive("prepare_timeout", *options.prepare_timeout);
 }
 
 absl::Status Coordinator::Impl::CheckRoutes(const std::vector<Branch>& branches,
-                                            size_t key_size) const {
+                                            const RunOptions& options) const {
   for (size_t i = 0; i < branches.size() && IsOpen(); ++i) {
     const Branch& branch = branches[i];
     if (branch.work.size() > options_.max_work_bytes) continue;  // See CO-25.
-    const absl::Status route = transport().CheckRoute(
-        address(), branch.participant,
-        internal::PrepareFrameSizeMax(self_.name.size(), branch.work.size(),
-                                      key_size));
+    const absl::Status route =
+        transport().CheckRoute(address(), branch.participant,
+                               internal::PrepareFrameSizeMax(
+                                   self_.name.size(), branch.work.size(),
+                                   options.key.size(), options.trace.size()));
     if (route.ok()) continue;
     return internal::WithContext(
         absl::StrCat("branches[", i, "] cannot be delivered"), route);
@@ -230,8 +236,7 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
   if (absl::Status status = CheckArguments(branches, options); !status.ok()) {
     return Complete(std::move(done), std::move(status));
   }
-  if (absl::Status status = CheckRoutes(branches, options.key.size());
-      !status.ok()) {
+  if (absl::Status status = CheckRoutes(branches, options); !status.ok()) {
     return Complete(std::move(done), std::move(status));
   }
   CoordinatorMachine::Begun begun;
@@ -239,6 +244,8 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
                    options.prepare_timeout.value_or(options_.prepare_timeout);
   begun.key = std::move(options.key);
   begun.is_look_up = options.is_look_up;
+  begun.trace = std::move(options.trace);
+  begun.is_observed = is_observed() && !options.is_look_up;
   begun.shares.reserve(branches.size());
   for (Branch& branch : branches) {
     begun.shares.push_back(
@@ -365,6 +372,12 @@ void Coordinator::Impl::Report(Effects& effects) {
     TRIVET_INVARIANT(!taken.empty(), "a call is answered once");
     return std::move(taken.mapped());
   };
+  for (internal::TxnStep& step : effects.observed) {
+    TxnId id = {self_.name, step.number};
+    std::string participant = peers().Read(
+        [&](const PeerTable& table) { return table.Name(step.participant); });
+    Observe(std::move(id), std::move(participant), std::move(step));
+  }
   for (CoordinatorMachine::Refused& refused : effects.refused) {
     Complete(take(refused.call), std::move(refused.status));
   }
@@ -430,6 +443,7 @@ void Coordinator::Impl::CheckDrained() {
 // those too.
 void Coordinator::Impl::Shutdown() {
   Close();
+  EndObservations();
   Calls calls;
   std::vector<Callback> drains;
   {
@@ -502,10 +516,11 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
     hook = make(self, options, seed, claimed->records, table);
   }
   auto impl = internal::MakeForkSafe<Impl>(
-      internal::TxnPorts{executor, transport, log, std::move(name)},
+      internal::TxnPorts{executor, transport, log, std::move(name),
+                         options.event_log, options.observer},
       std::move(self), std::move(table), options, std::move(machine),
       std::move(hook));
-  impl->Enqueue(Ticked{});
+  impl->Start();
   return std::unique_ptr<Coordinator>(new Coordinator(std::move(impl)));
 }
 
@@ -559,7 +574,11 @@ void Coordinator::OnStop(absl::AnyInvocable<void() &&> callback) {
   impl_->OnStop(std::move(callback));
 }
 
-RoleStatus Coordinator::Status() const { return impl_->Status(); }
+RoleStatus Coordinator::Status() const { return impl_->Describe().status; }
+
+internal::RoleReport internal::RoleProblems::Of(const Coordinator& role) {
+  return role.impl_->Describe();
+}
 
 TxnCounters Coordinator::Counters() const { return impl_->Counters(); }
 

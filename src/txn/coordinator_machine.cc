@@ -134,6 +134,12 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     txn->call = begun.call;
     txn->key = std::move(begun.key);
     txn->is_look_up = begun.is_look_up;
+    if (!begun.trace.empty()) txn->trace = std::move(begun.trace);
+    txn->is_observed = begun.is_observed;
+    if (Observed* const step = Observe(Observed::kBegin, number, *txn)) {
+      step->key = txn->key;
+      step->trace = txn->trace;
+    }
     txn->deadline = begun.deadline;
     txn->missing_votes = begun.shares.size();
     txn->members.reserve(begun.shares.size());
@@ -199,6 +205,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
                                txn->is_look_up};  // CO-29
         if (!txn->key.empty() && !txn->is_look_up)
           request.after = UnackedAt(member.participant);  // CO-36
+        if (!txn->trace.empty()) request.trace = txn->trace;
         Send(member.participant, std::move(request));
       }
       resend_at = NextResend(txn);
@@ -232,6 +239,10 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     // C5: only the first vote of a participant counts.
     TRIVET_INVARIANT(!member->vote, "C5");
     member->vote = vote.kind;
+    if (Observed* const step = Observe(Observed::kVote, number, *txn)) {
+      step->participant = member->participant;
+      step->vote = vote;
+    }
     if (vote.kind == Vote::kNo && internal::VoteCauseOf(vote.reason) ==
                                       internal::VoteCause::kPastThisId) {
       return OnBelowHorizon(number, txn);
@@ -454,6 +465,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       return;
     }
     member->acked = true;  // CO-14
+    if (Observed* const step = Observe(Observed::kApplied, number, *txn))
+      step->participant = from;
     Unpin(from, number);
     unacked_[from].erase(number);
     if (--txn->unacked == 0) {
@@ -627,10 +640,24 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     log_.EndCopies();
   }
 
+  // Returns the step to complete, or null if `txn` is not observed.
+  Observed* Observe(Observed::Kind kind, TxnNumber number,
+                    const CoordinatorTxn& txn) {
+    if (!txn.is_observed) return nullptr;
+    Observed& step = out_->observed.emplace_back();
+    step.kind = kind;
+    step.number = number;
+    return &step;
+  }
+
   // Called exactly once for each transaction that this machine began.
   void ReportOutcome(TxnNumber number, CoordinatorTxn* txn,
                      std::optional<Decision> decision, std::string reason) {
     txn->reported = true;
+    if (Observed* const step = Observe(Observed::kDecision, number, *txn)) {
+      step->decision = decision;
+      step->reason = reason;
+    }
     out_->finished.push_back({txn->call, number, decision, std::move(reason)});
     if (decision != Decision::kCommit) return;
     std::vector<std::string>& results = out_->finished.back().results;  // CO-31
@@ -641,6 +668,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
 
   // Erases the transaction and retires its log records.
   void Drop(TxnNumber number, CoordinatorTxn* txn) {
+    Observe(Observed::kEnd, number, *txn);
     for (const Member& member : txn->members) {
       Unpin(member.participant, number);
     }
@@ -666,6 +694,7 @@ void CoordinatorMachine::Effects::Clear() {
   TxnEffects::Clear();
   finished.clear();
   refused.clear();
+  observed.clear();
 }
 
 CoordinatorMachine::CoordinatorMachine(RoleIdentity self,

@@ -62,7 +62,9 @@ struct CoordinatorTxn {
   uint32_t attempt = 0;    // Sends so far, for the backoff.
   uint64_t call = 0;
   std::string key;
+  std::string trace;
   bool is_look_up = false;
+  bool is_observed = false;
   MonotonicTime deadline;
   MonotonicTime committing_since;
   MonotonicTime due = MonotonicTime::InfiniteFuture();

@@ -11,7 +11,9 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/problem_log.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/role_problems.h"
 #include "src/txn/shared_peers.h"
 #include "src/txn/symptoms.h"
 #include "trivet/host/monotonic_time.h"
@@ -70,13 +72,20 @@ absl::Status NotHeard() {
 void DescribePending(const std::vector<PendingBranch>& pending,
                      MonotonicTime now, const SharedPeers& peers,
                      const Transport& transport, const std::string& self,
-                     const Symptoms& symptoms, RoleStatus* status) {
+                     const Symptoms& symptoms, RoleReport* report) {
+  RoleStatus* const status = &report->status;
   const TransportStatus network = transport.Diagnose();
   status->certificate_expiry = network.certificate_expiry;
-  status->warnings = symptoms.Warnings(now);
+  symptoms.Warn(now, report);
+  for (Problem& problem : report->problems) {  // A key names a silent peer.
+    if (IsCutOff(network, problem.key))
+      absl::StrAppend(&problem.message, "; ",
+                      ErrorOfLinks(network, problem.key).message());
+  }
   status->obstacle = CheckNotExpired(network);
   if (!status->obstacle.ok())
-    status->warnings.emplace_back(status->obstacle.message());
+    report->Warn(
+        {"certificate_expired", std::string(status->obstacle.message())});
   if (const auto failures = symptoms.DescribeFailures(now))
     status->obstacle.Update(absl::UnavailableError(*failures));
   for (const std::string& participant : symptoms.SilentParticipants(now)) {
@@ -84,9 +93,9 @@ void DescribePending(const std::vector<PendingBranch>& pending,
       status->obstacle.Update(NotHeard());
   }
   if (!network.certificate_error.ok()) {
-    status->warnings.push_back(
-        absl::StrCat("the new certificate is not in use: ",
-                     network.certificate_error.message()));
+    report->Warn({"certificate_unused",
+                  absl::StrCat("the new certificate is not in use: ",
+                               network.certificate_error.message())});
   }
   std::map<PeerId, absl::Status> route_errors;
   for (const PendingBranch& branch : pending) {
@@ -113,7 +122,8 @@ void DescribePending(const std::vector<PendingBranch>& pending,
               : std::nullopt;
       if (replacement.has_value()) {
         route->second = absl::FailedPreconditionError(*replacement);
-        status->warnings.push_back("branches are in doubt: " + *replacement);
+        report->Warn({"other_log", "branches are in doubt: " + *replacement,
+                      entry.id.coordinator});
       } else if (!IsConnected(network, entry.peer) ||
                  !symptoms.WasHeardLately(entry.peer, now)) {
         route->second.Update(ErrorOfLinks(network, entry.peer));

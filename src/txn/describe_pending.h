@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "src/txn/role_problems.h"
 #include "src/txn/shared_peers.h"
 #include "src/txn/symptoms.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
-#include "trivet/txn/role_status.h"
 #include "trivet/txn/txn_effects.h"
 
 namespace trivet {
@@ -25,7 +25,7 @@ namespace internal {
 void DescribePending(const std::vector<PendingBranch>& pending,
                      MonotonicTime now, const SharedPeers& peers,
                      const Transport& transport, const std::string& self,
-                     const Symptoms& symptoms, RoleStatus* status);
+                     const Symptoms& symptoms, RoleReport* report);
 
 // Whether the transport has a connection to any candidate of `role`.
 TRIVET_EXPORT bool IsConnected(const TransportStatus& network,

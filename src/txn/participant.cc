@@ -21,14 +21,18 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
+#include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
+#include "src/txn/branch_trace.h"
 #include "src/txn/describe_pending.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/resource_claim.h"
+#include "src/txn/role_problems.h"
 #include "src/txn/step_hook.h"
 #include "src/txn/txn_driver.h"
+#include "src/txn/txn_tracker.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
@@ -49,6 +53,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using ::trivet::internal::PeerTable;
+using ::trivet::internal::RoleReport;
+using ::trivet::internal::TxnStep;
 using Machine = ParticipantMachine;
 
 bool BelongsToParticipant(const TxnRecord& record) {
@@ -110,7 +116,7 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
   std::vector<Doubt> InDoubt() const;
   absl::Status Resolve(const TxnId& id, Decision decision);
   std::vector<Verdict> Verdicts() const;
-  RoleStatus StatusWithWarnings() const;
+  RoleReport Describe() const override;
   void Drain(Callback done);
   void Shutdown();
 
@@ -122,8 +128,9 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
   void Prepare(Machine::Prepare prepare);
   void Apply(Machine::Apply apply);
   void Audit(Machine::Audit audit);
-  void WarnOfAudits(RoleStatus* status) const;
+  void WarnOfAudits(RoleReport* report) const;
   std::vector<TxnKey> KeysOf(const std::vector<TxnId>& ids);
+  void ObserveOwn(const TxnKey& txn, TxnStep::Kind kind, TxnStep step = {});
 
   // Returns a `done` callback for the resource. It enqueues the event that
   // `to_event` makes of the result, unless the participant has been destroyed.
@@ -239,50 +246,56 @@ absl::Status Participant::Impl::Resolve(const TxnId& id, Decision decision) {
   return absl::NotFoundError(absl::StrCat(id.ToString(), " is not in doubt"));
 }
 
-RoleStatus Participant::Impl::StatusWithWarnings() const {
-  RoleStatus status = Status();
-  if (IsForked()) return status;
+RoleReport Participant::Impl::Describe() const {
+  RoleReport report = TxnDriver::Describe();
+  if (IsForked()) return report;
   if (lacks_fence_) {
-    status.warnings.emplace_back(
-        "the log is shared, but the resource has no fence, so a deposed "
-        "process can change the data beside its successor; implement "
-        "Resource::Fence");
+    report.Warn(
+        {"safety_warning",
+         "the log is shared, but the resource has no fence, so a deposed "
+         "process can change the data beside its successor; implement "
+         "Resource::Fence"});
   }
-  if (status.health.ok()) {
-    for (std::string& warning : resource_->SafetyWarnings())
-      status.warnings.push_back(std::move(warning));
-    WarnOfAudits(&status);
-  }
+  if (!report.status.health.ok()) return report;
+  std::vector<internal::Problem> warnings;
+  internal::AddSafetyWarnings(resource_->SafetyWarnings(), &warnings);
+  for (internal::Problem& warning : warnings) report.Warn(std::move(warning));
+  WarnOfAudits(&report);
   const absl::Status scan =
       Inspect([](const Machine& machine) { return machine.scan_error(); });
-  if (!scan.ok() && status.health.ok()) {
-    status.warnings.push_back(
-        "branches orphaned by a crash stay prepared until "
-        "Resource::ListPrepared succeeds; it failed with " +
-        scan.ToString());
+  if (!scan.ok()) {
+    report.Warn({"scan_failing",
+                 "branches orphaned by a crash stay prepared until "
+                 "Resource::ListPrepared succeeds; it failed with " +
+                     scan.ToString()});
   }
-  return status;
+  return report;
 }
 
-void Participant::Impl::WarnOfAudits(RoleStatus* status) const {
+void Participant::Impl::WarnOfAudits(RoleReport* report) const {
   for (const Machine::Audited& audit :
        Inspect([](const Machine& m) { return m.FailedAudits(); })) {
     const std::string name = peers().IdOf({audit.coordinator, {}}).coordinator;
     const std::string peer(internal::AddressOf(name));
     const absl::Status& error = audit.result.status();
     if (!absl::IsDeadlineExceeded(error)) {
-      status->warnings.push_back(
-          absl::StrCat("lost commits go unnoticed until Resource::Audit "
-                       "succeeds; it failed with ",
-                       error.message()));
+      report->Warn(
+          {"audit_failing",
+           absl::StrCat("lost commits go unnoticed until Resource::Audit "
+                        "succeeds; it failed with ",
+                        error.message())});
     } else if (internal::IsConnected(transport().Diagnose(), peer) &&
                !symptoms().DescribeReplacement(name).has_value()) {
-      status->warnings.push_back(absl::StrCat(
-          "coordinator ", internal::Quoted(peer),
-          " is connected but does not answer; check that it has a leader, and "
-          "that it can reach this process at one of its addresses"));
+      report->Warn(
+          {"peer_silent",
+           absl::StrCat(
+               "coordinator ", internal::Quoted(peer),
+               " is connected but does not answer; check that it has a leader, "
+               "and "
+               "that it can reach this process at one of its addresses"),
+           peer});
       if (!symptoms().HeardAnyoneLately(executor()->Now()))
-        status->obstacle.Update(internal::NotHeard());
+        report->status.obstacle.Update(internal::NotHeard());
     }
   }
 }
@@ -300,6 +313,7 @@ void Participant::Impl::Drain(Callback done) {
 
 void Participant::Impl::Shutdown() {
   Close();
+  EndObservations();
   CompleteDrains();
   Close();  // Runs them.
 }
@@ -369,9 +383,24 @@ void Participant::Impl::Prepare(Machine::Prepare prepare) {
               return Machine::Voted{txn, VoteOnLookUp(std::move(found))};
             }));
   }
+  if (is_observed()) {
+    TxnStep step;
+    step.key = prepare.key;
+    step.trace = prepare.trace;
+    ObserveOwn(prepare.txn, TxnStep::kBegin, std::move(step));
+  }
+  std::optional<internal::BranchTrace> traced;
+  if (!prepare.trace.empty())
+    traced.emplace(&IdOf(prepare.txn), &prepare.trace);
   auto done = MakeCompletion(
       [txn = prepare.txn, now = executor()->Now()](Impl& self, Vote&& vote) {
         self.symptoms().NoteOwnVote(&vote, now);
+        if (self.is_observed()) {
+          TxnStep step;
+          step.vote = vote;
+          self.ObserveOwn(txn, TxnStep::kVote, std::move(step));
+          if (vote.kind != Vote::kYes) self.ObserveOwn(txn, TxnStep::kEnd);
+        }
         return Machine::Voted{txn, std::move(vote)};
       });
   if (prepare.key.empty()) {
@@ -383,10 +412,25 @@ void Participant::Impl::Prepare(Machine::Prepare prepare) {
   }
 }
 
+void Participant::Impl::ObserveOwn(const TxnKey& txn, TxnStep::Kind kind,
+                                   TxnStep step) {
+  step.kind = kind;
+  WhileOpen([&] { Observe(peers().IdOf(txn), address(), std::move(step)); });
+}
+
 void Participant::Impl::Apply(Machine::Apply apply) {
+  if (is_observed()) {
+    TxnStep step;
+    step.decision = apply.decision;
+    ObserveOwn(apply.txn, TxnStep::kDecision, std::move(step));
+  }
   resource_->Apply(
       IdOf(apply.txn), apply.decision, std::move(apply.work),
-      MakeCompletion([txn = apply.txn](Impl&, absl::Status status) {
+      MakeCompletion([txn = apply.txn](Impl& self, absl::Status status) {
+        if (self.is_observed() && status.ok()) {
+          self.ObserveOwn(txn, TxnStep::kApplied);
+          self.ObserveOwn(txn, TxnStep::kEnd);
+        }
         return Machine::ApplyReturned{txn, std::move(status)};
       }));
 }
@@ -460,9 +504,10 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
     hook = make(self, options, seed, claimed->records, table);
   }
   auto impl = internal::MakeForkSafe<Impl>(
-      internal::TxnPorts{executor, transport, log, std::move(name)}, resource,
-      self, std::move(table), std::move(machine), std::move(hook));
-  impl->Enqueue(Ticked{});
+      internal::TxnPorts{executor, transport, log, std::move(name),
+                         options.event_log, options.observer},
+      resource, self, std::move(table), std::move(machine), std::move(hook));
+  impl->Start();
   return std::unique_ptr<Participant>(new Participant(std::move(impl)));
 }
 
@@ -498,7 +543,11 @@ void Participant::OnStop(absl::AnyInvocable<void() &&> callback) {
   impl_->OnStop(std::move(callback));
 }
 
-RoleStatus Participant::Status() const { return impl_->StatusWithWarnings(); }
+RoleStatus Participant::Status() const { return impl_->Describe().status; }
+
+internal::RoleReport internal::RoleProblems::Of(const Participant& role) {
+  return role.impl_->Describe();
+}
 
 TxnCounters Participant::Counters() const { return impl_->Counters(); }
 

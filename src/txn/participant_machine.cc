@@ -192,7 +192,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     branch->since = now_;
     if (request.key.empty() || request.is_look_up) {
       out_->prepares.push_back({txn, std::move(request.work),
-                                std::move(request.key), request.is_look_up});
+                                std::move(request.key), request.is_look_up,
+                                std::move(request.trace)});
       return;
     }
     for (const TxnNumber number : request.after) {  // PA-49

@@ -54,8 +54,9 @@ void ParticipantState::RunQueue(
       branch->may_miss_commit = true;
     }
     branch->is_queued = false;
-    prepares->push_back(
-        {request.txn, std::move(request.work), std::move(request.key)});
+    prepares->push_back({request.txn, std::move(request.work),
+                         std::move(request.key), /*is_look_up=*/false,
+                         std::move(request.trace)});
   }
   queue_at_ = MonotonicTime::InfiniteFuture();
 }

@@ -15,6 +15,7 @@
 #include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/role_problems.h"
 #include "src/txn/vote_cause.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
@@ -121,16 +122,16 @@ std::string Symptoms::FailuresText(MonotonicTime now) const {
   if (!is_steady || !failures_.IsRecent(now)) return "";
   return absl::StrCat("the resource has failed all ", failures_.count,
                       " branches of the last ", Age(failures_.first, now),
-                      "; repair the cause, which is: ", last_failure_);
+                      "; repair the cause, which is: ");
 }
 
 std::optional<std::string> Symptoms::DescribeFailures(MonotonicTime now) const {
   const PlainLock lock(&mu_);
-  std::string text = FailuresText(now);
+  const std::string text = FailuresText(now);
   // A failure has the time at which its branch arrived, and may take long.
   if (text.empty() || now - failures_.last >= kLongestFailure)
     return std::nullopt;
-  return text;
+  return text + last_failure_;
 }
 
 std::vector<std::string> Symptoms::SilentParticipants(MonotonicTime now) const {
@@ -165,27 +166,29 @@ void Symptoms::NoteInquiryForOtherLog(const std::string& participant,
       Whole(self), kOtherLogRemedy);
 }
 
-std::vector<std::string> Symptoms::Warnings(MonotonicTime now) const {
+void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
   const PlainLock lock(&mu_);
-  std::vector<std::string> warnings;
   if (std::string text = FailuresText(now); !text.empty())
-    warnings.push_back(std::move(text));
+    report->Warn({kResourceFailing, std::move(text)}, last_failure_);
   if (overloads_.count >= kFailuresForWarning && overloads_.IsRecent(now)) {
-    warnings.push_back(
-        absl::StrCat("the resource has turned ", overloads_.count,
-                     " branches away in the last ", Age(overloads_.first, now),
-                     ": ", last_overload_));
+    report->Warn({"overloaded",
+                  absl::StrCat("the resource has turned ", overloads_.count,
+                               " branches away in the last ",
+                               Age(overloads_.first, now), ": ")},
+                 last_overload_);
   }
   for (const auto& [participant, streak] : silent_) {
     if (streak.count < kSilencesForWarning || !streak.IsRecent(now)) continue;
-    warnings.push_back(absl::StrCat(
-        "participant ", Whole(participant),
-        " has sent no vote in time for the last ", streak.count,
-        " transactions; check that its leader runs, is reachable at one of its "
-        "addresses, and is not stuck in its resource"));
+    report->Warn(
+        {"peer_silent",
+         absl::StrCat("participant ", Whole(participant),
+                      " has sent no vote in time for the last ", streak.count,
+                      " transactions; check that its leader runs, is reachable "
+                      "at one of its "
+                      "addresses, and is not stuck in its resource"),
+         participant});
   }
-  if (other_log_.IsRecent(now)) warnings.push_back(other_log_text_);
-  return warnings;
+  if (other_log_.IsRecent(now)) report->Warn({"other_log", other_log_text_});
 }
 
 }  // namespace internal

@@ -18,6 +18,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "src/internal/plain_mutex.h"
+#include "src/txn/role_problems.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
@@ -54,7 +55,7 @@ class TRIVET_EXPORT Symptoms {
                               std::string_view other, const std::string& self,
                               MonotonicTime now);
 
-  std::vector<std::string> Warnings(MonotonicTime now) const;
+  void Warn(MonotonicTime now, RoleReport* report) const;
 
  private:
   struct Heard {
@@ -70,7 +71,7 @@ class TRIVET_EXPORT Symptoms {
     MonotonicTime last;
   };
 
-  // Empty unless they deserve a warning.
+  // Empty unless they deserve a warning. `last_failure_` completes it.
   std::string FailuresText(MonotonicTime now) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 

@@ -21,25 +21,32 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/crc32c.h"
 #include "src/internal/plain_mutex.h"
+#include "src/internal/problem_log.h"
 #include "src/internal/pump.h"
+#include "src/internal/quoted.h"
 #include "src/txn/codec.h"
 #include "src/txn/describe_pending.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
+#include "src/txn/role_problems.h"
 #include "src/txn/shared_peers.h"
 #include "src/txn/step_hook.h"
 #include "src/txn/symptoms.h"
+#include "src/txn/txn_tracker.h"
 #include "trivet/config.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
-#include "trivet/txn/role_status.h"
+#include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_counters.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
+#include "trivet/txn/txn_observer.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -51,6 +58,8 @@ struct TxnPorts {
   Transport* transport;
   LogStore* log;
   std::string address;
+  const EventLog* event_log;  // This and the next may be null.
+  TxnObserver* observer;
 };
 
 // Differs between roles and restarts, but is reproducible in a simulation.
@@ -100,16 +109,23 @@ class TxnDriver : public Pump<Machine> {
     return counters_;
   }
 
-  // Returns the part of the status that both roles share.
-  RoleStatus Status() const {
-    RoleStatus status;
-    status.health = Health();
-    if (!this->IsOpen()) return status;
+  // Returns the part of the report that both roles share.
+  virtual RoleReport Describe() const {
+    RoleReport report;
+    report.status.health = Health();
+    if (!this->IsOpen()) return report;
     const std::vector<PendingBranch> pending = this->Inspect(
         [](const Machine& machine) { return machine.Unfinished(); });
     DescribePending(pending, this->executor()->Now(), peers_, *transport_,
-                    address_, symptoms_, &status);
-    return status;
+                    address_, symptoms_, &report);
+    return report;
+  }
+
+  // Call it once, when a shared_ptr owns the driver.
+  void Start() {
+    if (problem_log_.Accepts(LogEvent::Level::kError))
+      PollProblems(absl::ZeroDuration());
+    this->Enqueue(Ticked{});
   }
 
  protected:
@@ -121,7 +137,9 @@ class TxnDriver : public Pump<Machine> {
         address_(ports.address),
         peers_(std::move(table)),
         log_writer_(ports.log, epoch),
-        mailer_(ports.transport, ports.address, peers) {}
+        mailer_(ports.transport, ports.address, peers),
+        problem_log_(ports.event_log, "txn", "role " + Quoted(ports.address)),
+        tracker_(ports.address, ports.observer, ports.event_log) {}
 
   const std::string& address() const { return address_; }
   const Transport& transport() const { return *transport_; }
@@ -151,7 +169,21 @@ class TxnDriver : public Pump<Machine> {
     if (!effects.messages.empty()) Send(effects.messages);
   }
 
+  bool is_observed() const { return tracker_.is_on(); }
+  void Observe(TxnId id, std::string participant, TxnStep step) {
+    this->CallBack([this, now = this->executor()->Now(), id = std::move(id),
+                    participant = std::move(participant),
+                    step = std::move(step)] {
+      tracker_.Report(now, id, participant, step);
+    });
+  }
+  // REQUIRES: the pump is closed.
+  void EndObservations() {
+    if (is_observed()) tracker_.EndAll(this->executor()->Now());
+  }
+
   void Stop(const absl::Status& why) {
+    LogStop(problem_log_, why);  // First: a host may exit once it sees `why`.
     std::vector<absl::AnyInvocable<void() &&>> callbacks;
     {
       const PlainLock lock(&mu_);
@@ -194,6 +226,15 @@ class TxnDriver : public Pump<Machine> {
   }
 
  private:
+  void PollProblems(absl::Duration delay) {
+    this->CallBackAfter(delay, [this] {
+      RoleReport report = Describe();
+      if (!report.status.health.ok()) return;
+      problem_log_.Update(this->executor()->Now(), report.TakeProblems());
+      PollProblems(kProblemPoll);
+    });
+  }
+
   // With fewer transactions, a task would add latency and gather nothing.
   bool IsBusy(const Machine& machine) const final {
     return machine.in_flight() >= 8;
@@ -235,8 +276,10 @@ class TxnDriver : public Pump<Machine> {
   const std::string address_;
   SharedPeers peers_;
   Symptoms symptoms_;
-  LogWriter log_writer_;  // Used only by the pump's runner.
-  Mailer mailer_;         // Used only by the pump's runner.
+  LogWriter log_writer_;    // Used only by the pump's runner.
+  Mailer mailer_;           // Used only by the pump's runner.
+  ProblemLog problem_log_;  // This and the next: changed only by callbacks.
+  TxnTracker tracker_;
 
   mutable PlainMutex mu_;
   absl::Status health_ ABSL_GUARDED_BY(mu_);

@@ -51,7 +51,11 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// The time-out and the request key of one transaction.
+namespace internal {
+struct RoleProblems;
+}  // namespace internal
+
+// The time-out, the request key and the trace of one transaction.
 struct RunOptions {
   // Overrides CoordinatorOptions::prepare_timeout for this transaction.
   std::optional<absl::Duration> prepare_timeout;
@@ -70,6 +74,13 @@ struct RunOptions {
   // release 0.7 or older does not answer.
   bool is_look_up = false;
   static constexpr char kKeyNotFound[] = "the key has not committed";
+
+  // Any text that helps to follow the request, such as a W3C traceparent. It
+  // reaches TxnObserver, SqlSession::context and TraceOfBranch. It is neither
+  // stored nor compared, so a repeat of a key may have another one. A
+  // participant of release 0.8 or older ignores it.
+  static constexpr size_t kTraceBytesMax = 1024;
+  std::string trace = {};
 };
 
 class TRIVET_EXPORT Coordinator {
@@ -111,8 +122,8 @@ class TRIVET_EXPORT Coordinator {
   // Every error except kCancelled means that the transaction never began:
   //   kInvalidArgument     There are no branches or more than max_branches; a
   //                        name is empty, repeated or longer than 512 bytes;
-  //                        work exceeds max_work_bytes; the key is too long; or
-  //                        the timeout is not positive and finite.
+  //                        work exceeds max_work_bytes; the key or the trace is
+  //                        too long; or the timeout is not positive and finite.
   //   kResourceExhausted   max_in_flight transactions are in flight.
   //   kFailedPrecondition  The coordinator has stopped or is draining.
   //   kCancelled           The coordinator was destroyed; see Destruction.
@@ -190,6 +201,7 @@ class TRIVET_EXPORT Coordinator {
   TxnCounters Counters() const;
 
  private:
+  friend struct internal::RoleProblems;
   class Impl;
   explicit Coordinator(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

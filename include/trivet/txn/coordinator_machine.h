@@ -56,9 +56,12 @@
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
+#include "trivet/txn/txn_observer.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
+
+class EventLog;  // In trivet/host/event_log.h.
 
 // A coordinator's epoch, time-outs and limits.
 struct TRIVET_EXPORT CoordinatorOptions {
@@ -82,6 +85,11 @@ struct TRIVET_EXPORT CoordinatorOptions {
   // bytes. A log that rejects a record stops the coordinator.
   size_t max_branches = 1024;
 
+  // Both are optional. Not owned; they must outlive the role. Without a log, an
+  // elected role and a role of a Node use ProcessLog().
+  const EventLog* event_log = nullptr;
+  TxnObserver* observer = nullptr;
+
   // Returns kInvalidArgument with the invalid field, its value and the limit.
   absl::Status Validate() const;
 };
@@ -99,8 +107,10 @@ class TRIVET_EXPORT CoordinatorMachine {
     uint64_t call = 0;  // Chosen by the caller; echoed in Finished or Refused.
     MonotonicTime deadline;
     std::vector<Share> shares;
-    std::string key = {};  // This and the next: see RunOptions.
+    std::string key = {};  // This and the next two: see RunOptions.
     bool is_look_up = false;
+    std::string trace = {};
+    bool is_observed = false;  // Its steps appear in Effects::observed.
   };
   // A caller asks to abort its transaction.
   //
@@ -136,10 +146,23 @@ class TRIVET_EXPORT CoordinatorMachine {
     uint64_t call = 0;
     absl::Status status;  // Why it never began; see Coordinator::RunAsync.
   };
+  // A step to report to a TxnObserver.
+  struct Observed {
+    enum Kind { kBegin, kVote, kDecision, kApplied, kEnd };
+    Kind kind = kBegin;
+    TxnNumber number;
+    std::string key;  // This and the next: for kBegin.
+    std::string trace;
+    PeerId participant{};  // For kVote and kApplied.
+    Vote vote;
+    std::optional<Decision> decision;  // This and the next: for kDecision.
+    std::string reason;
+  };
   // What the driver must do after a step.
   struct TRIVET_EXPORT Effects : TxnEffects {
     std::vector<Finished> finished;
     std::vector<Refused> refused;
+    std::vector<Observed> observed = {};
 
     void Clear();  // Keeps the vectors' capacity.
   };

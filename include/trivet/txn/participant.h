@@ -45,6 +45,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+namespace internal {
+struct RoleProblems;
+}  // namespace internal
+
 class TRIVET_EXPORT Participant {
  public:
   // Claims `log`, replays it and calls Resource::Fence. The participant then
@@ -137,6 +141,7 @@ class TRIVET_EXPORT Participant {
   TxnCounters Counters() const;
 
  private:
+  friend struct internal::RoleProblems;
   class Impl;
   explicit Participant(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

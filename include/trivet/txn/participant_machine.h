@@ -56,9 +56,12 @@
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
+#include "trivet/txn/txn_observer.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
+
+class EventLog;  // In trivet/host/event_log.h.
 
 // A participant's retry intervals and limits.
 struct TRIVET_EXPORT ParticipantOptions {
@@ -80,6 +83,11 @@ struct TRIVET_EXPORT ParticipantOptions {
   // a no vote. Open requires a RecordSizeMax of at least max_work_bytes + 1024
   // bytes. A log that rejects a record stops the participant.
   size_t max_work_bytes = 1 << 20;
+
+  // Both are optional. Not owned; they must outlive the role. Without a log, an
+  // elected role and a role of a Node use ProcessLog().
+  const EventLog* event_log = nullptr;
+  TxnObserver* observer = nullptr;
 
   // Returns kInvalidArgument with the invalid field, its value and the limit.
   absl::Status Validate() const;
@@ -125,6 +133,7 @@ class TRIVET_EXPORT ParticipantMachine {
     std::string work;
     std::string key = {};     // If not empty, see Resource::PrepareOnce.
     bool is_look_up = false;  // Run no work; see RunOptions.
+    std::string trace = {};   // See RunOptions.
   };
   // A call of Resource::Apply to make.
   struct Apply {

@@ -184,6 +184,10 @@ class TRIVET_EXPORT Resource {
   // NOLINTEND(performance-unnecessary-value-param)
 };
 
+// Returns the RunOptions::trace of `id`, while this thread is inside the call
+// of Resource::Prepare or PrepareOnce for that id. Otherwise returns "".
+TRIVET_EXPORT std::string TraceOfBranch(const TxnId& id);
+
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 

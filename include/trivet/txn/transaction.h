@@ -73,6 +73,13 @@ struct TRIVET_EXPORT TxnId {
   }
 };
 
+// Ties a transaction to the request that it runs for.
+struct TxnContext {
+  TxnId id;           // Each try of a request has another one.
+  std::string key;    // RunOptions::key, or empty.
+  std::string trace;  // RunOptions::trace, or empty.
+};
+
 // One participant's share of a transaction. `work` is opaque to trivet, at most
 // max_work_bytes long, and must fit into one envelope of the transport.
 struct Branch {

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -201,14 +202,20 @@ class SqliteResourceImpl final : public SqliteResource {
                    ResourceDone<Vote> done) override {
     Add<Vote>(
         epoch_,
-        [this, id, since = std::chrono::steady_clock::now(),
-         request = key.empty() ? SqlValue() : SqlValue::Blob(std::move(key)),
-         bytes = SqlValue::Blob(std::move(work))](SqlSession& sql) {
+        [this, branch = TxnContext{id, std::move(key), TraceOfBranch(id)},
+         since = std::chrono::steady_clock::now(),
+         bytes = SqlValue::Blob(std::move(work))](SqliteSession& sql) {
+          sql.set_context(branch);
           return Reserve(
-              sql, id, request, bytes,
+              sql, bytes,
               absl::FromChrono(std::chrono::steady_clock::now() - since));
         },
-        [reply = std::move(done)](absl::StatusOr<Vote> vote) mutable {
+        [this, id, trace = TraceOfBranch(id),
+         reply = std::move(done)](absl::StatusOr<Vote> vote) mutable {
+          if (!trace.empty() && vote.ok() && vote->kind == Vote::kYes) {
+            const PlainLock lock(&mu_);
+            traces_[id] = std::move(trace);
+          }
           std::move(reply)(vote.ok() ? *std::move(vote)
                                      : VoteNo(vote.status()));
         });
@@ -250,12 +257,17 @@ class SqliteResourceImpl final : public SqliteResource {
              ResourceDone<absl::Status> done) override {
     Add<bool>(
         epoch_,
-        [this, id, decision](SqlSession& sql) -> absl::StatusOr<bool> {
+        [this, id, decision](SqliteSession& sql) -> absl::StatusOr<bool> {
           if (absl::Status status = Finish(sql, id, decision); !status.ok())
             return status;
           return true;
         },
-        [reply = std::move(done)](const absl::StatusOr<bool>& applied) mutable {
+        [this, id,
+         reply = std::move(done)](const absl::StatusOr<bool>& applied) mutable {
+          if (applied.ok()) {
+            const PlainLock lock(&mu_);
+            traces_.erase(id);
+          }
           std::move(reply)(applied.status());
         });
   }
@@ -317,6 +329,7 @@ class SqliteResourceImpl final : public SqliteResource {
     if (!fenced.ok()) return fenced.status();
     const PlainLock lock(&mu_);
     marking_for_ = waivers == nullptr ? "" : participant;
+    traces_.clear();  // Another process may have finished their branches.
     epoch_ = epoch;
     return absl::OkStatus();
   }
@@ -333,7 +346,7 @@ class SqliteResourceImpl final : public SqliteResource {
   }
 
   template <typename T>
-  using Operation = std::function<absl::StatusOr<T>(SqlSession&)>;
+  using Operation = std::function<absl::StatusOr<T>(SqliteSession&)>;
 
   // An error undoes `operation`. `done` runs after the batch is durable. Local
   // work has no epoch.
@@ -392,9 +405,12 @@ class SqliteResourceImpl final : public SqliteResource {
     return result;
   }
 
-  absl::StatusOr<Vote> Reserve(SqlSession& sql, const TxnId& id,
-                               const SqlValue& key, const SqlValue& work,
+  absl::StatusOr<Vote> Reserve(SqlSession& sql, const SqlValue& work,
                                absl::Duration queued) {
+    const TxnId& id = sql.context().id;
+    const SqlValue key = sql.context().key.empty()
+                             ? SqlValue()
+                             : SqlValue::Blob(sql.context().key);
     const SqlValue txn = SqlValue::Blob(id.ToString());
     auto rows = sql.Run(
         "SELECT txn, result FROM trivet_branch WHERE txn = $1 OR key = $2",
@@ -426,7 +442,13 @@ class SqliteResourceImpl final : public SqliteResource {
     return VoteWith(Vote::kYes, *std::move(result));
   }
 
-  absl::Status Finish(SqlSession& sql, const TxnId& id,
+  std::string TraceOf(const TxnId& id) const {
+    const PlainLock lock(&mu_);
+    const auto found = traces_.find(id);
+    return found == traces_.end() ? "" : found->second;
+  }
+
+  absl::Status Finish(SqliteSession& sql, const TxnId& id,
                       Decision decision) const {
     const SqlValue txn = SqlValue::Blob(id.ToString());
     const auto rows = sql.Run(
@@ -439,6 +461,7 @@ class SqliteResourceImpl final : public SqliteResource {
     sql.Run("DELETE FROM trivet_branch WHERE txn = $1", {txn});
     sql.Run("DELETE FROM trivet_branch_time WHERE txn = $1", {txn});
     const SqlSession::Row& branch = rows[0];
+    sql.set_context({id, branch[0].text, TraceOf(id)});
     if (decision == Decision::kAbort) {
       options_.cancel(sql, branch[1].text);
       return absl::OkStatus();
@@ -493,6 +516,7 @@ class SqliteResourceImpl final : public SqliteResource {
   mutable PlainMutex mu_;
   std::string marking_for_ ABSL_GUARDED_BY(mu_);  // Empty without markers.
   std::string sweep_warning_ ABSL_GUARDED_BY(mu_);
+  std::map<TxnId, std::string> traces_ ABSL_GUARDED_BY(mu_);
   std::string path_;  // Absolute, and without symbolic links.
   std::atomic<Epoch> epoch_{0};
   std::atomic<bool> has_ignored_pragma_{false};

@@ -68,6 +68,8 @@ class SqliteSession final : public SqlSession {
   explicit SqliteSession(SqliteStatements* statements)
       : statements_(statements) {}
 
+  using SqlSession::set_context;
+
  private:
   absl::StatusOr<std::vector<Row>> Execute(const std::string& sql,
                                            const Row& parameters) override {

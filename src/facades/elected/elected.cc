@@ -25,8 +25,10 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/backoff.h"
 #include "src/internal/call_gate.h"
+#include "src/internal/default_log.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
+#include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
@@ -35,6 +37,7 @@
 #include "src/txn/results.h"
 #include "src/txn/vote_cause.h"
 #include "trivet/adapters/backends/locks.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
@@ -107,7 +110,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
  public:
   static absl::StatusOr<std::shared_ptr<Impl>> Create(RoleNetwork network,
                                                       std::string name,
-                                                      ElectedOptions options) {
+                                                      ElectedOptions options,
+                                                      const EventLog* events) {
     absl::Status status = internal::CheckSize("name", name, 1, 200);
     status.Update(internal::CheckFields(
         "ElectedOptions",
@@ -122,14 +126,16 @@ class ElectedRole::Impl : public internal::ForkGuard {
     auto log = internal::RoleLog::At(options.store, name);
     if (!log.ok()) return log.status();
     return internal::MakeForkSafe<Impl>(std::move(network), std::move(name),
-                                        std::move(options), *std::move(log));
+                                        std::move(options), *std::move(log),
+                                        events);
   }
 
   Impl(RoleNetwork network, std::string name, ElectedOptions options,
-       internal::RoleLog log)
+       internal::RoleLog log, const EventLog* events)
       : network_(std::move(network)),
         name_(std::move(name)),
-        election_(name_, std::move(options), std::move(log)) {}
+        election_(name_, std::move(options), std::move(log), events,
+                  network_.executor) {}
 
   // `open` makes the role from the log. A coordinator has no `resource`.
   template <typename Role>
@@ -145,6 +151,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
     if (started.ok() && network_.is_in_process)
       sibling_.emplace(network_.transport, name_, resource == nullptr,
                        &election_);
+    if (started.ok())
+      election_.events().StartPolling([this] { return FindProblems(); });
     return Named(started);
   }
 
@@ -176,7 +184,6 @@ class ElectedRole::Impl : public internal::ForkGuard {
     return Guarded([&] { return Named(election_.AwaitServing(timeout)); });
   }
 
-  // Leaves options.prepare_timeout to each try.
   absl::StatusOr<Outcome> Request(const RunOptions& options,
                                   const std::vector<Branch>& branches,
                                   absl::Duration timeout);
@@ -205,6 +212,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
                                        const std::vector<Branch>& branches,
                                        absl::Duration timeout) const;
   absl::Status RefuseAsStandby(MonotonicTime end) const;
+  std::optional<std::vector<internal::Problem>> FindProblems();
   MonotonicTime Now() const { return network_.executor->Now(); }
   absl::Status Named(const absl::Status& status) const {
     return status.ok()
@@ -220,13 +228,32 @@ class ElectedRole::Impl : public internal::ForkGuard {
   std::unique_ptr<internal::Terms> terms_;
   internal::Election election_;
   std::optional<internal::Sibling> sibling_;
+  std::vector<internal::Problem> problems_of_term_;  // For FindProblems.
 };
+
+// The problems of a term last until another term or another process takes over.
+std::optional<std::vector<internal::Problem>>
+ElectedRole::Impl::FindProblems() {
+  if (auto current = terms_->Problems()) {
+    problems_of_term_ = *std::move(current);
+  } else if (election_.IsStandby()) {
+    problems_of_term_.clear();
+  }
+  std::vector<internal::Problem> problems = problems_of_term_;
+  election_.AddProblem(&problems);
+  if (!election_.Sleep(absl::ZeroDuration())) return std::nullopt;
+  return problems;
+}
 
 absl::StatusOr<Outcome> ElectedRole::Impl::Request(
     const RunOptions& options, const std::vector<Branch>& branches,
     absl::Duration timeout) {
   absl::Status valid =
       internal::CheckSize("key", options.key, 1, RunOptions::kKeyBytesMax);
+  valid.Update(internal::CheckSize("trace", options.trace, 0,
+                                   RunOptions::kTraceBytesMax));
+  valid.Update(internal::CheckPositive(
+      "prepare_timeout", options.prepare_timeout.value_or(prepare_timeout)));
   if (!valid.ok()) return valid;
   for (const Branch& branch : branches) {
     if (branch.participant != name_) continue;
@@ -294,6 +321,8 @@ absl::StatusOr<Outcome> ElectedRole::Impl::Repeat(
     absl::Duration timeout) {
   constexpr absl::Duration kFirstLookUp = absl::Milliseconds(250);
   const MonotonicTime end = Now() + timeout;
+  const absl::Duration per_try =
+      options.prepare_timeout.value_or(prepare_timeout);
   internal::Admission::Caller caller(&admission_, branches);
   std::string cause;
   // Later tries may only meet the branches that such a try has left running.
@@ -305,7 +334,7 @@ absl::StatusOr<Outcome> ElectedRole::Impl::Repeat(
     if (!election_.Sleep(absl::ZeroDuration()))
       return Named(election_.Health());
     const absl::Duration patience =
-        std::min({prepare_timeout, end - Now(), kFirstLookUp * (attempt + 1)});
+        std::min({per_try, end - Now(), kFirstLookUp * (attempt + 1)});
     if (const auto why = health.ok()
                              ? WhyCutOff(options.key, branches, patience)
                              : std::nullopt) {
@@ -326,7 +355,7 @@ absl::StatusOr<Outcome> ElectedRole::Impl::Repeat(
     }
     const MonotonicTime begin = Now();
     // A try that outlived this call could commit after the next call's refusal.
-    const absl::Duration allowed = std::min(prepare_timeout, end - begin);
+    const absl::Duration allowed = std::min(per_try, end - begin);
     options.prepare_timeout = allowed;
     std::optional<absl::StatusOr<Outcome>> outcome =
         Try(options, branches, end - begin);
@@ -335,9 +364,9 @@ absl::StatusOr<Outcome> ElectedRole::Impl::Repeat(
                  begin, Now(), allowed, outcome ? CauseOf(*outcome) : "");
     if (!outcome.has_value()) continue;
     if (IsFinal(*outcome)) return *std::move(outcome);
-    if (Now() - begin >= prepare_timeout) {
+    if (Now() - begin >= per_try) {
       timed_out = absl::StrCat(CauseOf(*outcome), " (prepare_timeout is ",
-                               absl::FormatDuration(prepare_timeout), ")");
+                               absl::FormatDuration(per_try), ")");
       cause.clear();
     } else if (Now() < end || (cause.empty() && timed_out.empty())) {
       cause = CauseOf(*outcome);  // A try that was cut short says less.
@@ -394,9 +423,11 @@ absl::StatusOr<std::unique_ptr<ElectedCoordinator>> ElectedCoordinator::Start(
   }
   if (!status.ok()) return status;
   auto created =
-      Impl::Create(std::move(network), std::move(name), std::move(elected));
+      Impl::Create(std::move(network), std::move(name), std::move(elected),
+                   internal::WithDefaultLog(options).event_log);
   if (!created.ok()) return created.status();
   Impl* const impl = created->get();
+  options.event_log = impl->election().events().log_for_terms();
   impl->prepare_timeout = options.prepare_timeout;
   status = impl->Start<Coordinator>(
       nullptr, [impl, options, tell = std::move(on_untold)](LogStore* log) {
@@ -440,6 +471,18 @@ absl::StatusOr<std::vector<std::string>> ElectedCoordinator::RunOnceOrError(
   return internal::ResultsOf(RunOnce(key, branches, timeout));
 }
 
+absl::StatusOr<Outcome> ElectedCoordinator::RunOnceWith(
+    const RunOptions& options, const std::vector<Branch>& branches,
+    absl::Duration timeout) {
+  return impl_->Request(options, branches, timeout);
+}
+
+absl::StatusOr<std::vector<std::string>> ElectedCoordinator::RunOnceWithOrError(
+    const RunOptions& options, const std::vector<Branch>& branches,
+    absl::Duration timeout) {
+  return internal::ResultsOf(RunOnceWith(options, branches, timeout));
+}
+
 bool ElectedCoordinator::With(absl::FunctionRef<void(Coordinator&)> use) const {
   return impl_->With(use);
 }
@@ -454,9 +497,11 @@ absl::StatusOr<std::unique_ptr<ElectedParticipant>> ElectedParticipant::Start(
   absl::Status status = options.Validate();
   if (!status.ok()) return status;
   auto created =
-      Impl::Create(std::move(network), std::move(name), std::move(elected));
+      Impl::Create(std::move(network), std::move(name), std::move(elected),
+                   internal::WithDefaultLog(options).event_log);
   if (!created.ok()) return created.status();
   Impl* const impl = created->get();
+  options.event_log = impl->election().events().log_for_terms();
   // No epoch is below 0, so this changes nothing.
   if (impl->election().log().is_shared() &&
       absl::IsUnimplemented(resource->Fence(impl->name(), 0))) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -15,10 +16,12 @@
 #include "src/facades/locks/stop_listener.h"
 #include "src/facades/role_format.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "trivet/adapters/backends/locks.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -48,6 +51,7 @@ absl::Status Election::Start(Term term, Check check) {
   if (locks == nullptr && log_.has_leases()) {
     LocksOptions timing;
     timing.owner = options_.candidate;
+    timing.client.event_log = event_log_;
     timing.client.lease.ttl = options_.lease_ttl;
     const absl::Status valid = timing.client.lease.Validate();
     if (!valid.ok()) return WithContext("ElectedOptions.lease_ttl", valid);
@@ -91,7 +95,11 @@ bool Election::AwaitStore(absl::Status status) {
 void Election::CompeteForLease(Locks* locks) {
   const LockedWorker worker(
       locks, LockOfRole(name_),
-      [this](const HeldLock& lease) { return Attempt(&lease); },
+      [this](const HeldLock& lease) {
+        absl::Status end = Attempt(&lease);
+        end.SetPayload(kLoggedPayload, {});
+        return end;
+      },
       options_.pause);
   {
     const MutexLock lock(&mu_);
@@ -141,6 +149,7 @@ absl::Status Election::Attempt(const HeldLock* lease) {
     const MutexLock lock(&mu_);
     if (IsOver()) return end_;
     is_elected_ = lease != nullptr;
+    is_attempting_ = true;
   }
   std::unique_lock no_check(attempt_mu_);
   const auto log = log_.Open();
@@ -149,7 +158,7 @@ absl::Status Election::Attempt(const HeldLock* lease) {
   // Trying again could only disturb the candidates that have the right data.
   if (absl::IsDataLoss(status)) End(status);
   const MutexLock lock(&mu_);
-  is_elected_ = false;
+  is_elected_ = is_attempting_ = false;
   has_served_ = log.ok();
   const bool lost_election = lease == nullptr && log_.IsInUse(log.status());
   last_error_ = lost_election ? absl::OkStatus() : status;
@@ -157,6 +166,9 @@ absl::Status Election::Attempt(const HeldLock* lease) {
 }
 
 void Election::End(const absl::Status& why) {
+  // First, because a host may exit once it sees `why`.
+  if (absl::IsDataLoss(why) && !absl::IsDataLoss(Health()))
+    events_->NoteStop(why);
   {
     const MutexLock lock(&mu_);
     end_.Update(why);
@@ -166,10 +178,16 @@ void Election::End(const absl::Status& why) {
 
 void Election::Stop() {
   End(Stopped());
-  std::call_once(joined_, [this] { thread_.Join(); });
+  std::call_once(joined_, [this] {
+    thread_.Join();
+    events_->Close();
+  });
 }
 
 void Election::SetServing(bool is_serving) {
+  if (is_serving)
+    events_->Note(LogEvent::Level::kInfo, "elected",
+                  "this process serves it now");
   const MutexLock lock(&mu_);
   is_serving_ = is_serving;
   trouble_ = unfit_ = absl::OkStatus();
@@ -179,6 +197,38 @@ void Election::SetServing(bool is_serving) {
 void Election::SetTrouble(absl::Status trouble) {
   const MutexLock lock(&mu_);
   trouble_ = std::move(trouble);
+}
+
+void Election::GiveWay(absl::Status obstacle) {
+  const MutexLock lock(&mu_);
+  gave_way_for_ = std::move(obstacle);
+}
+
+std::string Election::TextOf(const absl::Status& error) const {
+  if (error != gave_way_for_) return LogText(error);
+  return "it has given way, because its resource fails every branch";
+}
+
+void Election::LogEndOfTerm(const absl::Status& why) {
+  std::string cause;
+  {
+    const MutexLock lock(&mu_);
+    if (IsOver() || absl::IsDataLoss(why)) return;
+    cause = TextOf(why);
+  }
+  events_->Note(LogEvent::Level::kWarning, "term_lost",
+                "it competes again, after its term has ended: " + cause);
+}
+
+void Election::AddProblem(std::vector<Problem>* problems) const {
+  const MutexLock lock(&mu_);
+  const absl::Status obstacle = Obstacle();
+  if (obstacle.ok()) return;
+  // A healthy role takes many round trips to open.
+  const bool is_opening = is_attempting_ && !is_serving_;
+  problems->push_back({"not_serving", "it cannot serve: " + TextOf(obstacle),
+                       "", is_opening ? options_.lease_ttl : kProblemPoll,
+                       obstacle.code()});
 }
 
 bool Election::Sleep(absl::Duration duration) const {

@@ -14,17 +14,22 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/facades/elected/alarm.h"
+#include "src/facades/elected/role_events.h"
 #include "src/facades/elected/role_log.h"
+#include "src/internal/problem_log.h"
 #include "src/io/background_thread.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/elected/elected.h"
 #include "trivet/config.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/executor.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -41,10 +46,13 @@ class Election {
   // lease_ttl. Returns its health as a standby. kDataLoss is final.
   using Check = std::function<absl::Status()>;
 
-  Election(std::string name, ElectedOptions options, RoleLog log)
+  Election(std::string name, ElectedOptions options, RoleLog log,
+           const EventLog* event_log, Executor* executor)
       : name_(std::move(name)),
         options_(std::move(options)),
-        log_(std::move(log)) {}
+        log_(std::move(log)),
+        event_log_(event_log),
+        events_(std::make_shared<RoleEvents>(event_log, executor, name_)) {}
 
   // Sets the log up, and fails unless waiting may cure the error.
   absl::Status Start(Term term, Check check);
@@ -55,6 +63,9 @@ class Election {
   // For the term.
   void SetServing(bool is_serving);
   void SetTrouble(absl::Status trouble);  // The health while it serves.
+  // The term ends with this RoleStatus::obstacle, which may quote a request.
+  void GiveWay(absl::Status obstacle);
+  void LogEndOfTerm(const absl::Status& why);
 
   // Sleeps. Returns false as soon as the election is over.
   bool Sleep(absl::Duration duration) const;
@@ -63,6 +74,10 @@ class Election {
   absl::Status Health() const;
   bool IsStandby() const;
   absl::Status AwaitServing(absl::Duration timeout) const;
+
+  // Appends the reason why it can neither serve nor stand by.
+  void AddProblem(std::vector<Problem>* problems) const;
+  RoleEvents& events() const { return *events_; }
 
   // Names the leader if that is another candidate. Blocks on the store.
   std::optional<std::string> OtherLeader(absl::Duration timeout) const;
@@ -82,6 +97,8 @@ class Election {
 
   // OK for a standby.
   absl::Status Obstacle() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  std::string TextOf(const absl::Status& error) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsOver() const ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !end_.ok(); }
   bool IsCheckDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
     return has_served_ || IsOver();
@@ -93,6 +110,8 @@ class Election {
   const std::string name_;
   const ElectedOptions options_;
   const RoleLog log_;
+  const EventLog* const event_log_;
+  const std::shared_ptr<RoleEvents> events_;
   const std::shared_ptr<Alarm> alarm_ = std::make_shared<Alarm>();
   Term term_;
   Check check_;
@@ -109,6 +128,8 @@ class Election {
   absl::Status last_error_ ABSL_GUARDED_BY(mu_);  // Of the latest attempt.
   bool has_served_ ABSL_GUARDED_BY(mu_) = false;  // Since the last check.
   absl::Status unfit_ ABSL_GUARDED_BY(mu_);       // Of the last check.
+  bool is_attempting_ ABSL_GUARDED_BY(mu_) = false;
+  absl::Status gave_way_for_ ABSL_GUARDED_BY(mu_);
   const LockedWorker* worker_ ABSL_GUARDED_BY(mu_) = nullptr;
 
   std::once_flag joined_;

@@ -13,9 +13,11 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/function_ref.h"
@@ -33,9 +35,11 @@
 #include "src/facades/elected/role_log.h"
 #include "src/facades/elected/siblings.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/problem_log.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "src/txn/describe_pending.h"
+#include "src/txn/role_problems.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/elected/elected.h"
 #include "trivet/config.h"
@@ -66,6 +70,9 @@ class Terms {
 
   // Empty between terms.
   virtual RoleStatus Status() const = 0;
+
+  // Returns nullopt between terms.
+  virtual std::optional<std::vector<Problem>> Problems() const = 0;
 
   // False if the final term ended with work left.
   virtual bool is_drained() const = 0;
@@ -124,6 +131,14 @@ class TermsOf final : public Terms {
       status.certificate_expiry =
           network_.transport->Diagnose().certificate_expiry;
     return status;
+  }
+
+  std::optional<std::vector<Problem>> Problems() const override {
+    std::optional<std::vector<Problem>> problems;
+    With([&](Role& role) {
+      if (role.Health().ok()) problems = RoleProblems::Of(role).TakeProblems();
+    });
+    return problems;
   }
 
   bool is_drained() const override { return is_drained_; }
@@ -242,6 +257,7 @@ class TermsOf final : public Terms {
     absl::Status end = role->Health();
     end.Update(fault);
     end.Update(deposed);
+    election_.LogEndOfTerm(end);
     return end;
   }
 
@@ -270,9 +286,15 @@ class TermsOf final : public Terms {
       fault.Update(
           claim_error.Wait(absl::ZeroDuration()).value_or(absl::OkStatus()));
       if (!fault.ok()) return fault;
-      const RoleStatus status = role->Status();
-      if (patience_.RunsOut(!status.obstacle.ok(), Now()))
+      const RoleReport report = RoleProblems::Of(*role);
+      const RoleStatus& status = report.status;
+      if (patience_.RunsOut(!status.obstacle.ok(), Now())) {
+        for (const Problem& problem : report.problems) {
+          if (problem.name == kResourceFailing)
+            election_.GiveWay(status.obstacle);
+        }
         return status.obstacle;
+      }
       // A role that only waits writes nothing, so it would not notice that
       // `trivet txn` has claimed its log to end that wait.
       if (log.probe != nullptr && HasWaitedLong(status)) {

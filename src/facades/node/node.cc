@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "src/facades/log_folder.h"
 #include "src/internal/call_gate.h"
+#include "src/internal/default_log.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
@@ -236,7 +237,7 @@ absl::StatusOr<Participant*> Node::AddParticipant(
     const ParticipantOptions& options, LogStore* log) {
   return impl_->Add(name, log, &NodeRole::participant, [&](LogStore* store) {
     return Participant::Open(executor(), transport(), store, resource, name,
-                             options);
+                             internal::WithDefaultLog(options));
   });
 }
 
@@ -248,7 +249,8 @@ absl::StatusOr<Coordinator*> Node::AddCoordinator(
 absl::StatusOr<Coordinator*> Node::AddCoordinator(
     const std::string& name, const CoordinatorOptions& options, LogStore* log) {
   return impl_->Add(name, log, &NodeRole::coordinator, [&](LogStore* store) {
-    return Coordinator::Open(executor(), transport(), store, name, options);
+    return Coordinator::Open(executor(), transport(), store, name,
+                             internal::WithDefaultLog(options));
   });
 }
 

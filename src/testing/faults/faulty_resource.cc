@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
 #include "src/testing/faults/own_faults.h"
+#include "src/txn/branch_trace.h"
 #include "trivet/host/executor.h"
 #include "trivet/testing/fault_options.h"
 #include "trivet/testing/sim_host.h"
@@ -116,7 +117,7 @@ void FaultyResource::PrepareOnce(const TxnId& id, std::string key,
   resource_->Apply(
       id, Decision::kAbort, /*work=*/"",
       [resource = resource_, executor = executor_, id = id,
-       key = std::move(key), work = std::move(work),
+       trace = TraceOfBranch(id), key = std::move(key), work = std::move(work),
        reply = std::move(reply)](const absl::Status& aborted) mutable {
         if (aborted.ok()) {
           std::move(reply)(Vote{Vote::kNo, "the resource has failed"});
@@ -124,8 +125,10 @@ void FaultyResource::PrepareOnce(const TxnId& id, std::string key,
         }
         executor->PostAt(
             executor->Now(),
-            [resource, id = std::move(id), key = std::move(key),
-             work = std::move(work), reply = std::move(reply)]() mutable {
+            [resource, id = std::move(id), trace = std::move(trace),
+             key = std::move(key), work = std::move(work),
+             reply = std::move(reply)]() mutable {
+              const trivet::internal::BranchTrace traced(&id, &trace);
               PrepareIn(resource, id, std::move(key), std::move(work),
                         std::move(reply));
             });

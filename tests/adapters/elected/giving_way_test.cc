@@ -12,6 +12,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/facades/elected/patience.h"
+#include "src/txn/role_problems.h"
 #include "src/txn/symptoms.h"
 #include "src/txn/tally.h"
 #include "tests/adapters/elected/account.h"
@@ -216,7 +217,9 @@ TEST(SymptomsTest, AKeyInProgressIsNoFailure) {
   internal::Symptoms symptoms;
   Vote waits(Vote::kNo, internal::kKeyInProgress);
   for (int i = 0; i < 100; ++i) symptoms.NoteOwnVote(&waits, MonotonicTime());
-  EXPECT_TRUE(symptoms.Warnings(MonotonicTime()).empty());
+  internal::RoleReport report;
+  symptoms.Warn(MonotonicTime(), &report);
+  EXPECT_TRUE(report.status.warnings.empty());
 }
 
 }  // namespace

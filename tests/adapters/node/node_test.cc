@@ -18,9 +18,12 @@
 #include "gtest/gtest.h"
 #include "tests/support/file_resource.h"
 #include "tests/support/real_time.h"
+#include "tests/support/recorded_log.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/host/completion.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/process_log.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
 #include "trivet/txn/transaction.h"
@@ -70,6 +73,15 @@ TEST_F(NodeTest, CommitsByFutureAndDrains) {
   EXPECT_EQ(bank->Counters().commits, 1U);
   EXPECT_TRUE(absl::IsFailedPrecondition(bank->Run({{"a", "w"}}).status()));
   EXPECT_EQ(files.committed().size(), 1U);
+}
+
+TEST_F(NodeTest, LogsAnUnreachablePeerToTheProcessLog) {
+  RecordedLog events;
+  RedirectProcessLog([&](const LogEvent& event) { events.Write(event); });
+  for (int i = 0; i < 2; ++i)
+    bank->RunAsync({{"absent", "w"}}, {absl::Milliseconds(50)}, kFuture).wait();
+  EXPECT_TRUE(events.Await("txn.peer_silent"));
+  RedirectProcessLog(nullptr);
 }
 
 #ifdef __cpp_impl_coroutine

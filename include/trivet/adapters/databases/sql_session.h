@@ -30,6 +30,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -94,15 +95,22 @@ class TRIVET_EXPORT SqlSession {
   //   kUnavailable         Any other failure.
   const absl::Status& status() const { return status_; }
 
+  // The id, request key and trace of the branch that your function runs for.
+  // All are empty in SqliteResource::Transact. The trace is not stored, so
+  // `confirm` and `cancel` lack it after a restart or a new term.
+  const TxnContext& context() const { return context_; }
+
  protected:
   SqlSession() = default;
   ~SqlSession() = default;
+  void set_context(TxnContext branch) { context_ = std::move(branch); }
 
  private:
   virtual absl::StatusOr<std::vector<Row>> Execute(const std::string& sql,
                                                    const Row& parameters) = 0;
 
   absl::Status status_;
+  TxnContext context_;
 };
 
 // Does the work of one branch, and returns its result. An error undoes its

@@ -210,6 +210,15 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
       const std::string& key, const std::vector<Branch>& branches,
       absl::Duration timeout);
 
+  // Like the two above, with the key and the trace from `options`. Its
+  // prepare_timeout limits each try.
+  absl::StatusOr<Outcome> RunOnceWith(const RunOptions& options,
+                                      const std::vector<Branch>& branches,
+                                      absl::Duration timeout);
+  absl::StatusOr<std::vector<std::string>> RunOnceWithOrError(
+      const RunOptions& options, const std::vector<Branch>& branches,
+      absl::Duration timeout);
+
   // Asks `participant` whether `key` has committed, and runs no work. Returns
   // its stored result, or nullopt. It waits while a try with the key is
   // prepared, but does not cancel one that is on its way. Fails like RunOnce,

@@ -24,6 +24,7 @@
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/audit.h"
+#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -71,16 +72,16 @@ class PostgresResourceImpl final : public PostgresResource, ForkGuard {
     // A caller without a key may not retry, so its branch waits for longer.
     const absl::Duration patience =
         threads_->options().statement_timeout / (key.empty() ? 1 : 2);
-    threads_->Post(
-        PostgresBranchThreads::kBranch,
-        [id, patience, since = PollLoop::Now(), request = std::move(key),
-         bytes = std::move(work),
-         reply = std::move(done)](PostgresResourceStatements& branches,
-                                  const PostgresTerm& term) mutable {
-          if (PollLoop::Now() - since > patience)
-            return std::move(reply)(VoteOverloaded(patience));
-          std::move(reply)(branches.Prepare(term, id, request, bytes));
-        });
+    threads_->Post(PostgresBranchThreads::kBranch,
+                   [patience, since = PollLoop::Now(),
+                    branch = TxnContext{id, std::move(key), TraceOfBranch(id)},
+                    bytes = std::move(work), reply = std::move(done)](
+                       PostgresResourceStatements& branches,
+                       const PostgresTerm& term) mutable {
+                     if (PollLoop::Now() - since > patience)
+                       return std::move(reply)(VoteOverloaded(patience));
+                     std::move(reply)(branches.Prepare(term, branch, bytes));
+                   });
   }
 
   void Apply(const TxnId& id, Decision decision, std::string /*work*/,

@@ -91,10 +91,9 @@ absl::Status PostgresResourceStatements::WithMarkers(
 }
 
 Vote PostgresResourceStatements::Prepare(const PostgresTerm& term,
-                                         const TxnId& id,
-                                         const std::string& key,
+                                         const TxnContext& branch,
                                          const std::string& work) {
-  Vote vote = RunBranch(term, id, key, work);
+  Vote vote = RunBranch(term, branch, work);
   connection_.End();
   if (std::exchange(has_stray_settings_, false)) connection_.ResetSettings();
   return vote;
@@ -126,9 +125,10 @@ QueryReply PostgresResourceStatements::BeginBranch(const PostgresTerm& term,
 }
 
 Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
-                                           const TxnId& id,
-                                           const std::string& key,
+                                           const TxnContext& branch,
                                            const std::string& work) {
+  const TxnId& id = branch.id;
+  const std::string& key = branch.key;
   const std::string gid = Prefix(term) + id.ToString();
   if (gid.size() > kGidSizeMax) {
     return VoteRetry(absl::InternalError(
@@ -157,6 +157,7 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
 
   PostgresSession sql(connection_.handle(),
                       options_.statement_timeout + target_.answer_timeout);
+  sql.set_context(branch);
   // A caller without a key may not retry, so its branch waits for lock_timeout.
   const int pid = PQbackendPID(connection_.handle());
   if (!key.empty()) watch_.Begin(pid, term, id, key);

@@ -46,8 +46,8 @@ class PostgresResourceStatements {
         watch_(*watch),
         connection_(server) {}
 
-  Vote Prepare(const PostgresTerm& term, const TxnId& id,
-               const std::string& key, const std::string& work);
+  Vote Prepare(const PostgresTerm& term, const TxnContext& branch,
+               const std::string& work);
   absl::Status Finish(const PostgresTerm& term, const TxnId& id,
                       Decision decision);
   absl::StatusOr<std::vector<TxnId>> List(const PostgresTerm& term);
@@ -71,8 +71,8 @@ class PostgresResourceStatements {
   absl::Status WarnOfForsaken(const std::map<std::string, int>& branches);
   QueryReply BeginBranch(const PostgresTerm& term, const TxnId& id,
                          const std::string& key);
-  Vote RunBranch(const PostgresTerm& term, const TxnId& id,
-                 const std::string& key, const std::string& work);
+  Vote RunBranch(const PostgresTerm& term, const TxnContext& branch,
+                 const std::string& work);
 
   PostgresServerState& server_;
   const PostgresTarget& target_;

@@ -33,6 +33,8 @@ class PostgresSession final : public SqlSession {
   PostgresSession(PGconn* connection, absl::Duration timeout)
       : query_(connection, timeout) {}
 
+  using SqlSession::set_context;
+
   bool has_timed_out_on_lock() const { return sqlstate_ == "55P03"; }
   bool was_cancelled() const { return sqlstate_ == "57014"; }
   bool may_have_changed_settings() const { return may_have_changed_settings_; }

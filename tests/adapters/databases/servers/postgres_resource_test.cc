@@ -14,6 +14,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/branch_trace.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/pgbouncer.h"
 #include "tests/servers/postgres_server.h"
@@ -85,6 +86,18 @@ TEST_F(PostgresResourceTest, ValuesStayValues) {
                         " ", row[3].text);
   });
   EXPECT_EQ(Shown(VoteOf(*east, 1, "")), "yes: 1 5 1.50 2030-01-02");
+}
+
+TEST_F(PostgresResourceTest, TheFunctionReadsItsRequest) {
+  const auto east = Open(1, [](SqlSession& sql, const std::string& /*work*/) {
+    const TxnContext& request = sql.context();
+    return absl::StrCat(request.id.ToString(), " ", request.key, " ",
+                        request.trace);
+  });
+  const TxnId id = Txn(1);
+  const std::string trace = "trace";
+  const internal::BranchTrace traced(&id, &trace);
+  EXPECT_EQ(Shown(VoteOf(*east, 1, "", "key")), "yes: bank#1/1.1 key trace");
 }
 
 TEST_F(PostgresResourceTest, OnlyTheDataOrTheFunctionRefuses) {

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// TxnObserver: the steps of each transaction, for traces and timings.
+//
+//   struct SlowVotes : TxnObserver {
+//     void OnVote(const ObservedTxn& txn, std::string_view,
+//                 const Vote&) override {
+//       if (txn.elapsed > absl::Seconds(1)) std::puts(txn.key.c_str());
+//     }
+//   } slow_votes;
+//   CoordinatorOptions options;
+//   options.observer = &slow_votes;
+//
+// The calls for one transaction at one role come in this order:
+//
+//   OnBegin --> OnVote ... --> OnDecision --> OnApplied ... --> OnEnd
+//
+// Each OnBegin gets its OnEnd, at the latest when the role is destroyed. The
+// steps between them may be missing. Look-ups, and the transactions that a role
+// has recovered from its log, are not reported.
+
+#ifndef TRIVET_TXN_TXN_OBSERVER_H_
+#define TRIVET_TXN_TXN_OBSERVER_H_
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+// A transaction at one role.
+struct ObservedTxn : TxnContext {
+  std::string role;        // The name of the coordinator or participant.
+  absl::Duration elapsed;  // From OnBegin to this step.
+};
+
+// Override the methods that you need. They run like the role's other callbacks:
+// on the executor or in the role's destructor, one at a time. They must not
+// block or destroy the role. An observer of several roles must be thread-safe.
+class TRIVET_EXPORT TxnObserver {
+ public:
+  virtual ~TxnObserver() = default;
+
+  // A coordinator asks for the votes, or a participant calls its resource.
+  virtual void OnBegin(const ObservedTxn& /*txn*/) {}
+
+  // A coordinator has counted a vote, or a participant's resource has voted.
+  virtual void OnVote(const ObservedTxn& /*txn*/,
+                      std::string_view /*participant*/, const Vote& /*vote*/) {}
+
+  // The arguments are as in Outcome. A participant learns the decision only
+  // after a yes vote, and never the reason.
+  virtual void OnDecision(const ObservedTxn& /*txn*/,
+                          std::optional<Decision> /*decision*/,
+                          std::string_view /*reason*/) {}
+
+  // A participant has applied the decision. A coordinator learns that only for
+  // a commit.
+  virtual void OnApplied(const ObservedTxn& /*txn*/,
+                         std::string_view /*participant*/) {}
+
+  virtual void OnEnd(const ObservedTxn& /*txn*/) {}
+};
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_TXN_TXN_OBSERVER_H_

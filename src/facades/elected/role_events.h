@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RoleEvents: the EventLog of one candidate. It outlasts the terms, so a
+// problem that ends every term is still logged only once.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_FACADES_ELECTED_ROLE_EVENTS_H_
+#define TRIVET_SRC_FACADES_ELECTED_ROLE_EVENTS_H_
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/internal/call_gate.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/plain_mutex.h"
+#include "src/internal/problem_log.h"
+#include "trivet/config.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/executor.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class RoleEvents : public std::enable_shared_from_this<RoleEvents>,
+                   private ForkGuard {
+ public:
+  // Returns the current problems, or nullopt once the candidate has stopped.
+  using Finder = std::function<std::optional<std::vector<Problem>>()>;
+
+  RoleEvents(const EventLog* log, Executor* executor, const std::string& role);
+
+  // Calls `find` on the executor regularly, until Close has returned.
+  void StartPolling(Finder find);
+  void Close();
+
+  void Note(LogEvent::Level level, const std::string& name,
+            std::string message);
+  void NoteStop(const absl::Status& why) const;
+
+  // For each term's Coordinator or Participant. It passes on only the steps of
+  // transactions, and is null if those are not wanted.
+  const EventLog* log_for_terms() const {
+    return log_.Accepts(LogEvent::Level::kDebug) ? &steps_ : nullptr;
+  }
+
+ private:
+  void PollAfter(absl::Duration delay);
+
+  Executor* const executor_;
+  const EventLog steps_;
+  Finder find_;
+  CallGate gate_;
+  PlainMutex mu_;  // For the methods of `log_` that are not thread-safe.
+  ProblemLog log_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_FACADES_ELECTED_ROLE_EVENTS_H_
