@@ -10,6 +10,8 @@
 // IWYU pragma: begin_exports
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/databases/resource_database.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/process_log.h"
 #include "trivet/txn/transaction.h"
 
 // These are installed only if trivet was built with them.

@@ -19,12 +19,17 @@
 #include "src/databases/databases_impl.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/recovery.h"
+#include "src/databases/recovery_problems.h"
 #include "src/internal/argument_checks.h"
+#include "src/internal/default_log.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "trivet/adapters/databases/database.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -32,7 +37,9 @@ TRIVET_NAMESPACE_BEGIN
 
 Databases::Impl::Impl(const std::vector<Database*>& databases,
                       DatabasesOptions options)
-    : databases_(databases), recovery_(&databases_, options.patience) {
+    : databases_(databases),
+      recovery_(&databases_, options.patience),
+      log_(internal::WithDefaultLog(options).event_log, "databases", "") {
   invalid_ = internal::CheckDuration(
       "DatabasesOptions.recovery_interval", options.recovery_interval,
       absl::Milliseconds(1), absl::InfiniteDuration());
@@ -52,6 +59,9 @@ Databases::Impl::Impl(const std::vector<Database*>& databases,
     invalid_ =
         thread_.Start([this, options] { Run(options.recovery_interval); });
   }
+  if (!invalid_.ok())
+    log_.Write(LogEvent::Level::kError, "stopped",
+               "every transaction fails: " + internal::LogText(invalid_));
 }
 
 Databases::Impl::~Impl() {
@@ -138,14 +148,22 @@ void Databases::Impl::DeleteRows() {
 absl::Status Databases::Impl::Recover() {
   const internal::MutexLock running(&recovery_mu_);
   DeleteRows();
-  auto findings = recovery_.Run([this](const TxnId& id) {
+  bool is_cut_short = false;
+  auto findings = recovery_.Run([&](const TxnId& id) {
     const internal::MutexLock lock(&mu_);
+    is_cut_short = stopping_;
     return stopping_ || committing_.count(id) > 0 || to_forget_.count(id) > 0;
   });
   for (Database* const database : databases_.all()) {
     if (recovery_.HasReached(database))
       findings.status.health.Update(
           spans_.Tend(database, internal::CommitSpans::Clock::now()));
+  }
+  // A run that the destructor cuts short would seem to end the problems.
+  if (!is_cut_short) {
+    log_.Update(
+        MonotonicTime() + absl::FromChrono(findings.time.time_since_epoch()),
+        internal::ProblemsOf(findings.status, databases_.all()));
   }
   const internal::MutexLock lock(&mu_);
   findings_ = std::move(findings);

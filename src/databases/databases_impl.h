@@ -20,6 +20,7 @@
 #include "src/databases/database_set.h"
 #include "src/databases/recovery.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/problem_log.h"
 #include "src/internal/random.h"
 #include "src/io/background_thread.h"
 #include "trivet/adapters/databases/database.h"
@@ -69,6 +70,7 @@ class Databases::Impl : public internal::ForkGuard {
   // Also held while rows are deleted, so that a scan's rows outlast its run.
   absl::Mutex recovery_mu_;
   internal::DatabaseRecovery recovery_ ABSL_GUARDED_BY(recovery_mu_);
+  internal::ProblemLog log_ ABSL_GUARDED_BY(recovery_mu_);
 
   absl::Mutex mu_;
   uint64_t sequence_ ABSL_GUARDED_BY(mu_) = 0;

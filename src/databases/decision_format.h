@@ -33,6 +33,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// Starts the id of each ResourceDatabase.
+inline constexpr char kResourceIdPrefix[] = "resource.";
+
 using Receipts = std::map<std::string, std::string>;  // By database id.
 
 // Whether `text` is a valid id or receipt: not empty, and only [A-Za-z0-9._-].

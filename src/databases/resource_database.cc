@@ -16,6 +16,7 @@
 #include "absl/strings/strip.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/databases/decision_format.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/mutex_lock.h"
@@ -132,7 +133,7 @@ class ResourceDatabase::Part final : public DatabaseBranch {
 
 ResourceDatabase::ResourceDatabase(const std::string& name, Resource* resource,
                                    absl::Duration timeout)
-    : id_("resource." + name),
+    : id_(internal::kResourceIdPrefix + name),
       calls_(std::make_shared<Calls>(resource, timeout)) {}
 
 absl::Status ResourceDatabase::EnsureId() {

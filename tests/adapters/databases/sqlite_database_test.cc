@@ -24,10 +24,13 @@
 #include "gtest/gtest.h"
 #include "tests/support/file_resource.h"
 #include "tests/support/real_time.h"
+#include "tests/support/recorded_log.h"
 #include "tests/support/sqlite_file.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/databases/resource_database.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/process_log.h"
 #include "trivet/txn/transaction.h"
 
 namespace {
@@ -129,6 +132,25 @@ TEST_F(SqliteDatabaseTest, CommitOrErrorIsOkOnlyForACommit) {
   EXPECT_THAT(resource.committed(), IsEmpty());
   EXPECT_EQ(commit("w", "INSERT INTO customer VALUES (7)"), absl::OkStatus());
   EXPECT_EQ(db.Run("SELECT count(*) FROM customer"), "1");
+}
+
+TEST_F(SqliteDatabaseTest, LogsAnUnappliedCommitOnceAndWithoutItsWork) {
+  RecordedLog events;
+  RedirectProcessLog([&](const LogEvent& event) { events.Write(event); });
+  resource.on_apply = [](const std::string& work) {
+    return absl::InternalError("cannot apply " + work);
+  };
+  Commit("secret");
+  for (int i = 0; i < 5; ++i) EXPECT_FALSE(all.Recover().ok());
+  resource.on_apply = [](const std::string&) { return absl::OkStatus(); };
+  EXPECT_EQ(all.Recover(), absl::OkStatus());
+  events.Await("databases.unhealthy_ended");
+  RedirectProcessLog(nullptr);
+  EXPECT_THAT(
+      events.Names(),
+      ElementsAre("databases.unhealthy", "databases.unapplied",
+                  "databases.unapplied_ended", "databases.unhealthy_ended"));
+  EXPECT_THAT(events.Text(), ::testing::Not(HasSubstr("secret")));
 }
 
 TEST_F(SqliteDatabaseTest, AHelpersCommitIsNoticed) {

@@ -30,12 +30,13 @@
 #include "absl/time/time.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
+#include "trivet/host/event_log.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// The timing of recovery.
+// The timing of recovery, and its log.
 struct DatabasesOptions {
   // Recovery runs at the start and then this often, at least 1 ms apart. If
   // infinite, there is no thread and you call Recover.
@@ -44,6 +45,10 @@ struct DatabasesOptions {
   // Recovery leaves younger prepared branches alone, because their process is
   // probably still committing. Any value is safe; a small one causes aborts.
   absl::Duration patience = absl::Seconds(5);
+
+  // Receives the findings of recovery. Null means ProcessLog(). Not owned; must
+  // outlive the Databases.
+  const EventLog* event_log = nullptr;
 };
 
 // A transaction that committed, but is missing in one database.

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/databases/recovery_problems.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "src/databases/decision_format.h"
+#include "src/internal/problem_log.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/adapters/databases/databases.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+using UnfinishedPart = DatabasesStatus::UnfinishedBranch;
+
+std::string CauseOf(const UnfinishedPart& branch,
+                    const std::vector<Database*>& databases) {
+  const bool may_quote_work =
+      branch.state != UnfinishedPart::kInDoubt &&
+      std::any_of(databases.begin(), databases.end(),
+                  [&](const Database* database) {
+                    return database->display_name() == branch.database &&
+                           absl::StartsWith(database->id(), kResourceIdPrefix);
+                  });
+  if (!may_quote_work) return LogText(branch.last_error);
+  return absl::StrCat(absl::StatusCodeToString(branch.last_error.code()), " ",
+                      kWithheld);
+}
+
+}  // namespace
+
+std::vector<Problem> ProblemsOf(const DatabasesStatus& status,
+                                const std::vector<Database*>& databases) {
+  std::vector<Problem> problems;
+  if (!status.health.ok()) {
+    const auto source =
+        std::find_if(status.unfinished.begin(), status.unfinished.end(),
+                     [&](const UnfinishedPart& branch) {
+                       return branch.last_error == status.health;
+                     });
+    problems.push_back(
+        {"unhealthy",
+         "recovery cannot finish its work: " +
+             (source == status.unfinished.end() ? LogText(status.health)
+                                                : CauseOf(*source, databases)),
+         "",
+         {},
+         status.health.code()});
+  }
+  // The log shows the first branch for each name and database.
+  for (const UnfinishedPart& branch : status.unfinished) {
+    const bool is_mixed = branch.state == UnfinishedPart::kMixed;
+    problems.push_back({is_mixed ? "mixed"
+                        : branch.state == UnfinishedPart::kInDoubt
+                            ? "in_doubt"
+                            : "unapplied",
+                        absl::StrCat(branch.database,
+                                     is_mixed ? " lacks committed transactions"
+                                              : " has unfinished transactions",
+                                     ", such as ", branch.id.ToString(), ": ",
+                                     CauseOf(branch, databases)),
+                        branch.database,
+                        {},
+                        is_mixed ? absl::StatusCode::kDataLoss
+                                 : absl::StatusCode::kUnavailable});
+  }
+  return problems;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

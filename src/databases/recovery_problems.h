@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns the findings of recovery into the problems to log.
+
+#ifndef TRIVET_SRC_DATABASES_RECOVERY_PROBLEMS_H_
+#define TRIVET_SRC_DATABASES_RECOVERY_PROBLEMS_H_
+
+#include <vector>
+
+#include "src/internal/problem_log.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+std::vector<Problem> ProblemsOf(const DatabasesStatus& status,
+                                const std::vector<Database*>& databases);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_DATABASES_RECOVERY_PROBLEMS_H_
