@@ -9,7 +9,9 @@
 // IWYU pragma: begin_exports
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/process_log.h"
 #include "trivet/shards/shard_host.h"
 #include "trivet/shards/shard_node.h"
 #include "trivet/shards/shard_options.h"

@@ -15,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "src/internal/status.h"
 #include "src/shards/message_text.h"
 #include "src/shards/shard_effects.h"
@@ -105,13 +106,15 @@ void HostCalls::Fail(MonotonicTime now, ShardId shard, Attempt attempt,
   failed_.insert_or_assign(key, std::move(attempt));
 }
 
-std::vector<ShardHostError> HostCalls::Errors(MonotonicTime now) const {
+std::vector<ShardHostError> HostCalls::Errors(MonotonicTime now,
+                                              absl::Duration lasting) const {
   std::vector<std::pair<ShardId, const Attempt*>> found;
   for (const auto& [shard, attempt] : running_) {
     if (now >= attempt.began + slow_after_) found.emplace_back(shard, &attempt);
   }
   for (const auto& [key, attempt] : failed_) {
-    if (now < attempt.ended + forget_after_)
+    if (now < attempt.ended + forget_after_ &&
+        attempt.ended - attempt.began >= lasting)
       found.emplace_back(key.first, &attempt);
   }
   std::stable_sort(found.begin(), found.end(), [](auto a, auto b) {

@@ -35,8 +35,10 @@ class TRIVET_EXPORT HostCalls {
   void OnGate(MonotonicTime now, const ShardEffects::Gate& gate);
   void OnDrained(ShardId shard, uint64_t drain);
 
-  // At most one for each shard, the latest first.
-  std::vector<ShardHostError> Errors(MonotonicTime now) const;
+  // At most one for each shard, the latest first. Leaves out the calls whose
+  // failures in a row took less than `lasting`.
+  std::vector<ShardHostError> Errors(MonotonicTime now,
+                                     absl::Duration lasting = {}) const;
   const ShardCounters& counters() const { return counters_; }
 
  private:

@@ -28,6 +28,7 @@ namespace internal {
 absl::Status ShardLeases::Start(LockBackend* backend, Report report) {
   LockClientOptions options;
   options.lease = LeaseOptionsFor(ttl_, /*polls=*/4);
+  options.event_log = event_log_;
   auto client = LockClient::Create(executor_, backend, id_, options);
   if (!client.ok()) return client.status();
   {

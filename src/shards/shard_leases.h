@@ -34,6 +34,7 @@
 #include "src/shards/shard_effects.h"
 #include "src/shards/shard_machine.h"
 #include "trivet/config.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
@@ -53,7 +54,8 @@ class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
       : executor_(executor),
         id_(std::move(id)),
         table_(options.table),
-        ttl_(options.ttl) {}
+        ttl_(options.ttl),
+        event_log_(options.event_log) {}
 
   absl::Status Start(LockBackend* backend, Report report);
   void Watch(const ShardEffects::Sessions& sessions);
@@ -87,6 +89,7 @@ class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
   const std::string id_;
   const std::string table_;
   const absl::Duration ttl_;
+  const EventLog* const event_log_;
   std::atomic<size_t> members_{0};
 
   PlainMutex mu_;

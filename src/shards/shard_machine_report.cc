@@ -11,6 +11,8 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/shards/cluster_format.h"
 #include "src/shards/message_text.h"
@@ -44,6 +46,13 @@ constexpr char kOtherLocksText[] =
 constexpr size_t kHostErrorNotesMax = 5;
 constexpr size_t kWaitNotesMax = 10;
 constexpr size_t kNoteSizeMax = 1000;
+
+std::string ReadOnlyText(size_t shards, size_t min_copies) {
+  return absl::StrCat("refuses writes for ", CountText(shards, "shard"),
+                      " with fewer live copies than min_copies, which is ",
+                      min_copies,
+                      "; if no move is under way, start or add a node");
+}
 
 }  // namespace
 
@@ -193,6 +202,38 @@ std::vector<std::string> ShardMachine::SafetyWarnings() const {
   return warnings;
 }
 
+std::vector<Problem> ShardMachine::Problems() const {
+  // An ordinary start or take-over is over by then.
+  const absl::Duration settled = 2 * (options_.ttl + options_.give_up_after);
+  std::vector<Problem> problems;
+  if (const absl::Status health = Health(); !health.ok()) {
+    const bool is_joining =
+        !has_entered_ && read_error_.ok() && write_error_.ok();
+    const absl::Duration grace = absl::IsDataLoss(health) ? absl::ZeroDuration()
+                                 : is_joining             ? settled
+                                                          : 2 * kProblemPoll;
+    problems.push_back(
+        {"unhealthy", LogText(health), "", grace, health.code()});
+  }
+  AddSafetyWarnings(SafetyWarnings(), &problems);
+  if (const size_t shards = Counters().read_only; shards > 0)
+    problems.push_back({"read_only",
+                        "it " + ReadOnlyText(shards, options_.min_copies), "",
+                        settled});
+  // Calls fail for a moment whenever a peer has an older table.
+  std::vector<ShardHostError> errors =
+      host_.Errors(now_, options_.poll + 2 * options_.patience);
+  if (errors.empty()) errors = failing_.Errors(now_);
+  if (!errors.empty()) {
+    problems.push_back({"host_failing",
+                        absl::StrCat("calls of the ShardHost fail or hang for ",
+                                     CountText(errors.size(), "shard"),
+                                     ", such as: ", errors[0].status.message()),
+                        "", 2 * kProblemPoll});
+  }
+  return problems;
+}
+
 ShardCounters ShardMachine::Counters() const {
   ShardCounters counters = host_.counters();
   for (const ShardRow& row : table_.rows)
@@ -250,12 +291,7 @@ std::vector<NodeStatus::Note> ShardMachine::Notes() const {
   }
   if (!zones_.error().ok()) notes.push_back({kNoZoneNote, ZonesErrorText()});
   if (const size_t shards = Counters().read_only; shards > 0) {
-    notes.push_back(
-        {kReadOnlyNote,
-         absl::StrCat("refuses writes for ", CountText(shards, "shard"),
-                      " with fewer live copies than min_copies, which is ",
-                      options_.min_copies,
-                      "; if no move is under way, start or add a node")});
+    notes.push_back({kReadOnlyNote, ReadOnlyText(shards, options_.min_copies)});
   }
   AddLateNodesNote(&notes);
   for (const auto& [id, wait] : keeper_.absences().Waits(now_)) {

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_test(NAME shards_operations_test
             SOURCES checks_test.cc cluster.cc copies_test.cc disks_test.cc drain_test.cc
-                    mistakes_test.cc stalls_test.cc tables_test.cc
+                    events_test.cc mistakes_test.cc stalls_test.cc tables_test.cc
             DEPS trivet::shards trivet::testkit)
 
 if(NOT TARGET trivet_mutants)
