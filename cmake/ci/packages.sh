@@ -15,7 +15,7 @@ bench_packages="$core_packages libbenchmark-dev nlohmann-json3-dev pkg-config
                 libmemcached-dev"
 ci_packages="$test_packages $release_packages $bench_packages file dpkg-dev
              clang clang-22 clang-format clang-tidy-22 libclang-rt-dev llvm lld
-             flake8 mypy"
+             flake8 mypy libspdlog-dev"
 check_packages="$ci_packages clang-19 libclang-rt-19-dev llvm-19 spin
                 g++-aarch64-linux-gnu g++-s390x-linux-gnu qemu-user-static"
 # The servers' libraries, and other clients of the same stores. The package

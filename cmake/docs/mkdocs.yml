@@ -53,6 +53,7 @@ nav:
       - transactions/across-databases.md
       - transactions/across-services.md
       - transactions/over-grpc.md
+      - transactions/follow-a-request.md
       - transactions/own-resource.md
   - Shards:
       - shards/build-a-service.md
@@ -73,6 +74,7 @@ nav:
       - stores/own-store.md
   - Operate:
       - operate/troubleshooting.md
+      - operate/logging.md
       - operate/metrics.md
       - operate/stuck-transactions.md
       - operate/lost-data.md

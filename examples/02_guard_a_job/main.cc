@@ -27,6 +27,7 @@
 #include "trivet/adapters/memory/memory_lock_backend.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/process_log.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_client.h"
 
@@ -105,6 +106,7 @@ std::unique_ptr<trivet::LockClient> MakeClient(trivet::Executor* executor,
   options.lease.ttl = absl::Seconds(1.5);
   options.lease.renew_after = absl::Milliseconds(500);
   options.require_fence = trivet::FenceStrength::kMonotonic;
+  options.event_log = trivet::ProcessLog();
   return OrDie(trivet::LockClient::Create(executor, backend, owner, options));
 }
 

@@ -25,6 +25,7 @@
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/process_log.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
 #include "trivet/txn/resource.h"
@@ -171,13 +172,17 @@ int main() {
   Account bob_account("bob", 50);
   trivet::InProcessTransport net(executor.get());
 
-  // The roles.
-  const auto alice = OrDie(trivet::Participant::Open(
-      executor.get(), &net, alice_log.get(), &alice_account, "alice", {}));
+  // The roles. They report their problems on stderr.
+  trivet::ParticipantOptions participant;
+  trivet::CoordinatorOptions coordinator;
+  participant.event_log = coordinator.event_log = trivet::ProcessLog();
+  const auto alice =
+      OrDie(trivet::Participant::Open(executor.get(), &net, alice_log.get(),
+                                      &alice_account, "alice", participant));
   const auto bob = OrDie(trivet::Participant::Open(
-      executor.get(), &net, bob_log.get(), &bob_account, "bob", {}));
+      executor.get(), &net, bob_log.get(), &bob_account, "bob", participant));
   const auto bank = OrDie(trivet::Coordinator::Open(
-      executor.get(), &net, bank_log.get(), "bank", {}));
+      executor.get(), &net, bank_log.get(), "bank", coordinator));
 
   // Each is reached under its name.
   net.Register("alice",

@@ -31,6 +31,7 @@
 #include "stream_transport.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/process_log.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
 #include "trivet/txn/resource.h"
@@ -114,10 +115,12 @@ int RunStocks(int socket, const std::filesystem::path& directory) {
   Stock vouchers("till", 100);
   StreamTransport net(socket);
 
+  trivet::ParticipantOptions options;
+  options.event_log = trivet::ProcessLog();
   const auto warehouse = OrDie(trivet::Participant::Open(
-      executor.get(), &net, warehouse_log.get(), &goods, "warehouse", {}));
+      executor.get(), &net, warehouse_log.get(), &goods, "warehouse", options));
   const auto till = OrDie(trivet::Participant::Open(
-      executor.get(), &net, till_log.get(), &vouchers, "till", {}));
+      executor.get(), &net, till_log.get(), &vouchers, "till", options));
   net.Serve("warehouse",
             [&](trivet::Envelope e) { warehouse->Receive(std::move(e)); });
   net.Serve("till", [&](trivet::Envelope e) { till->Receive(std::move(e)); });
@@ -132,8 +135,10 @@ int RunShop(int socket, const std::filesystem::path& directory) {
   const auto executor = OrDie(trivet::ThreadExecutor::Create());
   const auto log = OrDie(trivet::FileLogStore::Create(directory / "shop"));
   StreamTransport net(socket);
-  const auto shop = OrDie(
-      trivet::Coordinator::Open(executor.get(), &net, log.get(), "shop", {}));
+  trivet::CoordinatorOptions options;
+  options.event_log = trivet::ProcessLog();
+  const auto shop = OrDie(trivet::Coordinator::Open(
+      executor.get(), &net, log.get(), "shop", options));
   net.Serve("shop", [&](trivet::Envelope e) { shop->Receive(std::move(e)); });
   net.Start();
 

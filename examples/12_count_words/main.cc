@@ -123,6 +123,7 @@ void Work(const std::string& path, const std::string& folder,
   NoData host;
   trivet::ShardOptions options;
   options.table = folder;
+  options.event_log = trivet::ProcessLog();  // Problems go to stderr.
   // A worker keeps no data. One that does must set options.local.
   options.create_table = options.begin_anew = true;
   options.shards = 24;

@@ -2,7 +2,7 @@
 //
 // trivet's version, and the macros that all of its headers use.
 //
-// A program that builds with one release builds with every later one. The
+// Every later release keeps the interfaces of this one; see the README. The
 // binary interface may change with the minor version. The inline namespace and
 // the soname change with it, so a built program keeps the libraries it knows.
 

@@ -18,7 +18,7 @@ if(TARGET trivet_sqlite AND TARGET trivet_testkit)
               DEPS trivet::backends trivet::testkit SQLite3::SQLite3)
 endif()
 if(TARGET trivet_elected AND TARGET trivet_sqlite)
-  trivet_test(NAME service_guide_test SOURCES service_guide_test.cc
+  trivet_test(NAME service_guide_test SOURCES service_guide_test.cc trace_guide_test.cc
               DEPS trivet::elected trivet::inprocess trivet::sqlite)
 endif()
 if(TARGET trivet_node)
@@ -27,4 +27,12 @@ endif()
 if(TARGET trivet_shards AND TARGET trivet_sqlite)
   trivet_test(NAME shard_code_test SOURCES shards_guide_test.cc
               DEPS trivet::shards trivet::backends trivet::file trivet::thread)
+endif()
+find_package(spdlog CONFIG QUIET)
+if(spdlog_FOUND)
+  trivet_test(NAME logging_guide_test SOURCES logging_guide_test.cc
+              DEPS trivet::host spdlog::spdlog)
+  set_target_properties(logging_guide_test PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+else()
+  message(STATUS "  not logging_guide_test: it needs spdlog")
 endif()

@@ -192,11 +192,6 @@ TEST_F(LockGuideTest, AWriterFencesEarlierReadersAndReadersDoNot) {
 }
 
 TEST_F(LockGuideTest, LocalFileHasNoSafetyWarnings) {
-  // [warnings]
-  for (const std::string& warning : locks.backend()->SafetyWarnings()) {
-    std::cerr << "unsafe lock store: " << warning << "\n";
-  }
-  // [/warnings]
   EXPECT_TRUE(locks.backend()->SafetyWarnings().empty());
 }
 

@@ -5,7 +5,6 @@
 #include <array>
 #include <cstdint>
 #include <functional>
-#include <iostream>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -25,6 +24,7 @@
 #include "trivet/adapters/file/file_versioned_store.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"
+#include "trivet/host/process_log.h"
 #include "trivet/shards/shard_host.h"
 #include "trivet/shards/shard_node.h"
 #include "trivet/shards/shard_options.h"
@@ -144,7 +144,8 @@ absl::Status RunNode(const std::string& id, const std::string& url,
   if (!mark.ok()) return mark.status();
   ShardOptions options = ShardOptions::Durable(mark->get(), /*replicas=*/2);
   options.shards = kShards;
-  tune(options);  // Optional; see "Timing".
+  options.event_log = ProcessLog();  // Problems go to stderr.
+  tune(options);                     // Optional; see "Timing".
 
   const auto executor = ThreadExecutor::Create();
   if (!executor.ok()) return executor.status();
@@ -174,21 +175,6 @@ absl::Status TryPut(ShardRouter& router, Network& network,
   return status;
 }
 // [/route]
-
-// [watch]
-// Call this every few seconds. Returns whether there was nothing to report.
-bool LogProblems(const ShardNode& node) {
-  std::vector<std::string> problems = node.SafetyWarnings();
-  if (const absl::Status health = node.Health(); !health.ok()) {
-    problems.push_back(health.ToString());
-  }
-  for (const ShardHostError& error : node.HostErrors()) {
-    problems.push_back(error.status.ToString());
-  }
-  for (const std::string& problem : problems) std::cerr << problem << "\n";
-  return problems.empty();
-}
-// [/watch]
 
 class MemoryDisk : public Disk {
  public:
@@ -319,7 +305,10 @@ TEST(ShardsGuide, KeysStayReadableAfterANodeLeaves) {
         a.SetWeight(0);
         ASSERT_TRUE(Eventually([&] { return a.HasLeft(); }));
         ExpectKeys(router, cluster);
-        EXPECT_TRUE(Eventually([&] { return LogProblems(b); }));
+        EXPECT_TRUE(Eventually([&] {
+          return b.Health().ok() && b.SafetyWarnings().empty() &&
+                 b.HostErrors().empty();
+        }));
       });
     });
   });

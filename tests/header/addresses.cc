@@ -120,13 +120,21 @@
 #ifdef TRIVET_HAS_ASIO
 #include "trivet/adapters/asio/asio_executor.h"
 #include "trivet/adapters/asio/asio_locks.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/process_log.h"
 #include "trivet/lock/once_options.h"
+#include "trivet/txn/txn_observer.h"
 #endif
 
 #define ADDRESS(...) \
   static_assert(std::is_scalar_v<decltype(&::trivet::__VA_ARGS__)>)
 
 // trivet::host
+ADDRESS(ElectedCoordinator::RunOnceWith);
+ADDRESS(ElectedCoordinator::RunOnceWithOrError);
+ADDRESS(EventLog::Accepts);
+ADDRESS(EventLog::Write);
+ADDRESS(EventLog::set_level);
 ADDRESS(Executor::ClockName);
 ADDRESS(Executor::KeepRunning);
 ADDRESS(Executor::MayBlock);
@@ -134,7 +142,9 @@ ADDRESS(Executor::Now);
 ADDRESS(Executor::Post);
 ADDRESS(Executor::PostAt);
 ADDRESS(Executor::ending);
+ADDRESS(FlushProcessLog);
 ADDRESS(FutureToken::Start<int, int>);
+ADDRESS(LogEvent::ToString);
 ADDRESS(LogStore::Append);
 ADDRESS(LogStore::AppendWithNextSync);
 ADDRESS(LogStore::Claim);
@@ -144,9 +154,18 @@ ADDRESS(LogStore::Trim);
 ADDRESS(MonotonicTime::FromOrigin);
 ADDRESS(MonotonicTime::InfiniteFuture);
 ADDRESS(MonotonicTime::InfinitePast);
+ADDRESS(ProcessLog);
+ADDRESS(RedirectProcessLog);
+ADDRESS(SqlSession::context);
+ADDRESS(TraceOfBranch);
 ADDRESS(Transport::CheckRoute);
 ADDRESS(Transport::Diagnose);
 ADDRESS(Transport::Send);
+ADDRESS(TxnObserver::OnApplied);
+ADDRESS(TxnObserver::OnBegin);
+ADDRESS(TxnObserver::OnDecision);
+ADDRESS(TxnObserver::OnEnd);
+ADDRESS(TxnObserver::OnVote);
 ADDRESS(VersionedStore::CheckMedium);
 ADDRESS(VersionedStore::CompareAndSet);
 ADDRESS(VersionedStore::Get);

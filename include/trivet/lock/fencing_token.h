@@ -38,7 +38,7 @@ TRIVET_NAMESPACE_BEGIN
 enum class FenceStrength {
   kNone,                     // Unordered: a quorum of independent stores.
   kMonotonicUnlessDataLost,  // May decrease after a Redis failover.
-  kMonotonic,                // Never decreases: etcd, ZooKeeper, durable SQL.
+  kMonotonic,                // Decreases only if the store is restored.
 };
 
 // "none", "monotonic unless data is lost", "monotonic".
