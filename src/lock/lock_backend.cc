@@ -48,5 +48,11 @@ void LockBackend::ReadClock(const LeaseKey&, MonotonicTime,
   std::move(done)(absl::UnimplementedError("this backend has no time of day"));
 }
 
+void LockBackend::AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
+                                    AcquireIntent, MonotonicTime deadline,
+                                    Done<std::optional<LeaseGrant>> done) {
+  Acquire(key, ttl, deadline, std::move(done));
+}
+
 TRIVET_NAMESPACE_END
 }  // namespace trivet

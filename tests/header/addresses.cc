@@ -144,6 +144,7 @@ ADDRESS(Executor::PostAt);
 ADDRESS(Executor::ending);
 ADDRESS(FlushProcessLog);
 ADDRESS(FutureToken::Start<int, int>);
+ADDRESS(LockBackend::AcquireWithIntent);
 ADDRESS(LogEvent::ToString);
 ADDRESS(LogStore::Append);
 ADDRESS(LogStore::AppendWithNextSync);

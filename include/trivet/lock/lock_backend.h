@@ -86,6 +86,15 @@ struct HeldLease {
   LeaseHolder holder;
 };
 
+// What the caller of LockBackend::AcquireWithIntent does after a refusal.
+struct AcquireIntent {
+  // It gives up. The backend then need not put it into a queue.
+  bool is_try = false;
+  // Otherwise it waits, and has done so for this long. A backend without a
+  // queue may reserve the next grant for the caller that has waited longest.
+  absl::Duration waited = absl::ZeroDuration();
+};
+
 // A backend's guarantees and limits. They are constant for its lifetime.
 struct LockBackendTraits {
   FenceStrength fence = FenceStrength::kNone;
@@ -146,8 +155,9 @@ class TRIVET_EXPORT LockBackend {
                        Done<std::optional<LeaseHolder>> done);
 
   // Describes settings of the store that can give a lock two holders, such as a
-  // Redis that evicts keys. Log them. A backend with a server knows them once
-  // it has answered a request. Never blocks. The default returns none.
+  // Redis that evicts keys. A LockClient logs them. A backend with a server
+  // knows them once it has answered a request. Never blocks. The default
+  // returns none.
   virtual std::vector<std::string> SafetyWarnings() const { return {}; }
 
   // Reports the held locks whose names start with `prefix`, in any order, as
@@ -183,6 +193,14 @@ class TRIVET_EXPORT LockBackend {
   // default, kUnimplemented, LockAtMostEvery uses the caller's clock.
   virtual void ReadClock(const LeaseKey& key, MonotonicTime deadline,
                          Done<absl::Time> done);
+
+  // Like Acquire, which the default calls. A LockClient uses it for exclusive
+  // locks. `intent` may affect only fairness and speed, never exclusion. The
+  // backend may refuse a waiter while a free lock is briefly reserved for
+  // another. A wrapper around a backend should forward this method.
+  virtual void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
+                                 AcquireIntent intent, MonotonicTime deadline,
+                                 Done<std::optional<LeaseGrant>> done);
 
  protected:
   // Call it first in a destructor. A LockClient that still uses this backend
