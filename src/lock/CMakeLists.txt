@@ -18,6 +18,7 @@ trivet_library(
           lock_backend.cc
           lock_client.cc
           lock_client_modes.cc
+          lock_queues.cc
           observation.cc
           once_machine.cc
           once_mark.cc

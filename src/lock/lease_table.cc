@@ -55,7 +55,9 @@ void LeaseTable::Step(MonotonicTime now, Event&& event, Effects* effects) {
     wakeups_.push_back(entry);
     entry->since = now;
     entry->group = std::move(opened->group);
-    Observe({entry->session, Observation::Kind::kWait}, effects);
+    entry->is_observed = opened->is_observed;
+    if (entry->is_observed)
+      Observe({entry->session, Observation::Kind::kWait}, effects);
     StepEntry(now, entry, opened->started, effects);
   } else if (auto* const routed = std::get_if<SessionEvent>(&event)) {
     const auto found = entries_.find(routed->session);
@@ -175,7 +177,8 @@ void LeaseTable::AfterStep(MonotonicTime now, Entry* entry,
     effects->changes.push_back({entry->session, machine.state(),
                                 machine.fencing_token(), machine.valid_until(),
                                 std::move(why), slot});
-    ObserveChange(now, entry, effects->changes.back(), effects);
+    if (entry->is_observed)
+      ObserveChange(now, entry, effects->changes.back(), effects);
     entry->state = machine.state();
     entry->valid_until = machine.valid_until();
   }
@@ -192,6 +195,12 @@ void LeaseTable::AfterStep(MonotonicTime now, Entry* entry,
 void LeaseTable::Observe(Observation observation, Effects* effects) {
   observation.AddTo(&counters_);
   effects->observations.push_back(std::move(observation));
+}
+
+void LeaseTable::ObserveLease(SessionId session, MonotonicTime now) {
+  Entry& entry = *entries_.at(session);
+  entry.is_observed = true;
+  entry.since = now;
 }
 
 void LeaseTable::ObserveRenewal(SessionId session,
@@ -227,6 +236,7 @@ std::vector<Observation> LeaseTable::FinalObservations(
     MonotonicTime now) const {
   std::vector<Observation> all;
   for (const Entry* const entry : wakeups_) {
+    if (!entry->is_observed) continue;
     const absl::Duration duration = now - entry->since;
     if (entry->state == LeaseState::kHeld) {
       all.push_back({entry->session,

@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -53,6 +54,8 @@ class TRIVET_EXPORT LeaseTable {
     uint64_t jitter_seed;
     LeaseMachine::Started started;
     std::unique_ptr<Group> group = nullptr;  // Null for a plain lock.
+    std::string_view lock = {};  // For LockQueues. Valid while the session is.
+    bool is_observed = true;     // Otherwise only after ObserveLease.
   };
   struct SessionEvent {
     SessionId session;
@@ -79,6 +82,7 @@ class TRIVET_EXPORT LeaseTable {
     LeaseGroup::Call request;
     MonotonicTime sent_at;
     LeaseGroup::Target target = {};  // Without a key, that of the session.
+    AcquireIntent intent = {};       // Set by LockQueues.
   };
   // A session's new state, after a step that changed its state or validity.
   struct Change {
@@ -115,6 +119,11 @@ class TRIVET_EXPORT LeaseTable {
   size_t size() const { return entries_.size(); }
   const LockCounters& counters() const { return counters_; }
 
+  // Counts and emits an observation.
+  void Observe(Observation observation, Effects* effects);
+  // Observes the renewals and the end of a lease that was granted at `now`.
+  void ObserveLease(SessionId session, MonotonicTime now);
+
   // As in LeaseMachine. OK for a removed session.
   absl::Status WaitStatus(SessionId session) const;
   absl::Status RenewalStatus(SessionId session) const;
@@ -149,6 +158,7 @@ class TRIVET_EXPORT LeaseTable {
     MonotonicTime since;  // When the wait or the lease began.
     size_t index = 0;     // In wakeups_.
     absl::Status loss;    // If not OK, a release counts as this loss.
+    bool is_observed = true;
   };
 
   void StepEntry(MonotonicTime now, Entry* entry, LeaseMachine::Event&& event,
@@ -159,7 +169,6 @@ class TRIVET_EXPORT LeaseTable {
   void AfterStep(MonotonicTime now, Entry* entry, const Machine& machine,
                  int slot, absl::Status why, Effects* effects);
   void Remove(Entry* entry);
-  void Observe(Observation observation, Effects* effects);
   void ObserveRenewal(SessionId session, const LeaseMachine::Event& event,
                       absl::Duration latency, Effects* effects);
   void ObserveChange(MonotonicTime now, Entry* entry, const Change& change,

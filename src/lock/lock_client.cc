@@ -20,7 +20,7 @@
 #include "src/internal/crc32c.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/plain_mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/pump.h"
 #include "src/internal/random.h"
@@ -29,6 +29,7 @@
 #include "src/lock/lease_group.h"
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_client_impl.h"
+#include "src/lock/lock_queues.h"
 #include "src/lock/observation.h"
 #include "src/lock/shared_machine.h"
 #include "src/lock/shared_names.h"
@@ -57,6 +58,7 @@ absl::Status ForkedClientError() {
 
 using internal::LeaseGroup;
 using internal::LeaseTable;
+using internal::LockQueues;
 
 // --- Impl --------------------------------------------------------------------
 
@@ -117,7 +119,7 @@ void LockClient::Impl::Deliver(Lease::Session::Id session,
 // The jitter seed is deterministic so that simulations are reproducible.
 LockClient::Impl::Impl(Executor* executor, LockBackend* backend,
                        std::string owner, const LockClientOptions& options)
-    : Pump(executor, LeaseTable(options.lease, backend)),
+    : Pump(executor, LockQueues(options.lease, backend)),
       backend_(backend),
       observer_(options.observer),
       log_(options.event_log == nullptr
@@ -171,7 +173,7 @@ std::shared_ptr<Lease::Session> LockClient::Impl::Open(
   LeaseKey key{std::string(lock), internal::UniqueId(), owner_};
   std::shared_ptr<Lease::Session> session;
   {
-    const internal::MutexLock guard(&sessions_mu_);
+    const internal::PlainLock guard(&sessions_mu_);
     session = std::make_shared<Lease::Session>(
         self, executor(), ++last_session_, std::move(key), std::move(done));
     sessions_.emplace(session->id, session);
@@ -179,7 +181,8 @@ std::shared_ptr<Lease::Session> LockClient::Impl::Open(
   const uint64_t seed = internal::SplitMix64::Mix(jitter_seed_ ^ session->id ^
                                                   static_cast<uint64_t>(nanos));
   Enqueue(LeaseTable::Opened{session->id, seed, started,
-                             make_group(session->key, seed)});
+                             make_group(session->key, seed),
+                             session->key.lock});
   if (cancels_waits_)
     session->Cancel();  // CancelWaits may have come too early.
   return session;
@@ -214,14 +217,15 @@ void LockClient::Impl::PollProblemsSoon() {
   if (is_poll_due_ || is_poll_due_.exchange(true)) return;
   CallBackAfter(internal::kProblemPoll, [this] {
     is_poll_due_ = false;
-    const auto retries = Inspect(
-        [](const LeaseTable& table) { return table.StatusOfRetries(); });
+    const auto retries = Inspect([](const LockQueues& queues) {
+      return queues.table().StatusOfRetries();
+    });
     log_->Update(executor()->Now(), retries, backend_->SafetyWarnings());
     if (log_->HasPending()) PollProblemsSoon();
   });
 }
 
-void LockClient::Impl::Perform(LeaseTable::Effects& effects) {
+void LockClient::Impl::Perform(LockQueues::Effects& effects) {
   if (log_ != nullptr) Log(effects.observations);
   if (observer_ != nullptr) {
     for (const internal::Observation& seen : effects.observations) {
@@ -235,6 +239,13 @@ void LockClient::Impl::Perform(LeaseTable::Effects& effects) {
       CallBack(std::move(callback));
     }
   }
+  for (const LockQueues::Answer& answer : effects.answers) {
+    if (answer.error.ok()) {
+      Find(answer.caller)->PassCallerTo(Find(answer.contender).get());
+    } else {
+      CallBack(Find(answer.caller)->Refuse(answer.error));
+    }
+  }
   for (const LeaseTable::Change& change : effects.changes) {
     for (auto& callback : Find(change.session)->Apply(change)) {
       CallBack(std::move(callback));
@@ -246,7 +257,7 @@ void LockClient::Impl::Perform(LeaseTable::Effects& effects) {
   }
   for (const LeaseTable::SessionId id : effects.removed) {
     std::shared_ptr<Lease::Session> last;  // Destroyed unlocked.
-    const internal::MutexLock lock(&sessions_mu_);
+    const internal::PlainLock lock(&sessions_mu_);
     const auto found = sessions_.find(id);
     last = std::move(found->second);
     sessions_.erase(found);
@@ -274,10 +285,13 @@ void LockClient::Impl::Send(const LeaseTable::Request& request) {
       return backend_->ReadClock(
           key, deadline,
           Reply<LeaseGroup::ClockRead>(self, std::move(session), request));
-    case LeaseGroup::Method::kAcquire:
-      return backend_->Acquire(
-          key, ttl, deadline,
-          Reply<LeaseMachine::Acquired>(self, std::move(session), request));
+    case LeaseGroup::Method::kAcquire: {
+      Reply<LeaseMachine::Acquired> reply(self, std::move(session), request);
+      if (target.key != nullptr)
+        return backend_->Acquire(key, ttl, deadline, std::move(reply));
+      return backend_->AcquireWithIntent(key, ttl, request.intent, deadline,
+                                         std::move(reply));
+    }
     case LeaseGroup::Method::kRenew:
       return backend_->Renew(
           key, ttl, deadline,
@@ -298,7 +312,7 @@ void LockClient::Impl::Send(const LeaseTable::Request& request) {
 }
 
 std::shared_ptr<Lease::Session> LockClient::Impl::Find(Lease::Session::Id id) {
-  const internal::MutexLock lock(&sessions_mu_);
+  const internal::PlainLock lock(&sessions_mu_);
   const auto found = sessions_.find(id);
   TRIVET_INVARIANT(found != sessions_.end(),
                    "a session is removed only when finished");
@@ -307,7 +321,7 @@ std::shared_ptr<Lease::Session> LockClient::Impl::Find(Lease::Session::Id id) {
 
 std::vector<std::shared_ptr<Lease::Session>> LockClient::Impl::AllSessions() {
   std::vector<std::shared_ptr<Lease::Session>> all;
-  const internal::MutexLock lock(&sessions_mu_);
+  const internal::PlainLock lock(&sessions_mu_);
   all.reserve(sessions_.size());
   for (const auto& [id, session] : sessions_) all.push_back(session);
   return all;
@@ -322,8 +336,8 @@ void LockClient::Impl::Shutdown(LockBackend* backend,
   if (log_ != nullptr) log_->Flush();
   if (observer_ != nullptr) {
     const auto last =
-        Inspect([now = executor()->Now()](const LeaseTable& table) {
-          return table.FinalObservations(now);
+        Inspect([now = executor()->Now()](const LockQueues& queues) {
+          return queues.FinalObservations(now);
         });
     for (const internal::Observation& seen : last) {
       seen.ReportTo(observer_, Find(seen.session)->key.lock);
@@ -338,8 +352,9 @@ void LockClient::Impl::Shutdown(LockBackend* backend,
     session->Orphan();
     release({session, &session->key});
   }
-  for (const auto& key :
-       Inspect([](const LeaseTable& table) { return table.GroupKeys(); })) {
+  for (const auto& key : Inspect([](const LockQueues& queues) {
+         return queues.table().GroupKeys();
+       })) {
     release(key);
   }
 }
@@ -407,7 +422,7 @@ LockClient::~LockClient() {
 LockCounters LockClient::Counters() const {
   if (impl_->IsForked()) return {};
   return impl_->Inspect(
-      [](const LeaseTable& table) { return table.counters(); });
+      [](const LockQueues& queues) { return queues.table().counters(); });
 }
 
 void LockClient::Waiting::Cancel() {

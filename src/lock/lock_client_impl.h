@@ -2,7 +2,7 @@
 //
 // The implementation of LockClient and Lease.
 //
-//   LockClient --> Impl: a Pump over a LeaseTable; calls the backend
+//   LockClient --> Impl: a Pump over LockQueues; calls the backend
 //                    | sessions by id          ^ Opened, SessionEvent
 //                    v changes                 |
 //   Lease ------> Session: one acquisition's state and callbacks
@@ -26,13 +26,14 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/plain_mutex.h"
 #include "src/internal/pump.h"
 #include "src/lock/client_log.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/lease_table.h"
+#include "src/lock/lock_queues.h"
 #include "src/lock/observation.h"
 #include "src/lock/once_machine.h"
 #include "src/lock/shared_names.h"
@@ -77,6 +78,11 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   absl::Status WaitStatus() const;
 
   // --- For the client --------------------------------------------------------
+  // These end the caller's wait; see LockQueues::Answer. The session itself may
+  // go on as a contender. The first returns the callback to run.
+  Callback Refuse(const absl::Status& error);
+  void PassCallerTo(Session* contender);
+
   // Applies `change` and returns the callbacks to run.
   std::vector<Callback> Apply(const internal::LeaseTable::Change& change);
   std::vector<Callback> OnMarkedDone(const absl::Status& status);
@@ -88,6 +94,7 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   const LeaseKey key;
 
  private:
+  LockClient::LockDone TakeCaller();
   void Deliver(LockClient::LockDone done);
   absl::Status WithLockName(const absl::Status& status) const;
   absl::Status ClosedError() const;
@@ -98,7 +105,7 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   const std::weak_ptr<LockClient::Impl> client_;
   const Executor* const executor_;
 
-  mutable absl::Mutex mu_;
+  mutable internal::PlainMutex mu_;
   MonotonicTime valid_until_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
   FencingToken token_ ABSL_GUARDED_BY(mu_);
@@ -114,7 +121,7 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
 };
 
 // Thread safety: thread-safe.
-class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
+class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
  public:
   Impl(Executor* executor, LockBackend* backend, std::string owner,
        const LockClientOptions& options);
@@ -164,7 +171,7 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   template <typename MachineEvent>
   void Deliver(Lease::Session::Id session, internal::LeaseGroup::PartId part,
                MachineEvent event, MonotonicTime sent_at = {});
-  void Perform(internal::LeaseTable::Effects& effects) override;
+  void Perform(internal::LockQueues::Effects& effects) override;
   void Log(const std::vector<internal::Observation>& observations);
   void PollProblemsSoon();
   void Send(const internal::LeaseTable::Request& request);
@@ -182,7 +189,7 @@ class LockClient::Impl final : public internal::Pump<internal::LeaseTable> {
   std::atomic<bool> cancels_waits_{false};
   std::atomic<bool> has_shut_down_{false};
 
-  absl::Mutex sessions_mu_;
+  internal::PlainMutex sessions_mu_;
   Lease::Session::Id last_session_ ABSL_GUARDED_BY(sessions_mu_) = 0;
   std::map<Lease::Session::Id, std::shared_ptr<Lease::Session>> sessions_
       ABSL_GUARDED_BY(sessions_mu_);

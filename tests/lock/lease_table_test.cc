@@ -39,7 +39,7 @@ class Twin {
   void Answer() {
     if (asks_.empty()) return;
     const auto at = asks_.begin() + static_cast<int64_t>(Below(asks_.size()));
-    const auto [session, request, sent_at, target] = *at;
+    const auto [session, request, sent_at, target, intent] = *at;
     asks_.erase(at);
     if (request.method == internal::LeaseGroup::Method::kAwaitRelease) {
       return Tell(session, LeaseMachine::MaybeFreed{});

@@ -113,7 +113,8 @@ TEST_F(LockClientTest, WaitersAreServedInLine) {
 
 TEST_F(LockClientTest, TheDeadlineSaysThatSomeoneElseKeptIt) {
   const auto client = MakeClient();
-  const Lease first = Take(*client);
+  const auto other = MakeClient();
+  const Lease first = Take(*other);
   const Locked second = Start(*client, "jobs", absl::Seconds(30));
   executor_.AdvanceBy(absl::Seconds(30));
   ASSERT_TRUE(second->has_value());
@@ -200,7 +201,8 @@ TEST_F(LockClientTest, TryLockIsOneAttempt) {
   ASSERT_TRUE(first->has_value() && (*first)->ok());
   ASSERT_TRUE((*first)->value().has_value());
   EXPECT_TRUE((*first)->value()->CheckHeld().ok());
-  const Tried second = StartTry(*client, "jobs");
+  const auto other = MakeClient();
+  const Tried second = StartTry(*other, "jobs");
   executor_.RunUntilIdle();
   ASSERT_TRUE(second->has_value() && (*second)->ok());
   EXPECT_FALSE((*second)->value().has_value());

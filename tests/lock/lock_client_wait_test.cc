@@ -39,7 +39,6 @@ TEST_F(LockClientWaitTest, AShortWaitFinishesItsFirstAttempt) {
   const Locked second = Start(*client, "job", absl::Milliseconds(1));
   executor_.AdvanceBy(absl::Seconds(1));
   flaky_.DeliverHeld();
-  flaky_.DeliverHeld();
   executor_.RunUntilIdle();
   EXPECT_EQ(StatusOf(first), absl::OkStatus());
   EXPECT_TRUE(absl::IsDeadlineExceeded(StatusOf(second)));
@@ -48,7 +47,8 @@ TEST_F(LockClientWaitTest, AShortWaitFinishesItsFirstAttempt) {
 
 TEST_F(LockClientWaitTest, L5_ALateRefusalLeavesNoPlaceInTheQueue) {
   const auto client = MakeClient();
-  Lease lease = Take(*client, "job");
+  const auto other = MakeClient();
+  Lease lease = Take(*other, "job");
   HoldAcquires();
   client->LockAsync("job", absl::Minutes(1), [](const auto&) {}).Cancel();
   executor_.RunUntilIdle();
@@ -76,7 +76,8 @@ TEST_F(LockClientWaitTest, CancelWaitsEndsWaitsForGoodAndKeepsLeases) {
 
 TEST_F(LockClientWaitTest, AWaitTellsWhyItGoesOn) {
   auto client = MakeClient();
-  Lease lease = Take(*client, "job");
+  const auto other = MakeClient();
+  Lease lease = Take(*other, "job");
   HoldAcquires();
   absl::StatusOr<Lease> next;
   const LockClient::Waiting waiting =

@@ -35,9 +35,16 @@ class LockProcess::Listener : public LockBackend {
   // Whose grant of `lock` the client has heard of last.
   const std::string& Granted(const std::string& lock) { return granted_[lock]; }
 
+  // From when the lease was first asked for. A later caller may inherit it
+  // (Q5).
+  const LockWorld::Known& KnownAt(const std::string& lease_id) const {
+    return known_.at(lease_id);
+  }
+
   LockBackendTraits Traits() const override { return backend_->Traits(); }
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override {
+    known_.try_emplace(key.lease_id, process_->world_->KnownOf(key.lock));
     backend_->Acquire(key, ttl, deadline, Hear(key, false, std::move(done)));
   }
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
@@ -76,6 +83,7 @@ class LockProcess::Listener : public LockBackend {
 
   LockProcess* const process_;
   uint64_t asked_ = 0;
+  std::map<std::string, LockWorld::Known> known_;
   std::map<std::string, std::string> granted_;  // By lock.
   std::map<std::string, uint64_t> granted_at_;  // By lease id: by which ask.
   const std::unique_ptr<LockBackend> backend_;
@@ -114,7 +122,6 @@ LockProcess::~LockProcess() {
 
 void LockProcess::Contend(Worker* worker) {
   const uint64_t round = ++worker->round;
-  worker->known = world_->KnownOf(worker->lock);
   worker->cancelled = false;
   if (world_->Draw("how", 4) == 0) {
     worker->give_up_at = MonotonicTime::InfinitePast();
@@ -161,6 +168,7 @@ void LockProcess::GotAnswer(Worker* worker,
   const auto lease = std::make_shared<Lease>(**std::move(answer));
   worker->lease = lease;
   worker->lease_id = backend_->Granted(worker->lock);
+  worker->known = backend_->KnownAt(worker->lease_id);
   worker->fate = std::make_shared<Fate>();
   world_->Granted(std::string(host_->name()), worker->lock,
                   lease->fencing_token(), worker->known);
@@ -224,10 +232,11 @@ void LockProcess::AwaitLoss(const std::string& holder,
 }
 
 // The answer is due when the wait ends, but not before the first attempt has:
-// one request, and perhaps one more that asks whether its answer stands.
+// one request, and perhaps one more that asks whether its answer stands. That
+// attempt may first wait for one earlier request of its client (Q3).
 void LockProcess::AwaitAnswer(Worker* worker) {
   const MonotonicTime attempt_ends =
-      executor_->Now() + 2 * world_->plan().lease.request_timeout;
+      executor_->Now() + 3 * world_->plan().lease.request_timeout;
   AfterTimersDueAt(std::max(worker->give_up_at, attempt_ends),
                    [this, worker, round = worker->round] {
                      if (worker->round != round) return;

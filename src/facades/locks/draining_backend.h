@@ -68,19 +68,14 @@ class DrainingBackend final : public LockBackend {
   }
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override {
-    ++requests_;
-    backend_->Acquire(
-        key, ttl, deadline,
-        [this, &key, deadline, done = std::move(done)](
-            absl::StatusOr<std::optional<LeaseGrant>> reply) mutable {
-          if (reply.ok() && is_closed_) {
-            const auto own = std::make_shared<const LeaseKey>(key);
-            Release(*own, deadline + absl::Seconds(1),
-                    [own](const absl::StatusOr<bool>&) {});
-          }
-          std::move(done)(std::move(reply));
-          CountAnswer();
-        });
+    backend_->Acquire(key, ttl, deadline,
+                      Counted(key, deadline, std::move(done)));
+  }
+  void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
+                         AcquireIntent intent, MonotonicTime deadline,
+                         Done<std::optional<LeaseGrant>> done) override {
+    backend_->AcquireWithIntent(key, ttl, intent, deadline,
+                                Counted(key, deadline, std::move(done)));
   }
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
              Done<std::optional<LeaseGrant>> done) override {
@@ -114,6 +109,22 @@ class DrainingBackend final : public LockBackend {
   }
 
  private:
+  Done<std::optional<LeaseGrant>> Counted(
+      const LeaseKey& key, MonotonicTime deadline,
+      Done<std::optional<LeaseGrant>> done) {
+    ++requests_;
+    return [this, &key, deadline, done = std::move(done)](
+               absl::StatusOr<std::optional<LeaseGrant>> reply) mutable {
+      if (reply.ok() && is_closed_) {
+        const auto own = std::make_shared<const LeaseKey>(key);
+        Release(*own, deadline + absl::Seconds(1),
+                [own](const absl::StatusOr<bool>&) {});
+      }
+      std::move(done)(std::move(reply));
+      CountAnswer();
+    };
+  }
+
   void CountAnswer() {
     const MutexLock lock(&mu_);
     ++answers_;

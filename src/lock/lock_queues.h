@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// LockQueues: a client's whole machine. It queues the callers of each exclusive
+// lock in front of the LeaseTable, so that the store sees one of them.
+//
+//   callers --> Line, one for each name --> contender --> holder --> release
+//               first come, first served    acquisitions in the LeaseTable
+//
+// The contender is an acquisition without a deadline. It has the session and
+// the key of the caller that was first when it began, and may outlast that
+// caller. Shared locks and jobs go straight to the table.
+//
+//   Q1  A grant goes to the first caller that still waits, and to no other. A
+//       grant that has no caller is released.
+//   Q2  While callers wait and the client does not hold the lock, there is one
+//       contender. A new one follows each release or loss, so tokens are fresh.
+//   Q3  A try is refused only by this client's valid lease, or by an attempt
+//       that began after the try, and after the client's earlier releases had
+//       ended. If none can begin for request_timeout, it gets kUnavailable.
+//   Q4  An error of the store reaches every caller, and never reads as "held".
+//   Q5  After its last waiter has timed out, the contender keeps its place in
+//   the
+//       store for a second.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_LOCK_LOCK_QUEUES_H_
+#define TRIVET_SRC_LOCK_LOCK_QUEUES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/status/status.h"
+#include "src/lock/lease_table.h"
+#include "src/lock/observation.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lease_machine.h"
+#include "trivet/lock/lease_options.h"
+#include "trivet/lock/lock_backend.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class LockQueues {
+ public:
+  using SessionId = LeaseTable::SessionId;
+  using Event = LeaseTable::Event;
+  using Ticked = LeaseTable::Ticked;
+
+  // Ends a caller's wait with `error`. Without one, the caller gets the lease
+  // of the session `contender`, which is not its own.
+  struct Answer {
+    SessionId caller;
+    absl::Status error;
+    SessionId contender = 0;
+  };
+  struct Effects : LeaseTable::Effects {
+    std::vector<Answer> answers;  // Perform them before the changes.
+
+    void Clear();
+  };
+
+  LockQueues(const LeaseOptions& options, const LockBackend* backend)
+      : options_(options),
+        traits_(backend->Traits()),
+        table_(options, backend) {}
+
+  void Step(MonotonicTime now, Event&& event, Effects* effects);
+  MonotonicTime NextWakeup() const;
+
+  // As in LeaseTable.
+  absl::Status WaitStatus(SessionId session) const;
+  std::vector<Observation> FinalObservations(MonotonicTime now) const;
+
+  const LeaseTable& table() const { return table_; }
+
+ private:
+  static constexpr SessionId kNone = 0;
+  static constexpr MonotonicTime kNever = MonotonicTime::InfiniteFuture();
+
+  struct Line;
+  struct Caller {
+    SessionId id;
+    Line* line;
+    uint64_t jitter_seed;
+    bool is_try;
+    MonotonicTime since;
+    MonotonicTime give_up_at;
+    // The first attempt whose refusal answers it. 0 once it has an answer.
+    uint64_t first_attempt = 0;
+    MonotonicTime timer = kNever;
+  };
+  struct Contender {
+    SessionId id = kNone;
+    MonotonicTime since;
+    bool is_attempting = false;
+    bool may_meet_release = false;  // Its latest attempt began during one.
+    bool has_queued = false;        // It has asked as a waiter.
+    bool awaits_hint = false;
+  };
+  struct Line {
+    std::string lock;
+    uint64_t serial = 0;  // Orders timers.
+    std::list<Caller> callers;
+    size_t waiters = 0;  // The callers that are no tries.
+    // The callers that may not give up yet. Some may have left.
+    std::vector<SessionId> unanswered;
+    Contender contender;
+    uint64_t attempts = 0;
+    SessionId holder = kNone;
+    bool is_unclaimed = false;  // The holder's grant has found no caller.
+    size_t releases = 0;        // Under way.
+    absl::Status status;        // What a caller gets that gives up now.
+
+    MonotonicTime last_arrival;
+    MonotonicTime attempt_ended;
+    MonotonicTime turn_began = kNever;  // Of grants in a row.
+    MonotonicTime linger_until = MonotonicTime::InfinitePast();
+    MonotonicTime yield_until = MonotonicTime::InfinitePast();
+    MonotonicTime timer = kNever;
+    bool is_dirty = false;
+  };
+  using Timer = std::pair<MonotonicTime, uint64_t>;
+
+  void RunTimers();
+  void Arrive(const LeaseTable::Opened& opened);
+  // Returns whether to pass the event on to the table.
+  bool OnSessionEvent(const LeaseTable::SessionEvent& routed);
+
+  // Reacts to the table's new effects, until no line has anything to do.
+  void Settle();
+  void OnChange(const LeaseTable::Change& change, Line* line);
+  void OnAttemptBegun(Line* line);
+  void OnAttemptFailed(Line* line);
+  void OnGrant(const LeaseTable::Change& change, Line* line);
+  void OnLeaseEnded(Line* line);
+  // Returns false to drop the request.
+  bool OnRequest(LeaseTable::Request* request, Line* line) const;
+
+  // Steps the table at most once. May destroy `line`.
+  void Advance(Line* line);
+  void StartContender(Line* line);
+  MonotonicTime NextAttempt(const Line& line) const;
+
+  // Lets the callers give up that `attempt` has answered, and limits the
+  // further wait of the others.
+  void AnswerCallers(uint64_t attempt, Line* line);
+  void GiveUpAt(MonotonicTime when, Caller* caller);
+  void Refuse(Caller* caller, absl::Status why);
+  void Remove(Caller* caller);
+
+  void Send(SessionId session, LeaseMachine::Event event);
+  void MarkDirty(Line* line);
+  void WakeAt(MonotonicTime when, Line* line);
+  Caller* FindCaller(SessionId session) const;
+  Line* LineOf(SessionId acquisition) const;
+
+  LeaseOptions options_;
+  LockBackendTraits traits_;
+  LeaseTable table_;
+  absl::flat_hash_map<std::string_view, std::unique_ptr<Line>> lines_;
+  absl::flat_hash_map<SessionId, std::list<Caller>::iterator> callers_;
+  // Contenders, holders, and the releases that a line counts.
+  absl::flat_hash_map<SessionId, Line*> acquisitions_;
+  std::map<Timer, Caller*> caller_timers_;
+  std::map<Timer, Line*> line_timers_;
+  std::vector<Line*> dirty_;
+  absl::Status held_here_ = absl::DeadlineExceededError(
+      "another call in this process holds the lock");
+
+  // Of the current step.
+  MonotonicTime now_;
+  Effects* effects_ = nullptr;
+  size_t next_change_ = 0;
+  size_t next_request_ = 0;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_LOCK_LOCK_QUEUES_H_
