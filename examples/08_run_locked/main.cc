@@ -18,11 +18,12 @@
 
 absl::Status WriteReport(const trivet::HeldLock& held) {
   std::ofstream report("report.txt", std::ios::app);
-  for (int page = 1; page <= 3 && !held.StopRequested(); ++page) {
+  for (int page = 1; page <= 3; ++page) {
+    if (held.StopRequested()) return absl::AbortedError("stopped");
     report << "page " << page << ", token " << held.fencing_token().value
            << "\n";
   }
-  return report.flush() ? absl::OkStatus()
+  return report.flush() ? held.Finished()
                         : absl::UnknownError("cannot write report.txt");
 }
 

@@ -19,9 +19,9 @@
 #include "trivet/locks.h"
 
 auto Say(const char* what) {
-  return [what](const trivet::HeldLock&) {  // slot() would name the GPU.
-    std::cout << what << "\n";
-    return absl::OkStatus();
+  return [what](const trivet::HeldLock& held) {
+    std::cout << what << "\n";  // held.slot() would name the GPU.
+    return held.Finished();
   };
 }
 

@@ -9,11 +9,41 @@
 
 // IWYU pragma: begin_exports
 #include "trivet/adapters/backends/locks.h"
+#include "trivet/adapters/backends/open_lock_backend.h"
+#include "trivet/adapters/backends/stop_token.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/completion.h"
+#include "trivet/host/connection_log.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/process_log.h"
 #include "trivet/lock/fencing_token.h"
+#include "trivet/lock/leader_election.h"
+#include "trivet/lock/lease_options.h"
+#include "trivet/lock/lease_set.h"
+#include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/lock/lock_observer.h"
 #include "trivet/lock/once_options.h"
+
+// The fences of the stores that are installed.
+#if __has_include("trivet/adapters/etcd/etcd_fence.h")
+#include "trivet/adapters/etcd/etcd_fence.h"
+#endif
+#if __has_include("trivet/adapters/mysql/mysql_fence.h")
+#include "trivet/adapters/mysql/mysql_fence.h"
+#endif
+#if __has_include("trivet/adapters/postgres/postgres_fence.h")
+#include "trivet/adapters/postgres/postgres_fence.h"
+#endif
+#if __has_include("trivet/adapters/redis/redis_fence.h")
+#include "trivet/adapters/redis/redis_fence.h"
+#endif
+#if __has_include("trivet/adapters/sqlite/sqlite_fence.h")
+#include "trivet/adapters/sqlite/sqlite_fence.h"
+#endif
+#if __has_include("trivet/adapters/zookeeper/zookeeper_fence.h")
+#include "trivet/adapters/zookeeper/zookeeper_fence.h"
+#endif
 // IWYU pragma: end_exports
 
 #endif  // TRIVET_LOCKS_H_

@@ -22,6 +22,7 @@ trivet_library(
           observation.cc
           once_machine.cc
           once_mark.cc
+          running_work.cc
           shared_machine.cc
           shared_names.cc
   PUBLIC_DEPS trivet::host absl::any_invocable

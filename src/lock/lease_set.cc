@@ -20,6 +20,7 @@
 #include "src/internal/mutex_lock.h"
 #include "src/internal/wait.h"
 #include "src/lock/lock_client_impl.h"  // IWYU pragma: keep
+#include "src/lock/running_work.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_client.h"
@@ -114,6 +115,11 @@ LockAllWaiting LockAllCall::Start(LockClient* client,
 absl::StatusOr<LeaseSet> LockAllCall::Run(LockClient* client,
                                           std::vector<std::string> locks,
                                           absl::Duration timeout) {
+  for (const std::string& lock : locks) {
+    absl::Status may_wait = internal::RunningWork::CheckMayWait(
+        client, lock, timeout, internal::RunningWork::Mode::kExclusive);
+    if (!may_wait.ok()) return may_wait;
+  }
   return internal::BlockOn<absl::StatusOr<LeaseSet>>(
       client->impl_->executor(), [&](LockAllDone done) {
         Start(client, std::move(locks), timeout, std::move(done));

@@ -31,6 +31,7 @@
 #include "src/lock/lock_client_impl.h"
 #include "src/lock/lock_queues.h"
 #include "src/lock/observation.h"
+#include "src/lock/running_work.h"
 #include "src/lock/shared_machine.h"
 #include "src/lock/shared_names.h"
 #include "trivet/host/ending.h"
@@ -455,6 +456,9 @@ LockClient::Waiting LockClient::LockAsync(std::string_view lock,
 
 absl::StatusOr<Lease> LockClient::Lock(std::string_view lock,
                                        absl::Duration timeout) {
+  absl::Status may_wait = internal::RunningWork::CheckMayWait(
+      this, lock, timeout, internal::RunningWork::Mode::kExclusive);
+  if (!may_wait.ok()) return may_wait;
   return internal::BlockOn<absl::StatusOr<Lease>>(
       impl_->executor(),
       [&](LockDone done) { LockAsync(lock, timeout, std::move(done)); });

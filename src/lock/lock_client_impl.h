@@ -36,6 +36,7 @@
 #include "src/lock/lock_queues.h"
 #include "src/lock/observation.h"
 #include "src/lock/once_machine.h"
+#include "src/lock/running_work.h"
 #include "src/lock/shared_names.h"
 #include "trivet/config.h"
 #include "trivet/host/ending.h"
@@ -151,6 +152,7 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   bool has_shut_down() const { return has_shut_down_; }
   void ShutDownEarly(bool is_backend_usable);
   std::shared_ptr<internal::Ending::Listener> on_ending;
+  internal::RunningWork::Registry running;
 
   absl::Status CheckName(std::string_view lock) const;
   LockBackend* backend() const { return backend_; }

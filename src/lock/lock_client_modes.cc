@@ -24,6 +24,7 @@
 #include "src/lock/lock_client_impl.h"
 #include "src/lock/once_machine.h"
 #include "src/lock/once_mark.h"
+#include "src/lock/running_work.h"
 #include "src/lock/shared_machine.h"
 #include "src/lock/shared_names.h"
 #include "trivet/lock/fencing_token.h"
@@ -136,6 +137,9 @@ LockClient::Waiting LockClient::LockSharedAsync(std::string_view lock,
 absl::StatusOr<Lease> LockClient::LockShared(std::string_view lock,
                                              absl::Duration timeout,
                                              int limit) {
+  absl::Status may_wait = internal::RunningWork::CheckMayWait(
+      this, lock, timeout, internal::RunningWork::Mode::kShared);
+  if (!may_wait.ok()) return may_wait;
   return internal::BlockOn<absl::StatusOr<Lease>>(
       impl_->executor(), [&](LockDone done) {
         LockSharedAsync(lock, timeout, std::move(done), limit);
@@ -155,6 +159,9 @@ LockClient::Waiting LockClient::LockOncePerAsync(std::string_view lock,
 absl::StatusOr<std::optional<Lease>> LockClient::LockOncePer(
     std::string_view lock, absl::Duration period, absl::Duration timeout,
     const OnceOptions& options) {
+  absl::Status may_wait = internal::RunningWork::CheckMayWait(
+      this, lock, timeout, internal::RunningWork::Mode::kRecordedJob);
+  if (!may_wait.ok()) return may_wait;
   return internal::BlockOn<absl::StatusOr<std::optional<Lease>>>(
       impl_->executor(), [&](TryLockDone done) {
         LockOncePerAsync(lock, period, timeout, std::move(done), options);
@@ -172,6 +179,9 @@ LockClient::Waiting LockClient::LockAtMostEveryAsync(
 absl::StatusOr<std::optional<Lease>> LockClient::LockAtMostEvery(
     std::string_view lock, absl::Duration interval, absl::Duration timeout,
     const OnceOptions& options) {
+  absl::Status may_wait = internal::RunningWork::CheckMayWait(
+      this, lock, timeout, internal::RunningWork::Mode::kRecordedJob);
+  if (!may_wait.ok()) return may_wait;
   return internal::BlockOn<absl::StatusOr<std::optional<Lease>>>(
       impl_->executor(), [&](TryLockDone done) {
         LockAtMostEveryAsync(lock, interval, timeout, std::move(done), options);

@@ -24,15 +24,7 @@
 #include "gtest/gtest.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/backends/locks.h"
-#include "trivet/adapters/sqlite/sqlite_fence.h"
-#include "trivet/host/completion.h"
-#include "trivet/host/connection_log.h"
-#include "trivet/lock/fencing_token.h"
-#include "trivet/lock/leader_election.h"
-#include "trivet/lock/lease_set.h"
-#include "trivet/lock/lock_backend.h"
-#include "trivet/lock/lock_client.h"
+#include "trivet/locks.h"
 
 namespace trivet {
 namespace {
@@ -64,7 +56,7 @@ absl::Status RunJob(const std::string& url, sqlite3* db) {
   Locks& locks = **opened;
 
   const auto work = [db](const HeldLock& held) {
-    return WriteReport(db, held.fencing_token());
+    return held.Finished(WriteReport(db, held.fencing_token()));
   };
   return locks.RunLocked("report", absl::Seconds(30), work);
   // [/take]
@@ -127,7 +119,7 @@ TEST_F(LockGuideTest, JobWritesAndReleases) {
 
 TEST_F(LockGuideTest, AJobRunsOnce) {
   const auto work = [this](const HeldLock& held) {
-    return WriteReport(db, held.fencing_token());
+    return held.Finished(WriteReport(db, held.fencing_token()));
   };
   // [once]
   const absl::StatusOr<bool> ran_here =
@@ -163,7 +155,8 @@ TEST_F(LockGuideTest, APermitFencesOnlyItsSlot) {
   const Lease earlier = locks.LockShared("gpu#shared", kTimeout, 4).value();
   // [permit]
   const auto train = [&](const HeldLock& held) {
-    return use_gpu(held.slot(), held.fencing_token());  // 0 to 3.
+    // The slot is 0 to 3.
+    return held.Finished(use_gpu(held.slot(), held.fencing_token()));
   };
   const absl::Status status =
       locks.RunShared("gpu#shared", absl::Minutes(5), train, /*limit=*/4);
@@ -174,10 +167,10 @@ TEST_F(LockGuideTest, APermitFencesOnlyItsSlot) {
 
 TEST_F(LockGuideTest, AWriterFencesEarlierReadersAndReadersDoNot) {
   const auto read = [this](const HeldLock& held) {
-    return ReadReport(db, held.fencing_token());
+    return held.Finished(ReadReport(db, held.fencing_token()));
   };
   const auto write = [this](const HeldLock& held) {
-    return WriteReport(db, held.fencing_token());
+    return held.Finished(WriteReport(db, held.fencing_token()));
   };
   const FencingToken paused =
       locks.LockShared("report#shared", kTimeout).value().fencing_token();

@@ -58,6 +58,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+namespace internal {
+class RunningWork;
+}  // namespace internal
+
 // The largest limit of a shared lock.
 inline constexpr int kSharedHoldersMax = 64;
 
@@ -210,6 +214,11 @@ class TRIVET_EXPORT LockClient {
   // A permanent backend error, such as kPermissionDenied or kDataLoss, ends the
   // wait at once and keeps its code. If the name ends in "#shared", the call
   // also waits for the holders from LockShared, and admits no new ones.
+  //
+  // This client's callers get any other lock in the order of their calls, and
+  // share one place in the store's queue. That place outlasts the last time-out
+  // by a second. Inside the work of Locks::RunLocked for the same lock, the
+  // blocking form fails at once with kFailedPrecondition.
   Waiting LockAsync(std::string_view lock, absl::Duration timeout,
                     LockDone done);
   absl::StatusOr<Lease> Lock(std::string_view lock, absl::Duration timeout);
@@ -324,6 +333,7 @@ class TRIVET_EXPORT LockClient {
   friend class Lease;  // Lease::Session uses Impl.
   friend class LeaderElection;
   friend class LockAllCall;
+  friend class internal::RunningWork;
   class Impl;
   explicit LockClient(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

@@ -28,6 +28,7 @@
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "src/lock/lease_timing.h"
+#include "src/lock/running_work.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
@@ -38,6 +39,21 @@
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
+namespace {
+
+using internal::RunningWork;
+
+absl::Status StoppedError(const Lease& lease, internal::StopState& stop) {
+  const absl::Status renewal = lease.renewal_status();
+  return absl::AbortedError(absl::StrCat(
+      "lock ", internal::Quoted(lease.lock_name()),
+      ": the work was asked to stop, because ",
+      stop.ran_out() ? "the lease was not renewed in time"
+                     : "its Locks or LockedWorker is shutting down",
+      renewal.ok() ? "" : ": ", renewal.message()));
+}
+
+}  // namespace
 
 bool HeldLock::StopRequested() const { return stop_.Poll(); }
 
@@ -47,6 +63,11 @@ bool HeldLock::SleepFor(absl::Duration duration) const {
 
 void HeldLock::OnStop(absl::AnyInvocable<void() &&> callback) const {
   stop_.OnStop(std::move(callback));
+}
+
+absl::Status HeldLock::Finished(absl::Status result) const {
+  if (CheckHeld().ok()) has_finished_ = true;
+  return result;
 }
 
 struct Locks::Impl : internal::ForkGuard {
@@ -162,6 +183,8 @@ absl::StatusOr<Lease> Locks::LockShared(std::string_view lock,
 
 absl::Status Locks::RunLocked(std::string_view lock, absl::Duration timeout,
                               Work work) {
+  if (auto nested = RunNested(lock, /*is_shared=*/false, work))
+    return *std::move(nested);
   return impl_->Run([&] {
     absl::StatusOr<Lease> lease = Lock(lock, timeout);
     if (!lease.ok()) return lease.status();
@@ -172,6 +195,8 @@ absl::Status Locks::RunLocked(std::string_view lock, absl::Duration timeout,
 
 absl::Status Locks::RunShared(std::string_view lock, absl::Duration timeout,
                               Work work, int limit) {
+  if (auto nested = RunNested(lock, /*is_shared=*/true, work))
+    return *std::move(nested);
   return impl_->Run([&] {
     absl::StatusOr<Lease> lease = LockShared(lock, timeout, limit);
     if (!lease.ok()) return lease.status();
@@ -215,6 +240,46 @@ absl::StatusOr<bool> Locks::RunJob(std::string_view lock,
   return true;
 }
 
+std::optional<absl::Status> Locks::RunNested(std::string_view lock,
+                                             bool is_shared, Work work) {
+  const RunningWork* const outer =
+      impl_->options.reentrant ? RunningWork::Find(client(), lock) : nullptr;
+  if (outer == nullptr ||
+      (!is_shared && outer->mode() == RunningWork::Mode::kShared))
+    return std::nullopt;
+  // Its own state, so that its callbacks end when it returns.
+  const auto stop = std::make_shared<internal::StopState>(executor());
+  stop->AttachInside(&outer->stop());
+  const absl::Cleanup detach = [&] { stop->Detach(); };
+  return RunWork(outer->lease(), *stop, work, std::nullopt);
+}
+
+absl::Status Locks::RunWork(const Lease& lease, internal::StopState& stop,
+                            Work work, std::optional<bool> until_success) {
+  // This thread may have been paused since the grant.
+  if (const absl::Status held = lease.CheckHeld(); !held.ok()) {
+    return absl::AbortedError(
+        absl::StrCat("the work was not started: ", held.message()));
+  }
+  using Mode = RunningWork::Mode;
+  const Mode mode = lease.slot() >= 0        ? Mode::kShared
+                    : until_success == false ? Mode::kRecordedJob
+                                             : Mode::kExclusive;
+  const RunningWork running(client(), &lease, mode, &stop);
+  const HeldLock lock(lease, stop);
+  absl::Status result = work(lock);
+  if (!result.ok() || lock.has_finished_) return result;
+  if (const absl::Status held = lease.CheckHeld(); !held.ok()) {
+    return absl::AbortedError(
+        absl::StrCat("the work lost its lease: ", held.message()));
+  }
+  // Another thread passes RequestStop on, and may not have done so yet.
+  if (stop.requested() ||
+      (until_success == true && impl_->shutdown.requested()))
+    return StoppedError(lease, stop);
+  return result;
+}
+
 absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
                                  Work work, std::optional<bool> until_success) {
   const LeaseOptions& timing = impl_->options.client.lease;
@@ -224,39 +289,17 @@ absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
                                lease.ValidFor() / 2));
   const std::shared_ptr<internal::StopState> shared = stop.shared_from_this();
   impl_->shutdown.Add(shared);
-  const auto stopped = [&] {
-    const absl::Status renewal = lease.renewal_status();
-    return absl::AbortedError(absl::StrCat(
-        "lock ", internal::Quoted(lease.lock_name()),
-        ": the work was asked to stop, because ",
-        stop.ran_out() ? "the lease was not renewed in time"
-                       : "its Locks or LockedWorker is shutting down",
-        renewal.ok() ? "" : ": ", renewal.message()));
-  };
   const absl::Cleanup release = [&] {
     if (impl_->IsForked()) return;
     impl_->shutdown.Remove(shared);
     stop.Detach();
-    if (stop.ran_out()) lease.CountAsLost(stopped());
+    if (stop.ran_out()) lease.CountAsLost(StoppedError(lease, stop));
     // If the release fails, the lease expires. The work's result stands.
     internal::BlockUpTo<absl::Status>(timing.request_timeout, [&](auto done) {
       lease.ReleaseAsync(std::move(done));
     });
   };
-  // This thread may have been paused since the grant.
-  if (const absl::Status held = lease.CheckHeld(); !held.ok()) {
-    return absl::AbortedError(
-        absl::StrCat("the work was not started: ", held.message()));
-  }
-  absl::Status result = work(HeldLock(lease, stop));
-  if (const absl::Status held = lease.CheckHeld(); !held.ok()) {
-    result.Update(absl::AbortedError(
-        absl::StrCat("the work lost its lease: ", held.message())));
-  }
-  // Another thread passes RequestStop on, and may not have done so yet.
-  if (result.ok() && (stop.requested() ||
-                      (until_success == true && impl_->shutdown.requested())))
-    result = stopped();
+  absl::Status result = RunWork(lease, stop, work, until_success);
   if (!until_success.has_value() || impl_->IsForked()) return result;
   if (!result.ok()) {
     lease.MarkFailed(absl::StatusCodeToString(result.code())).IgnoreError();

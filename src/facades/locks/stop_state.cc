@@ -3,6 +3,7 @@
 #include "src/facades/locks/stop_state.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,16 @@ void StopState::Attach(Lease* lease, absl::Duration margin) {
   margin_ = margin;
 }
 
+void StopState::AttachInside(StopState* outer) {
+  const MutexLock outer_lock(&outer->mu_);
+  const MutexLock lock(&mu_);
+  outer->inner_ = weak_from_this();
+  lease_ = outer->lease_;
+  margin_ = outer->margin_;
+  requested_ = outer->requested_;
+  ran_out_ = outer->ran_out_;
+}
+
 void StopState::Detach() {
   if (fork_.IsForked()) return;
   gate_.Close();
@@ -38,11 +49,14 @@ void StopState::Detach() {
 void StopState::Request() {
   if (!gate_.Enter()) return;
   std::vector<Callback> callbacks;
+  std::shared_ptr<StopState> inner;
   {
     const MutexLock lock(&mu_);
     requested_ = true;
     callbacks.swap(callbacks_);
+    inner = inner_.lock();
   }
+  if (inner != nullptr) inner->Request();
   for (Callback& callback : callbacks) std::move(callback)();
   callbacks.clear();
   gate_.Leave();

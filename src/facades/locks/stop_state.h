@@ -39,6 +39,9 @@ class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
   void Attach(Lease* lease, absl::Duration margin);
   void Detach();
 
+  // In place of Attach, for work that is nested in that of `outer`.
+  void AttachInside(StopState* outer);
+
   // Requests a stop and runs the callbacks.
   void Request();
 
@@ -67,6 +70,7 @@ class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
   absl::Duration margin_ ABSL_GUARDED_BY(mu_);
   bool requested_ ABSL_GUARDED_BY(mu_) = false;
   bool ran_out_ ABSL_GUARDED_BY(mu_) = false;
+  std::weak_ptr<StopState> inner_ ABSL_GUARDED_BY(mu_);
   std::vector<Callback> callbacks_ ABSL_GUARDED_BY(mu_);
 };
 

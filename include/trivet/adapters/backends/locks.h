@@ -6,7 +6,7 @@
 //   if (!locks.ok()) return locks.status();
 //   return (*locks)->RunLocked(
 //       "invoices", absl::Seconds(30), [&](const HeldLock& held) {
-//         return WriteInvoice(invoice, held.fencing_token());
+//         return held.Finished(WriteInvoice(invoice, held.fencing_token()));
 //       });
 //
 // Open one for the process and share it. open_lock_backend.h lists the URLs. In
@@ -18,6 +18,7 @@
 #ifndef TRIVET_ADAPTERS_BACKENDS_LOCKS_H_
 #define TRIVET_ADAPTERS_BACKENDS_LOCKS_H_
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -75,6 +76,12 @@ class TRIVET_EXPORT HeldLock {
   // It never runs after RunLocked has returned.
   void OnStop(absl::AnyInvocable<void() &&> callback) const;
 
+  // Declares that the work has done all its steps, and returns `result`. If the
+  // lease is still held now, RunLocked and its relatives return the work's own
+  // status, even after a request to stop. Do not call it if the work left
+  // early.
+  absl::Status Finished(absl::Status result = absl::OkStatus()) const;
+
  private:
   friend class Locks;
   HeldLock(const Lease& lease, internal::StopState& stop)
@@ -82,6 +89,7 @@ class TRIVET_EXPORT HeldLock {
 
   const Lease& lease_;
   internal::StopState& stop_;
+  mutable std::atomic<bool> has_finished_{false};
 };
 
 // The holder's name, the timing of leases, and a log of connections.
@@ -97,6 +105,11 @@ struct LocksOptions {
   // Receives the store's reconnects, fail-overs and skipped servers. Only for a
   // URL: if you open the backend yourself, set `log` in its options.
   ConnectionLog log = nullptr;
+
+  // Lets work call RunLocked or RunShared for its own lock, on its own thread.
+  // The inner work then runs at once, with the same lease and token. Without
+  // this, a nested wait for an exclusive lock fails with kFailedPrecondition.
+  bool reentrant = false;
 };
 
 class TRIVET_EXPORT Locks {
@@ -141,8 +154,9 @@ class TRIVET_EXPORT Locks {
   // Waits up to `timeout` for `lock`, runs `work` on this thread, and releases
   // the lock, also if `work` throws. Returns the error of Lock or of `work`. If
   // `work` returns OK after it was asked to stop or after its lease ended,
-  // returns kAborted, because the work may be incomplete. It returns that too,
-  // without a call of `work`, if the lease ends before the work can start.
+  // returns kAborted, because the work may be incomplete; HeldLock::Finished
+  // prevents that. It also returns kAborted, without a call of `work`, if the
+  // lease ends before the work can start.
   absl::Status RunLocked(std::string_view lock, absl::Duration timeout,
                          Work work);
 
@@ -198,6 +212,12 @@ class TRIVET_EXPORT Locks {
   // `until_success` has a value for a job.
   absl::Status RunWithLease(Lease lease, internal::StopState& stop, Work work,
                             std::optional<bool> until_success = std::nullopt);
+  absl::Status RunWork(const Lease& lease, internal::StopState& stop, Work work,
+                       std::optional<bool> until_success);
+
+  // Returns nullopt unless the call re-enters its thread's lock.
+  std::optional<absl::Status> RunNested(std::string_view lock, bool is_shared,
+                                        Work work);
 
   std::shared_ptr<Impl> impl_;
 };

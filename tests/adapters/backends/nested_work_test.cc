@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include <memory>
+#include <thread>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "src/internal/mutex_lock.h"
+#include "tests/support/fork.h"
+#include "tests/support/real_time.h"
+#include "tests/support/switchable_backend.h"
+#include "trivet/locks.h"
+
+namespace trivet {
+namespace nested_work_test {
+namespace {
+
+using ::testing::HasSubstr;
+
+absl::Status NoWork(const HeldLock& /*held*/) { return absl::OkStatus(); }
+
+struct NestedWorkTest : ::testing::Test {
+  NestedWorkTest() { Open(/*reentrant=*/false); }
+
+  void Open(bool reentrant) {
+    auto backend = std::make_unique<SwitchableBackend>(executor.get());
+    store = backend.get();
+    LocksOptions options;
+    options.client.lease.ttl = absl::Hours(1);
+    options.client.lease.renew_after = absl::Milliseconds(20);
+    options.reentrant = reentrant;
+    locks = Locks::Open(std::move(backend), options).value();
+  }
+  absl::Status Run(Locks::Work work) const {
+    return locks->RunLocked("job", kPatience, work);
+  }
+
+  const std::unique_ptr<ThreadExecutor> executor =
+      ThreadExecutor::Create().value();
+  SwitchableBackend* store = nullptr;
+  std::unique_ptr<Locks> locks;
+};
+
+TEST_F(NestedWorkTest, EveryNestedWaitFailsAtOnce) {
+  const auto outer = [&](const HeldLock&) {
+    for (const absl::Status& status :
+         {Run(NoWork), locks->Lock("job", kPatience).status(),
+          LockAll(locks->client(), {"a", "job"}, kPatience).status(),
+          locks->RunOncePer("job", absl::Hours(1), kPatience, NoWork).status(),
+          locks->RunAtMostEvery("job", absl::Hours(1), kPatience, NoWork)
+              .status()}) {
+      EXPECT_THAT(status.ToString(),
+                  HasSubstr("FAILED_PRECONDITION: lock \"job\": this thread "
+                            "already runs under it"));
+    }
+    EXPECT_FALSE(locks->TryLock("job").value().has_value());
+    return locks->RunLocked("other", kPatience, NoWork);
+  };
+  EXPECT_EQ(Run(outer), absl::OkStatus());
+  EXPECT_EQ(Run(NoWork), absl::OkStatus());
+}
+
+TEST_F(NestedWorkTest, AReaderMayReadAgainButNeverWrite) {
+  for (const bool reentrant : {false, true}) {
+    Open(reentrant);
+    const auto read = [&](const HeldLock&) {
+      EXPECT_THAT(locks->RunLocked("a#shared", kPatience, NoWork).ToString(),
+                  HasSubstr("take it exclusively"));
+      return locks->RunShared("a#shared", kPatience, NoWork);
+    };
+    EXPECT_EQ(locks->RunShared("a#shared", kPatience, read), absl::OkStatus());
+  }
+}
+
+TEST_F(NestedWorkTest, OnlyItsOwnThreadReentersALock) {
+  Open(/*reentrant=*/true);
+  const auto work = [&](const HeldLock& outer) {
+    const auto nested = [&](const HeldLock& inner) {
+      EXPECT_EQ(inner.fencing_token(), outer.fencing_token());
+      return Run(NoWork);
+    };
+    EXPECT_EQ(Run(nested), absl::OkStatus());
+    std::thread([&] {
+      EXPECT_TRUE(absl::IsDeadlineExceeded(
+          locks->RunLocked("job", absl::Milliseconds(1), NoWork)));
+    }).join();
+    return outer.CheckHeld();
+  };
+  EXPECT_EQ(Run(work), absl::OkStatus());
+  EXPECT_EQ(locks->client()->Counters().grants, 1U);
+}
+
+TEST_F(NestedWorkTest, InnerWorkHasItsOwnCallbacksAndResult) {
+  Open(/*reentrant=*/true);
+  const auto returned = [](const HeldLock& inner) {
+    inner.OnStop([] { ADD_FAILURE() << "it runs after its work"; });
+    return absl::OkStatus();
+  };
+  const auto stopped = [&](const HeldLock& inner) {
+    locks->RequestStop();
+    EXPECT_FALSE(inner.SleepFor(kPatience));
+    return inner.Finished();
+  };
+  EXPECT_TRUE(absl::IsAborted(Run([&](const HeldLock&) {
+    EXPECT_EQ(Run(returned), absl::OkStatus());
+    EXPECT_EQ(Run(stopped), absl::OkStatus());
+    return absl::OkStatus();
+  })));
+}
+
+using FinishedWorkTest = NestedWorkTest;
+
+TEST_F(FinishedWorkTest, KeepsItsStatusDespiteAStop) {
+  const auto work = [&](const HeldLock& held) {
+    locks->RequestStop();
+    EXPECT_FALSE(held.SleepFor(kPatience));
+    return held.Finished();
+  };
+  EXPECT_EQ(Run(work), absl::OkStatus());
+  Open(/*reentrant=*/false);
+  OnceOptions options;
+  options.until_success = true;
+  EXPECT_EQ(locks->RunOncePer("job", absl::Hours(1), kPatience, work, options)
+                .status(),
+            absl::OkStatus());
+}
+
+TEST_F(FinishedWorkTest, HidesNoLostLease) {
+  EXPECT_TRUE(absl::IsAborted(Run([&](const HeldLock& held) {
+    store->renewals = SwitchableBackend::Renewals::kRefused;
+    EXPECT_FALSE(held.SleepFor(kPatience));
+    return held.Finished();
+  })));
+}
+
+// The hang itself is a rare race, so this checks that its cause is gone.
+TEST(ForkedLocksTest, AChildOpensItsOwnWithoutTheDeadlockDetector) {
+  ASSERT_TRUE(Locks::Open("memory:").ok());
+  EXPECT_TRUE(InChild([] {
+    absl::Mutex mu;
+    {
+      const internal::MutexLock lock(&mu);
+      mu.AssertNotHeld();  // Only the detector would notice, and abort.
+    }
+    return Locks::Open("memory:")
+        .value()
+        ->RunLocked("job", kPatience, NoWork)
+        .ok();
+  }));
+}
+
+}  // namespace
+
+}  // namespace nested_work_test
+}  // namespace trivet
