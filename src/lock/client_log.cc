@@ -53,6 +53,8 @@ const char* EventNameOf(Observation::Kind kind) {
       return "renewal";
     case Observation::Kind::kRelease:
       return "release";
+    case Observation::Kind::kFailedAttempt:
+      return "failed_attempt";
     case Observation::Kind::kLoss:
       break;
   }

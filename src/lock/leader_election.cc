@@ -47,6 +47,7 @@ class LeaderElection::Impl
 
  private:
   void RequestLock(uint64_t attempt);
+  void WatchStore(uint64_t attempt, bool was_failing);
   void OnResult(uint64_t attempt, absl::StatusOr<Lease> lease);
   void OnError(uint64_t attempt, const absl::Status& error);
   void OnLost(uint64_t attempt, absl::Status why);
@@ -76,7 +77,32 @@ void LeaderElection::Impl::Campaign() {
     if (std::exchange(campaigning_, true)) return;
     attempt = ++attempt_;
   }
+  WatchStore(attempt, /*was_failing=*/false);
   RequestLock(attempt);
+}
+
+// Reports each outage once. It ends no wait, because the client retries it.
+void LeaderElection::Impl::WatchStore(uint64_t attempt, bool was_failing) {
+  constexpr absl::Duration kInterval = absl::Seconds(5);
+  client_.impl_->CallBackAfter(
+      kInterval, [weak = weak_from_this(), attempt, was_failing] {
+        const auto self = weak.lock();
+        if (self == nullptr || !self->gate_.Enter()) return;
+        std::optional<LockClient::Waiting> waiting;
+        {
+          const internal::MutexLock lock(&self->mu_);
+          if (attempt == self->attempt_ && self->campaigning_ &&
+              !self->lease_.has_value())
+            waiting = self->waiting_;
+        }
+        if (waiting.has_value()) {
+          const absl::Status error = waiting->status();
+          self->WatchStore(attempt, absl::IsUnavailable(error));
+          if (absl::IsUnavailable(error) && !was_failing)
+            self->events_.OnCampaignError(error);
+        }
+        self->gate_.Leave();
+      });
 }
 
 void LeaderElection::Impl::RequestLock(uint64_t attempt) {
@@ -159,6 +185,7 @@ void LeaderElection::Impl::OnLost(uint64_t attempt, absl::Status why) {
     attempt = ++attempt_;
     lost.swap(lease_);
   }
+  WatchStore(attempt, /*was_failing=*/false);
   RequestLock(attempt);
 }
 

@@ -62,10 +62,9 @@ void LeaseTable::Step(MonotonicTime now, Event&& event, Effects* effects) {
   } else if (auto* const routed = std::get_if<SessionEvent>(&event)) {
     const auto found = entries_.find(routed->session);
     if (found == entries_.end()) return;
-    if (found->second->state == LeaseState::kHeld) {
-      ObserveRenewal(routed->session, routed->event, now - routed->sent_at,
-                     effects);
-    }
+    ObserveReply(routed->session, routed->event,
+                 found->second->state == LeaseState::kHeld,
+                 now - routed->sent_at, effects);
     StepEntry(now, found->second.get(), std::move(routed->event), effects);
   } else if (auto* const grouped = std::get_if<GroupEvent>(&event)) {
     const auto found = entries_.find(grouped->session);
@@ -149,9 +148,11 @@ void LeaseTable::StepGroup(MonotonicTime now, Entry* entry, GroupEvent&& event,
                            Effects* effects) {
   const auto step = [&](auto& group) {
     const auto* const plain = std::get_if<LeaseMachine::Event>(&event.event);
-    if (entry->state == LeaseState::kHeld && event.part == group.kept() &&
-        plain != nullptr) {
-      ObserveRenewal(entry->session, *plain, now - event.sent_at, effects);
+    if (plain != nullptr) {
+      ObserveReply(
+          entry->session, *plain,
+          entry->state == LeaseState::kHeld && event.part == group.kept(),
+          now - event.sent_at, effects);
     }
     LeaseGroup::Effects own;
     group.NoteProgress(progress_);
@@ -203,11 +204,16 @@ void LeaseTable::ObserveLease(SessionId session, MonotonicTime now) {
   entry.since = now;
 }
 
-void LeaseTable::ObserveRenewal(SessionId session,
-                                const LeaseMachine::Event& event,
-                                absl::Duration latency, Effects* effects) {
+void LeaseTable::ObserveReply(SessionId session,
+                              const LeaseMachine::Event& event, bool is_held,
+                              absl::Duration latency, Effects* effects) {
+  const auto* const acquired = std::get_if<LeaseMachine::Acquired>(&event);
+  if (acquired != nullptr && !acquired->reply.ok())
+    Observe({session, Observation::Kind::kFailedAttempt, latency,
+             acquired->reply.status()},
+            effects);
   const auto* const renewed = std::get_if<LeaseMachine::Renewed>(&event);
-  if (renewed == nullptr) return;
+  if (renewed == nullptr || !is_held) return;
   absl::Status result = renewed->reply.status();
   if (result.ok() && !renewed->reply->has_value()) {
     result = absl::FailedPreconditionError("the store has ended the lease");

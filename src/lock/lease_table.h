@@ -169,8 +169,8 @@ class TRIVET_EXPORT LeaseTable {
   void AfterStep(MonotonicTime now, Entry* entry, const Machine& machine,
                  int slot, absl::Status why, Effects* effects);
   void Remove(Entry* entry);
-  void ObserveRenewal(SessionId session, const LeaseMachine::Event& event,
-                      absl::Duration latency, Effects* effects);
+  void ObserveReply(SessionId session, const LeaseMachine::Event& event,
+                    bool is_held, absl::Duration latency, Effects* effects);
   void ObserveChange(MonotonicTime now, Entry* entry, const Change& change,
                      Effects* effects);
 

@@ -159,6 +159,7 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   const LeaseOptions& options() const { return options_; }
   const LockBackendTraits& traits() const { return traits_; }
   using Pump::CallBack;
+  using Pump::CallBackAfter;
   using Pump::executor;
   using Pump::Inspect;
   using Pump::IsOpen;

@@ -32,6 +32,9 @@ void Observation::AddTo(LockCounters* counters) const {
     case Kind::kLoss:
       ++counters->losses;
       break;
+    case Kind::kFailedAttempt:
+      ++counters->failed_attempts;
+      break;
   }
 }
 
@@ -50,6 +53,8 @@ void Observation::ReportTo(LockObserver* observer,
       return observer->OnRelease(lock, duration);
     case Kind::kLoss:
       return observer->OnLoss(lock, Unmarked(status), duration);
+    case Kind::kFailedAttempt:
+      return observer->OnFailedAcquireRequest(lock, Unmarked(status));
   }
 }
 

@@ -19,7 +19,15 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct Observation {
-  enum class Kind { kWait, kGrant, kGiveUp, kRenewal, kRelease, kLoss };
+  enum class Kind {
+    kWait,
+    kGrant,
+    kGiveUp,
+    kRenewal,
+    kRelease,
+    kLoss,
+    kFailedAttempt
+  };
 
   void AddTo(LockCounters* counters) const;
   void ReportTo(LockObserver* observer, std::string_view lock) const;

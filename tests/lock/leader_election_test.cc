@@ -85,6 +85,19 @@ class LeaderElectionTest : public LockClientFixture {
   }
 };
 
+TEST_F(LeaderElectionTest, AStoreThatIsDownIsReportedOnceAndCounted) {
+  flaky_.fate = [](Op) { return Fate::kLoseRequest; };
+  const auto candidate = Stand("a");
+  executor_.AdvanceBy(absl::Minutes(10));
+  EXPECT_THAT(candidate->notes.told,
+              ::testing::ElementsAre(::testing::HasSubstr("lost on the way")));
+  EXPECT_EQ(candidate->client->Counters().failed_attempts,
+            flaky_.Count(Op::kAcquire));
+  flaky_.fate = nullptr;
+  executor_.AdvanceBy(absl::Seconds(3));
+  EXPECT_EQ(candidate->election->CheckLeading(), absl::OkStatus());
+}
+
 TEST_F(LeaderElectionTest, OneLeadsAndTheNextWhenItResigns) {
   const auto a = Stand("a");
   const auto b = Stand("b");
@@ -345,14 +358,16 @@ TEST_F(LeaderElectionTest, OnlyAnErrorThatCannotPassEndsACampaign) {
   election.Campaign();
   executor_.RunUntilIdle();
   for (const absl::Status& error :
-       {absl::PermissionDeniedError("no right"), absl::InvalidArgumentError("a 400"),
-        absl::DataLossError("damaged")}) {
+       {absl::PermissionDeniedError("no right"),
+        absl::InvalidArgumentError("a 400"), absl::DataLossError("damaged")}) {
     election.ResignAsync([](const absl::Status&) {});
     backend.error = error;
     election.Campaign();
     executor_.AdvanceBy(absl::Minutes(5));
-    EXPECT_EQ(notes.told.back(), "error: lock \"role\": " + std::string(error.message()));
-    EXPECT_THAT(election.CheckLeading().ToString(), HasSubstr(std::string(error.message())));
+    EXPECT_EQ(notes.told.back(),
+              "error: lock \"role\": " + std::string(error.message()));
+    EXPECT_THAT(election.CheckLeading().ToString(),
+                HasSubstr(std::string(error.message())));
     backend.error = absl::OkStatus();
     executor_.AdvanceBy(absl::Seconds(10));
     EXPECT_EQ(election.CheckLeading(), absl::OkStatus());

@@ -27,6 +27,17 @@ tests:
               summary: Renewals fail, so a lease may be lost next.
   - interval: 1m
     input_series:
+      - {series: 'trivet_lock_failed_attempts_total{name="bad"}', values: 0+1x20}
+      - {series: 'trivet_lock_failed_attempts_total{name="good"}', values: 5+0x20}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: TrivetLockStoreFails
+        exp_alerts:
+          - exp_labels: {name: bad, severity: warning}
+            exp_annotations:
+              summary: Locks cannot be taken. The process's log has the store's error.
+  - interval: 1m
+    input_series:
       - {series: 'trivet_shards_cluster_waiting{name="bad"}', values: 1+0x20}
       - {series: 'trivet_shards_cluster_waiting{name="good"}', values: 0+0x20}
     alert_rule_test:

@@ -61,8 +61,8 @@ class TRIVET_EXPORT LeaderEvents {
   virtual void OnCampaignFailed(absl::Status why) = 0;
 
   // The store has refused the candidate, for example for a missing right. The
-  // campaign goes on after a pause, which grows to 10 s. CheckLeading reports
-  // this error too, and any that LockClient retries by itself.
+  // campaign goes on after a pause, which grows to 10 s. A store that is down
+  // is reported once, after some seconds. CheckLeading has both errors too.
   // NOLINTNEXTLINE(performance-unnecessary-value-param): like the others.
   virtual void OnCampaignError(absl::Status /*why*/) {}
 };

@@ -41,8 +41,9 @@ struct LockCounters {
   uint64_t losses = 0;    // Includes work that was stopped for failed renewals.
   uint64_t renewals = 0;  // Replies to renewals, failed ones included.
   uint64_t failed_renewals = 0;
-  absl::Duration wait_time;     // Summed over grants and give_ups.
-  absl::Duration renewal_time;  // Summed over renewals.
+  absl::Duration wait_time;      // Summed over grants and give_ups.
+  absl::Duration renewal_time;   // Summed over renewals.
+  uint64_t failed_attempts = 0;  // Requests to acquire that got an error.
 
   uint64_t waiting() const { return waits - grants - give_ups; }
   uint64_t held() const { return grants - releases - losses; }
@@ -70,6 +71,11 @@ class TRIVET_EXPORT LockObserver {
   virtual void OnRelease(std::string_view /*lock*/, absl::Duration /*held*/) {}
   virtual void OnLoss(std::string_view /*lock*/, const absl::Status& /*why*/,
                       absl::Duration /*held*/) {}
+
+  // A request to acquire `lock` has got an error from the backend. The callers
+  // of one lock share their requests, and may go on waiting.
+  virtual void OnFailedAcquireRequest(std::string_view /*lock*/,
+                                      const absl::Status& /*error*/) {}
 };
 
 TRIVET_NAMESPACE_END

@@ -51,6 +51,9 @@ class LockMetrics final : public LockObserver {
               absl::Duration held) override {
     EndLease(losses_, held);
   }
+  void OnFailedAcquireRequest(std::string_view, const absl::Status&) override {
+    failed_attempts_.Increment();
+  }
 
  private:
   void EndWait(prometheus::Counter& outcome, absl::Duration waited) {
@@ -99,6 +102,8 @@ class LockMetrics final : public LockObserver {
       Counter("renewals_total", "Replies to renewals.");
   prometheus::Counter& failed_renewals_ =
       Counter("failed_renewals_total", "Renewals that failed or were refused.");
+  prometheus::Counter& failed_attempts_ = Counter(
+      "failed_attempts_total", "Requests to acquire that got an error.");
   prometheus::Gauge& waiting_ = Gauge("waiting", "Waits in progress.");
   prometheus::Gauge& held_ = Gauge("held", "Leases held.");
   prometheus::Histogram& wait_seconds_ =

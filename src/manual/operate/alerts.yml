@@ -13,6 +13,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Renewals fail, so a lease may be lost next.
+      - alert: TrivetLockStoreFails
+        expr: increase(trivet_lock_failed_attempts_total[2m]) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: Locks cannot be taken. The process's log has the store's error.
       - alert: TrivetShardsWaiting
         expr: trivet_shards_cluster_waiting > 0
         labels: {severity: critical}

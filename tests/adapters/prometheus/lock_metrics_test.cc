@@ -37,6 +37,7 @@ TEST(LockMetricsTest, ExportsEveryEvent) {
   }
   const auto other = NewLockMetrics(&registry, "a\"b");
   other->OnRenewal("job", absl::UnavailableError(""), absl::Seconds(2));
+  other->OnFailedAcquireRequest("job", absl::UnavailableError(""));
   other->OnLoss("job", absl::AbortedError(""), absl::Seconds(7));
 
   const std::string text =
@@ -51,6 +52,7 @@ TEST(LockMetricsTest, ExportsEveryEvent) {
         R"(wait_seconds_count{client="billing"} 2)",
         R"(renewals_total{client="a\"b"} 1)",
         R"(failed_renewals_total{client="a\"b"} 1)",
+        R"(failed_attempts_total{client="a\"b"} 1)",
         R"(renewal_seconds_sum{client="a\"b"} 2)",
         R"(losses_total{client="a\"b"} 1)",
         R"(hold_seconds_sum{client="a\"b"} 7)"}) {
