@@ -129,6 +129,9 @@ constexpr Line kBugs[] = {
     {"cas_token_only_unique", "lock", 5000},
     {"validity_from_delivery", "lock", 200},
     {"wait_ends_after_two_timers", "lock", 5000},
+    {"queue_meets_own_release", "queued_lock", 5000},
+    {"queue_keeps_unclaimed_grant", "queued_lock", 5000},
+    {"queue_stalls_after_loss", "queued_lock", 5000},
     {"shared_gate_not_checked", "shared_lock", 5000},
     {"shared_writer_misses_slots", "shared_lock", 5000},
     {"shared_limit_ignored", "shared_lock", 5000},
@@ -163,7 +166,7 @@ bool IsThere(std::string_view scenario) {
 #endif
 #ifdef TRIVET_SIM_LOCK
   if (scenario == "lock" || scenario == "shared_lock" ||
-      scenario == "once_lock") {
+      scenario == "once_lock" || scenario == "queued_lock") {
     return true;
   }
 #endif

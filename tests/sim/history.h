@@ -43,6 +43,7 @@ History RunLockHistory(const HistoryOptions& options);
 
 // The same with shared locks, and with a job that runs once per period.
 History RunSharedLockHistory(const HistoryOptions& options);
+History RunQueuedLockHistory(const HistoryOptions& options);
 History RunOnceLockHistory(const HistoryOptions& options);
 
 // Hosts that tell each other of changes of a ring's members.

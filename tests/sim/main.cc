@@ -34,6 +34,7 @@ std::vector<testing::Scenario> Scenarios() {
 #ifdef TRIVET_SIM_LOCK
       {"lock", RunLockHistory},
       {"shared_lock", RunSharedLockHistory},
+      {"queued_lock", RunQueuedLockHistory},
       {"once_lock", RunOnceLockHistory},
 #endif
 #ifdef TRIVET_SIM_RING
