@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # What a lock costs on real servers, beside each store's own client library.
-add_executable(lock_cost main.cc contest.cc layers.cc ../memory.cc)
+add_executable(lock_cost main.cc contention.cc contest.cc layers.cc ../memory.cc)
 set_target_properties(lock_cost PROPERTIES UNITY_BUILD OFF)
 trivet_compile_options(lock_cost)
 target_include_directories(lock_cost PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(lock_cost PRIVATE trivet::lock trivet::memory trivet::thread
-                                        trivet_test_servers
+                                        trivet::backends trivet_test_servers
                                         absl::synchronization absl::time)
 
 # trivet_lock_cost(STORE CLIENT): its contests, beside its client library.
@@ -30,7 +30,6 @@ trivet_lock_cost(postgres PostgreSQL::PostgreSQL)
 trivet_lock_cost(redis hiredis::hiredis)
 if(TARGET trivet_redis)
   target_sources(lock_cost PRIVATE short_form.cc)
-  target_link_libraries(lock_cost PRIVATE trivet::backends)
 endif()
 trivet_lock_cost(sqlite SQLite3::SQLite3)
 find_package(ZooKeeper REQUIRED)

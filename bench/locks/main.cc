@@ -2,6 +2,7 @@
 //
 // lock_cost [STORE...]: what a lock costs on real servers, beside each store's
 // own client library, and above them all. Prints tables of Markdown.
+// lock_cost contention: only the table of one hot lock.
 
 #include <algorithm>
 #include <functional>
@@ -10,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "bench/locks/contention.h"
 #include "bench/locks/layers.h"
 #include "bench/locks/short_form.h"
 #include "bench/locks/stores.h"
@@ -45,6 +47,10 @@ int main(int argc, char** argv) {
 #endif
       };
   std::vector<std::string> chosen(argv + 1, argv + argc);
+  if (chosen == std::vector<std::string>{"contention"}) {
+    trivet::bench::ShowContention();
+    return 0;
+  }
   if (chosen.empty()) {
     for (const auto& store : stores) chosen.push_back(store.first);
   }
@@ -65,5 +71,6 @@ int main(int argc, char** argv) {
     trivet::bench::ShowManyLocks();
   }
 #endif
+  if (argc == 1) trivet::bench::ShowContention();
   return 0;
 }
