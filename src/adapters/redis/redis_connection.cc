@@ -167,6 +167,11 @@ absl::Status RedisConnection::StartHandshake() {
 absl::Status RedisConnection::HandleHandshakeReply(const redisReply& reply) {
   absl::Status status = StatusOf(reply, password_);
   const bool is_auth = std::exchange(auth_due_, false);
+  if (IsError(reply, "ERR AUTH <password> called without any password")) {
+    return absl::UnauthenticatedError(
+        "the default user has no password; remove the password, or name its "
+        "user");
+  }
   if (!status.ok() && is_auth && !absl::IsUnavailable(status) &&
       !IsError(reply, "DENIED")) {
     // The server's message may quote the password.

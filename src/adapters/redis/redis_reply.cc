@@ -31,11 +31,12 @@ namespace {
 // The limit for a nested array. CLUSTER SLOTS may list every slot by itself.
 constexpr int kElementsMax = 64;
 
-// Maps the start of an error reply to a status code. An unlisted error is
-// kInternal: it is assumed to last until an operator repairs the server.
+// Maps the start of an error reply to a status code; the last match counts. An
+// unlisted error is kInternal, which a waiter retries and reports.
 struct ErrorWord {
   std::string_view word;
   absl::StatusCode code;
+  const char* advice = "";
 };
 constexpr ErrorWord kErrorWords[] = {
     {"NOAUTH", absl::StatusCode::kUnauthenticated},
@@ -47,23 +48,38 @@ constexpr ErrorWord kErrorWords[] = {
     {"ERR Unknown Redis command", absl::StatusCode::kUnimplemented},
     {"ERR Unknown command", absl::StatusCode::kUnimplemented},
     {"ERR Error compiling script", absl::StatusCode::kUnimplemented},
+    {"ERR unknown subcommand", absl::StatusCode::kUnimplemented},
+    {"ERR Could not find scripting engine", absl::StatusCode::kUnimplemented},
+    {"ERR SELECT is not allowed", absl::StatusCode::kInvalidArgument},
     {"WRONGTYPE", absl::StatusCode::kDataLoss},
     {"DAMAGED", absl::StatusCode::kDataLoss},
     {"ERR DB index is out of range", absl::StatusCode::kInvalidArgument},
-    {"ERR max number of clients reached", absl::StatusCode::kUnavailable},
+    {"ERR max number of clients", absl::StatusCode::kUnavailable,
+     "; raise maxclients"},
     {"ERR This instance has cluster support", absl::StatusCode::kUnimplemented},
     {"DENIED", absl::StatusCode::kPermissionDenied},
     {"CLUSTERDOWN", absl::StatusCode::kUnavailable},
     {"TRYAGAIN", absl::StatusCode::kUnavailable},
     {"OOM", absl::StatusCode::kResourceExhausted},
     {"MOVED", absl::StatusCode::kUnimplemented},
+    {"ASK", absl::StatusCode::kUnimplemented},
     {"CROSSSLOT", absl::StatusCode::kUnimplemented},
     {"READONLY", absl::StatusCode::kUnavailable},
     {"LOADING", absl::StatusCode::kUnavailable},
     {"BUSY", absl::StatusCode::kUnavailable},
     {"MASTERDOWN", absl::StatusCode::kUnavailable},
     {"MISCONF", absl::StatusCode::kUnavailable},
-    {"NOREPLICAS", absl::StatusCode::kUnavailable},
+    {"NOREPLICAS", absl::StatusCode::kUnavailable,
+     " See min-replicas-to-write."},
+    {"NOSCRIPT", absl::StatusCode::kUnavailable},
+    {"ERR Script killed", absl::StatusCode::kUnavailable},
+    // The master has become a replica.
+    {"UNBLOCKED", absl::StatusCode::kUnavailable},
+    {"REDIRECT", absl::StatusCode::kUnavailable},
+    {"ERR WAIT cannot be used with", absl::StatusCode::kUnavailable},
+    // A slot has moved, or the cluster has gone down, under a script.
+    {"ERR Script attempted to access a", absl::StatusCode::kUnavailable},
+    {"ERR Script attempted to execute a", absl::StatusCode::kUnavailable},
 };
 
 bool BeginsWith(std::string_view text, std::string_view word) {
@@ -138,16 +154,18 @@ absl::Span<redisReply* const> ElementsOf(const redisReply& reply) {
 absl::Status StatusOf(const redisReply& reply, std::string_view secret) {
   if (reply.type != REDIS_REPLY_ERROR) return absl::OkStatus();
   const std::string_view text(reply.str, static_cast<size_t>(reply.len));
-  absl::StatusCode code = absl::StatusCode::kInternal;
+  ErrorWord match = {"", absl::StatusCode::kInternal};
   for (const ErrorWord& known : kErrorWords) {
-    if (BeginsWith(text, known.word)) code = known.code;
+    if (BeginsWith(text, known.word)) match = known;
   }
   const std::string shown = absl::StrReplaceAll(
       Sv(text.substr(0, text.find(", with args beginning"))),
       {{Sv(secret), "..."}});
   constexpr size_t kShown = 200;
   return absl::Status(
-      code, absl::StrCat("Redis: ", absl::CHexEscape(shown.substr(0, kShown))));
+      match.code,
+      absl::StrCat("Redis: ", absl::CHexEscape(shown.substr(0, kShown)),
+                   match.advice));
 }
 
 bool IsError(const redisReply& reply, std::string_view word) {

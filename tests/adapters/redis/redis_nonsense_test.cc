@@ -17,6 +17,7 @@
 #include "src/adapters/redis/redis_reply.h"
 #include "src/internal/backoff.h"
 #include "src/internal/random.h"
+#include "src/internal/status.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/nonsense_server.h"
 #include "trivet/adapters/redis/redis_lock_backend.h"
@@ -166,6 +167,42 @@ TEST(RedisErrorsTest, TheAclErrorOfRedis72IsPermanentAndHidesTheLeaseId) {
   EXPECT_EQ(
       ErrorOn("redis_version:10.0.0", "-ERR ACL failure in script: s3cret\r\n"),
       absl::PermissionDeniedError("Redis: ERR ACL failure in script: ..."));
+}
+
+TEST(RedisErrorsTest, PassingCausesAreRetried) {
+  for (const std::string reply :
+       {"BUSY Valkey is busy running a module command.",
+        "CLUSTERDOWN Hash slot not served",
+        "ERR Script attempted to access a non local key in a cluster node",
+        "ERR Script attempted to execute a command while the cluster is down",
+        "ERR Script killed by user with SCRIPT KILL...",
+        "ERR WAIT cannot be used with replica instances.",
+        "ERR max number of clients + cluster connections reached",
+        "LOADING Redis is loading the dataset in memory",
+        "MASTERDOWN Link with MASTER is down",
+        "MISCONF Errors writing to the AOF file: No space left on device",
+        "NOREPLICAS Not enough good replicas to write.",
+        "NOSCRIPT No matching script.",
+        "READONLY Can not run script with write flag on readonly replica",
+        "TRYAGAIN Multiple keys request during rehashing of slot",
+        "UNBLOCKED force unblock from blocking operation"}) {
+    const absl::Status status = ErrorOn("", "-" + reply + "\r\n");
+    EXPECT_TRUE(absl::IsUnavailable(status)) << status;
+    EXPECT_THAT(status.ToString(), HasSubstr(reply));
+  }
+}
+
+TEST(RedisErrorsTest, LastingCausesEndTheWait) {
+  for (const std::string reply :
+       {"CROSSSLOT Keys in request", "DENIED Running in protected mode",
+        "ERR Could not find scripting engine",
+        "ERR SELECT is not allowed in cluster mode",
+        "ERR Unknown command called from script", "ERR unknown subcommand",
+        "NOPERM No permissions to access a key"}) {
+    const absl::Status status = ErrorOn("", "-" + reply + "\r\n");
+    EXPECT_TRUE(internal::IsPermanent(status)) << status;
+    EXPECT_THAT(status.ToString(), HasSubstr(reply));
+  }
 }
 
 }  // namespace

@@ -89,6 +89,26 @@ TEST(RedisRefusalTest, EvictionIsAWarningOrByOptionAnError) {
   EXPECT_THAT(ErrorOfWait(options), HasSubstr("set it to noeviction"));
 }
 
+TEST(RedisRefusalTest, AFullClusterNodeIsNotAWrongPassword) {
+  const RedisServer server({"--cluster-enabled", "yes", "--cluster-port",
+                            std::to_string(FreePort()), "--maxclients", "1",
+                            "--requirepass", "right"});
+  Connection only(server.port());
+  ASSERT_EQ(only.Run({"AUTH", "right"}), "OK");
+  RedisOptions options;
+  options.cluster_nodes = {"127.0.0.1:" + std::to_string(server.port())};
+  options.password = "right";
+  EXPECT_THAT(HolderOf(Open(options).get(), "job").status().ToString(),
+              HasSubstr("UNAVAILABLE"));
+}
+
+TEST(RedisRefusalTest, ANeedlessPasswordIsNamed) {
+  const RedisServer server;
+  RedisOptions options = At(server);
+  options.password = "s3cret";
+  EXPECT_THAT(ErrorOfWait(options), HasSubstr("default user has no password"));
+}
+
 }  // namespace
 }  // namespace redis_refusal_test
 }  // namespace trivet
