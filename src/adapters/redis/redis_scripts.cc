@@ -7,6 +7,18 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
+// Sets `holder` to the lease id, or to false if the lock is free. In the plain
+// layout, a key of another type is a foreign lock, such as Redisson's hash.
+// `holder` is then a table, which equals no id.
+#define TRIVET_LUA_HOLDER                                    \
+  "local holder = redis.pcall('GET', KEYS[1])\n"             \
+  "if type(holder) == 'table' then\n"                        \
+  "  local plain = KEYS[2]:sub(-#KEYS[1]) == KEYS[1]\n"      \
+  "  if not (plain and holder.err:find('WRONGTYPE')) then\n" \
+  "    return holder\n"                                      \
+  "  end\n"                                                  \
+  "end"
+
 // The "#!lua" line makes Redis reject a script before it starts if the server
 // is a replica or out of memory. The other scripts relax that with flags.
 //
@@ -26,9 +38,9 @@ namespace {
 // Redis does not roll back a failed script, so the writes follow the checks,
 // and the lease is written after its fence.
 constexpr RedisScript kAcquireScript = {
-    "44f9dbf3b951d88a737db6b7faa927d74f606616",
+    "d3360dbd321e12a86fe147cab6e706fa3a9d3f4c",
     R"lua(#!lua
-local holder = redis.call('GET', KEYS[1])
+)lua" TRIVET_LUA_HOLDER R"lua(
 if holder and holder ~= ARGV[1] then
   return {0, redis.call('PTTL', KEYS[1])}
 end
@@ -78,9 +90,10 @@ return {1, token, generation}
 
 // Never shortens a lease.
 constexpr RedisScript kRenewScript = {
-    "ee4f4f12bbbecfb4b188a14b083cf5a799c4a356",
+    "deaadf961b326a2471aa7de7e539ece3e28dcaa3",
     R"lua(#!lua flags=allow-oom
-if redis.call('GET', KEYS[1]) ~= ARGV[1] then return {0} end
+)lua" TRIVET_LUA_HOLDER R"lua(
+if holder ~= ARGV[1] then return {0} end
 local fence = redis.call('HMGET', KEYS[2], 'token', 'generation', 'lease')
 if fence[3] ~= ARGV[1] or fence[2] ~= redis.call('GET', KEYS[3]) then
   return {0}
@@ -98,9 +111,10 @@ return {1, fence[1], fence[2]}
 // Deletes only the caller's own lease. pcall lets the release succeed for a
 // user without permission to publish.
 constexpr RedisScript kReleaseScript = {
-    "48c73b984a11260319c8816501aaf5c391019dae",
+    "7242382605625a396aaee40080de42bcc790bfcf",
     R"lua(#!lua flags=allow-oom
-if redis.call('GET', KEYS[1]) == ARGV[1] then
+)lua" TRIVET_LUA_HOLDER R"lua(
+if holder == ARGV[1] then
   redis.call('DEL', KEYS[1])
   if ARGV[3] ~= '' then redis.call('PEXPIRE', KEYS[2], ARGV[3]) end
   redis.pcall('PUBLISH', ARGV[2], '')
@@ -110,9 +124,9 @@ return {1}
     /*keys=*/2};
 
 constexpr RedisScript kInspectScript = {
-    "53e8cded313a926311093afa504b13c893bf6c84",
+    "dac0a44a31a970db9f7d5af04b2adb90ac31c2c2",
     R"lua(#!lua flags=no-writes
-local holder = redis.call('GET', KEYS[1])
+)lua" TRIVET_LUA_HOLDER R"lua(
 if not holder then return {0} end
 local fence = redis.call('HMGET', KEYS[2], 'token', 'generation', 'owner', 'lease')
 if fence[4] ~= holder then return {1} end
@@ -122,12 +136,11 @@ return {1, fence[1], fence[2], fence[3], holder == ARGV[1] and 1 or 0,
     /*keys=*/2};
 
 constexpr RedisScript kBreakScript = {
-    "3c34feb2d19bdea66b6b52daeee64ade1e3d4029",
+    "c3be21db3f27ab42465b75f5869bf1acc636610f",
     R"lua(#!lua flags=allow-oom
+)lua" TRIVET_LUA_HOLDER R"lua(
 local fence = redis.call('HMGET', KEYS[2], 'token', 'lease')
-if fence[1] ~= ARGV[2] or fence[2] ~= redis.call('GET', KEYS[1]) then
-  return {0}
-end
+if fence[1] ~= ARGV[2] or fence[2] ~= holder then return {0} end
 redis.call('SET', KEYS[1], ARGV[1], 'KEEPTTL')
 redis.call('HSET', KEYS[2], 'lease', ARGV[1])
 return {1}
@@ -159,6 +172,8 @@ local time = redis.call('TIME')
 return {time[1], time[2]}
 )lua",
     /*keys=*/2};
+
+#undef TRIVET_LUA_HOLDER
 
 }  // namespace
 

@@ -61,7 +61,8 @@ TEST_F(RedisLockBackendTest, KnowsItsScriptsByTheNamesThatRedisGivesThem) {
   for (const auto* script :
        {&internal::AcquireScript(), &internal::RenewScript(),
         &internal::ReleaseScript(), &internal::InspectScript(),
-        &internal::BreakScript(), &internal::ScanScript(), &internal::FindHeldScript(), &internal::ClockScript()}) {
+        &internal::BreakScript(), &internal::ScanScript(),
+        &internal::FindHeldScript(), &internal::ClockScript()}) {
     EXPECT_EQ(other.Run({"SCRIPT", "LOAD", std::string(script->text)}),
               script->sha1);
   }
@@ -233,6 +234,23 @@ TEST_F(RedisLockBackendTest, ThePlainLayoutIsSharedWithOtherClients) {
   EXPECT_EQ(other.Run({"GET", "job"}), a_.lease_id);
   EXPECT_TRUE(absl::IsInvalidArgument(
       Acquire(plain.get(), {"trivet:generation", "a", ""}, kTtl).status()));
+}
+
+TEST_F(RedisLockBackendTest, RedissonsHashIsAHolderInThePlainLayout) {
+  RedisOptions options = At(server_);
+  options.layout = RedisLayout::kPlain;
+  const auto plain = Open(options);
+  Connection other(server_.port());
+  ASSERT_EQ(other.Run({"HSET", "job", "client:thread", "1"}), "1");
+  EXPECT_EQ(TokenOf(Acquire(plain.get(), a_, kTtl)), 0U);
+  EXPECT_EQ(TokenOf(Renew(plain.get(), a_, kTtl)), 0U);
+  EXPECT_TRUE(Release(plain.get(), a_).ok());
+  EXPECT_TRUE(HolderOf(plain.get(), "job").value().has_value());
+  EXPECT_EQ(other.Run({"DEL", "job"}), "1");
+  EXPECT_NE(TokenOf(Acquire(plain.get(), a_, kTtl)), 0U);
+  other.Run({"ACL", "SETUSER", "default", "-get"});
+  EXPECT_TRUE(
+      absl::IsPermissionDenied(Acquire(plain.get(), b_, kTtl).status()));
 }
 
 TEST_F(RedisLockBackendTest, LayoutsDoNotDisturbEachOther) {
