@@ -33,12 +33,14 @@ namespace {
 //
 // A fence that expires leaves its token in the high-water mark, and every new
 // token is above that mark too. DEL clears a fence's expiry, because the
-// documented ACL does not allow PERSIST.
+// documented ACL does not allow PERSIST. That happens only to a fence with the
+// field `expires`, so no other fence may get an expiry: the next lease of a
+// client without a retention would inherit it, and outlive its fence.
 //
 // Redis does not roll back a failed script, so the writes follow the checks,
 // and the lease is written after its fence.
 constexpr RedisScript kAcquireScript = {
-    "d3360dbd321e12a86fe147cab6e706fa3a9d3f4c",
+    "828ad849a66224f942f2604970a99c8c76676ffa",
     R"lua(#!lua
 )lua" TRIVET_LUA_HOLDER R"lua(
 if holder and holder ~= ARGV[1] then
@@ -66,23 +68,28 @@ local expires = ARGV[5] ~= ''
 if not holder or fence[4] ~= ARGV[1] or fence[3] ~= generation then
   token = string.format('%.0f', math.max(after_fence, after_mark))
   if not known then redis.call('SET', KEYS[3], generation) end
+  local function record(...)
+    redis.call('HSET', KEYS[2], 'token', token, 'run', ARGV[6],
+               'generation', generation, 'lease', ARGV[1], 'owner', ARGV[3], ...)
+  end
   if expires then
     redis.call('HSET', KEYS[4], 'token', token, 'run', ARGV[6])
-    redis.call('HSET', KEYS[2], 'expires', '1')
-  elseif fence[5] then
-    redis.call('DEL', KEYS[2])
+    record('expires', '1')
+  else
+    if fence[5] then redis.call('DEL', KEYS[2]) end
+    record()
   end
-  redis.call('HSET', KEYS[2], 'token', token, 'run', ARGV[6],
-             'generation', generation, 'lease', ARGV[1], 'owner', ARGV[3])
+elseif not fence[5] then
+  expires = false
 end
+local ttl, left = tonumber(ARGV[2]), holder and redis.call('PTTL', KEYS[1]) or 0
 if not holder then
   redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
-elseif redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then
+elseif left < ttl then
   redis.call('PEXPIRE', KEYS[1], ARGV[2])
 end
 if expires then
-  redis.call('PEXPIRE', KEYS[2],
-             string.format('%.0f', redis.call('PTTL', KEYS[1]) + ARGV[5]))
+  redis.call('PEXPIRE', KEYS[2], string.format('%.0f', math.max(ttl, left) + ARGV[5]))
 end
 return {1, token, generation}
 )lua",
@@ -90,17 +97,17 @@ return {1, token, generation}
 
 // Never shortens a lease.
 constexpr RedisScript kRenewScript = {
-    "deaadf961b326a2471aa7de7e539ece3e28dcaa3",
+    "9fc1a8e9b55f8e3802d0ef30769a16046661b905",
     R"lua(#!lua flags=allow-oom
 )lua" TRIVET_LUA_HOLDER R"lua(
 if holder ~= ARGV[1] then return {0} end
-local fence = redis.call('HMGET', KEYS[2], 'token', 'generation', 'lease')
+local fence = redis.call('HMGET', KEYS[2], 'token', 'generation', 'lease', 'expires')
 if fence[3] ~= ARGV[1] or fence[2] ~= redis.call('GET', KEYS[3]) then
   return {0}
 end
 if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then
   redis.call('PEXPIRE', KEYS[1], ARGV[2])
-  if ARGV[3] ~= '' then
+  if ARGV[3] ~= '' and fence[4] then
     redis.call('PEXPIRE', KEYS[2], string.format('%.0f', ARGV[2] + ARGV[3]))
   end
 end
@@ -111,12 +118,13 @@ return {1, fence[1], fence[2]}
 // Deletes only the caller's own lease. pcall lets the release succeed for a
 // user without permission to publish.
 constexpr RedisScript kReleaseScript = {
-    "7242382605625a396aaee40080de42bcc790bfcf",
+    "54a81e9692dcf2cbda6c6c7844e46f7eea428cf2",
     R"lua(#!lua flags=allow-oom
 )lua" TRIVET_LUA_HOLDER R"lua(
 if holder == ARGV[1] then
   redis.call('DEL', KEYS[1])
-  if ARGV[3] ~= '' then redis.call('PEXPIRE', KEYS[2], ARGV[3]) end
+  local fence = redis.call('HMGET', KEYS[2], 'expires')
+  if ARGV[3] ~= '' and fence[1] then redis.call('PEXPIRE', KEYS[2], ARGV[3]) end
   redis.pcall('PUBLISH', ARGV[2], '')
 end
 return {1}

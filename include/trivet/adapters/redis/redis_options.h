@@ -54,10 +54,9 @@ struct RedisOptions {
   bool strict = false;
 
   // How long Redis keeps a lock's last token after its lease has ended: 1 s to
-  // 365 days, or for ever. Set it if lock names are unbounded, such as one per
-  // order. Tokens still only rise. First upgrade every client whose release
-  // lacks this option; src/manual/operate/upgrading.md says why.
-  absl::Duration fence_retention = absl::InfiniteDuration();
+  // 365 days, or infinite. Tokens still only rise. It must be infinite while
+  // clients older than 0.2 use the same locks.
+  absl::Duration fence_retention = absl::Hours(1);
 
   // With `tls`, the server's certificate must be signed by an authority in
   // `ca_file`, or by one that the system trusts if that is empty. It must match

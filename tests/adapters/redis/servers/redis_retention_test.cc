@@ -37,6 +37,11 @@ class RedisRetentionTest : public ::testing::Test {
     return Open(options);
   }
 
+  // As the default of releases before 0.9.
+  std::unique_ptr<RedisLockBackend> Keeping() {
+    return Expiring(absl::InfiniteDuration());
+  }
+
   uint64_t LockOnce(LockBackend* backend, const std::string& lock = "job") {
     const LeaseKey key = {lock, "lease", ""};
     const uint64_t token = TokenOf(Acquire(backend, key, kTtl));
@@ -96,7 +101,7 @@ TEST_F(RedisRetentionTest, AFenceOutlivesItsLeaseUnderTheDocumentedAcl) {
   EXPECT_GT(FenceLife(), absl::Hours(8000));
   EXPECT_TRUE(Release(backend.get(), a_).ok());
   EXPECT_LE(FenceLife(), absl::Hours(1));
-  EXPECT_NE(LockOnce(Open(At(server_)).get()), 0U);
+  EXPECT_NE(LockOnce(Keeping().get()), 0U);
   EXPECT_EQ(redis_.Run({"PTTL", fence_}), "-1");
 }
 
@@ -113,7 +118,7 @@ TEST_F(RedisRetentionTest, TokensRiseAfterExpiryRestartAndAClockSetBack) {
   server_.Kill();
   server_.Start();
   LockOnce(Expiring().get(), "other");
-  EXPECT_GT(LockOnce(Open(At(server_)).get()), last);
+  EXPECT_GT(LockOnce(Keeping().get()), last);
 }
 
 TEST_F(RedisRetentionTest, ReadsTheGoldenLayout) {
@@ -121,14 +126,14 @@ TEST_F(RedisRetentionTest, ReadsTheGoldenLayout) {
   for (std::string line; std::getline(golden, line);) {
     redis_.Run(absl::StrSplit(line, ' '));
   }
-  EXPECT_EQ(LockOnce(Open(At(server_)).get()), kFuture + (uint64_t{1} << 32));
+  EXPECT_EQ(LockOnce(Keeping().get()), kFuture + (uint64_t{1} << 32));
   EXPECT_EQ(redis_.Run({"PTTL", fence_}), "-1");
 }
 
 TEST_F(RedisRetentionTest, OldAndNewClientsExcludeEachOther) {
   SetClockBack();
   uint64_t last = kFuture;
-  for (const auto& backend : {Open(At(server_)), Expiring()}) {
+  for (const auto& backend : {Keeping(), Expiring()}) {
     const uint64_t old = OldClient("acquire");
     EXPECT_GT(old, last);
     EXPECT_EQ(TokenOf(Acquire(backend.get(), a_, kTtl)), 0U);
@@ -140,13 +145,48 @@ TEST_F(RedisRetentionTest, OldAndNewClientsExcludeEachOther) {
   }
 }
 
-// This is why fences do not expire by default.
+// This is why fences must not expire beside such a client.
 TEST_F(RedisRetentionTest, AnOldClientIgnoresTheHighWaterMark) {
   SetClockBack();
   const uint64_t last = LockOnce(Expiring().get());
   ExpireFence();
   const uint64_t old = OldClient("acquire");
   EXPECT_TRUE(old > 0 && old < last);
+}
+
+TEST_F(RedisRetentionTest, ByDefaultEachNameExpiresWithinAnHour) {
+  const auto backend = Open(At(server_));
+  for (int i = 0; i < 99; ++i) LockOnce(backend.get(), std::to_string(i));
+  LockOnce(backend.get());
+  EXPECT_NE(redis_.Run({"INFO", "keyspace"}).find("keys=102,expires=100"),
+            std::string::npos);
+  EXPECT_GT(FenceLife(), absl::Minutes(30));
+  EXPECT_LE(FenceLife(), absl::Hours(1));
+}
+
+// A job's record is a long lease, which the client of the next run releases.
+TEST_F(RedisRetentionTest, TheRecordOfAClientWithoutRetentionGetsNoExpiry) {
+  const auto backend = Expiring();
+  const uint64_t token = TokenOf(Acquire(Keeping().get(), a_, kTtl));
+  EXPECT_EQ(TokenOf(Acquire(backend.get(), a_, 2 * kTtl)), token);
+  EXPECT_EQ(TokenOf(Renew(backend.get(), a_, 3 * kTtl)), token);
+  EXPECT_TRUE(Release(backend.get(), a_).ok());
+  EXPECT_EQ(redis_.Run({"PTTL", fence_}), "-1");
+}
+
+TEST_F(RedisRetentionTest, TheSweepKeepsHoldersAndRisingTokensOnAFullServer) {
+  const auto old = Keeping();
+  SetClockBack();
+  const uint64_t last = LockOnce(old.get());
+  for (int i = 0; i < 20; ++i) LockOnce(old.get(), std::to_string(i));
+  const LeaseKey held = {"fence:held", "lease", ""};
+  const uint64_t token = TokenOf(Acquire(old.get(), held, kTtl));
+  redis_.Run({"CONFIG", "SET", "maxmemory", "1"});
+  SweepAsInTheManual(server_.port());
+  redis_.Run({"CONFIG", "SET", "maxmemory", "0"});
+  EXPECT_EQ(redis_.Run({"DBSIZE"}), "4");
+  EXPECT_EQ(TokenOf(Renew(old.get(), held, kTtl)), token);
+  EXPECT_GT(LockOnce(old.get()), last);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include <hiredis/hiredis.h>
 
+#include <fstream>
 #include <memory>
 #include <string>
 #include <utility>
@@ -56,6 +57,17 @@ inline std::unique_ptr<RedisLockBackend> Open(RedisOptions options) {
   auto backend = RedisLockBackend::Open(std::move(options));
   EXPECT_TRUE(backend.ok()) << backend.status();
   return *std::move(backend);
+}
+
+// Runs the manual's script that removes the fences of older releases.
+inline void SweepAsInTheManual(int port) {
+  std::ifstream page("src/manual/stores/redis.md");
+  std::string line;
+  while (std::getline(page, line) && line != "```lua") {
+  }
+  std::string script;
+  std::getline(page, script, '`');
+  EXPECT_EQ(Connection(port).Run({"EVAL", script, "0", "0"}), "0");
 }
 
 inline RedisOptions At(const RedisServer& server) {
