@@ -32,6 +32,12 @@ int TagOf(int slot) {
   return tags[static_cast<size_t>(slot)];
 }
 
+std::string LiteralPattern(const std::string& text) {
+  std::string pattern;
+  for (const char byte : text) pattern += {'\\', byte};
+  return pattern;
+}
+
 }  // namespace
 
 int RedisSlotOf(std::string_view key) {
@@ -63,15 +69,14 @@ std::vector<std::string> RedisKeys::Of(const std::string& lock,
 
 // In the plain layout, a lease's key looks like any of the application's.
 std::string RedisKeys::PatternOf(const std::string& prefix) const {
-  std::string pattern = absl::StrCat(kRedisPrefix, cluster ? "{*}:" : "",
-                                     plain ? "plain-fence:" : "lease:");
-  for (const char byte : prefix) pattern += {'\\', byte};
-  return pattern + "*";
+  return absl::StrCat(LiteralPattern(base), cluster ? "{*}:" : "",
+                      plain ? "plain-fence:" : "lease:", LiteralPattern(prefix),
+                      "*");
 }
 
 std::optional<std::string> RedisKeys::LockOf(std::string_view key) const {
   const std::string_view kind = plain ? ":plain-fence:" : ":lease:";
-  const size_t at = key.find(kind);
+  const size_t at = key.find(kind, base.size() - 1);
   if (at == key.npos) return std::nullopt;
   std::string lock(key.substr(at + kind.size()));
   if (lock.empty() || Of(lock, 2)[plain ? 1 : 0] != key) return std::nullopt;
@@ -79,12 +84,12 @@ std::optional<std::string> RedisKeys::LockOf(std::string_view key) const {
 }
 
 std::string RedisKeys::PrefixIn(int slot) const {
-  if (!cluster) return kRedisPrefix;
-  return absl::StrCat(kRedisPrefix, "{", TagOf(slot), "}:");
+  if (!cluster) return base;
+  return absl::StrCat(base, "{", TagOf(slot), "}:");
 }
 
 std::string RedisKeys::ChannelPrefix() const {
-  return absl::StrCat(kRedisPrefix, plain ? "plain-released:" : "released:");
+  return absl::StrCat(base, plain ? "plain-released:" : "released:");
 }
 
 }  // namespace internal

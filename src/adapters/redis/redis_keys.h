@@ -45,6 +45,7 @@ struct TRIVET_EXPORT RedisKeys {
 
   bool plain;
   bool cluster;
+  std::string base = kRedisPrefix;  // Starts all of trivet's own names.
 };
 
 }  // namespace internal

@@ -182,17 +182,18 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
 
  private:
   absl::Status CheckNotReserved(const std::string& lock) const {
-    if (!keys_.plain || !absl::StartsWith(lock, kRedisPrefix))
+    if (!keys_.plain || !absl::StartsWith(lock, keys_.base))
       return absl::OkStatus();
     return absl::InvalidArgumentError(
         absl::StrCat("LeaseKey.lock is ", internal::Quoted(lock),
                      "; in the plain layout names that begin with \"",
-                     kRedisPrefix, "\" are reserved"));
+                     keys_.base, "\" are reserved"));
   }
 
   const RedisOptions options_;
   const internal::RedisKeys keys_{options_.layout == RedisLayout::kPlain,
-                                  !options_.cluster_nodes.empty()};
+                                  !options_.cluster_nodes.empty(),
+                                  options_.prefix + kRedisPrefix};
   const std::string retention_ =
       options_.fence_retention == absl::InfiniteDuration()
           ? ""

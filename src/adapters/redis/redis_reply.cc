@@ -38,10 +38,16 @@ struct ErrorWord {
   absl::StatusCode code;
   const char* advice = "";
 };
+constexpr char kKeyAdvice[] =
+    "; allow ~trivet:*, or set the option prefix to one that the ACL allows";
 constexpr ErrorWord kErrorWords[] = {
     {"NOAUTH", absl::StatusCode::kUnauthenticated},
     {"WRONGPASS", absl::StatusCode::kUnauthenticated},
     {"NOPERM", absl::StatusCode::kPermissionDenied},
+    {"NOPERM this user has no permissions to access one of the keys",
+     absl::StatusCode::kPermissionDenied, kKeyAdvice},
+    {"NOPERM No permissions to access a key",
+     absl::StatusCode::kPermissionDenied, kKeyAdvice},
     {"ERR The user executing the script", absl::StatusCode::kPermissionDenied},
     {"ERR ACL failure in script:", absl::StatusCode::kPermissionDenied},
     {"ERR unknown command", absl::StatusCode::kUnimplemented},

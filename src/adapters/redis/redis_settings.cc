@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
@@ -50,6 +51,9 @@ absl::Status CheckTopology(const RedisOptions& options) {
          "a sentinel_username without a sentinel_password");
   forbid(cluster && options.database != 0,
          "cluster_nodes and a database; a cluster has only database 0");
+  forbid(cluster && absl::StrContains(options.prefix, '{'),
+         "cluster_nodes and a prefix with '{', which would start a hash tag; "
+         "remove it");
   forbid(local && options.tls,
          "tls and unix_socket; Redis serves TLS only over TCP");
   status.Update(login.Check("The Sentinel login in RedisOptions"));

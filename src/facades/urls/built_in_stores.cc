@@ -89,7 +89,7 @@ Store RedisRow() {
   Store row = {
       {{"redis",
         "//[USER:PASSWORD@]HOST[:PORT][/DATABASE][?layout=plain]\n"
-        "    [&strict=true][&fence_retention=1h]"},
+        "    [&strict=true][&fence_retention=1h][&prefix=TEXT]"},
        {"rediss",
         "//...[?ca=FILE][&cert=FILE&key=FILE][&server_name=NAME]   with TLS"},
        {"redis+unix", "//[USER:PASSWORD@]/PATH[?database=N]"},

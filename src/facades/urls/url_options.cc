@@ -243,6 +243,7 @@ absl::StatusOr<RedisOptions> RedisOptionsOf(const StoreUrl& url) {
   in.Read("strict", &options.strict);
   in.Read("answer_timeout", &options.answer_timeout);
   in.Read("fence_retention", &options.fence_retention);
+  in.Read("prefix", &options.prefix);
   std::string layout = "trivet";
   in.Read("layout", &layout);
   in.FailIf(layout != "plain" && layout != "trivet", "has the layout ",

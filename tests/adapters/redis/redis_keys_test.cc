@@ -29,6 +29,18 @@ TEST(RedisKeysTest, ClusterKeysMatchTheGoldenFile) {
   EXPECT_EQ(lines, 18);
 }
 
+TEST(RedisKeysTest, PrefixedNamesMatchTheGoldenFile) {
+  const internal::RedisKeys layout{false, false, "shop:trivet:"};
+  std::vector<std::string> names = layout.Of("job", 4);
+  names.push_back(layout.ChannelPrefix());
+  std::ifstream golden("tests/golden/redis_prefixed_keys_v1.txt");
+  for (const std::string& name : names) {
+    std::string line;
+    std::getline(golden, line);
+    EXPECT_EQ(name, line);
+  }
+}
+
 }  // namespace
 }  // namespace redis_keys_test
 }  // namespace trivet

@@ -100,6 +100,12 @@ struct RedisOptions {
 
   // Optional. Receives reconnects, fail-overs and skipped servers.
   ConnectionLog log = nullptr;
+
+  // Precedes "trivet:" in all keys and channels, such as "shop:" for the ACL
+  // `~shop:* &shop:*`. All clients of a lock need the same prefix. In the plain
+  // layout, a lease's key stays the lock's name. In a cluster, the prefix must
+  // not contain '{'.
+  std::string prefix = {};
 };
 
 TRIVET_NAMESPACE_END

@@ -4,19 +4,25 @@
 // that disagree or hang.
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <fstream>
 #include <ios>
+#include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/facades/urls/backend_url.h"
+#include "src/facades/urls/url_options.h"
 #include "tests/adapters/redis/servers/redis_groups.h"
 #include "tests/adapters/redis/servers/redis_test_support.h"
 #include "tests/servers/redis_server.h"
@@ -25,8 +31,10 @@
 #include "tests/support/logged_events.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
+#include "trivet/adapters/redis/redis_lock_backend.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/connection_log.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -34,6 +42,7 @@ namespace redis_operations_test {
 namespace {
 
 using ::testing::ElementsAre;
+using ::testing::Field;
 using ::testing::HasSubstr;
 using Kind = ConnectionEvent::Kind;
 
@@ -248,6 +257,85 @@ TEST(RedisPasswordFunctionTest, OtherMastersAreServedWhileItBlocks) {
       [&] { return blocked && Renew(backend.get(), doomed, kTtl).ok(); });
   EXPECT_EQ(TokenOf(Renew(backend.get(), safe, kTtl)), token);
   proceed.Notify();
+}
+
+absl::StatusOr<std::unique_ptr<RedisLockBackend>> OpenUrl(
+    const std::string& url) {
+  return RedisLockBackend::Open(
+      internal::RedisOptionsOf(internal::ParseBackendUrl(url).value()).value());
+}
+
+void ExpectPrefixWorks(const std::string& url) {
+  SCOPED_TRACE(url);
+  const auto backend = OpenUrl(url).value();
+  const LeaseKey holder = {"shop:job", "a", ""};
+  const LeaseKey waiter = {"shop:job", "b", ""};
+  const uint64_t token = TokenOf(Acquire(backend.get(), holder, kTtl));
+  EXPECT_EQ(TokenOf(Renew(backend.get(), holder, kTtl)), token);
+  Awaiter<absl::StatusOr<std::vector<HeldLease>>> held;
+  backend->ListHeld("shop", MonotonicTime::InfiniteFuture(), held.Done());
+  EXPECT_THAT(held.Wait().value(),
+              ElementsAre(Field(&HeldLease::lock, "shop:job")));
+  Event subscribed;
+  backend->AwaitRelease(waiter, [&] { subscribed.Notify(); });
+  ASSERT_TRUE(subscribed.Wait());
+  Event released;
+  backend->AwaitRelease(waiter, [&] { released.Notify(); });
+  EXPECT_TRUE(Release(backend.get(), holder).ok());
+  ASSERT_TRUE(released.Wait());
+  EXPECT_GT(TokenOf(Acquire(backend.get(), waiter, kTtl)), token);
+}
+
+void AwaitCluster(const OtherCluster& node) {
+  Eventually([&] {
+    return absl::StrContains(Connection(node.port()).Run({"CLUSTER", "INFO"}),
+                             "state:ok");
+  });
+}
+
+TEST(RedisPrefixTest, EverythingWorksUnderAnAclForThePrefix) {
+  const RedisServer single;
+  const OtherCluster node;
+  AwaitCluster(node);
+  for (const int port : {single.port(), node.port()}) {
+    ASSERT_EQ(Connection(port).Run({"ACL", "SETUSER", "default", "resetkeys",
+                                    "resetchannels", "~shop:*", "&shop:*"}),
+              "OK");
+    const std::string url =
+        (port == node.port() ? "redis+cluster://" : "redis://") + Local(port);
+    EXPECT_THAT(HolderOf(OpenUrl(url).value().get(), "job").status().ToString(),
+                HasSubstr("set the option prefix"));
+    for (const char* const query :
+         {"?prefix=shop:", "?prefix=shop:&layout=plain",
+          "?prefix=shop:lease:%5B*"})
+      ExpectPrefixWorks(url + query);
+  }
+  EXPECT_EQ(
+      Connection(single.port()).Run({"GET", "shop:trivet:lease:shop:job"}),
+      "b");
+  EXPECT_THAT(OpenUrl("redis+cluster://" + Local(node.port()) + "?prefix=%7B")
+                  .status()
+                  .ToString(),
+              HasSubstr("hash tag"));
+}
+
+TEST(RedisSweepTest, WorksInAClusterInBothLayouts) {
+  const OtherCluster node;
+  AwaitCluster(node);
+  for (const char* const layout : {"trivet", "plain"}) {
+    const auto backend =
+        OpenUrl(absl::StrCat("redis+cluster://", Local(node.port()),
+                             "?fence_retention=inf&layout=", layout))
+            .value();
+    for (const char* const lock : {"a", "b", "held"})
+      EXPECT_NE(TokenOf(Acquire(backend.get(), {lock, "id", ""}, kTtl)), 0U);
+    for (const char* const lock : {"a", "b"})
+      EXPECT_TRUE(Release(backend.get(), {lock, "id", ""}).ok());
+    SweepAsInTheManual(node.port());
+    EXPECT_NE(TokenOf(Renew(backend.get(), {"held", "id", ""}, kTtl)), 0U);
+  }
+  // Three generations, two high-water marks, and two leases with their fences.
+  EXPECT_EQ(Connection(node.port()).Run({"DBSIZE"}), "9");
 }
 
 }  // namespace
