@@ -61,13 +61,15 @@ absl::Status InvalidReplyError() {
   return absl::DataLossError("Redis: a lock script returned an invalid reply");
 }
 
-// Returns the remaining time of the lease that Acquire found or created, or the
-// maximum ttl if it never expires.
-absl::Duration RemainingTtl(const redisReply& reply, absl::Duration ttl) {
+// Reads what a reply of the Acquire script means for waiters. A lease that
+// never expires counts as one with the maximum ttl.
+RedisNotifications::Outlook ParseOutlook(const redisReply& reply,
+                                         absl::Duration ttl) {
   const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
-  if (parts.size() != 2) return ttl;
+  if (parts.size() != 3 || internal::IntOf(*parts[0]) != 0) return {ttl};
   const int64_t left = internal::IntOf(*parts[1]).value_or(-1);
-  return left < 0 ? internal::kStoreTtlMax : absl::Milliseconds(left);
+  return {left < 0 ? internal::kStoreTtlMax : absl::Milliseconds(left),
+          /*has_reserved=*/internal::IntOf(*parts[2]) == 1};
 }
 
 // Parses a reply of the Acquire or Renew script.
@@ -153,6 +155,7 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
   RedisRouter& router() { return router_; }
   RedisNotifications& notifications() { return notifications_; }
   const internal::RedisKeys& keys() const { return keys_; }
+  const std::string& retention() const { return retention_; }
 
   // Returns a random-looking generation, which Redis uses if it has none. It
   // has 63 bits so that it fits a signed SQL integer.
@@ -170,7 +173,6 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
            absl::Duration timeout = absl::InfiniteDuration()) {
     valid.Update(CheckNotReserved(lock));
     if (!valid.ok()) return std::move(done)(std::move(valid));
-    arguments.push_back(retention_);
     router_.Run(
         script, keys_.Of(lock, script.keys), std::move(arguments), timeout,
         [read,
@@ -235,15 +237,24 @@ std::vector<std::string> RedisLockBackend::SafetyWarnings() const {
 }
 
 void RedisLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
-                               MonotonicTime, Done<Grant> done) {
+                               MonotonicTime deadline, Done<Grant> done) {
+  AcquireWithIntent(key, ttl, {/*is_try=*/true}, deadline, std::move(done));
+}
+
+void RedisLockBackend::AcquireWithIntent(const LeaseKey& key,
+                                         absl::Duration ttl,
+                                         AcquireIntent intent, MonotonicTime,
+                                         Done<Grant> done) {
   impl_->Run<Grant>(
       impl_->CheckLease(key, ttl), internal::AcquireScript(), key.lock,
       {key.lease_id, absl::StrCat(InMilliseconds(ttl)), key.owner,
-       absl::StrCat(impl_->NewGeneration())},
+       absl::StrCat(impl_->NewGeneration()), impl_->retention(),
+       intent.is_try ? ""
+                     : absl::StrCat(absl::ToInt64Milliseconds(intent.waited))},
       [ttl, key = &key, sent_at = PollLoop::Now(),
        notifications = &impl_->notifications()](const redisReply& reply) {
         notifications->OnAcquireReply(key->lock, key->lease_id, sent_at,
-                                      RemainingTtl(reply, ttl));
+                                      ParseOutlook(reply, ttl));
         return ParseGrant(reply, ttl);
       },
       std::move(done));
@@ -253,7 +264,7 @@ void RedisLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                              MonotonicTime, Done<Grant> done) {
   impl_->Run<Grant>(
       impl_->CheckLease(key, ttl), internal::RenewScript(), key.lock,
-      {key.lease_id, absl::StrCat(InMilliseconds(ttl))},
+      {key.lease_id, absl::StrCat(InMilliseconds(ttl)), impl_->retention()},
       [ttl](const redisReply& reply) { return ParseGrant(reply, ttl); },
       std::move(done), internal::RenewalTimeoutFor(ttl));
 }
@@ -263,7 +274,8 @@ void RedisLockBackend::Release(const LeaseKey& key, MonotonicTime,
   if (!impl_->IsForked()) impl_->notifications().GiveUp(key.lock, key.lease_id);
   impl_->Run<bool>(
       impl_->CheckKey(key), internal::ReleaseScript(), key.lock,
-      {key.lease_id, absl::StrCat(impl_->keys().ChannelPrefix(), key.lock)},
+      {key.lease_id, absl::StrCat(impl_->keys().ChannelPrefix(), key.lock),
+       impl_->retention()},
       [](const redisReply& reply) -> absl::StatusOr<bool> {
         const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
         if (parts.size() == 1 && internal::IntOf(*parts[0]) == 1) return true;

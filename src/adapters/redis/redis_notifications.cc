@@ -75,11 +75,12 @@ void RedisNotifications::Await(std::string_view lock, std::string_view waiter,
 void RedisNotifications::OnAcquireReply(std::string_view lock,
                                         std::string_view waiter,
                                         MonotonicTime sent_at,
-                                        absl::Duration left) {
+                                        Outlook outlook) {
   const MutexLock guard(&mu_);
   Channel* const channel = channels_.Find(lock);
   if (channel == nullptr) return;
-  channel->expires_at = PollLoop::Now() + left + kExpiryMargin;
+  channel->expires_at = PollLoop::Now() + outlook.left + kExpiryMargin;
+  if (outlook.has_reserved) channel->reserver = waiter;
   if (channel->missed_at < sent_at) {  // The reply is more recent.
     channel->missed_at = MonotonicTime::InfinitePast();
   }
@@ -101,6 +102,9 @@ void RedisNotifications::GiveUp(std::string_view lock,
 void RedisNotifications::WakeFirst(Channel* channel, ReleaseHints* hints) {
   if (!channel->waiters.empty()) channel->used_at = PollLoop::Now();
   channel->waiters.WakeFirst(hints);
+  if (channel->reserver.empty()) return;
+  ReleaseHint hint = channel->waiters.Remove(channel->reserver);
+  if (hint != nullptr) hints->push_back(std::move(hint));
 }
 
 void RedisNotifications::SendCommand(std::string_view command,

@@ -54,11 +54,15 @@ class RedisNotifications final : public PollLoop::Client {
   // Adds `waiter` to the end of the queue for `lock`.
   void Await(std::string_view lock, std::string_view waiter, ReleaseHint hint);
 
+  struct Outlook {
+    absl::Duration left;        // Of the current lease or reservation.
+    bool has_reserved = false;  // The next grant is for this waiter.
+  };
+
   // Reports the reply to an Acquire that `waiter` sent at `sent_at`, whether
-  // granted or refused. The current lease expires in `left` unless it is
-  // renewed.
+  // granted or refused.
   void OnAcquireReply(std::string_view lock, std::string_view waiter,
-                      MonotonicTime sent_at, absl::Duration left);
+                      MonotonicTime sent_at, Outlook outlook);
 
   // Removes `waiter` from the queue.
   void GiveUp(std::string_view lock, std::string_view waiter);
@@ -69,6 +73,10 @@ class RedisNotifications final : public PollLoop::Client {
  private:
   struct Channel {
     WaiterQueue waiters;
+
+    // The last local waiter that has reserved the lock. It is woken with the
+    // first, which its reservation would refuse.
+    std::string reserver;
 
     // When the last lease seen expires. The first waiter is woken then.
     MonotonicTime expires_at = MonotonicTime::InfiniteFuture();

@@ -2,10 +2,16 @@
 
 #include "src/adapters/redis/redis_scripts.h"
 
+#include "absl/time/time.h"
+#include "src/store/reservation.h"
+
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
+
+static_assert(kReserveAfter == absl::Milliseconds(250), "see RESERVE_AFTER");
+static_assert(kReservationLasts == absl::Milliseconds(250), "see LASTS");
 
 // Sets `holder` to the lease id, or to false if the lock is free. In the plain
 // layout, a key of another type is a foreign lock, such as Redisson's hash.
@@ -37,27 +43,50 @@ namespace {
 // field `expires`, so no other fence may get an expiry: the next lease of a
 // client without a retention would inherit it, and outlive its fence.
 //
+// DESIGN.md has the rules of a reservation. An empty field stands for a missing
+// one, because the documented ACL does not allow HDEL.
+//
 // Redis does not roll back a failed script, so the writes follow the checks,
 // and the lease is written after its fence.
 constexpr RedisScript kAcquireScript = {
-    "828ad849a66224f942f2604970a99c8c76676ffa",
+    "8e6664a673d65790431c5d093a5139f331781bbf",
     R"lua(#!lua
 )lua" TRIVET_LUA_HOLDER R"lua(
-if holder and holder ~= ARGV[1] then
-  return {0, redis.call('PTTL', KEYS[1])}
-end
-local known = redis.call('GET', KEYS[3])
-local generation = known or ARGV[4]
-local fence = redis.call('HMGET', KEYS[2], 'token', 'run', 'generation', 'lease', 'expires')
-local mark = redis.call('HMGET', KEYS[4], 'token', 'run')
+local RESERVE_AFTER, LASTS = 250, 250
+local run, waited = ARGV[#ARGV], tonumber(ARGV[6])
+local fence = redis.call('HMGET', KEYS[2], 'token', 'run', 'generation', 'lease', 'expires', 'next')
 local time = redis.call('TIME')
 local now = time[1] * 1000000 + time[2]
+local ms = math.floor(now / 1000)
+local mine, behind, ends = fence[6] == ARGV[1], false, nil
+if waited and fence[6] and fence[6] ~= '' then
+  local turn = redis.call('HMGET', KEYS[2], 'next_since', 'next_until')
+  ends = tonumber(turn[2])
+  local lapsed = ends and (ends <= ms or ends > ms + LASTS)
+  behind = not mine and not lapsed and
+           (waited < RESERVE_AFTER or (tonumber(turn[1]) or 0) <= ms - waited)
+end
+if holder and holder ~= ARGV[1] then
+  local reserves = waited and waited >= RESERVE_AFTER and fence[1] and not behind
+  if reserves and (ends or not mine) then
+    redis.call('HSET', KEYS[2], 'next', ARGV[1], 'next_since', ms - waited, 'next_until', '')
+  end
+  return {0, redis.call('PTTL', KEYS[1]), reserves and 1 or 0}
+end
+if behind and not holder then
+  if not ends then redis.call('HSET', KEYS[2], 'next_until', ms + LASTS) end
+  return {0, ends and ends - ms or LASTS, 0}
+end
+if mine then redis.call('HSET', KEYS[2], 'next', '') end
+local known = redis.call('GET', KEYS[3])
+local generation = known or ARGV[4]
+local mark = redis.call('HMGET', KEYS[4], 'token', 'run')
 local function after(grant)
   if not grant[1] then return now end
   local last = string.find(grant[1], '^%d+$') and tonumber(grant[1])
   if not last or last > 9000000000000000 then return nil end
   if now > last + 1 then return now end
-  return last + (grant[2] == ARGV[6] and 1 or 4294967296)
+  return last + (grant[2] == run and 1 or 4294967296)
 end
 local after_fence, after_mark = after(fence), after(mark)
 if not after_fence or not after_mark or not string.find(generation, '^%d+$') then
@@ -69,11 +98,11 @@ if not holder or fence[4] ~= ARGV[1] or fence[3] ~= generation then
   token = string.format('%.0f', math.max(after_fence, after_mark))
   if not known then redis.call('SET', KEYS[3], generation) end
   local function record(...)
-    redis.call('HSET', KEYS[2], 'token', token, 'run', ARGV[6],
+    redis.call('HSET', KEYS[2], 'token', token, 'run', run,
                'generation', generation, 'lease', ARGV[1], 'owner', ARGV[3], ...)
   end
   if expires then
-    redis.call('HSET', KEYS[4], 'token', token, 'run', ARGV[6])
+    redis.call('HSET', KEYS[4], 'token', token, 'run', run)
     record('expires', '1')
   else
     if fence[5] then redis.call('DEL', KEYS[2]) end
@@ -115,16 +144,24 @@ return {1, fence[1], fence[2]}
 )lua",
     /*keys=*/3};
 
-// Deletes only the caller's own lease. pcall lets the release succeed for a
-// user without permission to publish.
+// Deletes only the caller's own lease or reservation. pcall lets the release
+// succeed for a user without permission to publish.
 constexpr RedisScript kReleaseScript = {
-    "54a81e9692dcf2cbda6c6c7844e46f7eea428cf2",
+    "fb5e8c644ad97f2dcd9db4499ed6a91d4cb6e922",
     R"lua(#!lua flags=allow-oom
 )lua" TRIVET_LUA_HOLDER R"lua(
+local LASTS = 250
+local fence = redis.call('HMGET', KEYS[2], 'expires', 'next', 'next_until')
 if holder == ARGV[1] then
   redis.call('DEL', KEYS[1])
-  local fence = redis.call('HMGET', KEYS[2], 'expires')
   if ARGV[3] ~= '' and fence[1] then redis.call('PEXPIRE', KEYS[2], ARGV[3]) end
+  if fence[2] ~= '' and fence[3] == '' then
+    local time = redis.call('TIME')
+    redis.call('HSET', KEYS[2], 'next_until', time[1] * 1000 + math.floor(time[2] / 1000) + LASTS)
+  end
+  redis.pcall('PUBLISH', ARGV[2], '')
+elseif fence[2] == ARGV[1] then
+  redis.call('HSET', KEYS[2], 'next', '')
   redis.pcall('PUBLISH', ARGV[2], '')
 end
 return {1}

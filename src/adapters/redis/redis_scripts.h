@@ -30,8 +30,11 @@ struct RedisScript {
 };
 
 // Arguments: ttl in ms, owner, a new generation, fence retention in ms ("" for
-// unlimited). Returns {1, token, generation} if granted. Otherwise returns {0,
-// the holder's remaining ms}, where -1 means no expiry.
+// unlimited), the ms that a waiter has waited ("" for a try).
+//
+// Returns {1, token, generation} if granted. Otherwise returns {0, the
+// remaining ms of the lease or reservation, 1 if the caller has reserved the
+// next grant or else 0}, where -1 ms means no expiry.
 TRIVET_EXPORT const RedisScript& AcquireScript();
 
 // Arguments: ttl in ms, fence retention. Returns {1, token, generation}, or {0}

@@ -27,7 +27,8 @@
 //
 // Waiters are notified of a release through pub/sub, on a second connection.
 // They also retry when the last lease seen is due to expire. They are served in
-// no particular order.
+// no particular order, until one has waited for 250 ms. The one that has waited
+// longest then reserves the next grant.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.
@@ -102,6 +103,9 @@ class TRIVET_EXPORT RedisLockBackend : public LockBackend {
                 Done<std::vector<int>> done) override;
   void ReadClock(const LeaseKey& key, MonotonicTime deadline,
                  Done<absl::Time> done) override;
+  void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
+                         AcquireIntent intent, MonotonicTime deadline,
+                         Done<std::optional<LeaseGrant>> done) override;
 
  private:
   class Impl;

@@ -3,9 +3,11 @@
 // RedisLockBackend::AwaitRelease: who is woken, and by what. Leases here
 // outlive the tests' patience, so no timer helps unless a test says so.
 
+#include <fstream>
 #include <memory>
 #include <string>
 
+#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -16,6 +18,8 @@
 #include "tests/support/real_time.h"
 #include "trivet/adapters/redis/redis_lock_backend.h"
 #include "trivet/adapters/redis/redis_options.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_backend.h"
 
 namespace trivet {
 namespace {
@@ -182,6 +186,96 @@ TEST_F(RedisHintsTest, AListenerThatHearsNothingAsksWhetherAnybodyIsThere) {
 
 TEST_F(RedisHintsTest, ALineOfWaitersIsServed) {
   ExpectALineIsServed(waiting_.get(), kTtl);
+}
+
+class RedisReservationTest : public RedisHintsTest {
+ protected:
+  void SetUp() override {
+    ASSERT_NE(TokenOf(Acquire(holding_.get(), a_, kTtl)), 0U);
+  }
+
+  bool Gets(const LeaseKey& key, absl::Duration waited) {
+    Awaiter<Granted> answer;
+    waiting_->AcquireWithIntent(key, kTtl, {/*is_try=*/false, waited},
+                                MonotonicTime::InfiniteFuture(), answer.Done());
+    return TokenOf(answer.Wait()) != 0;
+  }
+  std::string Field(const char* name) {
+    return other_.Run({"HGET", "trivet:fence:job", name});
+  }
+
+  // The reservation's time then starts with the next request, however late.
+  void ExpireLease() { other_.Run({"DEL", "trivet:lease:job"}); }
+};
+
+TEST_F(RedisReservationTest, ALongWaiterGoesBeforeAFasterOne) {
+  EXPECT_FALSE(Gets(b_, absl::Milliseconds(249)));
+  EXPECT_EQ(Field("next"), "nil");
+  EXPECT_FALSE(Gets(b_, absl::Milliseconds(250)));
+  ExpireLease();
+  EXPECT_FALSE(Gets(c_, absl::ZeroDuration()));
+  EXPECT_TRUE(Gets(b_, absl::Seconds(1)));
+  ExpireLease();
+  EXPECT_TRUE(Gets(c_, absl::ZeroDuration()));
+}
+
+TEST_F(RedisReservationTest, TheOldestWaiterHasItUntilItGivesUp) {
+  EXPECT_FALSE(Gets(b_, absl::Hours(1)));
+  EXPECT_FALSE(Gets(c_, absl::Hours(2)));
+  EXPECT_FALSE(Gets(b_, absl::Hours(1)));
+  EXPECT_EQ(Field("next"), c_.lease_id);
+  const auto hint = Listen(b_);
+  ExpireLease();
+  EXPECT_TRUE(Release(holding_.get(), c_).ok());
+  EXPECT_TRUE(hint->Wait());
+  EXPECT_TRUE(Gets(b_, absl::ZeroDuration()));
+}
+
+TEST_F(RedisReservationTest, ATryNeitherHeedsNorProlongsIt) {
+  EXPECT_FALSE(Gets(b_, absl::Hours(1)));
+  EXPECT_TRUE(Release(holding_.get(), a_).ok());
+  const std::string until = Field("next_until");
+  EXPECT_NE(until, "");
+  EXPECT_NE(TokenOf(Acquire(holding_.get(), c_, kTtl)), 0U);
+  EXPECT_TRUE(Release(holding_.get(), c_).ok());
+  EXPECT_EQ(Field("next_until"), until);
+  EXPECT_EQ(Field("next"), b_.lease_id);
+}
+
+TEST_F(RedisReservationTest, TheEndOfADeadWaitersReservationWakes) {
+  EXPECT_FALSE(Gets(b_, absl::Hours(1)));
+  ASSERT_TRUE(Wait(c_)->Wait());  // Subscribed.
+  ExpireLease();
+  EXPECT_FALSE(Gets(c_, absl::Seconds(1)));
+  Event hint;
+  waiting_->AwaitRelease(c_, [&] { hint.Notify(); });
+  EXPECT_TRUE(hint.Wait());
+  EXPECT_TRUE(Gets(c_, absl::Seconds(1)));
+}
+
+TEST_F(RedisReservationTest, AReleaseWakesAReserverThatIsNotFirst) {
+  const auto first = Listen(b_);
+  EXPECT_FALSE(Gets(c_, absl::Hours(1)));
+  const auto reserver = Wait(c_);
+  EXPECT_TRUE(Release(holding_.get(), a_).ok());
+  EXPECT_TRUE(first->Wait());
+  EXPECT_TRUE(reserver->Wait());
+}
+
+TEST_F(RedisReservationTest, AClockThatIsSetBackDoesNotProlongIt) {
+  EXPECT_FALSE(Gets(b_, absl::Hours(1)));
+  ExpireLease();
+  other_.Run({"HSET", "trivet:fence:job", "next_until", "8000000000000"});
+  EXPECT_TRUE(Gets(c_, absl::ZeroDuration()));
+}
+
+TEST_F(RedisReservationTest, ReadsTheGoldenLayout) {
+  other_.Run({"FLUSHALL"});
+  std::ifstream golden("tests/golden/redis_reservation_v1.txt");
+  for (std::string line; std::getline(golden, line);)
+    other_.Run(absl::StrSplit(line, ','));
+  EXPECT_FALSE(Gets(c_, absl::Hours(1)));
+  EXPECT_TRUE(Gets(b_, absl::Hours(1)));
 }
 
 }  // namespace
