@@ -3,6 +3,7 @@ trivet_library(
   NAME redis
   SOURCES redis_choice.cc
           redis_client.cc
+          redis_confirmations.cc
           redis_connection.cc
           redis_discovery.cc
           redis_fence.cc
@@ -10,6 +11,7 @@ trivet_library(
           redis_keys.cc
           redis_lock_backend.cc
           redis_notifications.cc
+          redis_replicas.cc
           redis_reply.cc
           redis_router.cc
           redis_scan.cc

@@ -6,8 +6,9 @@
 #include <sys/poll.h>
 
 #include <algorithm>
-#include <cstdint>
 #include <deque>
+#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,11 +18,15 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/redis/assumptions.h"
 #include "src/adapters/redis/redis_connection.h"
+#include "src/adapters/redis/redis_info.h"
+#include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/internal/mutex_lock.h"
+#include "src/io/dialer.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/redis/redis_options.h"
@@ -40,23 +45,23 @@ void RunCompletions(std::vector<Completion> completions) {
   }
 }
 
-// Ends a WAIT in time for its caller to learn the reason.
-constexpr absl::Duration kWaitMax = absl::Seconds(1);
-
-// Whether a script has granted or renewed a lease; see redis_scripts.h.
-bool IsGrant(const redisReply& reply) {
-  const auto parts = ElementsOf(reply);
-  return parts.size() == 3 && IntOf(*parts[0]) == 1;
-}
-
 }  // namespace
 
 RedisClient::RedisClient(const RedisOptions* options, const RedisTarget& target,
-                         PollLoop* loop)
+                         PollLoop* loop, std::function<void()> ask_discovery)
     : loop_(loop),
       in_cluster_(target.role == RedisTarget::Role::kClusterNode),
-      min_replicas_(options->min_replicas),
-      connection_(*options, target, RedisConnection::Kind::kCommands) {}
+      check_interval_(target.role == RedisTarget::Role::kSentinel
+                          ? absl::InfiniteDuration()
+                          : KeepAliveInterval(options->answer_timeout)),
+      ask_discovery_(std::move(ask_discovery)),
+      connection_(*options, target, RedisConnection::Kind::kCommands),
+      confirmations_(options->min_replicas, ask_discovery_ != nullptr) {}
+
+void RedisClient::SetView(const RedisMasterView& view) {
+  const MutexLock lock(&mu_);
+  confirmations_.replicas().OnView(view);
+}
 
 void RedisClient::Close(const absl::Status& why) {
   std::vector<Completion> completions;
@@ -127,7 +132,7 @@ void RedisClient::Send(Request request, std::vector<Completion>* completions) {
              request.send_text ? script->text : script->sha1};
   }
   words.insert(words.end(), request.words.begin(), request.words.end());
-  if (script != nullptr) words.push_back(connection_.run_id());
+  if (script != nullptr) words.push_back(connection_.info().run_id);
   absl::StatusOr<std::string> command = RedisCommand(words);
   if (!command.ok()) {
     return completions->push_back({std::move(request.done), command.status()});
@@ -142,41 +147,56 @@ void RedisClient::Send(Request request, std::vector<Completion>* completions) {
   sent_.push_back(std::move(request));
 }
 
-void RedisClient::SendWait(std::vector<Completion>* completions) {
-  const absl::Duration limit =
-      std::clamp(connection_.answer_timeout().At(PollLoop::Now()) / 2,
-                 absl::Milliseconds(1), kWaitMax);
-  Request wait;
-  wait.words = {"WAIT", absl::StrCat(min_replicas_),
-                absl::StrCat(absl::ToInt64Milliseconds(limit))};
-  wait.is_wait = true;
-  confirming_.swap(unconfirmed_);
-  Send(std::move(wait), completions);
+MonotonicTime RedisClient::NextInfoAt() const {
+  if (awaits_info_ || !connection_.is_up())
+    return MonotonicTime::InfiniteFuture();
+  return confirmations_.is_skipping() ? std::min(probe_at_, check_at_)
+                                      : check_at_;
 }
 
-void RedisClient::HandleWait(const redisReply& reply,
-                             std::vector<Completion>* completions) {
-  absl::Status status = StatusOf(reply);
-  const int64_t replicas = IntOf(reply).value_or(0);
-  if (status.ok() && replicas < min_replicas_) {
-    status = absl::UnavailableError(
-        absl::StrCat("Redis: the lease has reached ", replicas,
-                     " replicas, and min_replicas is ", min_replicas_,
-                     "; check INFO REPLICATION on the master"));
+void RedisClient::SendOwnCommands(MonotonicTime now,
+                                  std::vector<Completion>* completions) {
+  if (now >= NextInfoAt()) {
+    Request info;
+    if (now >= check_at_) {
+      info.words = {"INFO"};
+      info.purpose = Purpose::kCheckServer;
+      check_at_ = now + check_interval_;
+    } else {
+      info.words = {"INFO", "replication"};
+      info.purpose = Purpose::kProbeReplicas;
+    }
+    probe_at_ = now + kReplicaProbeInterval;
+    awaits_info_ = true;
+    Send(std::move(info), completions);
   }
-  for (Completion& grant : std::exchange(confirming_, {})) {
-    if (!status.ok()) grant.reply = status;
-    completions->push_back(std::move(grant));
+  Request wait;
+  wait.words = confirmations_.NextWait(connection_.answer_timeout().At(now),
+                                       now, completions);
+  wait.purpose = Purpose::kWait;
+  if (!wait.words.empty()) Send(std::move(wait), completions);
+}
+
+absl::Status RedisClient::HandleOwnReply(Purpose purpose,
+                                         const redisReply& reply,
+                                         std::vector<Completion>* completions) {
+  if (purpose == Purpose::kWait) {
+    confirmations_.OnWait(reply, PollLoop::Now(), completions);
+    return absl::OkStatus();
   }
+  awaits_info_ = false;
+  const std::optional<std::string_view> info = TextOf(reply);
+  if (!info.has_value()) return absl::OkStatus();  // Such as BUSY.
+  confirmations_.replicas().OnInfo(ParseRedisReplication(*info),
+                                   PollLoop::Now());
+  return purpose == Purpose::kCheckServer ? connection_.CheckServer(*info)
+                                          : absl::OkStatus();
 }
 
 void RedisClient::FailSent(const absl::Status& why,
                            std::vector<Completion>* completions) {
-  for (auto* const grants : {&confirming_, &unconfirmed_}) {
-    for (Completion& grant : *grants)
-      completions->push_back({std::move(grant.done), why});
-    grants->clear();
-  }
+  awaits_info_ = false;
+  confirmations_.FailAll(why, completions);
   Fail(&sent_, why, completions);
 }
 
@@ -190,7 +210,13 @@ void RedisClient::Fail(std::deque<Request>* requests, const absl::Status& why,
 
 std::vector<std::string> RedisClient::warnings() {
   const MutexLock lock(&mu_);
-  return connection_.warnings();
+  std::vector<std::string> all;
+  for (const std::string& one :
+       {connection_.info().warning, confirmations_.Warning()}) {
+    if (!one.empty())
+      all.push_back(absl::StrCat(connection_.name(), ": ", one));
+  }
+  return all;
 }
 
 bool RedisClient::is_loading() {
@@ -202,15 +228,20 @@ PollLoop::Wait RedisClient::Next() {
   const MutexLock lock(&mu_);
   if (!wanted_) return {};
   connection_.Flush();
-  return connection_.Next(sent_.size());
+  PollLoop::Wait wait = connection_.Next(sent_.size());
+  wait.until = std::min(wait.until, NextInfoAt());
+  return wait;
 }
 
 void RedisClient::Ready(int events) {
   std::vector<Completion> completions;
+  bool awaits_discovery = false;
   {
     const MutexLock lock(&mu_);
     if (wanted_) completions = Advance(events);
+    awaits_discovery = confirmations_.replicas().awaits_discovery();
   }
+  if (awaits_discovery) ask_discovery_();
   RunCompletions(std::move(completions));
 }
 
@@ -218,7 +249,8 @@ void RedisClient::Ready(int events) {
 absl::Status RedisClient::HandleReply(Request request, RedisReply reply,
                                       bool is_connected,
                                       std::vector<Completion>* completions) {
-  if (request.is_wait) HandleWait(*reply, completions);
+  if (request.purpose != Purpose::kOther)
+    return HandleOwnReply(request.purpose, *reply, completions);
   if (request.done == nullptr) return absl::OkStatus();
   if (IsError(*reply, "NOSCRIPT") && !request.send_text && is_connected) {
     request.send_text = true;  // The script did not run.
@@ -234,8 +266,10 @@ absl::Status RedisClient::HandleReply(Request request, RedisReply reply,
   } else if (IsError(*reply, "NOAUTH")) {
     unusable = status = absl::UnavailableError("the login has expired");
   }
-  if (min_replicas_ > 0 && request.script != nullptr && IsGrant(*reply)) {
-    unconfirmed_.push_back({std::move(request.done), std::move(reply)});
+  if (request.script != nullptr &&
+      confirmations_.MustHold(*request.script, *reply)) {
+    confirmations_.Hold({std::move(request.done), std::move(reply)},
+                        request.timeout);
   } else if (status.ok() || (in_cluster_ && (IsError(*reply, "MOVED") ||
                                              IsError(*reply, "ASK")))) {
     completions->push_back({std::move(request.done), std::move(reply)});
@@ -263,10 +297,12 @@ std::vector<RedisClient::Completion> RedisClient::Advance(int events) {
   if (!progress.lost.ok()) {
     FailSent(progress.lost, &completions);
   } else if (progress.came_up) {
+    confirmations_.replicas().OnInfo(connection_.info().replication, now);
+    check_at_ = now + check_interval_;
     for (Request& request : unsent_) Send(std::move(request), &completions);
     unsent_.clear();
   }
-  if (confirming_.empty() && !unconfirmed_.empty()) SendWait(&completions);
+  SendOwnCommands(now, &completions);
   if (!connection_.status().ok())
     Fail(&unsent_, connection_.status(), &completions);
   if (connection_.KeepAlive(sent_.size(), now)) sent_.emplace_back();

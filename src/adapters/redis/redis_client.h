@@ -11,9 +11,8 @@
 // flight fail and their outcome is unknown. A request that may have run is
 // never sent again.
 //
-// With min_replicas, the reply that grants a lease is held back until a WAIT
-// confirms it. WAIT blocks the connection, so only one is in flight, and it
-// confirms all earlier grants.
+// A reply that grants a lease passes through RedisConfirmations. The client
+// also repeats INFO, because a server's settings and replicas change.
 //
 // Thread safety: thread-safe.
 
@@ -24,6 +23,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -33,7 +33,9 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/adapters/redis/redis_confirmations.h"
 #include "src/adapters/redis/redis_connection.h"
+#include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
@@ -41,6 +43,7 @@
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -62,8 +65,12 @@ class RedisClient final : public PollLoop::Client {
 
   // Connects to a cluster node at the first request, and to others at once.
   // `options` and `loop` must outlive the client.
+  // A discovered master needs `ask_discovery`, which must lead to SetView.
   RedisClient(const RedisOptions* options, const RedisTarget& target,
-              PollLoop* loop);
+              PollLoop* loop, std::function<void()> ask_discovery = nullptr);
+
+  // REQUIRES: on the loop's thread.
+  void SetView(const RedisMasterView& view);
 
   // Fails all pending and future requests with `why`.
   void Close(const absl::Status& why);
@@ -87,15 +94,13 @@ class RedisClient final : public PollLoop::Client {
   void Ready(int events) override;
 
  private:
+  enum class Purpose { kOther, kWait, kCheckServer, kProbeReplicas };
   struct Request : RedisRequest {
-    Done done;               // Null for PING and ASKING.
+    Done done;               // Null for the client's own commands.
     bool send_text = false;  // EVAL instead of EVALSHA.
-    bool is_wait = false;
+    Purpose purpose = Purpose::kOther;
   };
-  struct Completion {
-    Done done;
-    absl::StatusOr<RedisReply> reply;
-  };
+  using Completion = RedisCompletion;
 
   std::vector<Completion> Advance(int events)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -104,10 +109,12 @@ class RedisClient final : public PollLoop::Client {
   absl::Status HandleReply(Request request, RedisReply reply, bool is_connected,
                            std::vector<Completion>* completions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void SendWait(std::vector<Completion>* completions)
+  void SendOwnCommands(MonotonicTime now, std::vector<Completion>* completions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void HandleWait(const redisReply& reply, std::vector<Completion>* completions)
+  absl::Status HandleOwnReply(Purpose purpose, const redisReply& reply,
+                              std::vector<Completion>* completions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  MonotonicTime NextInfoAt() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FailSent(const absl::Status& why, std::vector<Completion>* completions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   static void Fail(std::deque<Request>* requests, const absl::Status& why,
@@ -115,16 +122,18 @@ class RedisClient final : public PollLoop::Client {
 
   PollLoop* const loop_;
   const bool in_cluster_;
-  const int min_replicas_;
+  const absl::Duration check_interval_;
+  const std::function<void()> ask_discovery_;
   absl::Mutex mu_;
   bool wanted_ ABSL_GUARDED_BY(mu_) = !in_cluster_;
   absl::Status closed_ ABSL_GUARDED_BY(mu_);
   RedisConnection connection_ ABSL_GUARDED_BY(mu_);
   std::deque<Request> sent_ ABSL_GUARDED_BY(mu_);
   std::deque<Request> unsent_ ABSL_GUARDED_BY(mu_);  // Until connected.
-  // Grants that the WAIT in flight confirms, and those that need the next one.
-  std::vector<Completion> confirming_ ABSL_GUARDED_BY(mu_);
-  std::vector<Completion> unconfirmed_ ABSL_GUARDED_BY(mu_);
+  RedisConfirmations confirmations_ ABSL_GUARDED_BY(mu_);
+  MonotonicTime check_at_ ABSL_GUARDED_BY(mu_);
+  MonotonicTime probe_at_ ABSL_GUARDED_BY(mu_);
+  bool awaits_info_ ABSL_GUARDED_BY(mu_) = false;
 };
 
 }  // namespace internal

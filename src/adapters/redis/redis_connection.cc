@@ -61,11 +61,6 @@ void RedisConnection::Retarget(const RedisTarget& target, MonotonicTime now) {
   link_.dialer().Restart();
 }
 
-std::vector<std::string> RedisConnection::warnings() const {
-  if (info_.eviction_warning.empty()) return {};
-  return {absl::StrCat(target_.Name(), ": ", info_.eviction_warning)};
-}
-
 bool RedisConnection::KeepAlive(size_t pending, MonotonicTime now) {
   if (!is_up() || pending > 0 ||
       now < link_.active_at() + KeepAliveInterval(options_.answer_timeout)) {
@@ -198,8 +193,8 @@ absl::Status RedisConnection::CheckServer(std::string_view info) {
   if (parsed->is_replica && needs_master) {
     return absl::UnavailableError("the server is a replica");
   }
-  if (options_.strict && !parsed->eviction_warning.empty()) {
-    return absl::InvalidArgumentError(parsed->eviction_warning);
+  if (options_.strict && !parsed->warning.empty()) {
+    return absl::InvalidArgumentError(parsed->warning);
   }
   info_ = *std::move(parsed);
   return absl::OkStatus();

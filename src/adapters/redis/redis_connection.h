@@ -72,11 +72,13 @@ class RedisConnection {
   bool is_up() const { return link_.is_up(); }
   bool is_down() const { return link_.is_down(); }
 
-  // See RedisInfo. Valid while is_up().
-  const std::string& run_id() const { return info_.run_id; }
+  std::string name() const { return target_.Name(); }
 
-  // See LockBackend::SafetyWarnings. Updated by each handshake.
-  std::vector<std::string> warnings() const;
+  // From the latest handshake or CheckServer.
+  const RedisInfo& info() const { return info_; }
+
+  // Reads a reply to INFO. After an error, the server must not be used.
+  absl::Status CheckServer(std::string_view info);
 
   // Sends PING if the connection has been idle too long. Returns whether it
   // did.
@@ -102,7 +104,6 @@ class RedisConnection {
   absl::Duration Timeout(MonotonicTime now) const;
   absl::Status StartHandshake();
   absl::Status HandleHandshakeReply(const redisReply& reply);
-  absl::Status CheckServer(std::string_view info);
   absl::Status Receive(MonotonicTime now, Progress* progress);
 
   const RedisOptions& options_;

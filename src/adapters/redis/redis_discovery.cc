@@ -3,6 +3,7 @@
 #include "src/adapters/redis/redis_discovery.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -17,6 +18,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/redis/redis_choice.h"
 #include "src/adapters/redis/redis_client.h"
+#include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/adapters/redis/redis_topology.h"
@@ -88,6 +90,7 @@ void RedisDiscovery::BeginRound() {
     if (!std::exchange(source->is_asked, true)) idle.push_back(source);
   }
   in_round_ = true;
+  round_began_at_ = PollLoop::Now();
   round_ends_at_ = MonotonicTime::InfiniteFuture();
   for (Source* const source : idle) {
     if (source->client == nullptr) {
@@ -96,6 +99,7 @@ void RedisDiscovery::BeginRound() {
       loop_->Add(source->client);
     }
     if (switches) source->client->SwitchServer();
+    source->asked_at = round_began_at_;
     Ask(source);
   }
 }
@@ -180,9 +184,36 @@ void RedisDiscovery::EndRound() {
     return listener_(best.status());
   }
   chosen_ = *best->front().topology;
+  for (const auto& [name, master] : chosen_.masters) {
+    chosen_.views[name].standing = StandingOfChosen();
+    chosen_.views[name].asked_at = round_began_at_;
+  }
   if (asked_all) Report();
   if (!asks_sentinels()) AskOneNodeFromNowOn();
   listener_(chosen_);
+}
+
+// Only the Sentinel that runs a fail-over knows of it from the start. A cluster
+// tells the old master itself.
+RedisMasterView::Standing RedisDiscovery::StandingOfChosen() const {
+  using Standing = RedisMasterView::Standing;
+  if (!asks_sentinels()) return Standing::kConfirmed;
+  size_t agreeing = 0;
+  bool is_hidden = false;
+  for (const Source& source : listed_) {
+    if (source.is_asked || source.asked_at < round_began_at_ ||
+        !source.error.ok() || IsForeign(source) || !source.topology.has_value())
+      continue;
+    const RedisTopology& answer = *source.topology;
+    if (answer.is_promoting && answer.epoch == chosen_.epoch)
+      return Standing::kFailingOver;
+    if (answer.HasSameMasterAs(chosen_)) ++agreeing;
+    is_hidden = is_hidden || source.hides_state;
+  }
+  if (2 * agreeing < listed_.size()) return Standing::kUnknown;
+  return !is_hidden && agreeing >= chosen_.sentinels
+             ? Standing::kConfirmed
+             : Standing::kConfirmedBySome;
 }
 
 // Once an installation is chosen, only a majority of the listed servers shows

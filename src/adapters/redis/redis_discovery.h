@@ -31,6 +31,7 @@
 #include "absl/synchronization/mutex.h"
 #include "src/adapters/redis/redis_choice.h"
 #include "src/adapters/redis/redis_client.h"
+#include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/adapters/redis/redis_topology.h"
 #include "src/io/poll_loop.h"
@@ -69,6 +70,7 @@ class RedisDiscovery final : public PollLoop::Client {
     std::optional<RedisTopology> topology = {};     // The latest answer.
     bool hides_state = false;
     std::string logged = {};  // Why it was last skipped.
+    MonotonicTime asked_at = MonotonicTime::InfinitePast();
   };
 
   bool asks_sentinels() const { return !options_.sentinels.empty(); }
@@ -79,6 +81,7 @@ class RedisDiscovery final : public PollLoop::Client {
   void EndRound();
   absl::StatusOr<RedisAnswers> ChooseOwnInstallation() const;
   absl::Status ErrorOfAll() const;
+  RedisMasterView::Standing StandingOfChosen() const;
   void Report();
   void AskOneNodeFromNowOn();
   bool IsForeign(const Source& source) const;
@@ -96,6 +99,7 @@ class RedisDiscovery final : public PollLoop::Client {
   std::vector<Source*> asked_;  // Those that a round asks.
   RedisTopology chosen_;        // Empty until a round has succeeded.
   bool in_round_ = false;
+  MonotonicTime round_began_at_;
   MonotonicTime round_ends_at_ = MonotonicTime::InfinitePast();  // Or ended.
   uint32_t urgent_rounds_ = 0;
 };

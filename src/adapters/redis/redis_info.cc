@@ -3,6 +3,8 @@
 #include "src/adapters/redis/redis_info.h"
 
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -10,6 +12,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/internal/quoted.h"
 
@@ -78,11 +82,36 @@ absl::StatusOr<RedisInfo> RedisInfo::Parse(std::string_view text,
   const std::string policy = FieldOf(text, "maxmemory_policy");
   if (!policy.empty() && policy != "noeviction" &&
       FieldOf(text, "maxmemory") != "0") {
-    info.eviction_warning = absl::StrCat(
+    info.warning = absl::StrCat(
         "maxmemory-policy ", Quoted(policy),
         " can evict a lease while it is held; set it to noeviction");
   }
+  if (role == Role::kSingleServer && FieldOf(text, "slave_read_only") == "0") {
+    info.warning =
+        "the server is a writable replica, so its master grants the same "
+        "locks; connect to the master";
+  }
+  info.replication = ParseRedisReplication(text);
   return info;
+}
+
+RedisReplication ParseRedisReplication(std::string_view text) {
+  // A replica reports every second, and `lag` counts whole seconds since then.
+  constexpr int kLagInContactMax = 2;
+  const auto number = [](const std::string& digits) {
+    int64_t value = 0;
+    return absl::SimpleAtoi(digits, &value) ? value : 0;
+  };
+  RedisReplication replication{number(FieldOf(text, "master_repl_offset"))};
+  for (int i = 0;; ++i) {
+    const std::string line = FieldOf(text, absl::StrCat("slave", i));
+    if (line.empty()) return replication;
+    std::map<std::string, std::string> replica =
+        absl::StrSplit(line, absl::ByAnyChar(",="));
+    if (replica["state"] == "online" &&
+        number(replica["lag"]) <= kLagInContactMax)
+      replication.replica_offsets.push_back(number(replica["offset"]));
+  }
 }
 
 }  // namespace internal

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "trivet/config.h"
 
@@ -27,8 +28,12 @@ struct RedisInfo {
   // restart.
   std::string run_id;
   bool is_replica = false;
-  std::string eviction_warning;  // Empty if the server evicts no keys.
+  std::string warning;  // A setting that can give two holders, or empty.
+  RedisReplication replication;
 };
+
+// Reads a reply to INFO that has the section "replication".
+RedisReplication ParseRedisReplication(std::string_view text);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

@@ -156,6 +156,7 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
   RedisNotifications& notifications() { return notifications_; }
   const internal::RedisKeys& keys() const { return keys_; }
   const std::string& retention() const { return retention_; }
+  bool has_min_replicas() const { return options_.min_replicas > 0; }
 
   // Returns a random-looking generation, which Redis uses if it has none. It
   // has 63 bits so that it fits a signed SQL integer.
@@ -250,7 +251,8 @@ void RedisLockBackend::AcquireWithIntent(const LeaseKey& key,
       {key.lease_id, absl::StrCat(InMilliseconds(ttl)), key.owner,
        absl::StrCat(impl_->NewGeneration()), impl_->retention(),
        intent.is_try ? ""
-                     : absl::StrCat(absl::ToInt64Milliseconds(intent.waited))},
+                     : absl::StrCat(absl::ToInt64Milliseconds(intent.waited)),
+       impl_->has_min_replicas() ? "1" : ""},
       [ttl, key = &key, sent_at = PollLoop::Now(),
        notifications = &impl_->notifications()](const redisReply& reply) {
         notifications->OnAcquireReply(key->lock, key->lease_id, sent_at,

@@ -21,6 +21,7 @@
 #include "src/adapters/redis/redis_client.h"
 #include "src/adapters/redis/redis_discovery.h"
 #include "src/adapters/redis/redis_keys.h"
+#include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
@@ -147,7 +148,8 @@ RedisRouter::Node& RedisRouter::NodeAt(const Endpoint& endpoint) {
   Node& node = nodes_[endpoint.ToString()];
   if (node.client == nullptr) {
     node.client = std::make_shared<RedisClient>(
-        &options_, RedisTarget::Discovered(options_, {endpoint}), loop_);
+        &options_, RedisTarget::Discovered(options_, {endpoint}), loop_,
+        [this] { discovery_->RefreshSoon(); });
     loop_->Add(node.client);
   }
   return node;
@@ -170,7 +172,12 @@ void RedisRouter::OnTopology(absl::StatusOr<RedisTopology> topology) {
           new_masters.push_back(name);
       }
       retired = Adopt(*std::move(topology));
+    } else {
+      for (auto& [name, view] : topology_.views)
+        view.standing = RedisMasterView::Standing::kUnknown;
     }
+    for (const auto& [name, node] : nodes_)
+      node.client->SetView(topology_.views[name]);
   }
   if (!new_masters.empty()) {
     on_masters_(

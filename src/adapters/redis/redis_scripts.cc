@@ -49,7 +49,7 @@ static_assert(kReservationLasts == absl::Milliseconds(250), "see LASTS");
 // Redis does not roll back a failed script, so the writes follow the checks,
 // and the lease is written after its fence.
 constexpr RedisScript kAcquireScript = {
-    "8e6664a673d65790431c5d093a5139f331781bbf",
+    "bcd2c183866c7068205cd2769ea27529fc474b4c",
     R"lua(#!lua
 )lua" TRIVET_LUA_HOLDER R"lua(
 local RESERVE_AFTER, LASTS = 250, 250
@@ -70,6 +70,8 @@ if holder and holder ~= ARGV[1] then
   local reserves = waited and waited >= RESERVE_AFTER and fence[1] and not behind
   if reserves and (ends or not mine) then
     redis.call('HSET', KEYS[2], 'next', ARGV[1], 'next_since', ms - waited, 'next_until', '')
+  elseif ARGV[7] == '1' and fence[4] then
+    redis.call('HSET', KEYS[2], 'lease', fence[4])
   end
   return {0, redis.call('PTTL', KEYS[1]), reserves and 1 or 0}
 end

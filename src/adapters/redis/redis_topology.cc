@@ -14,10 +14,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/adapters/redis/redis_keys.h"
+#include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
@@ -96,13 +98,27 @@ void ReadSentinelState(const redisReply& master, const redisReply& replicas,
                         &topology->epoch))
     topology->epoch = 0;
   topology->master_run_id = SentinelField(master, "runid");
+  size_t others = 0;
+  if (absl::SimpleAtoi(SentinelField(master, "num-other-sentinels"), &others))
+    topology->sentinels = others + 1;
+  // In the last two states, the Sentinel already names the new master.
+  const std::string state = SentinelField(master, "failover-state");
+  topology->is_promoting = !state.empty() &&
+                           !absl::StartsWith(state, "reconf_") &&
+                           state != "update_config";
   const auto add = [topology](const redisReply& server) {
     topology->ids.insert(absl::StrCat(SentinelField(server, "ip"), ":",
                                       SentinelField(server, "port")));
     topology->ids.insert(SentinelField(server, "runid"));
   };
   add(master);
-  for (const redisReply* const replica : ElementsOf(replicas)) add(*replica);
+  RedisMasterView& view = topology->views[topology->MasterNames()];
+  for (const redisReply* const replica : ElementsOf(replicas)) {
+    add(*replica);
+    ++view.replicas;
+    if (!absl::StrContains(SentinelField(*replica, "flags"), "s_down"))
+      ++view.replicas_up;
+  }
   for (const char* const unknown : {"", ":"}) topology->ids.erase(unknown);
 }
 
@@ -140,6 +156,8 @@ absl::StatusOr<RedisTopology> RedisAddressReader::FromCluster(
     topology.ranges[static_cast<int>(last)] = {static_cast<int>(first),
                                                *master};
     topology.masters[master->ToString()] = *master;
+    RedisMasterView& view = topology.views[master->ToString()];
+    view.replicas = view.replicas_up = static_cast<int>(parts.size() - 3);
     for (const redisReply* const node : parts.subspan(2)) {
       const auto fields =
           ElementsOf(*node);  // Host, port, id. A proxy may omit the id.

@@ -8,12 +8,14 @@
 
 #include <hiredis/hiredis.h>
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "src/adapters/redis/redis_replicas.h"
 #include "src/io/endpoint.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
@@ -50,6 +52,11 @@ struct RedisTopology {
   std::string master_run_id;  // From a Sentinel that knows it.
   // A Sentinel's config-epoch, which each fail-over raises.
   uint64_t epoch = 0;
+  size_t sentinels = 0;  // All that a Sentinel knows, with itself; 0 if hidden.
+  bool is_promoting = false;  // This Sentinel is about to replace the master.
+
+  // By the keys of `masters`. Discovery adds the standing and the time.
+  std::map<std::string, RedisMasterView> views;
 };
 
 // Adds what the replies to SENTINEL MASTER and SENTINEL REPLICAS say.

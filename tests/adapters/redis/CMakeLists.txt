@@ -2,6 +2,7 @@
 # What needs no server. The rest stands in servers/.
 trivet_test(NAME redis_nonsense_test
             SOURCES redis_keys_test.cc redis_nonsense_test.cc
+                    redis_replicas_test.cc
             DEPS trivet::redis hiredis::hiredis)
 # With the adapter's own source: the linker, which puts the test's functions in
 # the place of hiredis's, reaches into no shared library.

@@ -11,7 +11,8 @@
 //   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
 // Each operation is one script and one round trip. All operations share one
-// connection per master, which is replaced if it breaks.
+// connection per master, which is replaced if it breaks. Waiting for replicas
+// adds a round trip to a grant or renewal; see RedisOptions::min_replicas.
 //
 // Fence strength: kMonotonicUnlessDataLost. Tokens increase as long as Redis
 // keeps its data, including across restarts. If Redis loses all data, tokens
@@ -33,7 +34,8 @@
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.
 //   kUnavailable         The server is unreachable, did not reply, is loading
-//                        its data or is a replica; or TLS failed.
+//                        its data or is a replica; too few replicas have the
+//                        lease; or TLS failed.
 //   kUnauthenticated     The password is missing or wrong.
 //   kPermissionDenied    The user lacks a permission.
 //   kResourceExhausted   The server is out of memory.

@@ -49,8 +49,9 @@ struct RedisOptions {
   // longer.
   absl::Duration answer_timeout = absl::Seconds(5);
 
-  // If true, requests fail with kInvalidArgument when Redis may evict keys. If
-  // false, SafetyWarnings() reports the risk.
+  // If true, requests fail with kInvalidArgument when Redis may evict keys, or
+  // is a writable replica. If false, SafetyWarnings() reports the risk. The
+  // server's settings are read at least every 5 s.
   bool strict = false;
 
   // How long Redis keeps a lock's last token after its lease has ended: 1 s to
@@ -92,10 +93,15 @@ struct RedisOptions {
   // announces to the "HOST:PORT" that this client can reach.
   std::map<std::string, std::string> address_map = {};
 
-  // A grant or renewal counts only once this many replicas have it (WAIT), and
+  // With 0, a grant or renewal waits for all replicas under Sentinel and in a
+  // cluster, and for none on a single server. A silent replica is skipped after
+  // about 1 to 3 s. SafetyWarnings() reports that, because a fail-over can then
+  // give a lock two holders.
+  //
+  // With 1 to 64, it counts only once this many replicas have it (WAIT), and
   // fails with kUnavailable otherwise. Set it to the number of replicas of each
   // master, and a fail-over cannot give a lock two holders. While fewer are
-  // connected, no lock is granted or renewed. 0 to 64.
+  // connected, no lock is granted or renewed.
   int min_replicas = 0;
 
   // Optional. Receives reconnects, fail-overs and skipped servers.

@@ -48,6 +48,7 @@ class RedisGroup {
   // Of the servers and then the Sentinels, as clients use them.
   const std::vector<int>& ports() const { return ports_; }
 
+  RedisServer& node(size_t i) { return *servers_[i]; }
   size_t size() const { return servers_.size(); }
   std::string Run(size_t server, const std::vector<std::string>& words) const;
   void Kill(size_t server);

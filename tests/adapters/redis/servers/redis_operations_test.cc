@@ -10,7 +10,6 @@
 #include <fstream>
 #include <ios>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -71,8 +70,10 @@ TEST(RedisMinReplicasTest, AMasterWhoseReplicaWasPromotedGrantsNothing) {
       Acquire(backend.get(), {"job", "b", ""}, kTtl).status().ToString(),
       HasSubstr("reached 0 replicas, and min_replicas is 1"));
   EXPECT_TRUE(absl::IsUnavailable(Renew(backend.get(), held, kTtl).status()));
-  EXPECT_EQ(Acquire(backend.get(), {"held", "c", ""}, kTtl).value(),
-            std::nullopt);
+  // The failed grant is still on the master, but is no holder.
+  EXPECT_TRUE(absl::IsUnavailable(
+      Acquire(Open(options).get(), {"job", "c", ""}, kTtl).status()));
+  EXPECT_TRUE(absl::IsUnavailable(HolderOf(backend.get(), "job").status()));
   EXPECT_TRUE(Release(backend.get(), held).ok());
 }
 
@@ -91,6 +92,95 @@ TEST(RedisMinReplicasTest, ALeaseSurvivesAPlannedFailOverWhichIsLogged) {
   EXPECT_EQ(TokenOf(renewed), token);
   EXPECT_TRUE(events.Await(Kind::kServerChanged,
                            "the master is " + Local(group.ports()[1])));
+}
+
+TEST(RedisMinReplicasTest, AHungReplicaDoesNotReadAsHeld) {
+  RedisSentinels group;
+  RedisOptions options = group.options();
+  options.min_replicas = 1;
+  group.node(1).Pause();
+  for (const char* const id : {"waiter", "other"}) {
+    EXPECT_THAT(
+        Acquire(Open(options).get(), {"job", id, ""}, kTtl).status().ToString(),
+        HasSubstr("min_replicas is 1"));
+  }
+}
+
+// Retries after errors, as a waiter does.
+uint64_t TokenInTheEnd(LockBackend* backend, const LeaseKey& key) {
+  Granted answer;
+  Eventually([&] { return (answer = Acquire(backend, key, kTtl)).ok(); });
+  return TokenOf(answer);
+}
+
+template <typename Group>
+struct RedisDefaultsTest : ::testing::Test {};
+using Groups = ::testing::Types<RedisSentinels, RedisCluster>;
+TYPED_TEST_SUITE(RedisDefaultsTest, Groups);
+
+// In the cluster, "b" is on server 0.
+TYPED_TEST(RedisDefaultsTest, ARollingRestartStopsNoLockAndGivesOneHolder) {
+  TypeParam group;
+  const size_t replica = group.size() / 2;
+  const auto backend = Open(group.options());
+  const auto is_healthy = [&] { return backend->SafetyWarnings().empty(); };
+  const LeaseKey held = {"{b}held", "a", ""};
+  const uint64_t token = TokenInTheEnd(backend.get(), held);
+  EXPECT_TRUE(Eventually(is_healthy));
+
+  group.Stop(replica);
+  EXPECT_EQ(TokenOf(Renew(backend.get(), held, kTtl)), token);
+  EXPECT_THAT(backend->SafetyWarnings(),
+              ElementsAre(HasSubstr("only 0 of 1 replicas")));
+  EXPECT_NE(
+      TokenOf(Acquire(Open(group.options()).get(), {"{b}new", "a", ""}, kTtl)),
+      0U);
+  group.Rejoin(replica);
+  EXPECT_TRUE(Eventually(is_healthy));
+
+  const size_t old_master = group.BeginFailOver("b");
+  EXPECT_NE(TokenInTheEnd(backend.get(), {"b", "first", ""}), 0U);
+  group.FinishFailOver(old_master);
+  EXPECT_EQ(TokenInTheEnd(Open(group.options()).get(), {"b", "second", ""}),
+            0U);
+  EXPECT_EQ(TokenInTheEnd(backend.get(), held), token);
+  EXPECT_TRUE(Eventually(is_healthy));
+}
+
+TEST(RedisSentinelDefaultsTest, AHungReplicaIsSkippedOnlyWithEnoughSentinels) {
+  RedisSentinels group;
+  const auto backend = Open(group.options());
+  ASSERT_NE(TokenInTheEnd(backend.get(), {"warm", "a", ""}), 0U);
+  group.sentinel(0).Kill();
+  group.sentinel(1).Pause();
+  group.node(1).Pause();
+  for (const char* const id : {"a", "b"}) {
+    EXPECT_THAT(
+        Acquire(backend.get(), {"job", id, ""}, kTtl).status().ToString(),
+        HasSubstr("do not confirm this master"));
+  }
+  group.sentinel(1).Continue();
+  EXPECT_NE(TokenInTheEnd(backend.get(), {"job", "a", ""}), 0U);
+  group.node(1).Continue();
+  EXPECT_TRUE(Eventually([&] { return backend->SafetyWarnings().empty(); }));
+}
+
+TEST(RedisSentinelDefaultsTest, AForbiddenWaitIsAWarningWhileItLasts) {
+  const RedisSentinels group;
+  ASSERT_EQ(group.Run(0, {"ACL", "SETUSER", "default", "-wait"}), "OK");
+  RedisOptions options = group.options();
+  const auto backend = Open(options);
+  const LeaseKey key = {"job", "a", ""};
+  EXPECT_NE(TokenOf(Acquire(backend.get(), key, kTtl)), 0U);
+  EXPECT_THAT(backend->SafetyWarnings(), ElementsAre(HasSubstr("allow +wait")));
+  options.min_replicas = 1;
+  EXPECT_TRUE(absl::IsPermissionDenied(
+      Acquire(Open(options).get(), key, kTtl).status()));
+  ASSERT_EQ(group.Run(0, {"ACL", "SETUSER", "default", "+wait"}), "OK");
+  EXPECT_TRUE(Eventually([&] {
+    return Renew(backend.get(), key, kTtl).ok() &&
+           backend->SafetyWarnings().empty();
+  }));
 }
 
 // A Sentinel that has no contact with the others.

@@ -5,6 +5,7 @@
 #include <fstream>
 #include <string>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -12,6 +13,7 @@
 #include "tests/servers/redis_server.h"
 #include "tests/servers/server_process.h"
 #include "tests/support/lease_calls.h"
+#include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/adapters/thread/thread_executor.h"
@@ -107,6 +109,39 @@ TEST(RedisRefusalTest, ANeedlessPasswordIsNamed) {
   RedisOptions options = At(server);
   options.password = "s3cret";
   EXPECT_THAT(ErrorOfWait(options), HasSubstr("default user has no password"));
+}
+
+TEST(RedisRefusalTest, AnEvictionPolicyThatIsSetLaterIsNoticed) {
+  const RedisServer server({"--maxmemory", "1gb"});
+  RedisOptions options = At(server);
+  options.answer_timeout = absl::Seconds(1);  // Also the interval of INFO.
+  const auto lenient = Open(options);
+  options.strict = true;
+  const auto strict = Open(options);
+  const auto is_healthy = [&] {
+    return HolderOf(strict.get(), "job").ok() &&
+           HolderOf(lenient.get(), "job").ok() &&
+           lenient->SafetyWarnings().empty();
+  };
+  ASSERT_TRUE(Eventually(is_healthy));
+  Connection admin(server.port());
+  admin.Run({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
+  EXPECT_TRUE(Eventually([&] {
+    return absl::IsInvalidArgument(HolderOf(strict.get(), "job").status()) &&
+           !lenient->SafetyWarnings().empty();
+  }));
+  admin.Run({"CONFIG", "SET", "maxmemory-policy", "noeviction"});
+  EXPECT_TRUE(Eventually(is_healthy));
+}
+
+TEST(RedisRefusalTest, AWritableReplicaIsUnsafe) {
+  const RedisServer master;
+  const RedisServer replica({"--replicaof", "127.0.0.1",
+                             std::to_string(master.port()),
+                             "--replica-read-only", "no"});
+  RedisOptions options = At(replica);
+  options.strict = true;
+  EXPECT_THAT(ErrorOfWait(options), HasSubstr("writable replica"));
 }
 
 }  // namespace
