@@ -11,7 +11,7 @@
 // flight fail and their outcome is unknown. A request that may have run is
 // never sent again.
 //
-// A reply that grants a lease passes through RedisConfirmations. The client
+// The reply to a write passes through RedisConfirmations. The client
 // also repeats INFO, because a server's settings and replicas change.
 //
 // Thread safety: thread-safe.

@@ -33,6 +33,7 @@ constexpr absl::Duration kForbiddenWaitRetry = absl::Seconds(1);
 }  // namespace
 
 // While grants may be failing, the lease behind a "held" may be such a grant.
+// A release that only the old master has must fail, so that it is repeated.
 bool RedisConfirmations::MustHold(const RedisScript& script,
                                   const redisReply& reply) const {
   if (min_replicas_ == 0 && !is_automatic_) return false;
@@ -42,6 +43,7 @@ bool RedisConfirmations::MustHold(const RedisScript& script,
   const bool may_fail = !is_automatic_ || !replicas_.is_confirmed();
   if (&script == &AcquireScript()) return is_yes || may_fail;
   if (&script == &InspectScript()) return is_yes && may_fail;
+  if (&script == &ReleaseScript()) return is_automatic_;
   return &script == &RenewScript() && is_yes;
 }
 

@@ -12,7 +12,7 @@
 //
 // Each operation is one script and one round trip. All operations share one
 // connection per master, which is replaced if it breaks. Waiting for replicas
-// adds a round trip to a grant or renewal; see RedisOptions::min_replicas.
+// adds a round trip to each write; see RedisOptions::min_replicas.
 //
 // Fence strength: kMonotonicUnlessDataLost. Tokens increase as long as Redis
 // keeps its data, including across restarts. If Redis loses all data, tokens

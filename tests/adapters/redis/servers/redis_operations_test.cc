@@ -11,6 +11,7 @@
 #include <ios>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -138,9 +139,16 @@ TYPED_TEST(RedisDefaultsTest, ARollingRestartStopsNoLockAndGivesOneHolder) {
   group.Rejoin(replica);
   EXPECT_TRUE(Eventually(is_healthy));
 
+  const auto leaving = Open(group.options());
+  const LeaseKey left = {"{b}left", "a", ""};
+  EXPECT_NE(TokenInTheEnd(leaving.get(), left), 0U);
   const size_t old_master = group.BeginFailOver("b");
+  std::thread releaser(
+      [&] { Eventually([&] { return Release(leaving.get(), left).ok(); }); });
   EXPECT_NE(TokenInTheEnd(backend.get(), {"b", "first", ""}), 0U);
+  releaser.join();
   group.FinishFailOver(old_master);
+  EXPECT_NE(TokenInTheEnd(backend.get(), {left.lock, "next", ""}), 0U);
   EXPECT_EQ(TokenInTheEnd(Open(group.options()).get(), {"b", "second", ""}),
             0U);
   EXPECT_EQ(TokenInTheEnd(backend.get(), held), token);
