@@ -49,7 +49,7 @@ static_assert(kReservationLasts == absl::Milliseconds(250), "see LASTS");
 // Redis does not roll back a failed script, so the writes follow the checks,
 // and the lease is written after its fence.
 constexpr RedisScript kAcquireScript = {
-    "bcd2c183866c7068205cd2769ea27529fc474b4c",
+    "fb686c39283b116ab6b026ea0f7e7a3eb2db612b",
     R"lua(#!lua
 )lua" TRIVET_LUA_HOLDER R"lua(
 local RESERVE_AFTER, LASTS = 250, 250
@@ -77,7 +77,7 @@ if holder and holder ~= ARGV[1] then
 end
 if behind and not holder then
   if not ends then redis.call('HSET', KEYS[2], 'next_until', ms + LASTS) end
-  return {0, ends and ends - ms or LASTS, 0}
+  return {0, ends and ends - ms or LASTS, waited < RESERVE_AFTER and 2 or 0}
 end
 if mine then redis.call('HSET', KEYS[2], 'next', '') end
 local known = redis.call('GET', KEYS[3])

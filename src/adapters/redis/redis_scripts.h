@@ -35,8 +35,9 @@ struct RedisScript {
 // after a write of its own.
 //
 // Returns {1, token, generation} if granted. Otherwise returns {0, the
-// remaining ms of the lease or reservation, 1 if the caller has reserved the
-// next grant or else 0}, where -1 ms means no expiry.
+// remaining ms of the lease or reservation, N}, where -1 ms means no expiry. N
+// is 1 if the caller has reserved the next grant, 2 if it is a new waiter that
+// only a reservation refuses, and otherwise 0.
 TRIVET_EXPORT const RedisScript& AcquireScript();
 
 // Arguments: ttl in ms, fence retention. Returns {1, token, generation}, or {0}

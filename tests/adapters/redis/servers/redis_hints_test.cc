@@ -262,6 +262,17 @@ TEST_F(RedisReservationTest, AReleaseWakesAReserverThatIsNotFirst) {
   EXPECT_TRUE(reserver->Wait());
 }
 
+TEST_F(RedisReservationTest, AWaiterThatYieldsIsStillWokenByARelease) {
+  EXPECT_FALSE(Gets(b_, absl::Hours(1)));
+  ASSERT_TRUE(Wait(c_)->Wait());  // Subscribed.
+  ExpireLease();
+  EXPECT_FALSE(Gets(c_, absl::ZeroDuration()));
+  EXPECT_TRUE(Gets(b_, absl::Hours(1)));
+  const auto hint = Wait(c_);
+  EXPECT_TRUE(Release(holding_.get(), b_).ok());
+  EXPECT_TRUE(hint->Wait());
+}
+
 TEST_F(RedisReservationTest, AClockThatIsSetBackDoesNotProlongIt) {
   EXPECT_FALSE(Gets(b_, absl::Hours(1)));
   ExpireLease();
