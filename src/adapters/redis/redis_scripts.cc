@@ -35,7 +35,8 @@ static_assert(kReservationLasts == absl::Milliseconds(250), "see LASTS");
 // is larger. A plain counter would repeat tokens, because a server may forget
 // its last grants when it restarts or becomes the master again. If the clock is
 // behind after a restart, the token jumps by 2^32. Lua's numbers are exact up
-// to 2^53, which lasts until the year 2255.
+// to 2^53, which lasts until the year 2255. Formatting one is slow, so the
+// usual token is the text of TIME.
 //
 // A fence that expires leaves its token in the high-water mark, and every new
 // token is above that mark too. DEL clears a fence's expiry, because the
@@ -49,7 +50,7 @@ static_assert(kReservationLasts == absl::Milliseconds(250), "see LASTS");
 // Redis does not roll back a failed script, so the writes follow the checks,
 // and the lease is written after its fence.
 constexpr RedisScript kAcquireScript = {
-    "fb686c39283b116ab6b026ea0f7e7a3eb2db612b",
+    "117954b5bb07ee93e110d1ed9bd2c14668d101e3",
     R"lua(#!lua
 )lua" TRIVET_LUA_HOLDER R"lua(
 local RESERVE_AFTER, LASTS = 250, 250
@@ -57,7 +58,7 @@ local run, waited = ARGV[#ARGV], tonumber(ARGV[6])
 local fence = redis.call('HMGET', KEYS[2], 'token', 'run', 'generation', 'lease', 'expires', 'next')
 local time = redis.call('TIME')
 local now = time[1] * 1000000 + time[2]
-local ms = math.floor(now / 1000)
+local ms = (now - now % 1000) / 1000
 local mine, behind, ends = fence[6] == ARGV[1], false, nil
 if waited and fence[6] and fence[6] ~= '' then
   local turn = redis.call('HMGET', KEYS[2], 'next_since', 'next_until')
@@ -97,7 +98,11 @@ end
 local token = fence[1]
 local expires = ARGV[5] ~= ''
 if not holder or fence[4] ~= ARGV[1] or fence[3] ~= generation then
-  token = string.format('%.0f', math.max(after_fence, after_mark))
+  if after_fence == now and after_mark == now and #time[2] == 6 then
+    token = time[1] .. time[2]
+  else
+    token = string.format('%.0f', math.max(after_fence, after_mark))
+  end
   if not known then redis.call('SET', KEYS[3], generation) end
   local function record(...)
     redis.call('HSET', KEYS[2], 'token', token, 'run', run,
