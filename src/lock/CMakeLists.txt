@@ -8,6 +8,7 @@ trivet_library(
           client_log.cc
           fencing_token.cc
           inspect_all.cc
+          job_record.cc
           leader_election.cc
           lease_group.cc
           lease_machine.cc
@@ -21,7 +22,6 @@ trivet_library(
           lock_queues.cc
           observation.cc
           once_machine.cc
-          once_mark.cc
           running_work.cc
           shared_machine.cc
           shared_names.cc

@@ -23,10 +23,10 @@ inline constexpr absl::Duration kSameClockError = absl::Seconds(1);
 // the lock is granted at once, although that holder may have renewed.
 inline constexpr absl::Duration kRemembersHolderFor = absl::Minutes(10);
 
-// A job's mark lasts as long as the store allows, and at least for its period
+// A job's record lasts as long as the store allows, and at least for its period
 // and this long. Beyond it, a caller that asks for a finished period may run
 // that period again.
-inline constexpr absl::Duration kMarkRetention = absl::Hours(24);
+inline constexpr absl::Duration kRecordRetention = absl::Hours(24);
 
 // Every process, of any release, gives a shared lock this many slots. An
 // exclusive holder would overlook a shared holder in a slot beyond them.

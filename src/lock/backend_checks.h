@@ -37,15 +37,15 @@ inline constexpr char kLockRegisterPrefix[] = "trivet/lock/";
 // is a stored format.
 inline constexpr char kBrokenLeaseId[] = "broken";
 
-// In the name of each mark of a job.
-inline constexpr char kMarkInfix[] = "#once.";
+// In the name of each record of a job.
+inline constexpr char kJobInfix[] = "#once.";
 
 // The limit of ListHeld.
 class ListLimit {
  public:
   // Counts `lock`, and returns whether to report it.
   bool Admit(std::string_view lock) {
-    size_t& count = lock.find(kMarkInfix) == lock.npos ? locks_ : marks_;
+    size_t& count = lock.find(kJobInfix) == lock.npos ? locks_ : records_;
     return ++count <= LockBackend::kListedMax;
   }
 
@@ -58,7 +58,7 @@ class ListLimit {
 
  private:
   size_t locks_ = 0;
-  size_t marks_ = 0;
+  size_t records_ = 0;
 };
 
 // For FindHeld: adds the number in `lock` to `numbers`, if `lock` is `prefix`

@@ -20,10 +20,10 @@
 #include "src/internal/wait.h"
 #include "src/lock/assumptions.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/job_record.h"
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_client_impl.h"
 #include "src/lock/once_machine.h"
-#include "src/lock/once_mark.h"
 #include "src/lock/running_work.h"
 #include "src/lock/shared_machine.h"
 #include "src/lock/shared_names.h"
@@ -58,7 +58,7 @@ absl::Status CheckJob(std::string_view lock, const OnceMachine::Job& job,
   const char* const name = job.is_interval ? "interval" : "period";
   const absl::Duration period = job.length;
   const absl::Time at = job.at;
-  if (traits.ttl_max <= kMarkRetention) {
+  if (traits.ttl_max <= kRecordRetention) {
     return absl::UnimplementedError(absl::StrCat(
         "this store cannot run a job once per period: its leases last at most ",
         absl::FormatDuration(traits.ttl_max),
@@ -71,7 +71,7 @@ absl::Status CheckJob(std::string_view lock, const OnceMachine::Job& job,
   }
   absl::Status valid =
       CheckDuration(name, period, absl::Seconds(1),
-                    std::min(traits.ttl_max, kStoreTtlMax) - kMarkRetention);
+                    std::min(traits.ttl_max, kStoreTtlMax) - kRecordRetention);
   if (period != absl::Trunc(period, absl::Seconds(1))) {
     valid.Update(
         InvalidValue(name, absl::FormatDuration(period), "whole seconds"));
@@ -86,9 +86,9 @@ absl::Status CheckJob(std::string_view lock, const OnceMachine::Job& job,
     valid.Update(InvalidValue("the name of a job", Quoted(lock),
                               "one that does not end in \"#shared\""));
   }
-  valid.Update(
-      CheckSize("the name of a job", lock, 1,
-                traits.lock_name_max - MarkName("", job.period(), 0).size()));
+  valid.Update(CheckSize(
+      "the name of a job", lock, 1,
+      traits.lock_name_max - JobPlaceName("", job.period(), 0).size()));
   return valid;
 }
 

@@ -18,8 +18,8 @@
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/job_record.h"
 #include "src/lock/lease_group.h"
-#include "src/lock/once_mark.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lease_machine.h"
 #include "trivet/lock/lease_options.h"
@@ -35,7 +35,7 @@ OnceMachine::OnceMachine(LeaseKey key, const Job& job,
     : LeaseGroup(std::move(key), options, jitter_seed),
       job_(job),
       is_store_fair_(store.fair),
-      mark_ttl_(std::min(store.ttl_max, kStoreTtlMax)) {}
+      record_ttl_(std::min(store.ttl_max, kStoreTtlMax)) {}
 
 void OnceMachine::Step(MonotonicTime now, PartId part, Event&& event,
                        Effects* effects) {
@@ -51,7 +51,8 @@ void OnceMachine::Step(MonotonicTime now, PartId part, Event&& event,
              reply.ok()) {
     unanswered_.reset(sent.mapped());
   } else {
-    const std::string name = MarkName(key().lock, job_.period(), sent.mapped());
+    const std::string name =
+        JobPlaceName(key().lock, job_.period(), sent.mapped());
     error_ = WithContext(sent.mapped() == kClock ? "the store's clock"
                                                  : "the mark " + Quoted(name),
                          reply);
@@ -113,16 +114,16 @@ absl::Status OnceMachine::OnReply(size_t place, const Event& event) {
 
 absl::Status OnceMachine::OnInspected(
     size_t place, const std::optional<LeaseHolder>& holder) {
-  if (place >= kMarkPlaces) {
-    notes_[place - kMarkPlaces] =
+  if (place >= kRecordPlaces) {
+    notes_[place - kRecordPlaces] =
         DecodeNote(holder.value_or(LeaseHolder()).owner);
     return absl::OkStatus();
   }
-  marks_[place].reset();
+  records_[place].reset();
   if (!holder.has_value()) return absl::OkStatus();
-  absl::StatusOr<OnceMark> mark = OnceMark::Decode(holder->owner);
-  if (mark.ok()) marks_[place] = *mark;
-  return mark.status();
+  absl::StatusOr<JobRecord> record = JobRecord::Decode(holder->owner);
+  if (record.ok()) records_[place] = *record;
+  return record.status();
 }
 
 // --- Decisions ---------------------------------------------------------------
@@ -208,10 +209,10 @@ void OnceMachine::OnPhaseDone() {
       return OnRead();
     case Phase::kProtect:
       if (was_granted_) return TryNextPlace();
-      unrenewable_ = marks_[newest_].value_or(own_).lease_id;
+      unrenewable_ = records_[newest_].value_or(own_).lease_id;
       return Enter(Phase::kRead);
     case Phase::kEvict:
-      marks_[places_.back()].reset();
+      records_[places_.back()].reset();
       return Enter(Phase::kWrite);
     case Phase::kWithdraw:
       places_.pop_back();
@@ -225,9 +226,9 @@ void OnceMachine::OnPhaseDone() {
         return Conclude(Unrecorded("the new mark has expired"));
       break;
   }
-  // O3. If a release is lost, the next writer evicts that mark.
-  for (size_t place = 0; place < kMarkPlaces; ++place) {
-    if (marks_[place].has_value()) Send(Phase::kEvict, place);
+  // O3. If a release is lost, the next writer evicts that record.
+  for (size_t place = 0; place < kRecordPlaces; ++place) {
+    if (records_[place].has_value()) Send(Phase::kEvict, place);
   }
   has_marked_done_ = is_marking_done_ && run_.result == JobRun::kSucceeded;
   Conclude(absl::OkStatus());
@@ -235,19 +236,20 @@ void OnceMachine::OnPhaseDone() {
 
 void OnceMachine::OnRead() {
   places_.clear();
-  for (size_t place = 0; place < kMarkPlaces; ++place) places_.push_back(place);
+  for (size_t place = 0; place < kRecordPlaces; ++place)
+    places_.push_back(place);
   std::stable_sort(places_.begin(), places_.end(), [this](size_t a, size_t b) {
-    return marks_[b]
-        .value_or(OnceMark())
-        .IsOlderThan(marks_[a].value_or(OnceMark()));
+    return records_[b]
+        .value_or(JobRecord())
+        .IsOlderThan(records_[a].value_or(JobRecord()));
   });
   newest_ = places_.front();
-  own_ = marks_[newest_].value_or(OnceMark());  // O1
+  own_ = records_[newest_].value_or(JobRecord());  // O1
   if (!is_marking_done_) {
     period_ = PeriodOf(job_.is_interval ? TimeNow(job_.at) : job_.at);
     const bool needs_clock =
         period_ < own_.first_known ||
-        (had_lock_ && own_.ranges.size() >= OnceMark::kRangesMin);
+        (had_lock_ && own_.ranges.size() >= JobRecord::kRangesMin);
     if (needs_clock && !own_.Has(period_) && !std::exchange(reads_clock_, true))
       return Enter(Phase::kRead);
     OutwaitTheWinner();
@@ -266,15 +268,15 @@ void OnceMachine::OnRead() {
   if (has_newest) places_.erase(places_.begin());  // O3
   const bool may_be_short =
       has_newest && is_store_fair_ && own_.lease_id != unrenewable_;
-  BuildMark();
+  BuildRecord();
   own_.Shorten(present_);
   if (may_be_short) return Enter(Phase::kProtect);  // O5
   TryNextPlace();
 }
 
 // Of the callers that start together, one takes the lock and the others should
-// find its mark. On a distant store, it takes a few times as long to write that
-// as they took to read.
+// find its record. On a distant store, it takes a few times as long to write
+// that as they took to read.
 void OnceMachine::OutwaitTheWinner() {
   if (!patient_until_.has_value())
     patient_until_ = began_ + std::min(5 * (now() - began_), options().ttl);
@@ -301,7 +303,8 @@ absl::Status OnceMachine::WhyNotToRun() {
   } else if (own_.Has(period_)) {
     return Skipped("the period from " + start_of(period_) + " is done");
   }
-  // A clock that was ahead has filled the mark, which never drops the present.
+  // A clock that was ahead has filled the record, which never drops the
+  // present.
   const int64_t present = PeriodOf(TimeNow(job_.called_at));
   const bool is_spared = present < own_.first_known && period_ >= present - 1 &&
                          period_ <= present + 1;
@@ -326,7 +329,7 @@ bool OnceMachine::IsOvertaken() {
   // A caller whose clock is ahead is not later.
   const int64_t present = PeriodOf(job_.at + (now() - began_));
   if (job_.is_interval) {
-    // Callers that start together find the holder's mark within a ttl.
+    // Callers that start together find the holder's record within a ttl.
     return latest > own && latest <= present && !had_lock_ &&
            (absl::Milliseconds(latest - own) >= job_.length ||
             now() - began_ >= options().ttl);
@@ -335,7 +338,7 @@ bool OnceMachine::IsOvertaken() {
   if (present == own) return false;
   if (latest > own) return true;
   // A later period that was there before is from a clock that was ahead.
-  const OnceMark& before = *first_seen_;
+  const JobRecord& before = *first_seen_;
   return std::any_of(own_.ranges.begin(), own_.ranges.end(),
                      [&](const auto& range) {
                        return range.second > own && !before.Has(range.second);
@@ -372,12 +375,13 @@ void OnceMachine::ShowPeriod() {
     return;
   for (size_t note = 0; note < kNotePlaces && note_ == kWhole; ++note) {
     if (notes_[note].has_value()) continue;
-    note_ = StartPart(MarkName(key().lock, job_.period(), kMarkPlaces + note),
-                      EncodeNote(own), now());
+    note_ =
+        StartPart(JobPlaceName(key().lock, job_.period(), kRecordPlaces + note),
+                  EncodeNote(own), now());
   }
 }
 
-void OnceMachine::BuildMark() {
+void OnceMachine::BuildRecord() {
   ++own_.generation;
   own_.token = Of(lock_).machine.fencing_token().value;
   own_.lease_id = LeaseIdOf(NewPartId()) + run_.AsSuffix();  // O4
@@ -390,10 +394,10 @@ void OnceMachine::TryNextPlace() {
   if (places_.empty()) {
     return Conclude(absl::UnavailableError(absl::StrCat(
         "the run cannot be recorded, because late writes block the leases ",
-        Quoted(MarkName(key().lock, job_.period(), 0)),
+        Quoted(JobPlaceName(key().lock, job_.period(), 0)),
         " to .2 until they expire; retry after the ttl")));
   }
-  Enter(marks_[places_.back()].has_value() ? Phase::kEvict : Phase::kWrite);
+  Enter(records_[places_.back()].has_value() ? Phase::kEvict : Phase::kWrite);
 }
 
 void OnceMachine::Conclude(absl::Status status) {
@@ -439,7 +443,7 @@ void OnceMachine::Enter(Phase phase) {
     const bool reads_notes =
         reads_ > 0 && !job_.is_explicit && !is_marking_done_;
     for (size_t place = 0; place < kClock; ++place)
-      unanswered_[place] = place < kMarkPlaces || reads_notes;
+      unanswered_[place] = place < kRecordPlaces || reads_notes;
     unanswered_[kClock] = reads_clock_;
   } else {
     unanswered_.set(phase == Phase::kProtect ? newest_ : places_.back());
@@ -461,7 +465,7 @@ void OnceMachine::Send(Phase phase, size_t place) {
     return;
   }
   const bool is_old = phase == Phase::kEvict || phase == Phase::kProtect;
-  const OnceMark mark = is_old ? marks_[place].value_or(own_) : own_;
+  const JobRecord record = is_old ? records_[place].value_or(own_) : own_;
   Method method = Method::kRelease;
   if (phase == Phase::kRead) method = Method::kInspect;
   if (phase == Phase::kWrite) method = Method::kAcquire;
@@ -469,9 +473,9 @@ void OnceMachine::Send(Phase phase, size_t place) {
     method = Method::kRenew;
   const bool is_short = phase == Phase::kWrite && is_store_fair_;  // O5
   sent_[Ask(method,
-            {MarkName(key().lock, job_.period(), place), mark.lease_id,
-             mark.Encode()},
-            is_short ? options().ttl : mark_ttl_)] = place;
+            {JobPlaceName(key().lock, job_.period(), place), record.lease_id,
+             record.Encode()},
+            is_short ? options().ttl : record_ttl_)] = place;
 }
 
 }  // namespace internal

@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // OnceMachine: one acquisition of a job's lock, and the record of that run (see
-// once_mark.h). A job has either periods, or a least interval between its runs.
+// job_record.h). A job has either periods, or a least interval between its
+// runs.
 //
-//   take the lock --> read the marks --> write a new one --> release the old
+//   take the lock --> read the records --> write a new one --> release the old
 //        |                 |
 //        | while waiting   | the run is done, or a later caller has come
 //        v                 v
-//   read the marks ---> give up with kAlreadyExists, or kDeadlineExceeded
+//   read the records ---> give up with kAlreadyExists, or kDeadlineExceeded
 //
 // MarkDoneRequested reads and writes again, with the run's result. With
 // `until_success`, only that write uses up the period.
 //
 // Invariants. Test names carry these labels.
 //
-//   O1  A new mark has all that the newest one had, or raises `first_known`.
-//   O2  The lock is valid from before the read until the new mark is granted.
+//   O1  A new record has all that the newest one had, or raises `first_known`.
+//   O2  The lock is valid from before the read until the new record is granted.
 //       Otherwise the acquisition fails, or starts again if it has not written.
-//   O3  The newest mark is released only after its successor was granted.
+//   O3  The newest record is released only after its successor was granted.
 //   O4  All retries of one write use one lease id.
-//   O5  A fair store queues a late write for its ttl. So there a mark starts
+//   O5  A fair store queues a late write for its ttl. So there a record starts
 //       with the lock's ttl, and gets its own before anything relies on it.
 //
 // No I/O, no clock, no threads. Thread-compatible.
@@ -38,8 +39,8 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/lock/job_record.h"
 #include "src/lock/lease_group.h"
-#include "src/lock/once_mark.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lease_options.h"
@@ -52,7 +53,7 @@ namespace internal {
 class OnceMachine : public LeaseGroup {
  public:
   struct Job {
-    // As in the names of the marks.
+    // As in the names of the records.
     absl::Duration period() const {
       return is_interval ? absl::ZeroDuration() : length;
     }
@@ -76,15 +77,15 @@ class OnceMachine : public LeaseGroup {
   // Each phase repeats its requests until all are answered.
   enum class Phase {
     kIdle,
-    kRead,      // The marks; and the notes and the clock, if they matter.
-    kProtect,   // O5, for the newest mark.
-    kEvict,     // An old mark, to make room.
-    kWrite,     // The new mark.
-    kExtend,    // O5, for the new mark.
+    kRead,      // The records; and the notes and the clock, if they matter.
+    kProtect,   // O5, for the newest record.
+    kEvict,     // An old record, to make room.
+    kWrite,     // The new record.
+    kExtend,    // O5, for the new record.
     kWithdraw,  // A refused write, from a fair store's queue.
   };
-  // Requests go to the places of the marks and the notes, and to the clock.
-  static constexpr size_t kClock = kMarkPlaces + kNotePlaces;
+  // Requests go to the places of the records and the notes, and to the clock.
+  static constexpr size_t kClock = kRecordPlaces + kNotePlaces;
 
   void OnMarkDoneRequested(const std::string& failure);
   absl::Status OnReply(size_t place, const Event& event);
@@ -103,7 +104,7 @@ class OnceMachine : public LeaseGroup {
   absl::Status Overtaken() const;
   absl::Status Skipped(const std::string& why) const;
   void ShowPeriod();
-  void BuildMark();
+  void BuildRecord();
   void TryNextPlace();
   void Conclude(absl::Status status);
 
@@ -118,7 +119,7 @@ class OnceMachine : public LeaseGroup {
 
   Job job_;
   bool is_store_fair_;
-  absl::Duration mark_ttl_;
+  absl::Duration record_ttl_;
   MonotonicTime began_;
   PartId lock_ = kWhole;
   bool had_lock_ = false;
@@ -128,9 +129,9 @@ class OnceMachine : public LeaseGroup {
   uint32_t reads_ = 0;
 
   // As read.
-  std::array<std::optional<OnceMark>, kMarkPlaces> marks_;
+  std::array<std::optional<JobRecord>, kRecordPlaces> records_;
   std::array<std::optional<int64_t>, kNotePlaces> notes_;
-  std::optional<OnceMark> first_seen_;  // The newest when the wait began.
+  std::optional<JobRecord> first_seen_;  // The newest when the wait began.
   bool reads_clock_ = job_.is_interval;
   std::optional<absl::Time> store_time_;
   MonotonicTime store_time_at_;
@@ -138,14 +139,14 @@ class OnceMachine : public LeaseGroup {
 
   JobRun run_;
   int64_t period_ = 0;            // That the run uses up.
-  std::vector<int64_t> present_;  // The periods that the mark must not drop.
+  std::vector<int64_t> present_;  // The periods that the record must not drop.
   bool is_marking_done_ = false;
   bool has_marked_done_ = false;
-  OnceMark own_;
+  JobRecord own_;
   size_t newest_ = 0;           // Its place.
   std::vector<size_t> places_;  // For own_. The last is being tried.
   bool was_granted_ = false;
-  std::string unrenewable_;  // A mark that has ended, or predates a reboot.
+  std::string unrenewable_;  // A record that has ended, or predates a reboot.
 
   Phase phase_ = Phase::kIdle;
   std::bitset<kClock + 1> unanswered_;

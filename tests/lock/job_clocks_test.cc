@@ -14,7 +14,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/lock/once_mark.h"
+#include "src/lock/job_record.h"
 #include "tests/lock/support/modes_fixture.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_client.h"
@@ -61,8 +61,8 @@ class JobClocksTest : public ModesFixture {
   void ShowALaterCaller() {
     const std::string note = internal::EncodeNote(
         absl::ToUnixMillis(absl::Now() + absl::Milliseconds(1)));
-    memory_.Acquire({internal::MarkName("job", {}, 5), "id", note}, kHour, {},
-                    [](const auto&) {});
+    memory_.Acquire({internal::JobPlaceName("job", {}, 5), "id", note}, kHour,
+                    {}, [](const auto&) {});
   }
 
   absl::Duration interval_ = 20 * kHour;
@@ -172,11 +172,11 @@ TEST_F(JobClocksTest, AWaiterLeavesWhenALaterCallerWaits) {
   executor_.AdvanceBy(absl::Minutes(1));
   EXPECT_FALSE(waiter->has_value());
   EXPECT_THAT(Held(),
-              ::testing::Contains(internal::MarkName("job", period, 3)));
+              ::testing::Contains(internal::JobPlaceName("job", period, 3)));
   const auto later = (absl::Now() - absl::UnixEpoch()) / period + 1;
-  memory_.Acquire(
-      {internal::MarkName("job", period, 4), "id", internal::EncodeNote(later)},
-      kHour, {}, [](const auto&) {});
+  memory_.Acquire({internal::JobPlaceName("job", period, 4), "id",
+                   internal::EncodeNote(later)},
+                  kHour, {}, [](const auto&) {});
   const absl::Status missed = Await(waiter).status();
   EXPECT_TRUE(absl::IsDeadlineExceeded(missed));
   EXPECT_THAT(missed.message(), HasSubstr("this run is missed"));
@@ -190,7 +190,7 @@ TEST_F(JobClocksTest, AWaiterStaysBesideACallerWhoseClockIsAhead) {
     const absl::Duration unit = std::max(period, absl::Milliseconds(1));
     const auto ahead =
         (absl::Now() + 400 * 24 * kHour - absl::UnixEpoch()) / unit;
-    memory_.Acquire({internal::MarkName("job", period, 4), "id",
+    memory_.Acquire({internal::JobPlaceName("job", period, 4), "id",
                      internal::EncodeNote(ahead)},
                     kHour, {}, [](const auto&) {});
     executor_.AdvanceBy(absl::Minutes(2));

@@ -15,7 +15,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/lock/once_mark.h"
+#include "src/lock/job_record.h"
 #include "tests/lock/support/fate.h"
 #include "tests/lock/support/modes_fixture.h"
 #include "trivet/host/monotonic_time.h"
@@ -160,12 +160,12 @@ TEST_F(OncePerTest, ATryOnADistantStoreAwaitsTheWinnersMark) {
   const Tried loser = Begin(100, absl::ZeroDuration());
   round_trips(6);
   EXPECT_FALSE(loser->has_value());
-  internal::OnceMark mark;
+  internal::JobRecord mark;
   mark.generation = mark.token = 1;
   mark.lease_id = "winner";
   mark.Add(100);
   memory_.Acquire(
-      {internal::MarkName(name_, period_, 0), mark.lease_id, mark.Encode()},
+      {internal::JobPlaceName(name_, period_, 0), mark.lease_id, mark.Encode()},
       kHour, {}, [](const auto&) {});
   round_trips(10);
   EXPECT_FALSE(Await(loser).value().has_value());

@@ -13,7 +13,7 @@
 #include "gtest/gtest.h"
 #include "src/internal/backoff.h"
 #include "src/lock/backend_checks.h"
-#include "src/lock/once_mark.h"
+#include "src/lock/job_record.h"
 #include "src/lock/shared_names.h"
 #include "trivet/lock/fencing_token.h"
 
@@ -22,7 +22,7 @@ namespace shared_format_test {
 namespace {
 
 using internal::Holding;
-using internal::OnceMark;
+using internal::JobRecord;
 
 std::string Golden(const std::string& label, const std::string& format = "1") {
   std::ifstream file("tests/golden/shared_locks_v" + format + ".txt");
@@ -48,30 +48,31 @@ TEST(SharedFormatTest, ASlotHasItsGatesNameAndToken) {
 }
 
 TEST(SharedFormatTest, WritesAndReadsTheGoldenMark) {
-  EXPECT_EQ(internal::MarkName("report", absl::Hours(1), 2), Golden("mark"));
-  EXPECT_TRUE(internal::IsMarkName(Golden("mark")));
+  EXPECT_EQ(internal::JobPlaceName("report", absl::Hours(1), 2),
+            Golden("mark"));
+  EXPECT_TRUE(internal::IsJobPlace(Golden("mark")));
   for (const char* const lock : {"a#once.", "a#once.1s.6", "a#once.01s.0", "a"})
-    EXPECT_FALSE(internal::IsMarkName(lock)) << lock;
-  OnceMark mark = {9, 42, "lease-1", 10, {}};
+    EXPECT_FALSE(internal::IsJobPlace(lock)) << lock;
+  JobRecord mark = {9, 42, "lease-1", 10, {}};
   for (const int64_t period : {14, 499680, 12, 13}) mark.Add(period);
   EXPECT_EQ(mark.Encode(), Golden("mark-owner"));
-  EXPECT_EQ(OnceMark::Decode(mark.Encode()).value().ranges, mark.ranges);
+  EXPECT_EQ(JobRecord::Decode(mark.Encode()).value().ranges, mark.ranges);
 }
 
 TEST(SharedFormatTest, WritesAndReadsRunsNotesAndLines) {
   const internal::JobRun run = {absl::FromUnixSeconds(1'799'029'800),
                                 "exit status 3", "web1:812"};
-  OnceMark mark = {9, 42, "lease-1" + run.AsSuffix(), 0, {}};
+  JobRecord mark = {9, 42, "lease-1" + run.AsSuffix(), 0, {}};
   EXPECT_EQ(mark.Encode(), Golden("no-period", "2"));
-  EXPECT_TRUE(OnceMark::Decode(mark.Encode()).value().ranges.empty());
+  EXPECT_TRUE(JobRecord::Decode(mark.Encode()).value().ranges.empty());
   mark.Add(1'799'029'800'123);
   EXPECT_EQ(mark.Encode(), Golden("interval-owner", "2"));
-  EXPECT_EQ(internal::JobRun::In(OnceMark::Decode(mark.Encode())->lease_id)
+  EXPECT_EQ(internal::JobRun::In(JobRecord::Decode(mark.Encode())->lease_id)
                 .value_or(internal::JobRun())
                 .Describe(),
             "2027-01-04T02:30:00Z on web1:812, and failed: exit status 3");
-  EXPECT_EQ(internal::MarkName("report", {}, 0), Golden("interval", "2"));
-  EXPECT_EQ(internal::MarkName("report", absl::Hours(1), 5),
+  EXPECT_EQ(internal::JobPlaceName("report", {}, 0), Golden("interval", "2"));
+  EXPECT_EQ(internal::JobPlaceName("report", absl::Hours(1), 5),
             Golden("note", "2"));
   EXPECT_EQ(internal::EncodeNote(499680), Golden("note-owner", "2"));
   EXPECT_EQ(internal::DecodeNote(Golden("note-owner", "2")), 499680);
@@ -81,8 +82,8 @@ TEST(SharedFormatTest, WritesAndReadsRunsNotesAndLines) {
 TEST(SharedFormatTest, RefusesWhatIsNoMark) {
   for (const char* const owner : {"", "host:1", "once", "once1 1 2 id 0",
                                   "once1 1 2 id 0 5", "once1 1 2 id 0 7-8 1-2"})
-    EXPECT_TRUE(absl::IsDataLoss(OnceMark::Decode(owner).status())) << owner;
-  EXPECT_TRUE(absl::IsUnimplemented(OnceMark::Decode("once2 x").status()));
+    EXPECT_TRUE(absl::IsDataLoss(JobRecord::Decode(owner).status())) << owner;
+  EXPECT_TRUE(absl::IsUnimplemented(JobRecord::Decode("once2 x").status()));
 }
 
 TEST(SharedFormatTest, O1_AMarkNeverForgetsInSilenceAndFitsIntoAnOwner) {
@@ -90,7 +91,7 @@ TEST(SharedFormatTest, O1_AMarkNeverForgetsInSilenceAndFitsIntoAnOwner) {
   internal::SplitMix64 random(1);
   const internal::JobRun run = {absl::FromUnixSeconds(kLastSecond),
                                 std::string(99, 'r'), std::string(99, 'h')};
-  OnceMark mark = {
+  JobRecord mark = {
       UINT64_MAX, UINT64_MAX, std::string(53, 'i') + run.AsSuffix(), 0, {}};
   std::set<int64_t> done;
   for (int64_t now = kLastSecond - 2000; now < kLastSecond - 40; ++now) {
@@ -104,8 +105,8 @@ TEST(SharedFormatTest, O1_AMarkNeverForgetsInSilenceAndFitsIntoAnOwner) {
   EXPECT_GT(mark.first_known, 0);
 }
 
-TEST(OnceMarkTest, AFullMarkSparesEachHostsPresent) {
-  OnceMark mark = {1, 1, "id", 0, {}};
+TEST(JobRecordTest, AFullMarkSparesEachHostsPresent) {
+  JobRecord mark = {1, 1, "id", 0, {}};
   for (int64_t period = 1000; period < 2000; period += 10) mark.Add(period);
   mark.Shorten({1001, 1020});
   EXPECT_TRUE(mark.Has(1000) && mark.Has(1020) && mark.Has(1990));
@@ -113,9 +114,9 @@ TEST(OnceMarkTest, AFullMarkSparesEachHostsPresent) {
   EXPECT_GT(mark.first_known, 1030);
 }
 
-TEST(OnceMarkTest, AFormerHoldersMarkIsOlderThanItsSuccessors) {
-  const OnceMark late = {2, 7, "a", 0, {}};
-  const OnceMark successor = {2, 8, "b", 0, {}};
+TEST(JobRecordTest, AFormerHoldersMarkIsOlderThanItsSuccessors) {
+  const JobRecord late = {2, 7, "a", 0, {}};
+  const JobRecord successor = {2, 8, "b", 0, {}};
   EXPECT_TRUE(late.IsOlderThan(successor));
   EXPECT_FALSE(successor.IsOlderThan(late));
 }

@@ -159,7 +159,7 @@ void EtcdLockBackend::Impl::SendWithLease(const LeaseKey& key,
     SendTxn({lease->id, lease->LeftAt(now)}, write(lease->id), read,
             std::move(done));
   };
-  const size_t infix = key.lock.rfind(internal::kMarkInfix);
+  const size_t infix = key.lock.rfind(internal::kJobInfix);
   if (ttl < internal::kStoreTtlMax || infix == std::string::npos)
     return lease_pool_.Get(ttl, now, std::move(send));
   // Not one lease for all jobs: its user needs the right to write all its keys.

@@ -20,7 +20,7 @@
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "src/lock/cas/cas_register.h"
-#include "src/lock/once_mark.h"
+#include "src/lock/job_record.h"
 #include "src/store/assumptions.h"
 
 namespace trivet {
@@ -125,17 +125,17 @@ bool HasCopiedRegister(const Json& object) {
   });
 }
 
-// A job's mark contains its lease id, so its holderIdentity can stand in for
+// A job's record contains its lease id, so its holderIdentity can stand in for
 // lost annotations. As another client's, it would block the job for a year.
-std::optional<CasRegister> MarkIn(const std::string& holder,
-                                  absl::Duration ttl) {
+std::optional<CasRegister> JobRecordIn(const std::string& holder,
+                                       absl::Duration ttl) {
   const std::vector<std::string> words = absl::StrSplit(holder, ' ');
   if (words.size() < 4 || holder.size() > kOwnerMax + kLeaseIdMax)
     return std::nullopt;
   const std::string owner(absl::StripSuffix(holder, "_" + words[3]));
-  const absl::StatusOr<OnceMark> mark = OnceMark::Decode(owner);
-  if (!mark.ok() || owner.size() > kOwnerMax) return std::nullopt;
-  return CasRegister{mark->lease_id, owner, ttl, mark->token};
+  const absl::StatusOr<JobRecord> record = JobRecord::Decode(owner);
+  if (!record.ok() || owner.size() > kOwnerMax) return std::nullopt;
+  return CasRegister{record->lease_id, owner, ttl, record->token};
 }
 
 // client-go writes a renewTime, and counts each takeover. Any other holder may
@@ -179,9 +179,9 @@ absl::StatusOr<std::string> DecodeLease(const Json& object) {
   if (holder.empty()) return EncodeCasRegister({});
   const absl::Duration ttl = absl::Seconds(
       SpecNumber(object, "leaseDurationSeconds", kUsualTtlSeconds));
-  const std::optional<CasRegister> mark = MarkIn(holder, ttl);
+  const std::optional<CasRegister> record = JobRecordIn(holder, ttl);
   return EncodeCasRegister(
-      mark.has_value() ? *mark : ForeignHolder(object, holder, ttl));
+      record.has_value() ? *record : ForeignHolder(object, holder, ttl));
 }
 
 void EncodeConfigMap(const std::string& value, absl::Time, Json* object) {

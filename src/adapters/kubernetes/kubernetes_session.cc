@@ -19,7 +19,7 @@
 #include "src/io/credentials.h"
 #include "src/io/http_client.h"
 #include "src/lock/cas/cas_register.h"
-#include "src/lock/once_mark.h"
+#include "src/lock/job_record.h"
 #include "src/store/object_session.h"
 
 namespace trivet {
@@ -166,7 +166,7 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Write(
   // A blank Lease has no time. Writing its possible holder starts the ttl for
   // every process, also for those that try only once.
   const std::string holder = !creates && IsBlankLease(object) &&
-                                     !IsMarkName(FullName(key)) &&
+                                     !IsJobPlace(FullName(key)) &&
                                      value == EncodeCasRegister({})
                                  ? ErasedHolderOf(object)
                                  : "";
@@ -281,7 +281,7 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Decode(
   if (!value.ok()) return value.status();
   // Either kind of Lease may have replaced a held one. A blank one has no age,
   // and counts as deleted.
-  if (IsOverwrittenLease(json) && !IsMarkName(FullNameOf(json)))
+  if (IsOverwrittenLease(json) && !IsJobPlace(FullNameOf(json)))
     value = ErasedHolderOf(json);
   Object object;
   if (!IsBlankLease(json))

@@ -26,7 +26,7 @@
 #include "src/internal/wait.h"
 #include "src/lock/assumptions.h"
 #include "src/lock/inspect_all.h"
-#include "src/lock/once_mark.h"
+#include "src/lock/job_record.h"
 #include "src/lock/shared_names.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -47,15 +47,16 @@ std::vector<std::string> PartsOf(const std::string& lock,
   return names;
 }
 
-// A mark's name has its period, so only a list can find every job.
+// A record's name has its period, so only a list can find every job.
 std::vector<std::string> UsualNamesUnder(const std::string& lock,
                                          const LockBackendTraits& traits) {
   std::vector<std::string> names =
       PartsOf(lock + internal::kSharedSuffix, traits);
   for (const int minutes : {0, 1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 240, 360,
                             480, 720, 1440, 10080}) {
-    for (size_t place = 0; place < internal::kMarkPlaces; ++place)
-      names.push_back(internal::MarkName(lock, absl::Minutes(minutes), place));
+    for (size_t place = 0; place < internal::kRecordPlaces; ++place)
+      names.push_back(
+          internal::JobPlaceName(lock, absl::Minutes(minutes), place));
   }
   const auto is_too_long = [&](const std::string& name) {
     return name.size() > traits.lock_name_max;
@@ -71,7 +72,7 @@ std::vector<ShownHolder> HolderStore::HoldersIn(
     const std::vector<HeldLease>& leases) {
   std::vector<ShownHolder> all;
   for (const HeldLease& lease : leases) {
-    if (!internal::IsMarkName(lease.lock)) all.emplace_back(lease);
+    if (!internal::IsJobPlace(lease.lock)) all.emplace_back(lease);
   }
   std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
     return std::tie(a.lock, a.is_in_line, a.slot) <
@@ -162,7 +163,7 @@ absl::StatusOr<std::vector<ShownHolder>> HolderStore::Of(
                          std::move(done));
   });
   if (!leases.ok()) return leases.status();
-  if (internal::IsMarkName(lock))
+  if (internal::IsJobPlace(lock))
     return std::vector<ShownHolder>(leases->begin(), leases->end());
   return HoldersIn(*leases);
 }

@@ -59,7 +59,7 @@ class HolderStore {
   // The leases whose names start with `prefix`, as they are stored.
   absl::StatusOr<std::vector<HeldLease>> Under(const std::string& prefix) const;
 
-  // The leases named `lock`#...: the marks of that job, and the parts of that
+  // The leases named `lock`#...: the records of that job, and the parts of that
   // shared lock. If listing fails, or is slow on Redis, it reads the usual
   // names instead, and `gap` says what it may have missed, and why.
   struct Related {
@@ -73,7 +73,7 @@ class HolderStore {
     reporter_->Print("note: " + text);
   }
 
-  // Leaves out the marks of jobs, which are no locks.
+  // Leaves out the records of jobs, which are no locks.
   static std::vector<ShownHolder> HoldersIn(
       const std::vector<HeldLease>& leases);
 

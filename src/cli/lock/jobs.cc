@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/cli/text.h"
-#include "src/lock/once_mark.h"
+#include "src/lock/job_record.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -44,23 +44,23 @@ std::string ShownJob::Line() const {
 }
 
 std::vector<ShownJob> JobsIn(const std::vector<HeldLease>& leases) {
-  std::map<std::pair<std::string, absl::Duration>, internal::OnceMark> newest;
+  std::map<std::pair<std::string, absl::Duration>, internal::JobRecord> newest;
   std::map<std::string, uint64_t> tokens;
   for (const HeldLease& lease : leases) {
-    const auto place = internal::ParseMarkName(lease.lock);
+    const auto place = internal::ParseJobPlace(lease.lock);
     if (!place.has_value()) tokens[lease.lock] = lease.holder.token.value;
-    const auto mark = internal::OnceMark::Decode(lease.holder.owner);
-    if (!place.has_value() || !mark.ok()) continue;
-    internal::OnceMark& known = newest[{place->lock, place->period}];
-    if (known.IsOlderThan(*mark)) known = *mark;
+    const auto record = internal::JobRecord::Decode(lease.holder.owner);
+    if (!place.has_value() || !record.ok()) continue;
+    internal::JobRecord& known = newest[{place->lock, place->period}];
+    if (known.IsOlderThan(*record)) known = *record;
   }
   std::vector<ShownJob> jobs;
-  for (const auto& [job, mark] : newest) {
+  for (const auto& [job, record] : newest) {
     ShownJob& shown = jobs.emplace_back(
-        ShownJob{job.first, job.second, internal::JobRun::In(mark.lease_id)});
+        ShownJob{job.first, job.second, internal::JobRun::In(record.lease_id)});
     shown.is_running = shown.run.has_value() &&
                        shown.run->result == internal::JobRun::kStarted &&
-                       tokens[job.first] == mark.token;
+                       tokens[job.first] == record.token;
   }
   return jobs;
 }

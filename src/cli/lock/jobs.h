@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The latest runs of jobs, as their marks record them.
+// The latest runs of jobs, as their records show them.
 
 #ifndef TRIVET_SRC_CLI_LOCK_JOBS_H_
 #define TRIVET_SRC_CLI_LOCK_JOBS_H_
@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "src/lock/once_mark.h"
+#include "src/lock/job_record.h"
 #include "trivet/config.h"
 #include "trivet/lock/lock_backend.h"
 

@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "src/cli/lock/holders.h"
 #include "src/cli/text.h"
-#include "src/lock/once_mark.h"
+#include "src/lock/job_record.h"
 #include "src/lock/shared_names.h"
 
 namespace trivet {
@@ -23,7 +23,7 @@ namespace {
 absl::Status CheckBreakable(const HolderStore& store,
                             const std::vector<ShownHolder>& holders) {
   for (const ShownHolder& holder : holders) {
-    if (internal::IsMarkName(holder.lock)) {
+    if (internal::IsJobPlace(holder.lock)) {
       return absl::FailedPreconditionError(
           Brief(holder.lock) +
           " is the record of a job's runs, and no lock; to run the job again, "

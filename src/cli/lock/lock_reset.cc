@@ -13,7 +13,7 @@
 #include "src/cli/lock/jobs.h"
 #include "src/cli/text.h"
 #include "src/lock/backend_checks.h"
-#include "src/lock/once_mark.h"
+#include "src/lock/job_record.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -22,31 +22,31 @@ namespace cli {
 
 namespace {
 
-std::vector<HeldLease> MarksIn(const std::vector<HeldLease>& leases,
-                               const std::string& lock) {
-  std::vector<HeldLease> marks;
+std::vector<HeldLease> RecordsIn(const std::vector<HeldLease>& leases,
+                                 const std::string& lock) {
+  std::vector<HeldLease> records;
   for (const HeldLease& lease : leases) {
-    const auto place = internal::ParseMarkName(lease.lock);
+    const auto place = internal::ParseJobPlace(lease.lock);
     if (place.has_value() && place->lock == lock &&
-        place->place < internal::kMarkPlaces)
-      marks.push_back(lease);
+        place->place < internal::kRecordPlaces)
+      records.push_back(lease);
   }
-  return marks;
+  return records;
 }
 
 // Only a complete list proves that no run is recorded.
-absl::StatusOr<std::vector<HeldLease>> FindMarks(const HolderStore& store,
-                                                 const std::string& lock) {
+absl::StatusOr<std::vector<HeldLease>> FindRecords(const HolderStore& store,
+                                                   const std::string& lock) {
   const auto related = store.RelatedTo(lock);
   if (!related.ok()) return related.status();
-  std::vector<HeldLease> marks = MarksIn(related->leases, lock);
-  if (!marks.empty()) {
+  std::vector<HeldLease> records = RecordsIn(related->leases, lock);
+  if (!records.empty()) {
     if (!related->gap.ok()) store.Note(std::string(related->gap.message()));
-    return marks;
+    return records;
   }
-  const auto all = store.Under(lock + internal::kMarkInfix);
+  const auto all = store.Under(lock + internal::kJobInfix);
   if (!all.ok()) return all.status();
-  return MarksIn(*all, lock);
+  return RecordsIn(*all, lock);
 }
 
 absl::Status ConfirmReset(const std::vector<ShownJob>& jobs, std::istream& in,
@@ -70,22 +70,22 @@ int ResetJob(const LockReset& command, std::istream& in, std::ostream& out,
           " is running, so nothing was changed; wait for "
           "it, or stop it with `trivet lock break`");
     }
-    const auto found = FindMarks(store, command.lock);
+    const auto found = FindRecords(store, command.lock);
     if (!found.ok()) return found.status();
-    const std::vector<HeldLease>& marks = *found;
-    absl::Status status = command.yes || marks.empty()
+    const std::vector<HeldLease>& records = *found;
+    absl::Status status = command.yes || records.empty()
                               ? absl::OkStatus()
-                              : ConfirmReset(JobsIn(marks), in, err);
-    for (const HeldLease& lease : marks) {
-      const auto mark = internal::OnceMark::Decode(lease.holder.owner);
+                              : ConfirmReset(JobsIn(records), in, err);
+    for (const HeldLease& lease : records) {
+      const auto record = internal::JobRecord::Decode(lease.holder.owner);
       if (status.ok())
-        status = mark.ok() ? store.Release({lease.lock, mark->lease_id, ""})
-                           : mark.status();
+        status = record.ok() ? store.Release({lease.lock, record->lease_id, ""})
+                             : record.status();
     }
     if (status.ok())
       out << Shown(command.lock)
-          << (marks.empty() ? ": no run is recorded\n"
-                            : ": its runs are forgotten\n");
+          << (records.empty() ? ": no run is recorded\n"
+                              : ": its runs are forgotten\n");
     return status;
   });
 }

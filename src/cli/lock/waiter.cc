@@ -20,7 +20,7 @@
 #include "absl/time/time.h"
 #include "src/internal/mutex_lock.h"
 #include "src/lock/inspect_all.h"
-#include "src/lock/once_mark.h"
+#include "src/lock/job_record.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
@@ -89,8 +89,8 @@ void Waiter::GiveWay(LockBackend* backend, MonotonicTime until) {
     return;
   std::vector<std::string> names = {run_.lock};
   for (size_t note = 0; note < internal::kNotePlaces; ++note) {
-    names.push_back(internal::MarkName(run_.lock, *run_.once_per,
-                                       internal::kMarkPlaces + note));
+    names.push_back(internal::JobPlaceName(run_.lock, *run_.once_per,
+                                           internal::kRecordPlaces + note));
   }
   const auto step = [&] {
     return std::min(until - executor_.Now(), absl::Seconds(2));

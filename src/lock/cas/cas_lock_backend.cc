@@ -26,7 +26,7 @@
 #include "src/lock/cas/cas_register.h"
 #include "src/lock/cas/cas_watch.h"
 #include "src/lock/inspect_all.h"
-#include "src/lock/once_mark.h"
+#include "src/lock/job_record.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
@@ -237,7 +237,7 @@ void CasLockBackend::Impl::OnRead(
   if (version == 0) return Finish(call, std::nullopt);
   // The ttl of a holder whose record was erased is unknown; the caller's is the
   // best guess.
-  if (acquires && hides_holder && !internal::IsMarkName(call->key.lock))
+  if (acquires && hides_holder && !internal::IsJobPlace(call->key.lock))
     lease->ttl = std::max(lease->ttl, call->ttl);
   // Count from the reply: the holder may have written after the read was sent.
   const MonotonicTime now = executor_->Now();
@@ -263,7 +263,7 @@ void CasLockBackend::Impl::OnRead(
 }
 
 // A register that was lately seen held comes back as held if it was deleted, or
-// has gone back to an earlier `version`. A job's mark does not: it excludes
+// has gone back to an earlier `version`. A job's record does not: it excludes
 // nothing, and would block its name for days.
 CasRegister CasLockBackend::Impl::ErasedHolder(const Call& call,
                                                uint64_t version) {
@@ -273,7 +273,7 @@ CasRegister CasLockBackend::Impl::ErasedHolder(const Call& call,
   if (watch == nullptr || watch->lease_id.empty() ||
       version >= watch->version ||
       now - watch->read_at >= watch->ttl + internal::kRemembersHolderFor ||
-      internal::IsMarkName(call.key.lock))
+      internal::IsJobPlace(call.key.lock))
     return {};
   return {internal::kDeletedLeaseId, internal::kDeletedOwner,
           std::max(watch->ttl, call.ttl), watch->token};

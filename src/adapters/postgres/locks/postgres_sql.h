@@ -39,7 +39,7 @@ struct PostgresSql {
   std::string
       inspect;  // Lock, owner, token, lease id, remaining time; if held.
   std::string
-      list;  // The same for the prefix $1, in up to $2 rows; marks last.
+      list;  // The same for the prefix $1, in up to $2 rows; records last.
   std::string clock;        // The time. It ignores $1.
   std::string break_lease;  // $2 token, $3 new lease id. Token, if broken.
   std::string poll;  // The lease's remaining time. No row: try `acquire`.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/lock/once_mark.h"
+#include "src/lock/job_record.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -31,11 +31,11 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-constexpr size_t kMarkHeadWords = 5;
+constexpr size_t kRecordHeadWords = 5;
 
 constexpr char kNoteHead[] = "wait1 ";
 
-// The result fits into any store's lease id, and into one word of a mark.
+// The result fits into any store's lease id, and into one word of a record.
 std::string WordOf(std::string text, size_t size_max) {
   text.resize(std::min(text.size(), size_max));
   for (char& c : text) {
@@ -48,30 +48,31 @@ std::string WordOf(std::string text, size_t size_max) {
 
 }  // namespace
 
-std::string MarkName(std::string_view lock, absl::Duration period,
-                     size_t place) {
-  return absl::StrCat(Sv(lock), kMarkInfix, absl::ToInt64Seconds(period), "s.",
+std::string JobPlaceName(std::string_view lock, absl::Duration period,
+                         size_t place) {
+  return absl::StrCat(Sv(lock), kJobInfix, absl::ToInt64Seconds(period), "s.",
                       place);
 }
 
-bool IsMarkName(std::string_view name) {
-  return ParseMarkName(name).has_value();
+bool IsJobPlace(std::string_view name) {
+  return ParseJobPlace(name).has_value();
 }
 
-std::optional<MarkPlace> ParseMarkName(std::string_view name) {
-  const size_t infix = name.rfind(kMarkInfix);
+std::optional<JobPlace> ParseJobPlace(std::string_view name) {
+  const size_t infix = name.rfind(kJobInfix);
   if (infix == name.npos) return std::nullopt;
   const std::pair<std::string, std::string> rest =
-      absl::StrSplit(Sv(name.substr(infix + std::size(kMarkInfix) - 1)), "s.");
+      absl::StrSplit(Sv(name.substr(infix + std::size(kJobInfix) - 1)), "s.");
   int64_t seconds = 0;
   size_t place = 0;
   if (!absl::SimpleAtoi(rest.first, &seconds) ||
       !absl::SimpleAtoi(rest.second, &place) ||
-      place >= kMarkPlaces + kNotePlaces ||
-      name != MarkName(name.substr(0, infix), absl::Seconds(seconds), place))
+      place >= kRecordPlaces + kNotePlaces ||
+      name !=
+          JobPlaceName(name.substr(0, infix), absl::Seconds(seconds), place))
     return std::nullopt;
-  return MarkPlace{std::string(name.substr(0, infix)), absl::Seconds(seconds),
-                   place};
+  return JobPlace{std::string(name.substr(0, infix)), absl::Seconds(seconds),
+                  place};
 }
 
 std::string EncodeNote(int64_t period) {
@@ -112,7 +113,7 @@ std::string JobRun::Describe() const {
       begun, ", and failed: ", absl::StrReplaceAll(result, {{"_", " "}}));
 }
 
-absl::StatusOr<OnceMark> OnceMark::Decode(const std::string& text) {
+absl::StatusOr<JobRecord> JobRecord::Decode(const std::string& text) {
   const std::vector<std::string> words = absl::StrSplit(text, ' ');
   int format = 0;
   if (absl::StartsWith(text, "once") &&
@@ -120,33 +121,33 @@ absl::StatusOr<OnceMark> OnceMark::Decode(const std::string& text) {
     return absl::UnimplementedError(
         absl::StrCat("a newer trivet wrote it, in format ", format));
   }
-  OnceMark mark;
+  JobRecord record;
   if (text == kDeletedOwner) {  // A release before 0.8 has put that here.
-    mark.lease_id = kDeletedLeaseId;
-    return mark;
+    record.lease_id = kDeletedLeaseId;
+    return record;
   }
-  bool is_valid = words.size() > kMarkHeadWords &&
-                  absl::SimpleAtoi(words[1], &mark.generation) &&
-                  absl::SimpleAtoi(words[2], &mark.token) &&
-                  absl::SimpleAtoi(words[4], &mark.first_known);
-  for (size_t i = kMarkHeadWords; is_valid && i < words.size(); ++i) {
+  bool is_valid = words.size() > kRecordHeadWords &&
+                  absl::SimpleAtoi(words[1], &record.generation) &&
+                  absl::SimpleAtoi(words[2], &record.token) &&
+                  absl::SimpleAtoi(words[4], &record.first_known);
+  for (size_t i = kRecordHeadWords; is_valid && i < words.size(); ++i) {
     const std::pair<std::string, std::string> range =
         absl::StrSplit(words[i], '-');
     int64_t first = 0;
     is_valid = absl::SimpleAtoi(range.first, &first) &&
-               absl::SimpleAtoi(range.second, &mark.ranges[first]);
+               absl::SimpleAtoi(range.second, &record.ranges[first]);
   }
-  if (is_valid) mark.lease_id = words[3];
-  if (is_valid && mark.Encode() == text) {
-    if (mark.ranges.size() == 1 && !mark.Has(mark.ranges.begin()->first))
-      mark.ranges.clear();
-    return mark;
+  if (is_valid) record.lease_id = words[3];
+  if (is_valid && record.Encode() == text) {
+    if (record.ranges.size() == 1 && !record.Has(record.ranges.begin()->first))
+      record.ranges.clear();
+    return record;
   }
   return absl::DataLossError("it is held by " + Quoted(text) +
                              ", which is no mark; give the job another name");
 }
 
-std::string OnceMark::Encode() const {
+std::string JobRecord::Encode() const {
   std::string text = absl::StrCat("once1 ", generation, " ", token, " ",
                                   lease_id, " ", first_known);
   for (const auto& [first, last] : ranges)
@@ -154,12 +155,12 @@ std::string OnceMark::Encode() const {
   return ranges.empty() ? text + " 1-0" : text;
 }
 
-bool OnceMark::Has(int64_t period) const {
+bool JobRecord::Has(int64_t period) const {
   const auto later = ranges.upper_bound(period);
   return later != ranges.begin() && period <= std::prev(later)->second;
 }
 
-void OnceMark::Add(int64_t period) {
+void JobRecord::Add(int64_t period) {
   const auto next = ranges.extract(period + 1);
   const int64_t last = next.empty() ? period : next.mapped();
   const int64_t first =
@@ -167,7 +168,7 @@ void OnceMark::Add(int64_t period) {
   ranges[first] = last;
 }
 
-void OnceMark::Shorten(const std::vector<int64_t>& present) {
+void JobRecord::Shorten(const std::vector<int64_t>& present) {
   for (auto range = ranges.begin(); range != ranges.end() && IsTooLong();) {
     const bool is_spared =
         std::any_of(present.begin(), present.end(), [&](int64_t period) {
@@ -178,7 +179,7 @@ void OnceMark::Shorten(const std::vector<int64_t>& present) {
   }
 }
 
-bool OnceMark::IsTooLong() const {
+bool JobRecord::IsTooLong() const {
   return ranges.size() > kRangesMin && Encode().size() > kLeaseFieldMax;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OnceMark: the record of the periods in which a job has run. It is the owner
+// JobRecord: the record of the periods in which a job has run. It is the owner
 // of a long lease, in one of three places:
 //
 //   lock    NAME#once.3600s.0, NAME#once.3600s.1 or NAME#once.3600s.2
@@ -16,8 +16,8 @@
 //
 // All these are a stored format.
 
-#ifndef TRIVET_SRC_LOCK_ONCE_MARK_H_
-#define TRIVET_SRC_LOCK_ONCE_MARK_H_
+#ifndef TRIVET_SRC_LOCK_JOB_RECORD_H_
+#define TRIVET_SRC_LOCK_JOB_RECORD_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -36,22 +36,22 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// One place has the current mark, and one takes its successor. The third stands
-// in for a place that a crashed process has left blocked.
-inline constexpr size_t kMarkPlaces = 3;
+// One place has the current record, and one takes its successor. The third
+// stands in for a place that a crashed process has left blocked.
+inline constexpr size_t kRecordPlaces = 3;
 
-inline constexpr size_t kNotePlaces = 3;  // They follow those of the marks.
+inline constexpr size_t kNotePlaces = 3;  // They follow those of the records.
 
-TRIVET_EXPORT std::string MarkName(std::string_view lock, absl::Duration period,
-                                   size_t place);
-TRIVET_EXPORT bool IsMarkName(std::string_view name);  // Also that of a note.
+TRIVET_EXPORT std::string JobPlaceName(std::string_view lock,
+                                       absl::Duration period, size_t place);
+TRIVET_EXPORT bool IsJobPlace(std::string_view name);  // Also that of a note.
 
-struct MarkPlace {
+struct JobPlace {
   std::string lock;
   absl::Duration period;
   size_t place;
 };
-TRIVET_EXPORT std::optional<MarkPlace> ParseMarkName(std::string_view name);
+TRIVET_EXPORT std::optional<JobPlace> ParseJobPlace(std::string_view name);
 
 TRIVET_EXPORT std::string EncodeNote(int64_t period);
 TRIVET_EXPORT std::optional<int64_t> DecodeNote(const std::string& owner);
@@ -74,12 +74,13 @@ struct TRIVET_EXPORT JobRun {
   std::string host;
 };
 
-struct TRIVET_EXPORT OnceMark {
-  // With this many, any mark fits into an owner. It keeps more while they fit.
+struct TRIVET_EXPORT JobRecord {
+  // With this many, any record fits into an owner. It keeps more while they
+  // fit.
   static constexpr size_t kRangesMin = 12;
 
-  // kDataLoss: `text` is no mark. kUnimplemented: it has a newer format.
-  static absl::StatusOr<OnceMark> Decode(const std::string& text);
+  // kDataLoss: `text` is no record. kUnimplemented: it has a newer format.
+  static absl::StatusOr<JobRecord> Decode(const std::string& text);
   std::string Encode() const;
 
   bool Has(int64_t period) const;
@@ -87,20 +88,20 @@ struct TRIVET_EXPORT OnceMark {
   // REQUIRES: !Has(period).
   void Add(int64_t period);
 
-  // Until the mark fits, drops the first range and raises `first_known` above
+  // Until the record fits, drops the first range and raises `first_known` above
   // it. It spares the periods `present` and their neighbors.
   void Shorten(const std::vector<int64_t>& present = {});
   bool IsTooLong() const;
 
-  // Two marks have one generation if a former holder's write arrived late.
-  bool IsOlderThan(const OnceMark& other) const {
+  // Two records have one generation if a former holder's write arrived late.
+  bool IsOlderThan(const JobRecord& other) const {
     return std::tie(generation, token) <
            std::tie(other.generation, other.token);
   }
 
   uint64_t generation = 0;  // One more than that of its predecessor.
   uint64_t token = 0;       // Of the job's lock, as its writer held it.
-  std::string lease_id;     // With it, any process can release the mark.
+  std::string lease_id;     // With it, any process can release the record.
   int64_t first_known = 0;  // It may have run in any earlier one. Never falls.
   std::map<int64_t, int64_t> ranges;  // The last period by the first.
 };
@@ -109,4 +110,4 @@ struct TRIVET_EXPORT OnceMark {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_LOCK_ONCE_MARK_H_
+#endif  // TRIVET_SRC_LOCK_JOB_RECORD_H_
