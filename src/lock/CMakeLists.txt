@@ -8,6 +8,7 @@ trivet_library(
           client_log.cc
           fencing_token.cc
           inspect_all.cc
+          job_names.cc
           job_record.cc
           leader_election.cc
           lease_group.cc

@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
+#include "src/lock/job_names.h"
 #include "trivet/config.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -37,15 +38,12 @@ inline constexpr char kLockRegisterPrefix[] = "trivet/lock/";
 // is a stored format.
 inline constexpr char kBrokenLeaseId[] = "broken";
 
-// In the name of each record of a job.
-inline constexpr char kJobInfix[] = "#once.";
-
 // The limit of ListHeld.
 class ListLimit {
  public:
   // Counts `lock`, and returns whether to report it.
   bool Admit(std::string_view lock) {
-    size_t& count = lock.find(kJobInfix) == lock.npos ? locks_ : records_;
+    size_t& count = IsListedAsJob(lock) ? records_ : locks_;
     return ++count <= LockBackend::kListedMax;
   }
 

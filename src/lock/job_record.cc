@@ -8,7 +8,6 @@
 #include <iterator>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -22,7 +21,6 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "src/internal/quoted.h"
-#include "src/internal/strings.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/cas/cas_register.h"
 
@@ -47,33 +45,6 @@ std::string WordOf(std::string text, size_t size_max) {
 }
 
 }  // namespace
-
-std::string JobPlaceName(std::string_view lock, absl::Duration period,
-                         size_t place) {
-  return absl::StrCat(Sv(lock), kJobInfix, absl::ToInt64Seconds(period), "s.",
-                      place);
-}
-
-bool IsJobPlace(std::string_view name) {
-  return ParseJobPlace(name).has_value();
-}
-
-std::optional<JobPlace> ParseJobPlace(std::string_view name) {
-  const size_t infix = name.rfind(kJobInfix);
-  if (infix == name.npos) return std::nullopt;
-  const std::pair<std::string, std::string> rest =
-      absl::StrSplit(Sv(name.substr(infix + std::size(kJobInfix) - 1)), "s.");
-  int64_t seconds = 0;
-  size_t place = 0;
-  if (!absl::SimpleAtoi(rest.first, &seconds) ||
-      !absl::SimpleAtoi(rest.second, &place) ||
-      place >= kRecordPlaces + kNotePlaces ||
-      name !=
-          JobPlaceName(name.substr(0, infix), absl::Seconds(seconds), place))
-    return std::nullopt;
-  return JobPlace{std::string(name.substr(0, infix)), absl::Seconds(seconds),
-                  place};
-}
 
 std::string EncodeNote(int64_t period) {
   return absl::StrCat(kNoteHead, period);

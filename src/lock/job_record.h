@@ -24,7 +24,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <tuple>
 #include <vector>
 
@@ -35,23 +34,6 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
-
-// One place has the current record, and one takes its successor. The third
-// stands in for a place that a crashed process has left blocked.
-inline constexpr size_t kRecordPlaces = 3;
-
-inline constexpr size_t kNotePlaces = 3;  // They follow those of the records.
-
-TRIVET_EXPORT std::string JobPlaceName(std::string_view lock,
-                                       absl::Duration period, size_t place);
-TRIVET_EXPORT bool IsJobPlace(std::string_view name);  // Also that of a note.
-
-struct JobPlace {
-  std::string lock;
-  absl::Duration period;
-  size_t place;
-};
-TRIVET_EXPORT std::optional<JobPlace> ParseJobPlace(std::string_view name);
 
 TRIVET_EXPORT std::string EncodeNote(int64_t period);
 TRIVET_EXPORT std::optional<int64_t> DecodeNote(const std::string& owner);

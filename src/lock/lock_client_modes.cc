@@ -20,7 +20,7 @@
 #include "src/internal/wait.h"
 #include "src/lock/assumptions.h"
 #include "src/lock/backend_checks.h"
-#include "src/lock/job_record.h"
+#include "src/lock/job_names.h"
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_client_impl.h"
 #include "src/lock/once_machine.h"

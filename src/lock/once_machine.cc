@@ -18,6 +18,7 @@
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/job_names.h"
 #include "src/lock/job_record.h"
 #include "src/lock/lease_group.h"
 #include "trivet/host/monotonic_time.h"

@@ -39,6 +39,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/lock/job_names.h"
 #include "src/lock/job_record.h"
 #include "src/lock/lease_group.h"
 #include "trivet/config.h"

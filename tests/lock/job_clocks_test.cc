@@ -14,6 +14,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/lock/job_names.h"
 #include "src/lock/job_record.h"
 #include "tests/lock/support/modes_fixture.h"
 #include "trivet/host/monotonic_time.h"

@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/lock/job_names.h"
 #include "src/lock/job_record.h"
 #include "tests/lock/support/fate.h"
 #include "tests/lock/support/modes_fixture.h"

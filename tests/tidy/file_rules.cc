@@ -89,6 +89,7 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
       "src/lock/cas/cas_register.h",
       "trivet/lock/cas_lock_backend.h",
       "src/lock/inspect_all.h",
+      "src/lock/job_names.h",
       "src/lock/job_record.h",
       "trivet/txn/audit.h",
       "src/txn/tally.h"};

@@ -19,7 +19,7 @@
 #include "src/io/credentials.h"
 #include "src/io/http_client.h"
 #include "src/lock/cas/cas_register.h"
-#include "src/lock/job_record.h"
+#include "src/lock/job_names.h"
 #include "src/store/object_session.h"
 
 namespace trivet {
@@ -166,7 +166,7 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Write(
   // A blank Lease has no time. Writing its possible holder starts the ttl for
   // every process, also for those that try only once.
   const std::string holder = !creates && IsBlankLease(object) &&
-                                     !IsJobPlace(FullName(key)) &&
+                                     AwaitsErasedHolder(FullName(key)) &&
                                      value == EncodeCasRegister({})
                                  ? ErasedHolderOf(object)
                                  : "";
@@ -281,7 +281,7 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Decode(
   if (!value.ok()) return value.status();
   // Either kind of Lease may have replaced a held one. A blank one has no age,
   // and counts as deleted.
-  if (IsOverwrittenLease(json) && !IsJobPlace(FullNameOf(json)))
+  if (IsOverwrittenLease(json) && AwaitsErasedHolder(FullNameOf(json)))
     value = ErasedHolderOf(json);
   Object object;
   if (!IsBlankLease(json))

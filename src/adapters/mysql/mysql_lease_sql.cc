@@ -18,6 +18,7 @@
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/job_names.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -108,7 +109,8 @@ std::string MysqlListSql(const std::string& prefix) {
   last.resize(std::max(last.size(), kLeaseTable.key_size), '\xff');
   return LeaseSql(absl::StrCat(kSelectLease,
                                "name BETWEEN $1 AND $2 ORDER "
-                               "BY LOCATE('#once.', name) > 0 LIMIT ",
+                               "BY LOCATE('",
+                               kJobInfix, "', name) > 0 LIMIT ",
                                2 * LockBackend::kListedMax + 1),
                   {prefix, last, ""});
 }

@@ -13,7 +13,7 @@
 #include "absl/time/time.h"
 #include "src/internal/random.h"
 #include "src/lock/cas/cas_register.h"
-#include "src/lock/job_record.h"
+#include "src/lock/job_names.h"
 #include "src/store/assumptions.h"
 #include "trivet/host/versioned_store.h"
 
@@ -77,8 +77,7 @@ void S3LockHistory::Judge(const std::string& lock, const std::string& nonce,
   // their writes in one second apart.
   if (stored < floor) content->version = floor + stored % (kHalfSecond / 2);
   content->version = std::max(content->version, undone + 1);
-  // A job's record excludes nothing, and would only block the job.
-  if ((!is_copy && undone == 0) || IsJobPlace(lock)) return;
+  if ((!is_copy && undone == 0) || !AwaitsErasedHolder(lock)) return;
   absl::StatusOr<CasRegister> lease = DecodeCasRegister(*content);
   if (!lease.ok()) return;
   if (lease->IsFree()) {

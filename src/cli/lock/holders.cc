@@ -26,7 +26,7 @@
 #include "src/internal/wait.h"
 #include "src/lock/assumptions.h"
 #include "src/lock/inspect_all.h"
-#include "src/lock/job_record.h"
+#include "src/lock/job_names.h"
 #include "src/lock/shared_names.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/monotonic_time.h"

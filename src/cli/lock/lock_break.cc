@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "src/cli/lock/holders.h"
 #include "src/cli/text.h"
-#include "src/lock/job_record.h"
+#include "src/lock/job_names.h"
 #include "src/lock/shared_names.h"
 
 namespace trivet {

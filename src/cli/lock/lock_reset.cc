@@ -12,7 +12,7 @@
 #include "src/cli/lock/holders.h"
 #include "src/cli/lock/jobs.h"
 #include "src/cli/text.h"
-#include "src/lock/backend_checks.h"
+#include "src/lock/job_names.h"
 #include "src/lock/job_record.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -27,8 +27,7 @@ std::vector<HeldLease> RecordsIn(const std::vector<HeldLease>& leases,
   std::vector<HeldLease> records;
   for (const HeldLease& lease : leases) {
     const auto place = internal::ParseJobPlace(lease.lock);
-    if (place.has_value() && place->lock == lock &&
-        place->place < internal::kRecordPlaces)
+    if (place.has_value() && place->lock == lock && place->IsRecord())
       records.push_back(lease);
   }
   return records;

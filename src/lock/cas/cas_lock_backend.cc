@@ -26,7 +26,7 @@
 #include "src/lock/cas/cas_register.h"
 #include "src/lock/cas/cas_watch.h"
 #include "src/lock/inspect_all.h"
-#include "src/lock/job_record.h"
+#include "src/lock/job_names.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "src/internal/strings.h"
+#include "src/lock/job_names.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -184,7 +185,8 @@ PostgresSql::PostgresSql(std::string_view schema) {
   inspect = sql(kSelectHeld) + " AND lock = $1";
   list = sql(kSelectHeld) +
          " AND lock BETWEEN $1 AND $1 || decode(repeat('ff', 512), 'hex') "
-         "ORDER BY position('#once.'::bytea IN lock) > 0 LIMIT $2";
+         "ORDER BY position('" +
+         kJobInfix + "'::bytea IN lock) > 0 LIMIT $2";
   clock = sql("SELECT {now}, $1");
   find_leases = sql(kFind);
   break_lease = sql(kBreak);
