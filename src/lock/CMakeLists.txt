@@ -3,7 +3,9 @@
 trivet_library(
   NAME lock
   SOURCES cas/cas_lock_backend.cc
+          cas/cas_observation.cc
           cas/cas_register.cc
+          cas/cas_takeover.cc
           cas/cas_watch.cc
           client_log.cc
           fencing_token.cc

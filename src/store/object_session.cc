@@ -28,6 +28,7 @@
 #include "src/io/http_client.h"
 #include "src/io/poll_loop.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/cas/cas_observation.h"
 #include "src/lock/cas/cas_register.h"
 #include "src/store/assumptions.h"
 #include "trivet/host/monotonic_time.h"
@@ -126,14 +127,12 @@ absl::StatusOr<ObjectSession::Object> ObjectSession::Fetch(
   return read;
 }
 
-// The server's times are rounded to seconds. Any age above 0 keeps
-// CasLockBackend from writing a second object for each lock.
+// The server's times are rounded to seconds.
 absl::Duration ObjectSession::SureAge(const VersionedValue& content) const {
   if (clock_skew_ == absl::InfiniteDuration() || content.version == 0 ||
       http_.target()->has_wrong_date)
     return absl::ZeroDuration();
-  return std::max(content.age - clock_skew_ - kDateRounding,
-                  absl::Nanoseconds(1));
+  return ReportAge(content.age - clock_skew_ - kDateRounding);
 }
 
 bool ObjectSession::IsExpiredLease(const std::string& key,
@@ -152,7 +151,7 @@ absl::StatusOr<absl::Duration> ObjectSession::CheckedAge(const std::string& key,
     return SureAge(object.content);
   absl::StatusOr<absl::Duration> lead = MeasureDateLead(key, object);
   // The object has changed, so its age starts again.
-  if (absl::IsAborted(lead.status())) return absl::Nanoseconds(1);
+  if (absl::IsAborted(lead.status())) return ReportAge(absl::ZeroDuration());
   // The read has just worked, so these may pass.
   if (absl::IsUnauthenticated(lead.status()) || absl::IsNotFound(lead.status()))
     return absl::UnavailableError(lead.status().message());

@@ -86,6 +86,7 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
       "trivet/lock/lock_observer.h",
       "trivet/txn/resource.h",
       "trivet/txn/transaction.h",
+      "src/lock/cas/cas_observation.h",
       "src/lock/cas/cas_register.h",
       "trivet/lock/cas_lock_backend.h",
       "src/lock/inspect_all.h",

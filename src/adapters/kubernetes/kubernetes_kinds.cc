@@ -19,6 +19,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
+#include "src/lock/cas/cas_observation.h"
 #include "src/lock/cas/cas_register.h"
 #include "src/lock/job_record.h"
 #include "src/store/assumptions.h"
@@ -140,7 +141,7 @@ std::optional<CasRegister> JobRecordIn(const std::string& holder,
 
 // client-go writes a renewTime, and counts each takeover. Any other holder may
 // be a manifest's placeholder, which has replaced one with a longer ttl.
-CasRegister ForeignHolder(const Json& object, const std::string& holder,
+std::string ForeignHolder(const Json& object, const std::string& holder,
                           absl::Duration ttl) {
   CasRegister lease = {std::string(kForeignLeaseId) + holder.substr(0, 256), "",
                        ttl};
@@ -151,9 +152,9 @@ CasRegister ForeignHolder(const Json& object, const std::string& holder,
       (!counted.empty() && count <= NumberIn(counted))) {
     lease.ttl = std::max(
         {ttl, StoredRegister(object).ttl, absl::Seconds(kUsualTtlSeconds)});
-    lease.beat = kCopiedBeat;
+    return ReportCopy(lease);
   }
-  return lease;
+  return EncodeCasRegister(lease);
 }
 
 absl::StatusOr<std::string> DecodeLease(const Json& object) {
@@ -167,12 +168,10 @@ absl::StatusOr<std::string> DecodeLease(const Json& object) {
   if (HasCurrentRegister(object) ||
       (!IsReleased(object) && !Annotation(object, kRegister).empty())) {
     std::string value = StoredValue(object);
-    absl::StatusOr<CasRegister> lease = DecodeCasRegister({value, 1});
+    const absl::StatusOr<CasRegister> lease = DecodeCasRegister({value, 1});
     if (!lease.ok()) return lease.status();
-    if (!lease->IsFree() && HasCopiedRegister(object)) {
-      lease->beat |= kCopiedBeat;
-      value = EncodeCasRegister(*lease);
-    }
+    if (!lease->IsFree() && HasCopiedRegister(object))
+      value = ReportCopy(*lease);
     // A deposed client-go leader may empty the identity of its successor.
     if (holder.empty() || holder == HolderIdentity(*lease)) return value;
   }
@@ -180,8 +179,8 @@ absl::StatusOr<std::string> DecodeLease(const Json& object) {
   const absl::Duration ttl = absl::Seconds(
       SpecNumber(object, "leaseDurationSeconds", kUsualTtlSeconds));
   const std::optional<CasRegister> record = JobRecordIn(holder, ttl);
-  return EncodeCasRegister(
-      record.has_value() ? *record : ForeignHolder(object, holder, ttl));
+  return record.has_value() ? EncodeCasRegister(*record)
+                            : ForeignHolder(object, holder, ttl);
 }
 
 void EncodeConfigMap(const std::string& value, absl::Time, Json* object) {
@@ -247,11 +246,11 @@ bool IsBlankLease(const Json& object) {
 // The token is below the next one. Without any, the holder would be shown as a
 // client other than trivet.
 std::string ErasedHolderOf(const Json& object) {
-  return EncodeCasRegister(
-      {kDeletedLeaseId, "a possible holder of a new or reset Lease",
-       absl::Seconds(std::max(SpecNumber(object, "leaseDurationSeconds", 0),
-                              kUsualTtlSeconds)),
-       VersionOf(object)});
+  return EncodeCasRegister(StandInLease(
+      "a possible holder of a new or reset Lease",
+      absl::Seconds(std::max(SpecNumber(object, "leaseDurationSeconds", 0),
+                             kUsualTtlSeconds)),
+      VersionOf(object)));
 }
 
 bool HasWrittenRegister(const Json& writer) {

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/random.h"
+#include "src/lock/cas/cas_observation.h"
 #include "src/lock/cas/cas_register.h"
 #include "src/lock/job_names.h"
 #include "src/store/assumptions.h"
@@ -81,12 +82,10 @@ void S3LockHistory::Judge(const std::string& lock, const std::string& nonce,
   absl::StatusOr<CasRegister> lease = DecodeCasRegister(*content);
   if (!lease.ok()) return;
   if (lease->IsFree()) {
-    *lease = {kDeletedLeaseId,
-              "a possible holder whose object a copy has replaced",
-              absl::Seconds(kUsualTtlSeconds), content->version};
+    *lease = StandInLease("a possible holder whose object a copy has replaced",
+                          absl::Seconds(kUsualTtlSeconds), content->version);
   }
-  lease->beat |= kCopiedBeat;
-  content->value = EncodeCasRegister(*lease);
+  content->value = ReportCopy(*lease);
 }
 
 }  // namespace internal

@@ -41,7 +41,7 @@ class S3LockHistory {
   uint64_t Record(const std::string& lock, uint64_t stored);
 
   // Changes `content`, which was read with that nonce and Last-Modified. Raises
-  // its version, makes a free copy held, and sets kCopiedBeat in any copy.
+  // its version, makes a free copy held, and reports any copy as such.
   void Judge(const std::string& lock, const std::string& nonce,
              absl::Time modified, VersionedValue* content);
 

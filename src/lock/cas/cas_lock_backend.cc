@@ -21,12 +21,12 @@
 #include "src/internal/call_gate.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/status.h"
-#include "src/lock/assumptions.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/cas/cas_observation.h"
 #include "src/lock/cas/cas_register.h"
+#include "src/lock/cas/cas_takeover.h"
 #include "src/lock/cas/cas_watch.h"
 #include "src/lock/inspect_all.h"
-#include "src/lock/job_names.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
@@ -38,6 +38,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace {
 
 using internal::BackendDestroyedError;
+using internal::CasObservation;
 using internal::CasRegister;
 using internal::CasWatch;
 using internal::CasWatchNote;
@@ -52,23 +53,17 @@ constexpr int kUsualConflicts = 4;
 
 constexpr absl::Duration kTtlMax = absl::Nanoseconds(INT64_MAX);
 
-enum class Method { kAcquire, kRenew, kRelease, kBreak };
-
-// Whether `lease` may stand where another holder's record was.
-bool MayHideHolder(const CasRegister& lease) {
-  return lease.lease_id == internal::kDeletedLeaseId ||
-         (lease.beat & internal::kCopiedBeat) != 0;
-}
+enum class Method { kAcquire, kRenew, kRelease, kBreak, kInspect };
 
 }  // namespace
 
 // Every call is a read-modify-write of the register:
 //
-//   Start -> Read -> OnRead -> Finish
-//              ^        +----> Create ---> OnRead
-//              |        +----> ReadNote -> OnNote -> Finish, or Write
-//              |        `----> Write ----> Finish
-//              `---- conflict --'
+//   Start -> Read -> OnRead -> On<Method> -> Finish
+//              ^                  +--------> Create ---> OnRead
+//              |                  +--------> ReadNote -> OnNote -> Finish,
+//              Write |                  `--------> Write ----> Finish
+//              `---------- conflict ----------'
 class CasLockBackend::Impl
     : public std::enable_shared_from_this<CasLockBackend::Impl> {
  public:
@@ -123,7 +118,14 @@ class CasLockBackend::Impl
   void Read(const CallPtr& call);
   void OnRead(const CallPtr& call, uint64_t read,
               const absl::StatusOr<VersionedValue>& content);
-  CasRegister ErasedHolder(const Call& call, uint64_t version);
+  void OnAcquire(const CallPtr& call, uint64_t read, CasObservation seen);
+  void OnRenew(const CallPtr& call, uint64_t read, CasObservation seen);
+  void OnRelease(const CallPtr& call, uint64_t read,
+                 const CasObservation& seen);
+  void OnBreak(const CallPtr& call, CasObservation seen);
+  void OnInspect(const CallPtr& call, uint64_t read, CasObservation seen);
+  void Watch(const Call& call, uint64_t read, const CasObservation& seen);
+  void Extend(const CallPtr& call, uint64_t version, CasRegister lease);
   void Create(const CallPtr& call, uint64_t replaced, const CasRegister& first);
   void ReadNote(const CallPtr& call, const Seen& seen);
   void OnNote(const CallPtr& call, const Seen& seen, const std::string& clock,
@@ -167,6 +169,7 @@ void CasLockBackend::Impl::Inspect(const LeaseKey& key, HolderDone done,
   const auto call = std::make_shared<Call>();
   call->key = key;
   call->store_key = internal::CasRegisterKey(key.lock);
+  call->method = Method::kInspect;
   call->holder = holder.get();
   call->by_watch = by_watch;
   call->done =
@@ -201,82 +204,109 @@ void CasLockBackend::Impl::OnRead(
     const CallPtr& call, uint64_t read,
     const absl::StatusOr<VersionedValue>& content) {
   if (!content.ok()) return Finish(call, content.status());
-  absl::StatusOr<CasRegister> lease = internal::DecodeCasRegister(*content);
-  if (!lease.ok()) return Finish(call, lease.status());
-  if (call->holder != nullptr) {
-    absl::Duration age = content->age;
-    if (call->by_watch && !lease->IsFree()) {
-      const MonotonicTime now = executor_->Now();
-      const internal::MutexLock lock(&mu_);
-      // The first keeps the store's age for an Acquire, which can check it.
-      watches_.Observe(call->store_key, read, content->version, *lease, now,
-                       age);
-      age = watches_.Observe(call->store_key, read, content->version, *lease,
-                             now);
-    }
-    if (!lease->IsFree() && age < lease->ttl) *call->holder = lease->Holder();
-    return Finish(call, std::nullopt);
+  absl::StatusOr<CasObservation> seen = CasObservation::Of(*content);
+  if (!seen.ok()) return Finish(call, seen.status());
+  switch (call->method) {
+    case Method::kAcquire:
+      return OnAcquire(call, read, *std::move(seen));
+    case Method::kRenew:
+      return OnRenew(call, read, *std::move(seen));
+    case Method::kRelease:
+      return OnRelease(call, read, *seen);
+    case Method::kBreak:
+      return OnBreak(call, *std::move(seen));
+    case Method::kInspect:
+      return OnInspect(call, read, *std::move(seen));
   }
-  const uint64_t version = content->version;
-  const bool hides_holder = MayHideHolder(*lease);
-  lease->beat &= ~internal::kCopiedBeat;
-  if (call->method == Method::kBreak) {
-    if (lease->IsFree() || lease->token != call->token || call->token == 0)
-      return Finish(call, std::nullopt);
-    // Contenders then watch the new version for the whole ttl.
-    lease->lease_id = internal::kBrokenLeaseId;
-    ++lease->beat;
-    return Write(call, version, *lease);
-  }
-  const bool acquires = call->method == Method::kAcquire;
-  if (acquires && lease->IsFree()) {
-    // A grant at version 0 would have the token 1, also after a deletion.
-    const CasRegister erased = ErasedHolder(*call, version);
-    if (version == 0 || !erased.IsFree()) return Create(call, version, erased);
-  }
-  if (version == 0) return Finish(call, std::nullopt);
-  // The ttl of a holder whose record was erased is unknown; the caller's is the
-  // best guess.
-  if (acquires && hides_holder && !internal::IsJobPlace(call->key.lock))
-    lease->ttl = std::max(lease->ttl, call->ttl);
-  // Count from the reply: the holder may have written after the read was sent.
-  const MonotonicTime now = executor_->Now();
-  absl::Duration watched;
-  {
-    const internal::MutexLock lock(&mu_);
-    watched = watches_.Observe(call->store_key, read, version, *lease, now,
-                               content->age);
-  }
-  if (lease->lease_id == call->key.lease_id) {
-    if (call->method == Method::kRelease) return Write(call, version, {});
-    // A repeated Acquire also renews. The ttl never shrinks, because the holder
-    // may still rely on the longer one.
-    lease->ttl = std::max(lease->ttl, call->ttl);
-    ++lease->beat;
-    return Write(call, version, *lease);
-  }
-  if (!acquires) return Finish(call, std::nullopt);
-  if (lease->IsFree() || watched >= lease->ttl) return Grant(call, version);
-  // A store that knows the age needs no note.
-  if (content->age > absl::ZeroDuration()) return Finish(call, std::nullopt);
-  ReadNote(call, {version, *std::move(lease), now});
 }
 
-// A register that was lately seen held comes back as held if it was deleted, or
-// has gone back to an earlier `version`. A job's record does not: it excludes
-// nothing, and would block its name for days.
-CasRegister CasLockBackend::Impl::ErasedHolder(const Call& call,
-                                               uint64_t version) {
+void CasLockBackend::Impl::OnAcquire(const CallPtr& call, uint64_t read,
+                                     CasObservation seen) {
+  using Action = internal::Takeover::Action;
+  const uint64_t version = seen.version;
+  // Count from the reply: the holder may have written after the read was sent.
+  const MonotonicTime now = executor_->Now();
+  internal::Takeover next = {};
+  {
+    const internal::MutexLock lock(&mu_);
+    const CasWatch* const watch = watches_.Find(call->store_key);
+    next =
+        internal::DecideTakeover(call->key, call->ttl, std::move(seen), read,
+                                 now, watch == nullptr ? CasWatch() : *watch);
+    if (next.action != Action::kCreate)
+      watches_.Use(call->store_key) = std::move(next.watch);
+  }
+  switch (next.action) {
+    case Action::kCreate:
+      return Create(call, version, next.lease);
+    case Action::kGrant:
+      return Grant(call, version);
+    case Action::kRenew:
+      return Extend(call, version, std::move(next.lease));
+    case Action::kReadNote:
+      return ReadNote(call, {version, std::move(next.lease), now});
+    case Action::kRefuse:
+      return Finish(call, std::nullopt);
+  }
+}
+
+void CasLockBackend::Impl::OnRenew(const CallPtr& call, uint64_t read,
+                                   CasObservation seen) {
+  Watch(*call, read, seen);
+  if (seen.lease.lease_id != call->key.lease_id)
+    return Finish(call, std::nullopt);
+  Extend(call, seen.version, std::move(seen.lease));
+}
+
+void CasLockBackend::Impl::OnRelease(const CallPtr& call, uint64_t read,
+                                     const CasObservation& seen) {
+  Watch(*call, read, seen);
+  if (seen.lease.lease_id != call->key.lease_id)
+    return Finish(call, std::nullopt);
+  Write(call, seen.version, {});
+}
+
+void CasLockBackend::Impl::OnBreak(const CallPtr& call, CasObservation seen) {
+  CasRegister& lease = seen.lease;
+  if (lease.IsFree() || lease.token != call->token || call->token == 0)
+    return Finish(call, std::nullopt);
+  // Contenders then watch the new version for the whole ttl.
+  lease.lease_id = internal::kBrokenLeaseId;
+  ++lease.beat;
+  Write(call, seen.version, lease);
+}
+
+void CasLockBackend::Impl::OnInspect(const CallPtr& call, uint64_t read,
+                                     CasObservation seen) {
+  if (seen.lease.IsFree()) return Finish(call, std::nullopt);
+  absl::Duration age = seen.age.value_or(absl::ZeroDuration());
+  if (call->by_watch) {
+    const MonotonicTime now = executor_->Now();
+    const internal::MutexLock lock(&mu_);
+    CasWatch& watch = watches_.Use(call->store_key);
+    // The first keeps the store's age for an Acquire, which can check it.
+    watch.Observe(read, seen, now);
+    seen.age.reset();
+    age = watch.Observe(read, seen, now);
+  }
+  if (age < seen.lease.ttl) *call->holder = seen.lease.Holder();
+  Finish(call, std::nullopt);
+}
+
+void CasLockBackend::Impl::Watch(const Call& call, uint64_t read,
+                                 const CasObservation& seen) {
+  if (seen.version == 0) return;  // The watch remembers an erased holder.
   const MonotonicTime now = executor_->Now();
   const internal::MutexLock lock(&mu_);
-  const CasWatch* const watch = watches_.Find(call.store_key);
-  if (watch == nullptr || watch->lease_id.empty() ||
-      version >= watch->version ||
-      now - watch->read_at >= watch->ttl + internal::kRemembersHolderFor ||
-      internal::IsJobPlace(call.key.lock))
-    return {};
-  return {internal::kDeletedLeaseId, internal::kDeletedOwner,
-          std::max(watch->ttl, call.ttl), watch->token};
+  watches_.Use(call.store_key).Observe(read, seen, now);
+}
+
+// The ttl never shrinks, because the holder may still rely on the longer one.
+void CasLockBackend::Impl::Extend(const CallPtr& call, uint64_t version,
+                                  CasRegister lease) {
+  lease.ttl = std::max(lease.ttl, call->ttl);
+  ++lease.beat;
+  Write(call, version, lease);
 }
 
 void CasLockBackend::Impl::Create(const CallPtr& call, uint64_t replaced,
@@ -290,16 +320,9 @@ void CasLockBackend::Impl::Create(const CallPtr& call, uint64_t replaced,
       }));
 }
 
-// Once is enough for each lock, because this process then has its own watch.
 // The note only hastens a takeover, so after any error the refusal stands.
 void CasLockBackend::Impl::ReadNote(const CallPtr& call, const Seen& seen) {
-  bool is_first = false;
-  {
-    const internal::MutexLock lock(&mu_);
-    if (CasWatch* const watch = watches_.Find(call->store_key))
-      is_first = !std::exchange(watch->has_read_note, true);
-  }
-  const std::string clock = is_first ? executor_->ClockName() : "";
+  const std::string clock = executor_->ClockName();
   if (clock.empty() || clock.size() > CasWatchNote::kClockNameMax)
     return Finish(call, std::nullopt);
   store_->Get(CasWatchNote::KeyOf(call->store_key),
@@ -318,7 +341,7 @@ void CasLockBackend::Impl::OnNote(const CallPtr& call, const Seen& seen,
   if (note->version != seen.version || note->lease_id != seen.lease.lease_id)
     note = CasWatchNote{seen.version, seen.lease.lease_id};
   if (const std::optional<MonotonicTime> start = note->StartOn(clock)) {
-    if (executor_->Now() - *start < seen.lease.ttl + internal::kSameClockError)
+    if (!internal::NoteProvesEnd(seen.lease, *start, executor_->Now()))
       return Finish(call, std::nullopt);
     return Grant(call, seen.version);
   }
@@ -344,11 +367,7 @@ void CasLockBackend::Impl::Write(const CallPtr& call, uint64_t version,
       WhileOpen([this, call, grant, lease,
                  read = ++last_read_](const absl::StatusOr<uint64_t>& written) {
         if (!written.ok()) return OnWriteFailed(call, written.status());
-        const MonotonicTime now = executor_->Now();
-        {
-          const internal::MutexLock lock(&mu_);
-          watches_.Observe(call->store_key, read, *written, lease, now);
-        }
+        Watch(*call, read, {*written, lease});
         Finish(call, grant);
       }));
 }

@@ -31,16 +31,12 @@ inline constexpr size_t kLockNameMax = 512;
 inline constexpr size_t kLeaseIdMax = 512;
 inline constexpr size_t kOwnerMax = 512;
 
-// Stand in for the holder of a register that was deleted.
+// The stored form of a stand-in; see cas_observation.h.
 inline constexpr char kDeletedLeaseId[] = "deleted";
 inline constexpr char kDeletedOwner[] = "a holder whose register was deleted";
 
 // Starts the lease id of another client, whose name follows. It is not stored.
 inline constexpr std::string_view kForeignLeaseId = "not trivet: ";
-
-// A store sets this bit of `beat` in a held lease that another program has put
-// back, perhaps over a holder with a longer ttl. It is not stored.
-inline constexpr uint64_t kCopiedBeat = uint64_t{1} << 63;
 
 struct CasRegister {
   bool IsFree() const { return lease_id.empty(); }

@@ -14,6 +14,7 @@
 #include "src/internal/bytes.h"
 #include "src/internal/crc32c.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/cas/cas_observation.h"
 #include "src/lock/cas/cas_register.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
@@ -30,9 +31,29 @@ constexpr size_t kClocksMax = 32;
 
 }  // namespace
 
-absl::Duration CasWatches::Observe(const std::string& key, uint64_t read,
-                                   uint64_t version, const CasRegister& lease,
-                                   MonotonicTime now, absl::Duration age) {
+absl::Duration CasWatch::Observe(uint64_t number, const CasObservation& seen,
+                                 MonotonicTime now) {
+  if (number < read) return absl::ZeroDuration();
+  read = number;
+  const absl::Duration reported = seen.age.value_or(absl::ZeroDuration());
+  // A lower version is a change too: the store went back to a backup.
+  if (seen.version != version || seen.lease.lease_id != lease_id) {
+    version = seen.version;
+    lease_id = seen.lease.lease_id;
+    since = now;
+    // A process that polls needs no clock, and its reads can refute one.
+    const absl::Duration gap = now - read_at;
+    age = gap >= seen.lease.ttl && reported <= gap ? reported
+                                                   : absl::ZeroDuration();
+  }
+  read_at = now;
+  ttl = seen.lease.ttl;
+  token = seen.lease.token;
+  const absl::Duration watched = now - since;
+  return std::max(watched, std::min(reported, age + watched));
+}
+
+CasWatch& CasWatches::Use(const std::string& key) {
   const auto [at, is_new] = by_key_.try_emplace(key);
   if (is_new) {
     at->second = recent_.emplace(recent_.begin(), key, CasWatch());
@@ -43,23 +64,7 @@ absl::Duration CasWatches::Observe(const std::string& key, uint64_t read,
     by_key_.erase(recent_.back().first);
     recent_.pop_back();
   }
-  CasWatch& watch = recent_.front().second;
-  if (read < watch.read) return absl::ZeroDuration();
-  watch.read = read;
-  // A lower version is a change too: the store went back to a backup.
-  if (version != watch.version || lease.lease_id != watch.lease_id) {
-    watch.version = version;
-    watch.lease_id = lease.lease_id;
-    watch.since = now;
-    // A process that polls needs no clock, and its reads can refute one.
-    const absl::Duration gap = now - watch.read_at;
-    watch.age = gap >= lease.ttl && age <= gap ? age : absl::ZeroDuration();
-  }
-  watch.read_at = now;
-  watch.ttl = lease.ttl;
-  watch.token = lease.token;
-  const absl::Duration watched = now - watch.since;
-  return std::max(watched, std::min(age, watch.age + watched));
+  return recent_.front().second;
 }
 
 CasWatch* CasWatches::Find(const std::string& key) {

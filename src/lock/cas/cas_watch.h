@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "src/lock/cas/cas_register.h"
+#include "src/lock/cas/cas_observation.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
@@ -33,6 +33,12 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct CasWatch {
+  // Records that read number `number` returned `seen` at `now`. Returns how
+  // long that content has certainly existed, or zero if a later read has
+  // overtaken this one.
+  absl::Duration Observe(uint64_t number, const CasObservation& seen,
+                         MonotonicTime now);
+
   uint64_t version = 0;
   std::string lease_id;  // After a restore, another lease can reuse a version.
   MonotonicTime since;
@@ -51,12 +57,8 @@ struct CasWatch {
 // Thread-compatible.
 class CasWatches {
  public:
-  // Records that read number `read` returned `lease` at `now`. Returns how long
-  // that content has certainly existed, or zero if a later read has overtaken
-  // this one. `age` is as in VersionedValue.
-  absl::Duration Observe(const std::string& key, uint64_t read,
-                         uint64_t version, const CasRegister& lease,
-                         MonotonicTime now, absl::Duration age = {});
+  // Returns the watch of `key`, which may be new, and makes it the most recent.
+  CasWatch& Use(const std::string& key);
 
   // Returns null if the register was never seen, or has been evicted.
   CasWatch* Find(const std::string& key);
