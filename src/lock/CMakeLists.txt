@@ -10,6 +10,7 @@ trivet_library(
           client_log.cc
           fencing_token.cc
           inspect_all.cc
+          job_exchange.cc
           job_names.cc
           job_record.cc
           leader_election.cc

@@ -174,6 +174,8 @@ class LeaseGroup {
   uint64_t Random() { return random_.Next(); }
 
  private:
+  friend class JobExchange;  // Sends the requests of a OnceMachine.
+
   void OnWhole(const LeaseMachine::Event& event);
   void StepPart(PartId id, Part* part, LeaseMachine::Event&& event);
   void DropAllBut(PartId kept);

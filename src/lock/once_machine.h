@@ -13,7 +13,7 @@
 // MarkDoneRequested reads and writes again, with the run's result. With
 // `until_success`, only that write uses up the period.
 //
-// Invariants. Test names carry these labels.
+// Invariants. Test names carry these labels. JobExchange keeps O3 and O5.
 //
 //   O1  A new record has all that the newest one had, or raises `first_known`.
 //   O2  The lock is valid from before the read until the new record is granted.
@@ -28,18 +28,14 @@
 #ifndef TRIVET_SRC_LOCK_ONCE_MACHINE_H_
 #define TRIVET_SRC_LOCK_ONCE_MACHINE_H_
 
-#include <array>
-#include <bitset>
-#include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/lock/job_names.h"
+#include "src/lock/job_exchange.h"
 #include "src/lock/job_record.h"
 #include "src/lock/lease_group.h"
 #include "trivet/config.h"
@@ -75,29 +71,13 @@ class OnceMachine : public LeaseGroup {
   absl::Status wait_status() const;
 
  private:
-  // Each phase repeats its requests until all are answered.
-  enum class Phase {
-    kIdle,
-    kRead,      // The records; and the notes and the clock, if they matter.
-    kProtect,   // O5, for the newest record.
-    kEvict,     // An old record, to make room.
-    kWrite,     // The new record.
-    kExtend,    // O5, for the new record.
-    kWithdraw,  // A refused write, from a fair store's queue.
-  };
-  // Requests go to the places of the records and the notes, and to the clock.
-  static constexpr size_t kClock = kRecordPlaces + kNotePlaces;
-
   void OnMarkDoneRequested(const std::string& failure);
-  absl::Status OnReply(size_t place, const Event& event);
-  absl::Status OnInspected(size_t place,
-                           const std::optional<LeaseHolder>& holder);
   void Advance();
+  void FollowExchange();
   void FollowLock();
-  void OnPhaseFailed();
+  void OnExchangeFailed();
   bool MayBeUsedUp() const;
   absl::Status Unrecorded(const std::string& why) const;
-  void OnPhaseDone();
   void OnRead();
   void OutwaitTheWinner();
   absl::Status WhyNotToRun();
@@ -105,8 +85,7 @@ class OnceMachine : public LeaseGroup {
   absl::Status Overtaken() const;
   absl::Status Skipped(const std::string& why) const;
   void ShowPeriod();
-  void BuildRecord();
-  void TryNextPlace();
+  JobRecord BuildRecord();
   void Conclude(absl::Status status);
 
   // On the store's clock if it was read, and otherwise from `at_the_call`.
@@ -114,13 +93,9 @@ class OnceMachine : public LeaseGroup {
   int64_t PeriodOf(absl::Time time) const;
 
   void StartReading(absl::Duration limit);
-  void Enter(Phase phase);
-  void SendUnanswered();
-  void Send(Phase phase, size_t place);
 
   Job job_;
-  bool is_store_fair_;
-  absl::Duration record_ttl_;
+  JobExchange exchange_;
   MonotonicTime began_;
   PartId lock_ = kWhole;
   bool had_lock_ = false;
@@ -129,13 +104,8 @@ class OnceMachine : public LeaseGroup {
   MonotonicTime read_at_ = MonotonicTime::InfinitePast();  // While it waits.
   uint32_t reads_ = 0;
 
-  // As read.
-  std::array<std::optional<JobRecord>, kRecordPlaces> records_;
-  std::array<std::optional<int64_t>, kNotePlaces> notes_;
   std::optional<JobRecord> first_seen_;  // The newest when the wait began.
   bool reads_clock_ = job_.is_interval;
-  std::optional<absl::Time> store_time_;
-  MonotonicTime store_time_at_;
   PartId note_ = kWhole;  // Its own.
 
   JobRun run_;
@@ -143,20 +113,6 @@ class OnceMachine : public LeaseGroup {
   std::vector<int64_t> present_;  // The periods that the record must not drop.
   bool is_marking_done_ = false;
   bool has_marked_done_ = false;
-  JobRecord own_;
-  size_t newest_ = 0;           // Its place.
-  std::vector<size_t> places_;  // For own_. The last is being tried.
-  bool was_granted_ = false;
-  std::string unrenewable_;  // A record that has ended, or predates a reboot.
-
-  Phase phase_ = Phase::kIdle;
-  std::bitset<kClock + 1> unanswered_;
-  std::map<PartId, size_t> sent_;  // The place of each request of this phase.
-  absl::Status error_;             // The latest of this phase.
-  uint32_t failures_ = 0;
-  MonotonicTime resend_at_;
-  MonotonicTime limit_at_;  // Of the read and the phases after it.
-  uint64_t progress_seen_ = 0;
 };
 
 }  // namespace internal
