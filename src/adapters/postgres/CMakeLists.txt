@@ -10,6 +10,7 @@ trivet_library(
           postgres_log_store.cc
           locks/postgres_notifications.cc
           postgres_query.cc
+          locks/postgres_reservations.cc
           postgres_result.cc
           locks/postgres_sql.cc
           postgres_target.cc

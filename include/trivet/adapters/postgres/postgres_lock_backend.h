@@ -27,8 +27,13 @@
 // clock, only extends a lease, by at most its ttl.
 //
 // Waiters learn of a release through NOTIFY, on a second connection, and also
-// poll. They are served in no particular order. Behind a pooler trivet does not
-// LISTEN, and notices a release within answer_timeout.
+// poll. Behind a pooler trivet does not LISTEN, and notices a release within
+// answer_timeout.
+//
+// Waiters are served in no particular order at first. After 250 ms, the one
+// that has waited longest reserves the next grant, in the table
+// trivet_reservation. Locks also work for a user that cannot use that table,
+// but a distant waiter can then starve.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.
@@ -100,6 +105,9 @@ class TRIVET_EXPORT PostgresLockBackend : public LockBackend {
                 Done<std::vector<int>> done) override;
   void ReadClock(const LeaseKey& key, MonotonicTime deadline,
                  Done<absl::Time> done) override;
+  void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
+                         AcquireIntent intent, MonotonicTime deadline,
+                         Done<std::optional<LeaseGrant>> done) override;
 
  private:
   class Impl;

@@ -50,11 +50,12 @@ void PostgresClient::Close() {
 }
 
 void PostgresClient::Run(std::vector<PostgresStatement> statements,
-                         Durability durability, Done done) {
+                         Durability durability, Done done, Fairness fairness) {
   std::vector<Completion> completions;
   {
     const MutexLock lock(&mu_);
-    queue_.push_back({std::move(statements), durability, std::move(done)});
+    queue_.push_back({std::move(statements), durability, std::move(done),
+                      std::move(fairness)});
     if (!error_.ok()) FailAll(error_, &completions);
   }
   if (completions.empty()) loop_->Wake();
@@ -113,11 +114,19 @@ void PostgresClient::SendBatch() {
                    });
   std::vector<const PostgresStatement*> statements;
   Durability durability = Durability::kAsync;
+  is_batch_fair_ = connection_.may_reserve();
   for (const Request& request : batch_) {
     for (const PostgresStatement& statement : request.statements) {
       statements.push_back(&statement);
     }
+    const auto& last = request.fairness.last;
+    if (is_batch_fair_ && last.has_value()) statements.back() = &*last;
     durability = std::min(durability, request.durability);
+  }
+  for (const Request& request : batch_) {
+    const auto& deferred = request.fairness.deferred;
+    if (is_batch_fair_ && deferred.has_value())
+      statements.push_back(&*deferred);
   }
   connection_.Run(statements, durability, PollLoop::Now());
 }
@@ -125,7 +134,8 @@ void PostgresClient::SendBatch() {
 void PostgresClient::FinishBatch(PostgresConnection::Outcome outcome,
                                  std::vector<Completion>* completions) {
   std::vector<Request> batch = std::exchange(batch_, {});
-  if (outcome.rolled_back && batch.size() > 1) {
+  const bool has_lost_fairness = is_batch_fair_ && !connection_.may_reserve();
+  if (outcome.rolled_back && (batch.size() > 1 || has_lost_fairness)) {
     for (auto request = batch.rbegin(); request != batch.rend(); ++request) {
       request->alone = true;
       queue_.push_front(std::move(*request));

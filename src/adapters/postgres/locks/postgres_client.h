@@ -22,6 +22,7 @@
 #define TRIVET_SRC_ADAPTERS_POSTGRES_LOCKS_POSTGRES_CLIENT_H_
 
 #include <deque>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -47,6 +48,14 @@ class PostgresClient final : public PollLoop::Client {
   using Done = absl::AnyInvocable<void(absl::StatusOr<PostgresResult>) &&>;
   using Durability = PostgresConnection::Durability;
 
+  // How a request differs while PostgresConnection::may_reserve.
+  struct Fairness {
+    std::optional<PostgresStatement> last;  // Replaces the last statement.
+    // Writes reservations. It follows the other statements of the whole batch,
+    // so that no client waits for a lease's row while it locks a reservation.
+    std::optional<PostgresStatement> deferred;
+  };
+
   // `target` and `loop` must outlive the client. See PostgresConnection for
   // `setup_sql`.
   PostgresClient(const PostgresTarget* target, const std::string& setup_sql,
@@ -60,19 +69,22 @@ class PostgresClient final : public PollLoop::Client {
   // statement is the sort key. Calls `done` once with the last statement's
   // result, on the loop's thread or inside the call, with no mutex held.
   void Run(std::vector<PostgresStatement> statements, Durability durability,
-           Done done);
+           Done done, Fairness fairness = {});
 
   // Like Run, but only if `valid` is OK. `done` gets `read(result)`.
   template <typename Read, typename DoneWithValue>
   void RunIfValid(absl::Status valid, std::vector<PostgresStatement> statements,
-                  Durability durability, Read read, DoneWithValue done) {
+                  Durability durability, Read read, DoneWithValue done,
+                  Fairness fairness = {}) {
     if (!valid.ok()) return std::move(done)(std::move(valid));
-    Run(std::move(statements), durability,
+    Run(
+        std::move(statements), durability,
         [read = std::move(read), done = std::move(done)](
             absl::StatusOr<PostgresResult> result) mutable {
           if (!result.ok()) return std::move(done)(result.status());
           std::move(done)(read(*result));
-        });
+        },
+        std::move(fairness));
   }
 
   // Call it before Run. See AnswerTimeout::Shorten.
@@ -96,6 +108,7 @@ class PostgresClient final : public PollLoop::Client {
     std::vector<PostgresStatement> statements;
     Durability durability;
     Done done;
+    Fairness fairness;
     bool alone = false;  // Its batch was rolled back.
   };
   struct Completion {
@@ -119,6 +132,7 @@ class PostgresClient final : public PollLoop::Client {
       absl::InfiniteDuration();  // For the connection.
   std::deque<Request> queue_ ABSL_GUARDED_BY(mu_);
   std::vector<Request> batch_ ABSL_GUARDED_BY(mu_);  // In flight.
+  bool is_batch_fair_ ABSL_GUARDED_BY(mu_) = false;
 };
 
 }  // namespace internal

@@ -17,9 +17,11 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
+#include "src/adapters/postgres/locks/postgres_sql.h"
 #include "src/adapters/postgres/postgres_primary.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
@@ -109,6 +111,7 @@ void PostgresConnection::Close() {
   results_.clear();
   prepared_.clear();
   has_replicated_ = false;
+  may_reserve_ = false;
 }
 
 absl::Status PostgresConnection::Disconnect(const absl::Status& why,
@@ -240,6 +243,8 @@ absl::Status PostgresConnection::ReadHandshake() {
     if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK) {
       return StatusOf(result.get());
     }
+    if (PQfnumber(result.get(), kMayReserveColumn) >= 0)
+      may_reserve_ = result.has_row();
     // The last result, that of kSettings, decides.
     const bool has_value =
         PQntuples(result.get()) > 0 && PQnfields(result.get()) > 0;
@@ -367,6 +372,8 @@ absl::Status PostgresConnection::HandleResult(PostgresResult result) {
   if (status == PGRES_PIPELINE_ABORTED) return absl::OkStatus();
   const std::string sqlstate = SqlStateOf(result.get());
   if (sqlstate == kUnknownName) is_pooled_ = true;
+  // The class "syntax error or access rule violation".
+  if (absl::StartsWith(sqlstate, "42")) may_reserve_ = false;
   if (NeedsReconnect(sqlstate)) {
     return absl::UnavailableError(StatusOf(result.get()).message());
   }

@@ -90,6 +90,10 @@ class PostgresConnection {
   // False behind a pooler, where each transaction may get another session.
   bool has_own_session() const { return has_own_session_; }
 
+  // Whether `setup_sql` has found the table of reservations usable, and no
+  // statement has failed since for a privilege or a table's definition.
+  bool may_reserve() const { return may_reserve_; }
+
   PollLoop::Wait Next() const;
 
   struct Progress {
@@ -155,6 +159,7 @@ class PostgresConnection {
   int next_name_ = 0;
   std::map<const char*, std::string> prepared_;  // Names, by text.
   bool has_own_session_ = false;
+  bool may_reserve_ = false;
   bool is_pooled_ = false;       // Proven by a missing prepared statement.
   bool has_replicated_ = false;  // This connection has made a durable commit.
 

@@ -2,6 +2,7 @@
 
 #include "trivet/adapters/postgres/postgres_lock_backend.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -16,6 +17,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/postgres/locks/postgres_client.h"
 #include "src/adapters/postgres/locks/postgres_notifications.h"
+#include "src/adapters/postgres/locks/postgres_reservations.h"
 #include "src/adapters/postgres/locks/postgres_sql.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
@@ -92,11 +94,13 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
   Impl(PostgresTarget target, const PostgresOptions& options)
       : LeaseChecks(FenceStrength::kMonotonic, Order::kAny, {}),
         target_(std::move(target)),
-        client_(
-            &target_,
-            options.create_lease_table ? sql_.make_leases : sql_.find_leases,
-            &loop_),
-        notifications_(&target_, &sql_.poll, &loop_,
+        client_(&target_,
+                (options.create_lease_table
+                     ? sql_.make_leases + sql_.make_reservations
+                     : sql_.find_leases) +
+                    sql_.find_reservations,
+                &loop_),
+        notifications_(&target_, &sql_, &loop_,
                        options.listen ? nullptr : &client_) {}
   ~Impl() {
     loop_.Stop();
@@ -109,6 +113,7 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
   PostgresClient& client() { return client_; }
   const PostgresSql& sql() const { return sql_; }
   PostgresNotifications& notifications() { return notifications_; }
+  internal::PostgresReservations& reservations() { return reservations_; }
   const std::string& schema() const { return target_.schema; }
 
  private:
@@ -117,6 +122,7 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
   internal::PollLoop loop_;
   PostgresClient client_;
   PostgresNotifications notifications_;
+  internal::PostgresReservations reservations_{&sql_, &client_};
 };
 
 absl::StatusOr<std::unique_ptr<PostgresLockBackend>> PostgresLockBackend::Open(
@@ -145,20 +151,37 @@ LockBackendTraits PostgresLockBackend::Traits() const {
 }
 
 void PostgresLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
-                                  MonotonicTime, Done<Grant> done) {
+                                  MonotonicTime deadline, Done<Grant> done) {
+  AcquireWithIntent(key, ttl, {/*is_try=*/true}, deadline, std::move(done));
+}
+
+void PostgresLockBackend::AcquireWithIntent(const LeaseKey& key,
+                                            absl::Duration ttl,
+                                            AcquireIntent intent, MonotonicTime,
+                                            Done<Grant> done) {
   const PostgresSql& sql = impl_->sql();
+  absl::Status valid = impl_->CheckLease(key, ttl);
+  PostgresClient::Fairness fairness;
+  if (valid.ok() && !intent.is_try) {
+    const absl::Duration waited =
+        std::clamp(intent.waited, absl::ZeroDuration(), internal::kStoreTtlMax);
+    fairness.last = {sql.acquire_in_turn.c_str(),
+                     {key.lock, key.lease_id, key.owner, InMicroseconds(ttl),
+                      InMicroseconds(waited)}};
+    fairness.deferred = impl_->reservations().Reserve(key, waited);
+  }
   impl_->client().RunIfValid(
-      impl_->CheckLease(key, ttl),
+      std::move(valid),
       {{sql.anchor.c_str(), {key.lock}},
        {sql.acquire.c_str(),
         {key.lock, key.lease_id, key.owner, InMicroseconds(ttl)}}},
       PostgresClient::Durability::kSync,
-      [ttl, key = &key,
-       notifications = &impl_->notifications()](const PostgresResult& result) {
-        notifications->OnAcquireReply(key->lock, key->lease_id);
+      [ttl, key = &key, impl = impl_.get()](const PostgresResult& result) {
+        impl->notifications().OnAcquireReply(key->lock, key->lease_id);
+        if (result.has_row()) impl->reservations().OnGranted(*key);
         return ParseGrant(result, ttl);
       },
-      std::move(done));
+      std::move(done), std::move(fairness));
 }
 
 // A renewal must be durable: a server that lost it would end the lease early.
@@ -181,15 +204,19 @@ void PostgresLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
 // any later grant flushes it to disk.
 void PostgresLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                   Done<bool> done) {
-  if (!impl_->IsForked()) impl_->notifications().GiveUp(key.lock, key.lease_id);
+  const int64_t channel =
+      internal::PostgresChannelOf(impl_->schema(), key.lock);
+  PostgresClient::Fairness fairness;
+  if (!impl_->IsForked()) {
+    impl_->notifications().GiveUp(key.lock, key.lease_id);
+    fairness.deferred = impl_->reservations().Withdraw(key, channel);
+  }
   impl_->client().RunIfValid(
       impl_->CheckKey(key),
-      {{impl_->sql().release.c_str(),
-        {key.lock, key.lease_id,
-         internal::PostgresChannelOf(impl_->schema(), key.lock)}}},
+      {{impl_->sql().release.c_str(), {key.lock, key.lease_id, channel}}},
       PostgresClient::Durability::kAsync,
       [](const PostgresResult&) -> absl::StatusOr<bool> { return true; },
-      std::move(done));
+      std::move(done), std::move(fairness));
 }
 
 void PostgresLockBackend::AwaitRelease(const LeaseKey& key,

@@ -15,11 +15,13 @@
 #include "absl/time/time.h"
 #include "src/adapters/postgres/locks/postgres_client.h"
 #include "src/adapters/postgres/locks/postgres_connection.h"
+#include "src/adapters/postgres/locks/postgres_sql.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/crc32c.h"
 #include "src/internal/mutex_lock.h"
 #include "src/io/poll_loop.h"
+#include "src/store/reservation.h"
 #include "src/store/waiters.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -34,6 +36,11 @@ constexpr absl::Duration kIdleMax = absl::Seconds(10);
 // Makes sure that a poll comes after the expiry.
 constexpr absl::Duration kExpiryMargin = absl::Milliseconds(1);
 
+// Behind a pooler, a reserver must see the release before its reservation ends.
+// It polls that often only early in a lease, because a standby waits for days.
+constexpr int kPollsPerReservation = 5;
+constexpr absl::Duration kReserverPollsFor = absl::Seconds(10);
+
 }  // namespace
 
 int64_t PostgresChannelOf(std::string_view schema, std::string_view lock) {
@@ -41,14 +48,14 @@ int64_t PostgresChannelOf(std::string_view schema, std::string_view lock) {
 }
 
 PostgresNotifications::PostgresNotifications(const PostgresTarget* target,
-                                             const std::string* poll_sql,
+                                             const PostgresSql* sql,
                                              PollLoop* loop,
                                              PostgresClient* host)
     : target_(*target),
-      poll_sql_(*poll_sql),
+      sql_(*sql),
       loop_(loop),
       connection_(host == nullptr
-                      ? own_connection_.emplace(target, /*setup_sql=*/"")
+                      ? own_connection_.emplace(target, sql->find_reservations)
                       : *host->Share([this](const auto& progress) {
                           HandleProgress(progress);
                         })) {}
@@ -72,8 +79,13 @@ void PostgresNotifications::OnAcquireReply(std::string_view lock,
                                            std::string_view waiter) {
   const MutexLock guard(&mu_);
   LockState* const state = locks_.Find(lock);
-  if (state == nullptr || !state->waiters.ClearWoken(waiter)) return;
-  state->poll_at = PollLoop::Now();  // Notifications were ignored.
+  if (state == nullptr) return;
+  // Notifications were ignored while a waiter was woken. Behind a pooler, only
+  // a poll shows the reservation that this request has made or met.
+  if (state->waiters.ClearWoken(waiter) ||
+      (connection_.may_reserve() && !connection_.has_own_session() &&
+       state->poll_at < MonotonicTime::InfiniteFuture()))
+    state->poll_at = PollLoop::Now();
 }
 
 void PostgresNotifications::GiveUp(std::string_view lock,
@@ -172,15 +184,35 @@ void PostgresNotifications::HandlePollResults(
     if (state == nullptr) continue;
     // The result is stale if a waiter retried or was woken meanwhile.
     if (state->poll_at < MonotonicTime::InfiniteFuture()) continue;
-    if (!outcome.status.ok()) {
+    if (polls_in_turn_ && !connection_.may_reserve()) {
+      state->poll_at = now;  // Without reservations, it may succeed.
+    } else if (!outcome.status.ok()) {
       state->poll_at = now + target_.answer_timeout;
-    } else if (const auto left = outcome.results[i].Int(0); left.has_value()) {
-      state->poll_at = now + std::min(absl::Microseconds(*left) + kExpiryMargin,
-                                      target_.answer_timeout);
     } else {
-      WakeFirst(state, now, hints);
+      HandlePoll(outcome.results[i], state, now, hints);
     }
   }
+}
+
+void PostgresNotifications::HandlePoll(const PostgresResult& result,
+                                       LockState* state, MonotonicTime now,
+                                       ReleaseHints* hints) {
+  const std::optional<int64_t> held_for = result.Int(0);
+  const std::string_view reserver = result.Bytes(1).value_or("");
+  if (!held_for.has_value() && reserver.empty())
+    return WakeFirst(state, now, hints);
+  absl::Duration pause =
+      absl::Microseconds(held_for.value_or(result.Int(2).value_or(0))) +
+      kExpiryMargin;
+  if (state->waiters.Contains(reserver)) {
+    const absl::Duration age = absl::Microseconds(result.Int(3).value_or(0));
+    if (!held_for.has_value()) {
+      hints->push_back(state->waiters.Remove(reserver));
+    } else if (!connection_.has_own_session() && age < kReserverPollsFor) {
+      pause = std::min(pause, kReservationLasts / kPollsPerReservation);
+    }
+  }
+  state->poll_at = now + std::min(pause, target_.answer_timeout);
 }
 
 // LISTEN takes effect at commit. Polls go in a later transaction, so that no
@@ -201,11 +233,13 @@ void PostgresNotifications::SendNext(MonotonicTime now) {
   statements.reserve(listen.size());
   for (const std::string& sql : listen) statements.push_back({sql.c_str(), {}});
   if (statements.empty()) {
+    polls_in_turn_ = connection_.may_reserve();
+    const std::string& poll = polls_in_turn_ ? sql_.poll_in_turn : sql_.poll;
     for (auto& [lock, state] : locks_) {
       if (state.waiters.empty() || now < state.poll_at) continue;
       state.poll_at = MonotonicTime::InfiniteFuture();
       polled_locks_.push_back(lock);
-      statements.push_back({poll_sql_.c_str(), {lock}});
+      statements.push_back({poll.c_str(), {lock}});
     }
   }
   if (statements.empty()) return;

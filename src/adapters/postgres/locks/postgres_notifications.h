@@ -12,7 +12,8 @@
 // answer_timeout.
 //
 // Each notification wakes one waiter. No other is woken until that waiter
-// retries, gives up or times out.
+// retries, gives up or times out. A poll that finds a free lock reserved wakes
+// only the reserver, and is repeated when the reservation ends.
 //
 // Thread safety: thread-safe. Hints run on the loop's thread, with no mutex
 // held.
@@ -31,6 +32,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/postgres/locks/postgres_client.h"
 #include "src/adapters/postgres/locks/postgres_connection.h"
+#include "src/adapters/postgres/locks/postgres_sql.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/io/poll_loop.h"
@@ -48,16 +50,16 @@ int64_t PostgresChannelOf(std::string_view schema, std::string_view lock);
 
 class PostgresNotifications final : public PollLoop::Client {
  public:
-  // The arguments must outlive this object. `poll_sql` is PostgresSql::poll.
+  // The arguments must outlive this object.
   // It uses the connection of `host`, unless that is null.
-  PostgresNotifications(const PostgresTarget* target,
-                        const std::string* poll_sql, PollLoop* loop,
-                        PostgresClient* host);
+  PostgresNotifications(const PostgresTarget* target, const PostgresSql* sql,
+                        PollLoop* loop, PostgresClient* host);
 
   // Adds `waiter` to the end of the queue for `lock`.
   void Await(std::string_view lock, std::string_view waiter, ReleaseHint hint);
 
   // Reports that an Acquire by `waiter` was granted or refused.
+  // REQUIRES: called on the loop's thread.
   void OnAcquireReply(std::string_view lock, std::string_view waiter);
 
   // Removes `waiter` from the queue.
@@ -84,10 +86,12 @@ class PostgresNotifications final : public PollLoop::Client {
   void HandlePollResults(const PostgresConnection::Outcome& outcome,
                          MonotonicTime now, ReleaseHints* hints)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void HandlePoll(const PostgresResult& result, LockState* state,
+                  MonotonicTime now, ReleaseHints* hints);
   void SendNext(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const PostgresTarget& target_;
-  const std::string& poll_sql_;
+  const PostgresSql& sql_;
   PollLoop* const loop_;
 
   // Used only by the loop's thread.
@@ -95,6 +99,7 @@ class PostgresNotifications final : public PollLoop::Client {
   PostgresConnection& connection_;
   ReleaseHints due_;
   std::vector<std::string> polled_locks_;  // In the current transaction.
+  bool polls_in_turn_ = false;
 
   absl::Mutex mu_;
   Waiters<LockState> locks_ ABSL_GUARDED_BY(mu_);

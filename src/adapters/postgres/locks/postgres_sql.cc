@@ -7,8 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/time/time.h"
 #include "src/internal/strings.h"
 #include "src/lock/job_names.h"
+#include "src/store/reservation.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -91,7 +93,7 @@ INSERT INTO {lease} AS l (lock, token, lease_id, owner, ttl, until, clock)
 SELECT $1, greatest(at, (SELECT token + 1 FROM {lease} WHERE lock = '')),
   $2, $3, $4, at + $4, {clock} FROM asked
 WHERE NOT EXISTS (SELECT FROM {lease} h
-  WHERE h.lock = $1 AND h.lease_id NOT IN ('', $2) AND h.until > at)
+  WHERE h.lock = $1 AND h.lease_id NOT IN ('', $2) AND h.until > at){in_turn}
 ON CONFLICT (lock) DO UPDATE SET
   token = CASE
     WHEN l.lease_id = excluded.lease_id AND l.until > {asked}
@@ -117,10 +119,12 @@ SET ttl = greatest(ttl, $3), until = greatest(until, {now} + $3)
 WHERE lock = $1 AND lease_id = $2 AND until > {now}
 RETURNING token)sql";
 
-// Keeps the row, because the next token must exceed its token.
+// Keeps the row, because the next token must exceed its token. A reservation
+// counts from the time of the release. That is negated, so that the next lease
+// cannot inherit it as its expiry.
 constexpr char kRelease[] = R"sql(
 WITH freed AS (
-  UPDATE {lease} SET lease_id = '', owner = '', ttl = 0, until = 0
+  UPDATE {lease} SET lease_id = '', owner = '', ttl = 0, until = -{now}
   WHERE lock = $1 AND lease_id = $2 RETURNING lock)
 SELECT pg_notify('trivet_' || $3, '') FROM freed)sql";
 
@@ -142,6 +146,77 @@ SELECT until - {now} FROM {lease}
 WHERE lock = $1 AND lease_id <> '' AND clock = {clock}
   AND until > {now} AND until <= {now} + ttl)sql";
 
+// The table is optional, so no error here may fail the connection, and the
+// commit waits for no standby. Unlogged, it lets a refusal wait for no disk.
+constexpr char kMakeReservations[] = R"sql(
+BEGIN ISOLATION LEVEL READ COMMITTED, READ WRITE;
+SET LOCAL search_path = pg_catalog;
+SET LOCAL synchronous_commit = off;
+SET LOCAL lock_timeout = '1s';
+DO $do$
+BEGIN
+  IF to_regclass('{reservation}') IS NULL THEN
+    PERFORM pg_advisory_xact_lock(8390891584272000);
+    CREATE UNLOGGED TABLE IF NOT EXISTS {reservation} (
+      lock bytea PRIMARY KEY, lease_id bytea NOT NULL, since bigint NOT NULL,
+      token bigint NOT NULL);
+  END IF;
+EXCEPTION WHEN OTHERS THEN NULL;
+END
+$do$;
+COMMIT;
+)sql";
+
+constexpr char kFindReservations[] = R"sql(
+SELECT 1 AS {may_reserve}
+FROM (VALUES ('SELECT'), ('INSERT'), ('UPDATE'), ('DELETE')) AS needs (name)
+HAVING pg_catalog.bool_and(pg_catalog.has_table_privilege(
+  pg_catalog.to_regclass('{reservation}'), name));
+)sql";
+
+// Whether the reservation r is in force, given the lock's row h. It ends with
+// any later grant, or {lasts} after the release or expiry. The other two bounds
+// end it if the clock is set back.
+constexpr char kInForce[] = R"sql(
+  h.lock = r.lock AND r.token BETWEEN h.token AND greatest(h.token, {now})
+  AND {now} BETWEEN -h.until AND abs(h.until) + {lasts})sql";
+
+// A holder that repeats its request is never refused.
+constexpr char kInTurn[] = R"sql(
+AND NOT EXISTS (SELECT FROM {reservation} r, {lease} h
+  WHERE r.lock = $1 AND $2 NOT IN (r.lease_id, h.lease_id)
+    AND r.since <= at - $5 AND {in_force}))sql";
+
+// The token is at least the present time, so that the reservation survives a
+// grant that is still committing. On a hot lock, there nearly always is one.
+constexpr char kReserve[] = R"sql(
+INSERT INTO {reservation} AS r (lock, lease_id, since, token)
+SELECT $1, $2, {now} - $3, greatest(h.token, {now}) FROM {lease} h
+WHERE h.lock = $1 AND h.lease_id <> $2
+  AND NOT EXISTS (SELECT FROM {reservation} r
+    WHERE (r.lease_id = $2 OR r.since <= {now} - $3) AND {in_force})
+ON CONFLICT (lock) DO UPDATE SET
+  lease_id = excluded.lease_id, since = excluded.since, token = excluded.token
+WHERE excluded.since < r.since
+  OR NOT EXISTS (SELECT FROM {lease} h WHERE {in_force}))sql";
+
+constexpr char kWithdraw[] = R"sql(
+WITH withdrawn AS (
+  DELETE FROM {reservation} WHERE lock = $1 AND lease_id = $2 RETURNING lock)
+SELECT pg_notify('trivet_' || $3, '') FROM withdrawn)sql";
+
+constexpr char kDeleteEndedReservations[] = R"sql(
+DELETE FROM {reservation} WHERE lock = ANY (ARRAY(
+  SELECT lock FROM {reservation} r
+  WHERE NOT EXISTS (SELECT FROM {lease} h WHERE {in_force})
+  FOR UPDATE SKIP LOCKED)))sql";
+
+constexpr char kPollInTurn[] = R"sql(
+SELECT ({poll}), r.lease_id, least(abs(h.until) - {now}, 0) + {lasts},
+  {now} - h.token
+FROM {lease} h LEFT JOIN {reservation} r ON {in_force}
+WHERE h.lock = $1)sql";
+
 constexpr char kRead[] = "SELECT version, value FROM {register} WHERE key = $1";
 
 // Like tokens, versions follow the clock so that they do not repeat after the
@@ -160,10 +235,15 @@ PostgresSql::PostgresSql(std::string_view schema) {
   const std::string quoted = absl::StrCat("\"", Sv(schema), "\"");
   const std::string lease = absl::StrCat(quoted, ".trivet_lease");
   const std::string registers = absl::StrCat(quoted, ".trivet_register");
-  const auto sql = [&](const char* text) {
+  const auto sql = [&](const std::string& text) {
     return absl::StrReplaceAll(
-        text,
+        absl::StrReplaceAll(text,
+                            {{"{in_force}", kInForce}, {"{poll}", kPollLease}}),
         {{"{lease}", lease},
+         {"{reservation}", quoted + ".trivet_reservation"},
+         {"{may_reserve}", kMayReserveColumn},
+         {"{lasts}",
+          absl::StrCat(absl::ToInt64Microseconds(kReservationLasts))},
          {"{register}", registers},
          {"{asked}", "excluded.until - excluded.ttl"},
          {"{now}", "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint"},
@@ -179,7 +259,7 @@ PostgresSql::PostgresSql(std::string_view schema) {
   make_leases = make(lease, kLeaseColumns);
   make_registers = make(registers, kRegisterColumns);
   anchor = sql(kAnchor);
-  acquire = sql(kAcquire);
+  acquire = sql(absl::StrReplaceAll(kAcquire, {{"{in_turn}", ""}}));
   renew = sql(kRenew);
   release = sql(kRelease);
   inspect = sql(kSelectHeld) + " AND lock = $1";
@@ -191,6 +271,14 @@ PostgresSql::PostgresSql(std::string_view schema) {
   find_leases = sql(kFind);
   break_lease = sql(kBreak);
   poll = sql(kPollLease);
+  make_reservations = sql(kMakeReservations);
+  find_reservations = sql(kFindReservations);
+  acquire_in_turn =
+      sql(absl::StrReplaceAll(kAcquire, {{"{in_turn}", kInTurn}}));
+  reserve = sql(kReserve);
+  withdraw = sql(kWithdraw);
+  sweep = sql(kDeleteEndedReservations);
+  poll_in_turn = sql(kPollInTurn);
   read = sql(kRead);
   create = sql(kCreate);
   write = sql(kWrite);

@@ -18,6 +18,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+inline constexpr char kMayReserveColumn[] = "trivet_may_reserve";
+
 struct PostgresSql {
   // REQUIRES: `schema` contains no quotes.
   explicit PostgresSql(std::string_view schema);
@@ -43,6 +45,20 @@ struct PostgresSql {
   std::string clock;        // The time. It ignores $1.
   std::string break_lease;  // $2 token, $3 new lease id. Token, if broken.
   std::string poll;  // The lease's remaining time. No row: try `acquire`.
+
+  std::string make_reservations;  // Creates their table, if it can.
+  // Returns a row with kMayReserveColumn if the statements below can run.
+  std::string find_reservations;
+
+  // Like `acquire`, but yields to the reservation of a waiter that has waited
+  // for longer than $5.
+  std::string acquire_in_turn;
+  std::string reserve;   // $2 lease id, $3 its wait. A holder reserves nothing.
+  std::string withdraw;  // Ends a reservation. Its values are as for `release`.
+  std::string sweep;     // No values. Deletes all reservations that have ended.
+  // The result of `poll`, the reserver's lease id, how long a free lock stays
+  // reserved, and the time since the last grant. The first two may be NULL.
+  std::string poll_in_turn;
 
   // $1 is the key.
   std::string read;    // Version, value.
