@@ -157,6 +157,7 @@ ADDRESS(LogStore::Trim);
 ADDRESS(MonotonicTime::FromOrigin);
 ADDRESS(MonotonicTime::InfiniteFuture);
 ADDRESS(MonotonicTime::InfinitePast);
+ADDRESS(PostgresLockBackend::AcquireWithIntent);
 ADDRESS(ProcessLog);
 ADDRESS(RedirectProcessLog);
 ADDRESS(SqlSession::context);
