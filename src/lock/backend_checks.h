@@ -90,13 +90,21 @@ inline absl::Status CheckLockName(const LockBackendTraits& traits,
   return CheckSize("LeaseKey.lock", lock, 1, traits.lock_name_max);
 }
 
+inline absl::Status CheckTtl(const char* name, const LockBackendTraits& traits,
+                             absl::Duration ttl) {
+  absl::Status status =
+      CheckDuration(name, ttl, traits.ttl_min, traits.ttl_max);
+  if (ttl <= traits.ttl_max || traits.ttl_max_origin == nullptr) return status;
+  return absl::InvalidArgumentError(
+      absl::StrCat(status.message(), ", ", traits.ttl_max_origin));
+}
+
 inline absl::Status CheckLease(const LockBackendTraits& traits,
                                const LeaseKey& key, absl::Duration ttl,
                                size_t owner_max = kLeaseFieldMax) {
   if (ttl <= absl::ZeroDuration() && traits.ttl_min <= absl::ZeroDuration())
     return InvalidValue("ttl", absl::FormatDuration(ttl), "positive");
-  absl::Status status =
-      CheckDuration("ttl", ttl, traits.ttl_min, traits.ttl_max);
+  absl::Status status = CheckTtl("ttl", traits, ttl);
   status.Update(CheckLockName(traits, key.lock));
   status.Update(
       CheckSize("LeaseKey.lease_id", key.lease_id, 1, kLeaseFieldMax));

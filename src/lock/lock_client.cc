@@ -25,6 +25,7 @@
 #include "src/internal/pump.h"
 #include "src/internal/random.h"
 #include "src/internal/wait.h"
+#include "src/lock/backend_checks.h"
 #include "src/lock/client_log.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/lease_table.h"
@@ -378,9 +379,8 @@ absl::StatusOr<std::unique_ptr<LockClient>> LockClient::Create(
                    "REQUIRES: an executor and a backend");
   absl::Status valid = options.lease.Validate();
   const LockBackendTraits traits = backend->Traits();
-  valid.Update(internal::CheckDuration("for this backend, LeaseOptions.ttl",
-                                       options.lease.ttl, traits.ttl_min,
-                                       traits.ttl_max));
+  valid.Update(internal::CheckTtl("for this backend, LeaseOptions.ttl", traits,
+                                  options.lease.ttl));
   valid.Update(internal::CheckSize("owner", owner, 1, kOwnerMax));
   if (!valid.ok()) return valid;
   if (traits.fence < options.require_fence) {

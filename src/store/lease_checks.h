@@ -32,6 +32,7 @@ class LeaseChecks : public ForkGuard {
     absl::Duration ttl_min = absl::Milliseconds(1);
     absl::Duration ttl_max = kStoreTtlMax;
     size_t owner_size_max = kLeaseFieldMax;
+    const char* ttl_max_origin = nullptr;
   };
 
   // For a store that implements AwaitRelease.
@@ -42,6 +43,7 @@ class LeaseChecks : public ForkGuard {
     traits_.notifies = true;
     traits_.ttl_min = limits.ttl_min;
     traits_.ttl_max = limits.ttl_max;
+    traits_.ttl_max_origin = limits.ttl_max_origin;
   }
 
   const LockBackendTraits& traits() const { return traits_; }

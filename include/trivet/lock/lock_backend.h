@@ -103,6 +103,9 @@ struct LockBackendTraits {
   absl::Duration ttl_min = absl::ZeroDuration();
   absl::Duration ttl_max = absl::InfiniteDuration();
   size_t lock_name_max = 512;  // Bytes; any byte value is allowed in a name.
+  // For error messages: the setting that determines `ttl_max`, as in "half of
+  // session_timeout". A string literal, or null.
+  const char* ttl_max_origin = nullptr;
 };
 
 class TRIVET_EXPORT LockBackend {

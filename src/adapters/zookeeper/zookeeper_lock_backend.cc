@@ -12,13 +12,13 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/zookeeper/option_checks.h"
 #include "src/adapters/zookeeper/zookeeper_client.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/background_log.h"
+#include "src/lock/backend_checks.h"
 #include "src/lock/inspect_all.h"
 #include "src/lock/lease_timing.h"
 #include "src/store/lease_checks.h"
@@ -41,17 +41,10 @@ class ZooKeeperLockBackend::Impl : public internal::LeaseChecks {
  public:
   explicit Impl(const ZooKeeperOptions& options)
       : LeaseChecks(FenceStrength::kMonotonic, Order::kFair,
-                    {absl::Milliseconds(1), options.session_timeout / 2}),
+                    {absl::Milliseconds(1), options.session_timeout / 2,
+                     internal::kLeaseFieldMax,
+                     "half of ZooKeeperOptions.session_timeout"}),
         client_(options) {}
-
-  // Like CheckLease, but says where the longest ttl comes from.
-  absl::Status CheckSessionLease(const LeaseKey& key,
-                                 absl::Duration ttl) const {
-    absl::Status status = CheckLease(key, ttl);
-    if (IsForked() || ttl <= traits().ttl_max) return status;
-    return absl::InvalidArgumentError(absl::StrCat(
-        status.message(), ", half of ZooKeeperOptions.session_timeout"));
-  }
 
   // Calls `operation` with the leases and `done`, if `valid` is OK.
   template <typename T, typename Operation>
@@ -98,7 +91,7 @@ LockBackendTraits ZooKeeperLockBackend::Traits() const {
 
 void ZooKeeperLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                                    MonotonicTime, Done<Grant> done) {
-  impl_->Do(impl_->CheckSessionLease(key, ttl), std::move(done),
+  impl_->Do(impl_->CheckLease(key, ttl), std::move(done),
             [&](ZooKeeperLeases* leases, Done<Grant> callback) {
               leases->Acquire(key, ttl, std::move(callback));
             });
@@ -106,7 +99,7 @@ void ZooKeeperLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
 
 void ZooKeeperLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                                  MonotonicTime, Done<Grant> done) {
-  absl::Status valid = impl_->CheckSessionLease(key, ttl);
+  absl::Status valid = impl_->CheckLease(key, ttl);
   if (valid.ok())
     impl_->client().ShortenTimeout(internal::RenewalTimeoutFor(ttl));
   impl_->Do(std::move(valid), std::move(done),
