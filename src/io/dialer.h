@@ -95,6 +95,10 @@ class TRIVET_EXPORT Dialer {
   absl::Duration patience() const { return patience_; }
   void Postpone(MonotonicTime now);
 
+  // The owner has closed the winner's connection, and wants another. The round
+  // goes on, and the winner stays a candidate.
+  void Redial(MonotonicTime now) { wake_at_ = now; }
+
   // The winner has completed its handshake.
   void Established();
 

@@ -5,6 +5,7 @@ trivet_library(
           session_life.cc
           zookeeper_client.cc
           zookeeper_connection.cc
+          zookeeper_errors.cc
           zookeeper_fence.cc
           zookeeper_leases.cc
           zookeeper_lock_backend.cc

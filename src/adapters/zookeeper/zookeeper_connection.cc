@@ -5,7 +5,9 @@
 #include <sys/poll.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,11 +15,15 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "src/adapters/zookeeper/zookeeper_errors.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/adapters/zookeeper/zookeeper_wire.h"
+#include "src/internal/quoted.h"
 #include "src/internal/status.h"
+#include "src/io/dialer.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
 #include "src/io/stream.h"
@@ -36,6 +42,9 @@ constexpr absl::Duration kConnectTimeoutMin = absl::Seconds(2);
 // A silent server is dropped after a sixth of the session timeout, which is two
 // heartbeats. Short sessions use this value, up to a third of their timeout.
 constexpr absl::Duration kShortSessionReplyTimeout = absl::Seconds(1);
+
+// Enough for the reply to kZooKeeperStateCommand.
+constexpr size_t kStateSizeMax = 4096;
 
 }  // namespace
 
@@ -70,6 +79,14 @@ absl::Duration ZooKeeperConnection::Timeout() const {
 }
 
 // --- Sending -----------------------------------------------------------------
+
+void ZooKeeperConnection::Greet(const Dialer::Winner& winner) {
+  const std::pair server(winner.endpoint, winner.address);
+  attempt_.asks_state = attempt_.is_redialed && attempt_.server == server;
+  attempt_.server = server;
+  if (attempt_.asks_state) return link_.stream().Send(kZooKeeperStateCommand);
+  SendHandshake(winner.credentials.password);
+}
 
 void ZooKeeperConnection::SendHandshake(const std::string& password) {
   session_.timeout = options_.session_timeout;
@@ -108,11 +125,17 @@ ZooKeeperConnection::Progress ZooKeeperConnection::Advance(int events,
       return progress;
     }
     status = link_.error();
-    SendHandshake(winner->credentials.password);
+    Greet(*winner);
   } else if (status.ok() && events != 0) {  // Reading reports errors.
     status = Receive(now, &progress);
   }
   if (status.ok()) status = link_.Flush();
+  if (!status.ok() && !IsPermanent(status) &&
+      (attempt_.asks_state || attempt_.received.empty())) {
+    HandleRefusal(status, now);
+    FailPending(&progress);
+    return progress;
+  }
   if (status.ok()) {
     status = link_.CheckTimeout(!pending_.empty(), now, Timeout());
     if (!status.ok() && !is_up() && now < link_.PostponeAt())
@@ -125,12 +148,36 @@ ZooKeeperConnection::Progress ZooKeeperConnection::Advance(int events,
   return progress;
 }
 
+// The server has closed the connection without a reply to the handshake.
+void ZooKeeperConnection::HandleRefusal(const absl::Status& error,
+                                        MonotonicTime now) {
+  if (!attempt_.is_redialed && session_.id == 0 &&
+      link_.dialer().failed_rounds() > 0) {
+    attempt_.is_redialed = true;
+    link_.Close();
+    return link_.dialer().Redial(now);
+  }
+  std::optional<std::string_view> state;
+  if (attempt_.asks_state) state = attempt_.received;
+  const absl::Status why = options_.tls ? link_.stream().Explain(error) : error;
+  Disconnect(WithMessage(why, absl::StrCat("the server refused a session (",
+                                           why.message(), "): ",
+                                           ZooKeeperRefusalCause(state))),
+             now);
+}
+
 absl::Status ZooKeeperConnection::Receive(MonotonicTime now,
                                           Progress* progress) {
   const absl::StatusOr<std::string_view> got = link_.stream().Receive();
   if (!got.ok()) return got.status();
   if (got->empty()) return absl::OkStatus();
-  if (is_up()) link_.MarkActive(now);  // Not for handshakes.
+  if (is_up()) {
+    link_.MarkActive(now);
+  } else {
+    attempt_.received.append(
+        got->substr(0, kStateSizeMax - attempt_.received.size()));
+    if (attempt_.asks_state) return absl::OkStatus();
+  }
   messages_.Feed(*got);
   while (true) {
     std::string_view message;
@@ -168,7 +215,12 @@ absl::Status ZooKeeperConnection::HandleReply(std::string_view message,
     if (path.ok() && !path->empty()) progress->changed.push_back(*path);
     return path.status();
   }
-  if (reply->xid == kZooKeeperLoginXid) return ZooKeeperError(reply->code);
+  // After a rejected login, the server answers no further request.
+  if (reply->xid == kZooKeeperLoginXid ||
+      reply->code == ZooKeeperResponse::kLoginRequired) {
+    progress->rejected = reply->code == ZooKeeperResponse::kLoginRequired;
+    return ZooKeeperError(reply->code);
+  }
   if (pending_.empty() || reply->xid != pending_.front().xid) {
     return absl::UnavailableError(
         "the server sent a reply with an unexpected xid");
@@ -177,6 +229,10 @@ absl::Status ZooKeeperConnection::HandleReply(std::string_view message,
       DecodeZooKeeperResponse(pending_.front().request.kind, *reply);
   if (!response.ok()) return response.status();
   if (response->status.ok()) link_.dialer().Confirm();
+  const std::string& path = pending_.front().request.path;
+  if (!response->status.ok() && !absl::IsUnavailable(response->status) &&
+      !path.empty())
+    response->status = WithContext(Quoted(path, 512), response->status);
   response->status = link_.dialer().Named(response->status);
   progress->completed.push_back(
       {std::move(pending_.front().request), *std::move(response)});
@@ -192,7 +248,7 @@ void ZooKeeperConnection::FailPending(Progress* progress) {
     ZooKeeperResponse response;
     response.code = ZooKeeperResponse::kConnectionLoss;
     response.status = status_;
-    response.unknown = true;
+    response.unknown = !progress->rejected;
     progress->completed.push_back(
         {std::move(pending.request), std::move(response)});
   }
@@ -207,6 +263,7 @@ void ZooKeeperConnection::Disconnect(const absl::Status& why,
   }
   status_ = link_.Disconnect(why, now);
   messages_ = ZooKeeperMessages();
+  attempt_ = Attempt();
 }
 
 ZooKeeperConnection::PendingClose ZooKeeperConnection::AbandonSession(
@@ -218,6 +275,7 @@ ZooKeeperConnection::PendingClose ZooKeeperConnection::AbandonSession(
   }
   link_.Close();
   messages_ = ZooKeeperMessages();
+  attempt_ = Attempt();
   status_ = link_.dialer().Named(
       absl::UnavailableError("the client abandoned the session"));
   FailPending(progress);

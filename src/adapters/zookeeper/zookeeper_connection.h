@@ -7,6 +7,9 @@
 // a connection and never respond. When a connection is lost, its pending
 // requests fail without a retry and its watches end.
 //
+// A server that refuses a session gives no reason. If all servers have failed,
+// and no session is at stake, a second connection asks for the server's state.
+//
 // The owner drives it with Next and Advance. It runs no callbacks.
 //
 // Thread safety: thread-compatible.
@@ -19,6 +22,7 @@
 #include <deque>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -26,6 +30,7 @@
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/adapters/zookeeper/zookeeper_wire.h"
 #include "src/io/answer_timeout.h"
+#include "src/io/dialer.h"
 #include "src/io/poll_loop.h"
 #include "src/io/server_link.h"
 #include "src/io/stream.h"
@@ -81,6 +86,7 @@ class TRIVET_EXPORT ZooKeeperConnection {
     MonotonicTime dialed_at;  // If it came up.
     bool lost = false;        // Disconnected. All requests are in `completed`.
     bool ended = false;       // The session has ended.
+    bool rejected = false;    // For lack of a login, no request was run.
   };
   Progress Advance(int events, MonotonicTime now);
 
@@ -98,7 +104,17 @@ class TRIVET_EXPORT ZooKeeperConnection {
     ZooKeeperRequest request;
   };
 
+  // An attempt to get a session from one server, up to the handshake's reply.
+  struct Attempt {
+    std::pair<size_t, std::string> server;  // Its endpoint and address.
+    bool is_redialed = false;
+    bool asks_state = false;  // Instead of a handshake.
+    std::string received;     // The first bytes.
+  };
+
   absl::Duration Timeout() const;
+  void Greet(const Dialer::Winner& winner);
+  void HandleRefusal(const absl::Status& error, MonotonicTime now);
   int32_t NextXid() { return xid_ = xid_ % INT32_MAX + 1; }
   void SendHandshake(const std::string& password);
   absl::Status Receive(MonotonicTime now, Progress* progress);
@@ -111,6 +127,7 @@ class TRIVET_EXPORT ZooKeeperConnection {
   ServerLink link_;
   AnswerTimeout renewal_timeout_{absl::InfiniteDuration()};
 
+  Attempt attempt_;
   ZooKeeperSession session_;
   absl::Status status_;              // The latest connection error.
   uint32_t handshake_timeouts_ = 0;  // Consecutive ones.

@@ -323,8 +323,9 @@ void ZooKeeperLeases::CreateEntry(Lease* lease, bool with_parents) {
 
 void ZooKeeperLeases::OnParentCreated(Lease* lease,
                                       const ZooKeeperResponse& response) {
-  // Only the last node's result counts. Creating an ancestor may be denied even
-  // though it already exists.
+  // Creating an ancestor may be denied even though it exists, so the last
+  // result counts. But a missing parent only follows from the error before it.
+  if (response.code == ZooKeeperResponse::kNoNode) return;
   const bool exists = response.code == ZooKeeperResponse::kNodeExists;
   lease->calls.front().parent_status =
       exists ? absl::OkStatus() : response.status;

@@ -32,6 +32,7 @@ struct ZooKeeperResponse {
     kNodeExists = -110,
     kNotEmpty = -111,
     kSessionEnded = -112,
+    kLoginRequired = -124,
   };
   int code = kOk;
   absl::Status status;   // `code` as a status. OK only for kOk.

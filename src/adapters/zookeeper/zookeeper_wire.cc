@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/zookeeper/zookeeper_errors.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/internal/bytes.h"
 
@@ -333,38 +334,6 @@ absl::StatusOr<std::string> DecodeZooKeeperEvent(const ZooKeeperReply& reply) {
   std::string path(in.Text());
   if (!in.ok()) return InvalidReply("truncated watch event");
   return path;
-}
-
-absl::Status ZooKeeperError(int code) {
-  struct Meaning {
-    int code;
-    absl::StatusCode status;
-    const char* text;
-  };
-  using Status = absl::StatusCode;
-  constexpr Meaning kMeanings[] = {
-      {-6, Status::kUnimplemented,
-       "unsupported request; ZooKeeper 3.5 or newer is required"},
-      {-101, Status::kUnavailable, "no such node"},
-      {-102, Status::kPermissionDenied,
-       "the node's ACL denies access to this login"},
-      {-108, Status::kDataLoss,
-       "a node on the lock's path is ephemeral and cannot have children"},
-      {-110, Status::kUnavailable, "the node exists"},
-      {-112, Status::kUnavailable, "the session has ended"},
-      {-114, Status::kUnauthenticated,
-       "invalid ACL: creating the node requires a login"},
-      {-115, Status::kUnauthenticated, "authentication failed"},
-      {-118, Status::kUnavailable, "the session has moved to another server"},
-      {-124, Status::kUnauthenticated,
-       "the server requires SASL, which trivet does not support"},
-      {-125, Status::kResourceExhausted, "quota exceeded"},
-  };
-  if (code == ZooKeeperResponse::kOk) return absl::OkStatus();
-  for (const Meaning& meaning : kMeanings) {
-    if (meaning.code == code) return {meaning.status, meaning.text};
-  }
-  return absl::UnavailableError(absl::StrCat("error ", code));
 }
 
 }  // namespace internal

@@ -94,9 +94,6 @@ TRIVET_EXPORT absl::StatusOr<ZooKeeperResponse> DecodeZooKeeperResponse(
 TRIVET_EXPORT absl::StatusOr<std::string> DecodeZooKeeperEvent(
     const ZooKeeperReply& reply);
 
-// Converts a ZooKeeper error code to a status.
-TRIVET_EXPORT absl::Status ZooKeeperError(int code);
-
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet
