@@ -8,6 +8,7 @@ trivet_library(
           zookeeper_errors.cc
           zookeeper_fence.cc
           zookeeper_leases.cc
+          zookeeper_listing.cc
           zookeeper_lock_backend.cc
           zookeeper_names.cc
           zookeeper_wire.cc

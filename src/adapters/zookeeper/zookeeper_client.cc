@@ -38,9 +38,7 @@ void Run(Callbacks callbacks) {
 }  // namespace
 
 ZooKeeperClient::ZooKeeperClient(const ZooKeeperOptions& options)
-    : options_(options),
-      leases_(options.base == "/" ? "" : options.base),
-      connection_(options_) {}
+    : options_(options), leases_(options), connection_(options_) {}
 
 void ZooKeeperClient::Do(absl::FunctionRef<void(ZooKeeperLeases*)> act) {
   Callbacks callbacks;

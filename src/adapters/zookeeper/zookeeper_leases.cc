@@ -17,6 +17,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/zookeeper/zookeeper_listing.h"
 #include "src/adapters/zookeeper/zookeeper_names.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/internal/strings.h"
@@ -39,27 +40,16 @@ constexpr int kTriesMax = 5;
 // The delay before a failed release is retried.
 constexpr absl::Duration kReleaseRetryDelay = absl::Seconds(1);
 
-// Returns the last entry with a sequence number below `number`, or "".
-std::string LastBefore(const std::vector<std::string>& entries,
-                       uint32_t number) {
-  std::pair<uint32_t, std::string> last;
-  for (const std::string& entry : entries) {
-    const std::optional<uint32_t> at = SequenceNumberOf(entry);
-    if (at.has_value() && *at < number) last = std::max(last, {*at, entry});
-  }
-  return last.second;
-}
-
-// Returns the first entry that starts with `name`, or "".
+// Returns the first entry that starts with `name`, or "". Its sequence number
+// may be invalid.
 std::string FirstOf(const std::vector<std::string>& entries,
-                    std::string_view name) {
-  std::pair<uint32_t, std::string> first = {UINT32_MAX, ""};
+                    const std::string& name) {
+  std::string first;
   for (const std::string& entry : entries) {
-    const std::optional<uint32_t> at = SequenceNumberOf(entry);
-    if (!at.has_value() || !absl::StartsWith(entry, Sv(name))) continue;
-    first = std::min(first, {*at, entry});
+    if (absl::StartsWith(entry, name) && (first.empty() || entry < first))
+      first = entry;
   }
-  return first.second;
+  return first;
 }
 
 absl::Status TooManyTries() {
@@ -182,17 +172,13 @@ void ZooKeeperLeases::SessionEnded() {
 
 // --- Running a lease's calls in order ----------------------------------------
 
-std::string ZooKeeperLeases::QueueOf(const std::string& lock) const {
-  return absl::StrCat(base_, "/", LockNode(lock));
-}
-
 ZooKeeperLeases::Lease* ZooKeeperLeases::Find(const LeaseKey& key) {
-  const auto at = leases_.find({QueueOf(key.lock), key.lease_id});
+  const auto at = leases_.find({paths_.QueueOf(key.lock), key.lease_id});
   return at == leases_.end() ? nullptr : at->second.get();
 }
 
 void ZooKeeperLeases::Add(const LeaseKey& key, Call call) {
-  std::string queue = QueueOf(key.lock);
+  std::string queue = paths_.QueueOf(key.lock);
   std::unique_ptr<Lease>& lease = leases_[{queue, key.lease_id}];
   if (lease == nullptr) {
     lease = std::make_unique<Lease>();
@@ -306,11 +292,13 @@ void ZooKeeperLeases::CreateEntry(Lease* lease, bool with_parents) {
   if (++lease->calls.front().tries > kTriesMax)
     return Fail(lease, TooManyTries());
   if (with_parents) {
-    for (size_t end = base_.find('/', 1); !base_.empty();
-         end = base_.find('/', end + 1)) {
-      Send(lease, Kind::kCreateParent, base_.substr(0, end),
-           &ZooKeeperLeases::OnParentCreated);
-      if (end == base_.npos) break;
+    const std::string& queue = lease->queue;
+    for (size_t end = queue.find('/', 1); end != queue.npos;
+         end = queue.find('/', end + 1)) {
+      Send(lease,
+           end <= paths_.base().size() ? Kind::kCreateParent
+                                       : Kind::kCreateQueue,
+           queue.substr(0, end), &ZooKeeperLeases::OnParentCreated);
     }
     Send(lease, Kind::kCreateQueue, lease->queue,
          &ZooKeeperLeases::OnParentCreated);
@@ -368,7 +356,7 @@ void ZooKeeperLeases::OnListed(Lease* lease,
                            "ZooKeeper: the lock's node has no sequence numbers "
                            "left; delete it while the lock is free"));
   }
-  lease->predecessor = LastBefore(entries, *number);
+  lease->predecessor = paths_.LastBefore(entries, *number);
   if (lease->predecessor.empty()) return Hold(lease);
   lease->held = false;
   Finish(lease, std::nullopt);
@@ -460,20 +448,16 @@ void ZooKeeperLeases::OnDeleted(Lease* lease,
 
 void ZooKeeperLeases::ListLocks(const std::string& prefix,
                                 Done<std::vector<std::string>> done) {
-  effects_.requests.push_back(
-      {Kind::kList, base_.empty() ? "/" : base_, "",
-       [this, prefix,
-        done = std::move(done)](const ZooKeeperResponse& response) mutable {
-         const bool is_new = response.code == ZooKeeperResponse::kNoNode;
-         Complete<std::vector<std::string>>(
-             std::move(done), is_new || response.status.ok()
-                                  ? LocksAmong(response.children, prefix)
-                                  : response.status);
-       }});
+  ListZooKeeperLocks(
+      paths_, prefix, &effects_.requests,
+      [this, done = std::move(done)](
+          absl::StatusOr<std::vector<std::string>> locks) mutable {
+        Complete(std::move(done), std::move(locks));
+      });
 }
 
 void ZooKeeperLeases::Inspect(const std::string& lock, Done<Holder> done) {
-  Inspect(QueueOf(lock), 0, std::move(done));
+  Inspect(paths_.QueueOf(lock), 0, std::move(done));
 }
 
 void ZooKeeperLeases::Inspect(const std::string& queue, int tries,
@@ -492,7 +476,7 @@ void ZooKeeperLeases::OnQueueInspected(const std::string& queue, int tries,
   if (!response.status.ok() && response.code != ZooKeeperResponse::kNoNode) {
     return Complete<Holder>(std::move(done), response.status);
   }
-  const std::string first = FirstOf(response.children, "");
+  const std::string first = paths_.First(response.children);
   if (first.empty()) return Complete<Holder>(std::move(done), std::nullopt);
   effects_.requests.push_back(
       {Kind::kRead, absl::StrCat(queue, "/", first), "",

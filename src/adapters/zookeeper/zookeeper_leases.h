@@ -39,7 +39,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/adapters/zookeeper/zookeeper_names.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
+#include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
@@ -67,8 +69,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
     std::vector<absl::AnyInvocable<void() &&>> calls;  // User callbacks.
   };
 
-  // `base` is a path, empty for the root.
-  explicit ZooKeeperLeases(std::string base) : base_(std::move(base)) {}
+  explicit ZooKeeperLeases(const ZooKeeperOptions& options) : paths_(options) {}
 
   // Call this before every other method and before delivering each response.
   void PassTime(MonotonicTime now, const Session& session);
@@ -79,7 +80,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
   void AwaitRelease(const LeaseKey& key, Hint hint);
   void Inspect(const std::string& lock, Done<Holder> done);
 
-  // Reports the locks that start with `prefix` and have a node.
+  // Reports the locks that start with `prefix` and have an entry.
   void ListLocks(const std::string& prefix,
                  Done<std::vector<std::string>> done);
 
@@ -131,7 +132,6 @@ class TRIVET_EXPORT ZooKeeperLeases {
   };
   using Handler = void (ZooKeeperLeases::*)(Lease*, const ZooKeeperResponse&);
 
-  std::string QueueOf(const std::string& lock) const;
   Lease* Find(const LeaseKey& key);
   void Add(const LeaseKey& key, Call call);
   void Advance(Lease* lease);
@@ -162,7 +162,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
   void OnQueueInspected(const std::string& queue, int tries, Done<Holder> done,
                         const ZooKeeperResponse& response);
 
-  const std::string base_;
+  const ZooKeeperPaths paths_;
   MonotonicTime now_;
   Session session_;
   std::map<std::pair<std::string, std::string>, std::unique_ptr<Lease>>

@@ -16,6 +16,7 @@
 #include "src/adapters/zookeeper/option_checks.h"
 #include "src/adapters/zookeeper/zookeeper_client.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
+#include "src/adapters/zookeeper/zookeeper_names.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/background_log.h"
 #include "src/lock/backend_checks.h"
@@ -44,7 +45,14 @@ class ZooKeeperLockBackend::Impl : public internal::LeaseChecks {
                     {absl::Milliseconds(1), options.session_timeout / 2,
                      internal::kLeaseFieldMax,
                      "half of ZooKeeperOptions.session_timeout"}),
+        paths_(options),
         client_(options) {}
+
+  // If `valid` is OK, checks that the layout has a path for the lock.
+  absl::Status AndPath(absl::Status valid, const LeaseKey& key) const {
+    if (!valid.ok()) return valid;
+    return paths_.Check(key.lock);
+  }
 
   // Calls `operation` with the leases and `done`, if `valid` is OK.
   template <typename T, typename Operation>
@@ -57,6 +65,7 @@ class ZooKeeperLockBackend::Impl : public internal::LeaseChecks {
   ZooKeeperClient& client() { return client_; }
 
  private:
+  const internal::ZooKeeperPaths paths_;
   ZooKeeperClient client_;
 };
 
@@ -91,7 +100,7 @@ LockBackendTraits ZooKeeperLockBackend::Traits() const {
 
 void ZooKeeperLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                                    MonotonicTime, Done<Grant> done) {
-  impl_->Do(impl_->CheckLease(key, ttl), std::move(done),
+  impl_->Do(impl_->AndPath(impl_->CheckLease(key, ttl), key), std::move(done),
             [&](ZooKeeperLeases* leases, Done<Grant> callback) {
               leases->Acquire(key, ttl, std::move(callback));
             });
@@ -99,7 +108,7 @@ void ZooKeeperLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
 
 void ZooKeeperLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                                  MonotonicTime, Done<Grant> done) {
-  absl::Status valid = impl_->CheckLease(key, ttl);
+  absl::Status valid = impl_->AndPath(impl_->CheckLease(key, ttl), key);
   if (valid.ok())
     impl_->client().ShortenTimeout(internal::RenewalTimeoutFor(ttl));
   impl_->Do(std::move(valid), std::move(done),
@@ -127,7 +136,7 @@ void ZooKeeperLockBackend::AwaitRelease(const LeaseKey& key,
 void ZooKeeperLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                    Done<std::optional<LeaseHolder>> done) {
   impl_->Do(
-      impl_->CheckName(key.lock), std::move(done),
+      impl_->AndPath(impl_->CheckName(key.lock), key), std::move(done),
       [&](ZooKeeperLeases* leases, Done<std::optional<LeaseHolder>> callback) {
         leases->Inspect(key.lock, std::move(callback));
       });

@@ -6,7 +6,7 @@
 //   base    lock          entry          sequence number, added by ZooKeeper
 //
 // The names follow Curator's format. Any client that orders entries by sequence
-// number alone can share the queue.
+// number alone can share the queue. The plain layout does not escape the name.
 //
 // Thread safety: thread-safe.
 
@@ -19,7 +19,8 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/status/statusor.h"
+#include "absl/status/status.h"
+#include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -31,10 +32,41 @@ namespace internal {
 // different names.
 TRIVET_EXPORT std::string LockNode(std::string_view lock);
 
-// Returns the locks that start with `prefix` and have one of these nodes. Fails
-// like LockBackend::ListHeld.
-absl::StatusOr<std::vector<std::string>> LocksAmong(
-    const std::vector<std::string>& nodes, const std::string& prefix);
+// The paths of the locks below one base, in one layout.
+class TRIVET_EXPORT ZooKeeperPaths {
+ public:
+  explicit ZooKeeperPaths(const ZooKeeperOptions& options)
+      : base_(options.base == "/" ? "" : options.base),
+        is_plain_(options.layout == ZooKeeperLayout::kPlain) {}
+
+  // Empty for the root.
+  const std::string& base() const { return base_; }
+
+  // Whether a lock's node can have the nodes of other locks below it.
+  bool can_nest() const { return is_plain_; }
+
+  // kInvalidArgument: the layout has no path for `lock`.
+  absl::Status Check(std::string_view lock) const;
+
+  // Returns the path of the lock's node.
+  std::string QueueOf(std::string_view lock) const;
+
+  // The inverse of QueueOf. REQUIRES: `path` is below the base.
+  std::optional<std::string> LockAt(const std::string& path) const;
+
+  // Returns the sequence number of a child of a lock's node, if that child is a
+  // queue entry.
+  std::optional<uint32_t> NumberOf(std::string_view child) const;
+
+  // Each returns an entry among `children`, or "".
+  std::string First(const std::vector<std::string>& children) const;
+  std::string LastBefore(const std::vector<std::string>& children,
+                         uint32_t number) const;
+
+ private:
+  std::string base_;
+  bool is_plain_;
+};
 
 // Returns a globally unique entry name, without the sequence number.
 TRIVET_EXPORT std::string NewEntryName();

@@ -175,7 +175,7 @@ Store PostgresRow() {
 Store ZooKeeperRow() {
   Store row = {
       {{"zk",
-        "//[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][/BASE]\n"
+        "//[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][/BASE][?layout=plain]\n"
         "    [?session_timeout=30s]   the ttl is at most half of this"},
        {"zks", "//...   zk with TLS, and the TLS options of rediss"}},
       [](Url url) { return ZooKeeperOptionsOf(url).status(); }};

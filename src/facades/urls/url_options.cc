@@ -90,6 +90,15 @@ class UrlReader {
            " ", Quoted(text), ", which is not a number");
   }
 
+  template <typename Layout>
+  void ReadLayout(Layout* layout) {
+    std::string name = "trivet";
+    Read("layout", &name);
+    FailIf(name != "plain" && name != "trivet", "has the layout ", Quoted(name),
+           "; use trivet or plain");
+    if (name == "plain") *layout = Layout::kPlain;
+  }
+
   template <typename Options>
   void ReadCredentials(bool tls, Options* options) {
     ForbidLoginInPath();
@@ -244,11 +253,7 @@ absl::StatusOr<RedisOptions> RedisOptionsOf(const StoreUrl& url) {
   in.Read("answer_timeout", &options.answer_timeout);
   in.Read("fence_retention", &options.fence_retention);
   in.Read("prefix", &options.prefix);
-  std::string layout = "trivet";
-  in.Read("layout", &layout);
-  in.FailIf(layout != "plain" && layout != "trivet", "has the layout ",
-            Quoted(layout), "; use trivet or plain");
-  if (layout == "plain") options.layout = RedisLayout::kPlain;
+  in.ReadLayout(&options.layout);
   return in.Finish(options);
 }
 
@@ -272,6 +277,7 @@ absl::StatusOr<ZooKeeperOptions> ZooKeeperOptionsOf(const StoreUrl& url) {
   in.ReadCredentials(url.scheme == "zks", &options);
   in.Read("server_name", &options.server_name);
   in.Read("session_timeout", &options.session_timeout);
+  in.ReadLayout(&options.layout);
   in.FailIf(!in.Take("answer_timeout").empty(),
             "has an answer_timeout; for ZooKeeper that is a sixth of "
             "session_timeout, so set that");

@@ -187,7 +187,7 @@ TEST_F(OpenLockBackendTest, ZooKeeper) {
   }
   for (const char* const url :
        {"zk://", "zk://h:x", "zk://h:0", "zk://g:1,", "zk://g,h:65536",
-        "zk://h//a", "zk://h/zookeeper", "zk://secret@h", "zk://h?layout=plain",
+        "zk://h//a", "zk://h/zookeeper", "zk://secret@h", "zk://h?layout=other",
         "zk://h?session_timeout=x", "zk://h?session_timeout=2h"}) {
     const absl::Status error = Error(url);
     EXPECT_TRUE(absl::IsInvalidArgument(error)) << url << ": " << error;

@@ -20,6 +20,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
+#include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
@@ -99,11 +100,16 @@ class ToyClient {
   bool IsIdle() const { return asked_.empty() && leases_.IsIdle(); }
 
  private:
+  static ZooKeeperOptions Options() {
+    ZooKeeperOptions options;
+    options.base = "/base/more";
+    return options;
+  }
   void Fail(int code);
 
   ToyZooKeeper& keeper_;
   const MonotonicTime& now_;
-  internal::ZooKeeperLeases leases_{"/base/more"};
+  internal::ZooKeeperLeases leases_{Options()};
   std::deque<internal::ZooKeeperRequest> asked_;
   int64_t session_ = 0;
   MonotonicTime until_;

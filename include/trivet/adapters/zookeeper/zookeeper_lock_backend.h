@@ -20,9 +20,9 @@
 // A ttl may be at most half of that timeout. If the server allows only shorter
 // sessions, leases can be shorter than requested.
 //
-// Each waiter watches its predecessor, so a release wakes one waiter. Curator's
-// InterProcessMutex shares the queue, as do other clients that recognize its
-// entries. See src/manual/stores/zookeeper.md.
+// Each waiter watches its predecessor, so a release wakes one waiter. With
+// ZooKeeperLayout::kPlain, Curator's InterProcessMutex and kazoo's Lock can
+// share the queue. See src/manual/stores/zookeeper.md.
 //
 // Errors:
 //   kInvalidArgument     A name or a ttl is out of bounds.

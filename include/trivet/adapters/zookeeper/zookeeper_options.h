@@ -17,13 +17,23 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// How a lock's name becomes a path. Processes with different layouts do not
+// exclude each other.
+enum class ZooKeeperLayout {
+  // Accepts any name, and escapes characters such as '/' and '%'.
+  kTrivet,
+  // Keeps the name, to share locks with Curator and kazoo: their lock on
+  // "/trivet/account/7" is "account/7" here. A name that is no valid path, or
+  // that looks like a queue entry, gets kInvalidArgument.
+  kPlain,
+};
+
 struct ZooKeeperOptions {
   // Servers as "host:port", where host is a name or an address, as in
   // "[::1]:2181". A subset of the ensemble is enough.
   std::vector<std::string> servers = {"127.0.0.1:2181"};
 
-  // The parent of all lock nodes. Clients that use the same path share the
-  // locks: Curator's InterProcessMutex on "/trivet/job" is the lock "job" here.
+  // The parent of all lock nodes.
   std::string base = "/trivet";
 
   // Credentials for digest authentication. With them, the nodes that the
@@ -60,6 +70,8 @@ struct ZooKeeperOptions {
 
   // Optional. Receives reconnects, fail-overs and skipped servers.
   ConnectionLog log = nullptr;
+
+  ZooKeeperLayout layout = ZooKeeperLayout::kTrivet;
 };
 
 TRIVET_NAMESPACE_END
