@@ -11,6 +11,7 @@ trivet_library(
           zookeeper_listing.cc
           zookeeper_lock_backend.cc
           zookeeper_names.cc
+          zookeeper_sweeper.cc
           zookeeper_wire.cc
   PRIVATE_LIBRARIES io stream
   HEADERS adapters/zookeeper

@@ -20,6 +20,7 @@
 #include "src/adapters/zookeeper/zookeeper_listing.h"
 #include "src/adapters/zookeeper/zookeeper_names.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
+#include "src/adapters/zookeeper/zookeeper_sweeper.h"
 #include "src/internal/strings.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
@@ -35,7 +36,7 @@ using Kind = ZooKeeperRequest::Kind;
 constexpr std::string_view kOwnerPrefix = "trivet ";
 
 // Bounds the retries when nodes keep being deleted during a call.
-constexpr int kTriesMax = 5;
+constexpr int kTriesMax = 6;
 
 // The delay before a failed release is retried.
 constexpr absl::Duration kReleaseRetryDelay = absl::Seconds(1);
@@ -65,6 +66,7 @@ absl::Status TooManyTries() {
 void ZooKeeperLeases::PassTime(MonotonicTime now, const Session& session) {
   now_ = now;
   session_ = session;
+  sweeper_.PassTime(now);
   if (now < wake_at_) return;
   wake_at_ = MonotonicTime::InfiniteFuture();
   std::vector<Lease*> expired;
@@ -167,6 +169,7 @@ void ZooKeeperLeases::SessionEnded() {
     if (!lease->entry.empty()) MarkEntryLost(lease.get());
     lease->predecessor.clear();
   }
+  sweeper_.Clear();  // It is not worth a new session.
   WatchesLost();
 }
 
@@ -224,7 +227,7 @@ void ZooKeeperLeases::Step(Lease* lease) {
         return Send(lease, Kind::kList, lease->queue,
                     &ZooKeeperLeases::OnListed);
       }
-      return search ? Search(lease) : CreateEntry(lease, false);
+      return search ? Search(lease) : Join(lease);
   }
 }
 
@@ -288,21 +291,34 @@ void ZooKeeperLeases::Hold(Lease* lease) {
 
 // --- Creating an entry -------------------------------------------------------
 
-void ZooKeeperLeases::CreateEntry(Lease* lease, bool with_parents) {
-  if (++lease->calls.front().tries > kTriesMax)
-    return Fail(lease, TooManyTries());
-  if (with_parents) {
-    const std::string& queue = lease->queue;
-    for (size_t end = queue.find('/', 1); end != queue.npos;
-         end = queue.find('/', end + 1)) {
-      Send(lease,
-           end <= paths_.base().size() ? Kind::kCreateParent
-                                       : Kind::kCreateQueue,
-           queue.substr(0, end), &ZooKeeperLeases::OnParentCreated);
+void ZooKeeperLeases::Join(Lease* lease) {
+  Call& call = lease->calls.front();
+  if (!sweeper_.IsRecent(lease->queue))
+    call.missing = std::max(call.missing, Missing::kQueue);
+  CreateEntry(lease);
+}
+
+void ZooKeeperLeases::CreateParents(Lease* lease) {
+  const Call& call = lease->calls.front();
+  const bool all = call.missing == Missing::kAll;
+  for (size_t end = 0; end != std::string::npos;) {
+    end = lease->queue.find('/', end + 1);
+    const std::string path = lease->queue.substr(0, end);
+    if (path.size() <= paths_.base().size()) {
+      if (all)
+        Send(lease, Kind::kCreateParent, path,
+             &ZooKeeperLeases::OnParentCreated);
+    } else if (all || path == lease->queue || !sweeper_.IsRecent(path)) {
+      Send(lease, Kind::kCreateQueue, path, &ZooKeeperLeases::OnParentCreated,
+           kContainerMark);
     }
-    Send(lease, Kind::kCreateQueue, lease->queue,
-         &ZooKeeperLeases::OnParentCreated);
   }
+}
+
+void ZooKeeperLeases::CreateEntry(Lease* lease) {
+  Call& call = lease->calls.front();
+  if (++call.tries > kTriesMax) return Fail(lease, TooManyTries());
+  if (call.missing != Missing::kNothing) CreateParents(lease);
   Send(lease, Kind::kCreateEntry, absl::StrCat(lease->queue, "/", lease->name),
        &ZooKeeperLeases::OnEntryCreated,
        absl::StrCat(std::string(kOwnerPrefix), lease->owner));
@@ -314,6 +330,9 @@ void ZooKeeperLeases::OnParentCreated(Lease* lease,
   // Creating an ancestor may be denied even though it exists, so the last
   // result counts. But a missing parent only follows from the error before it.
   if (response.code == ZooKeeperResponse::kNoNode) return;
+  // The server never removes a container that has not had a child.
+  if (response.status.ok() && absl::StartsWith(lease->queue, response.text))
+    sweeper_.Use(response.text);
   const bool exists = response.code == ZooKeeperResponse::kNodeExists;
   lease->calls.front().parent_status =
       exists ? absl::OkStatus() : response.status;
@@ -324,18 +343,21 @@ void ZooKeeperLeases::OnEntryCreated(Lease* lease,
   lease->calls.front().previous = response;
   lease->in_doubt = lease->in_doubt || response.unknown;
   if (!response.status.ok()) return;
+  sweeper_.Use(lease->queue);
   lease->entry = response.text.substr(response.text.rfind('/') + 1);
   lease->token = response.czxid;
 }
 
 void ZooKeeperLeases::OnListedAfterCreate(Lease* lease,
                                           const ZooKeeperResponse& response) {
-  const Call& call = lease->calls.front();
+  Call& call = lease->calls.front();
   if (call.previous.status.ok()) return OnListed(lease, response);
   if (call.previous.code != ZooKeeperResponse::kNoNode)
     return Fail(lease, call.previous.status);
   if (!call.parent_status.ok()) return Fail(lease, call.parent_status);
-  CreateEntry(lease, true);
+  call.missing =
+      call.missing == Missing::kNothing ? Missing::kQueue : Missing::kAll;
+  Join(lease);
 }
 
 // Finds the entry's predecessor, and grants the lease if there is none.
@@ -438,6 +460,7 @@ void ZooKeeperLeases::OnEntryRead(Lease* lease,
 void ZooKeeperLeases::OnDeleted(Lease* lease,
                                 const ZooKeeperResponse& response) {
   lease->entry.clear();
+  if (response.status.ok()) sweeper_.Use(lease->queue);
   if (response.status.ok() || response.code == ZooKeeperResponse::kNoNode)
     return Step(lease);
   lease->in_doubt = true;

@@ -25,6 +25,7 @@
 #ifndef TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_LEASES_H_
 #define TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_LEASES_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -41,6 +42,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/zookeeper/zookeeper_names.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
+#include "src/adapters/zookeeper/zookeeper_sweeper.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -96,7 +98,9 @@ class TRIVET_EXPORT ZooKeeperLeases {
   void DropHints();
 
   // When PassTime must be called next.
-  MonotonicTime NextWakeup() const { return wake_at_; }
+  MonotonicTime NextWakeup() const {
+    return std::min(wake_at_, sweeper_.NextWakeup());
+  }
 
   // True if no lease needs a session.
   bool IsIdle() const { return leases_.empty(); }
@@ -104,6 +108,12 @@ class TRIVET_EXPORT ZooKeeperLeases {
   Effects Take() { return std::exchange(effects_, Effects()); }
 
  private:
+  // The nodes to create before an entry.
+  enum class Missing {
+    kNothing,
+    kQueue,  // And its ancestors below the base, unless they are recent.
+    kAll,
+  };
   struct Call {
     enum class Kind { kAcquire, kRenew, kRelease };
     Kind kind;
@@ -111,6 +121,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
     Done<Grant> granted;
     Done<bool> released;  // May be null.
     int tries = 0;
+    Missing missing = Missing::kNothing;
     bool searched = false;       // A search found no further entry.
     ZooKeeperResponse previous;  // Response to the first of two requests.
     absl::Status parent_status;  // From creating the lock's node.
@@ -147,7 +158,9 @@ class TRIVET_EXPORT ZooKeeperLeases {
   void MarkEntryLost(Lease* lease);
   void DropHint(Hint* hint);
 
-  void CreateEntry(Lease* lease, bool with_parents);
+  void Join(Lease* lease);
+  void CreateParents(Lease* lease);
+  void CreateEntry(Lease* lease);
   void OnParentCreated(Lease* lease, const ZooKeeperResponse& response);
   void OnEntryCreated(Lease* lease, const ZooKeeperResponse& response);
   void OnListedAfterCreate(Lease* lease, const ZooKeeperResponse& response);
@@ -169,6 +182,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
       leases_;  // By queue and lease id.
   MonotonicTime wake_at_ = MonotonicTime::InfiniteFuture();
   Effects effects_;
+  ZooKeeperSweeper sweeper_{paths_.base(), &effects_.requests};
 };
 
 }  // namespace internal

@@ -42,6 +42,7 @@ struct ZooKeeperResponse {
   uint64_t czxid = 0;   // The transaction that created the node.
   int64_t session = 0;  // The owner of an ephemeral node, otherwise 0.
   std::vector<std::string> children;
+  bool has_children = false;    // Of a read node.
   int32_t version = 0;          // Of the node's data.
   size_t failed_operation = 0;  // Its index in a transaction.
 };

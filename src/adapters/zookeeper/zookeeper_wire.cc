@@ -109,6 +109,8 @@ void ReadStat(Reader* in, ZooKeeperResponse* response) {
   in->Int();  // cversion
   in->Int();  // aversion
   response->session = in->Long();
+  in->Int();  // dataLength
+  response->has_children = in->Int() > 0;
 }
 
 template <typename Request>

@@ -127,11 +127,14 @@ ZooKeeperResponse ToyZooKeeper::Do(int64_t session,
         watches_.emplace_back(session, path);
       }
       answer.text = node->second.data;
+      answer.has_children = !ChildrenOf(path).empty();
       answer.czxid = node->second.czxid;
       answer.session = node->second.session;
       return answer;
     case Kind::kDelete:
       if (node == nodes_.end()) return Refuse(ZooKeeperResponse::kNoNode);
+      if (!ChildrenOf(path).empty())
+        return Refuse(ZooKeeperResponse::kNotEmpty);
       Delete(path);
       return answer;
   }
