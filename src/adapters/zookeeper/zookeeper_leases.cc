@@ -21,6 +21,8 @@
 #include "src/adapters/zookeeper/zookeeper_names.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/adapters/zookeeper/zookeeper_sweeper.h"
+#include "src/internal/quoted.h"
+#include "src/internal/status.h"
 #include "src/internal/strings.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
@@ -241,6 +243,11 @@ void ZooKeeperLeases::Send(Lease* lease, Kind kind, std::string path,
        }});
 }
 
+void ZooKeeperLeases::SendAndForget(Kind kind, std::string path) {
+  effects_.requests.push_back(
+      {kind, std::move(path), "", [](const ZooKeeperResponse&) {}});
+}
+
 template <typename T>
 void ZooKeeperLeases::Complete(Done<T> done, absl::StatusOr<T> result) {
   if (done == nullptr) return;
@@ -373,15 +380,36 @@ void ZooKeeperLeases::OnListed(Lease* lease,
     return Step(lease);
   }
   const std::optional<uint32_t> number = SequenceNumberOf(lease->entry);
-  if (!number.has_value()) {
-    return Fail(lease, absl::ResourceExhaustedError(
-                           "ZooKeeper: the lock's node has no sequence numbers "
-                           "left; delete it while the lock is free"));
-  }
+  if (!number.has_value() || *number == kLastSequenceNumber)
+    return LeaveExhausted(lease);
   lease->predecessor = paths_.LastBefore(entries, *number);
   if (lease->predecessor.empty()) return Hold(lease);
   lease->held = false;
   Finish(lease, std::nullopt);
+}
+
+// --- A node without sequence numbers -----------------------------------------
+
+// The entry has no place in the order, and would keep the node from emptying.
+void ZooKeeperLeases::LeaveExhausted(Lease* lease) {
+  SendAndForget(Kind::kDelete, absl::StrCat(lease->queue, "/", lease->entry));
+  MarkEntryLost(lease);
+  Send(lease, Kind::kRead, lease->queue, &ZooKeeperLeases::OnExhaustedRead);
+}
+
+void ZooKeeperLeases::OnExhaustedRead(Lease* lease,
+                                      const ZooKeeperResponse& response) {
+  if (!response.status.ok()) return Fail(lease, response.status);
+  const std::string fact =
+      absl::StrCat("ZooKeeper: the node ", Quoted(lease->queue, 512),
+                   " has used all its 2^31 sequence numbers; ");
+  if (response.text != kContainerMark) {
+    return Fail(lease, Permanent(absl::ResourceExhaustedError(
+                           fact + "delete it while it has no children")));
+  }
+  SendAndForget(Kind::kDelete, lease->queue);
+  Fail(lease, absl::ResourceExhaustedError(
+                  fact + "trivet replaces it as soon as it has no children"));
 }
 
 // --- Searching for an entry --------------------------------------------------

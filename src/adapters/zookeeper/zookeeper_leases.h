@@ -149,6 +149,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
   void Step(Lease* lease);
   void Send(Lease* lease, ZooKeeperRequest::Kind kind, std::string path,
             Handler handler, std::string data = "");
+  void SendAndForget(ZooKeeperRequest::Kind kind, std::string path);
   template <typename T>
   void Complete(Done<T> done, absl::StatusOr<T> result);
   void Finish(Lease* lease, absl::StatusOr<Grant> result);
@@ -165,6 +166,8 @@ class TRIVET_EXPORT ZooKeeperLeases {
   void OnEntryCreated(Lease* lease, const ZooKeeperResponse& response);
   void OnListedAfterCreate(Lease* lease, const ZooKeeperResponse& response);
   void OnListed(Lease* lease, const ZooKeeperResponse& response);
+  void LeaveExhausted(Lease* lease);
+  void OnExhaustedRead(Lease* lease, const ZooKeeperResponse& response);
   void Search(Lease* lease);
   void OnCaughtUp(Lease* lease, const ZooKeeperResponse& response);
   void OnSearched(Lease* lease, const ZooKeeperResponse& response);

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -167,7 +166,7 @@ std::optional<uint32_t> SequenceNumberOf(std::string_view entry) {
   const bool valid = std::all_of(digits.begin(), digits.end(), [](char byte) {
     return absl::ascii_isdigit(static_cast<unsigned char>(byte));
   });
-  // After 2^31 entries the counter wraps to -2147483648.
+  // Entries that are created together with the last number get negative ones.
   const std::string_view before = entry.substr(0, entry.size() - kDigits);
   for (const std::string_view sign : {"--", "_-"}) {
     if (before.size() >= 2 && before.substr(before.size() - 2) == sign) {
@@ -176,7 +175,7 @@ std::optional<uint32_t> SequenceNumberOf(std::string_view entry) {
   }
   uint64_t number = 0;
   if (!valid || !absl::SimpleAtoi(Sv(digits), &number) ||
-      number > uint64_t{std::numeric_limits<int32_t>::max()}) {
+      number > kLastSequenceNumber) {
     return std::nullopt;
   }
   return static_cast<uint32_t>(number);

@@ -71,6 +71,9 @@ class TRIVET_EXPORT ZooKeeperPaths {
 // Returns a globally unique entry name, without the sequence number.
 TRIVET_EXPORT std::string NewEntryName();
 
+// A node's counter stops here, so any number of entries can have this number.
+inline constexpr uint32_t kLastSequenceNumber = INT32_MAX;
+
 // Parses the ten digits that end an entry's name. Returns nullopt for any other
 // name, and for the negative numbers that ZooKeeper assigns after 2^31 entries.
 TRIVET_EXPORT std::optional<uint32_t> SequenceNumberOf(std::string_view entry);
