@@ -88,9 +88,10 @@ void ZooKeeperLeases::PassTime(MonotonicTime now, const Session& session) {
 }
 
 void ZooKeeperLeases::Acquire(const LeaseKey& key, absl::Duration ttl,
-                              Done<Grant> done) {
+                              Done<Grant> done, AcquireIntent intent) {
   Call call;
   call.kind = Call::Kind::kAcquire;
+  call.is_try = intent.is_try;
   call.ttl = ttl;
   call.granted = std::move(done);
   Add(key, std::move(call));
@@ -302,6 +303,24 @@ void ZooKeeperLeases::Join(Lease* lease) {
   Call& call = lease->calls.front();
   if (!sweeper_.IsRecent(lease->queue))
     call.missing = std::max(call.missing, Missing::kQueue);
+  // The entries of refused tries would refuse the next tries, without end. A
+  // client that has just won skips the read: it can be wrong only once a grant.
+  const bool needs_queue = call.is_try && !sweeper_.WasWon(lease->queue);
+  if (!needs_queue) return CreateEntry(lease);
+  SendAndForget(Kind::kSync, "/");  // A follower may show a released entry.
+  Send(lease, Kind::kList, lease->queue,
+       &ZooKeeperLeases::OnListedBeforeCreate);
+}
+
+void ZooKeeperLeases::OnListedBeforeCreate(Lease* lease,
+                                           const ZooKeeperResponse& response) {
+  Call& call = lease->calls.front();
+  if (!response.status.ok() && response.code != ZooKeeperResponse::kNoNode)
+    return Fail(lease, response.status);
+  if (call.is_try && !paths_.First(response.children).empty())
+    return Finish(lease, std::nullopt);
+  call.missing = response.status.ok() ? Missing::kNothing
+                                      : std::max(call.missing, Missing::kQueue);
   CreateEntry(lease);
 }
 
@@ -326,6 +345,7 @@ void ZooKeeperLeases::CreateEntry(Lease* lease) {
   Call& call = lease->calls.front();
   if (++call.tries > kTriesMax) return Fail(lease, TooManyTries());
   if (call.missing != Missing::kNothing) CreateParents(lease);
+  sweeper_.SetWon(lease->queue, false);
   Send(lease, Kind::kCreateEntry, absl::StrCat(lease->queue, "/", lease->name),
        &ZooKeeperLeases::OnEntryCreated,
        absl::StrCat(std::string(kOwnerPrefix), lease->owner));
@@ -383,6 +403,7 @@ void ZooKeeperLeases::OnListed(Lease* lease,
   if (!number.has_value() || *number == kLastSequenceNumber)
     return LeaveExhausted(lease);
   lease->predecessor = paths_.LastBefore(entries, *number);
+  sweeper_.SetWon(lease->queue, lease->predecessor.empty());
   if (lease->predecessor.empty()) return Hold(lease);
   lease->held = false;
   Finish(lease, std::nullopt);

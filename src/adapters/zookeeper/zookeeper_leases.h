@@ -5,6 +5,7 @@
 //
 //   Acquire        creates an entry and lists the queue. The first entry gets
 //                  the grant. The others are refused and stay queued.
+//   A try          lists the queue first, and joins it only if it is empty.
 //   Acquire again  lists the queue.
 //   AwaitRelease   watches the predecessor and calls the hint when it is gone.
 //   Renew          checks that the entry still exists.
@@ -76,7 +77,8 @@ class TRIVET_EXPORT ZooKeeperLeases {
   // Call this before every other method and before delivering each response.
   void PassTime(MonotonicTime now, const Session& session);
 
-  void Acquire(const LeaseKey& key, absl::Duration ttl, Done<Grant> done);
+  void Acquire(const LeaseKey& key, absl::Duration ttl, Done<Grant> done,
+               AcquireIntent intent = {});
   void Renew(const LeaseKey& key, absl::Duration ttl, Done<Grant> done);
   void Release(const LeaseKey& key, Done<bool> done);
   void AwaitRelease(const LeaseKey& key, Hint hint);
@@ -120,6 +122,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
     absl::Duration ttl;
     Done<Grant> granted;
     Done<bool> released;  // May be null.
+    bool is_try = false;
     int tries = 0;
     Missing missing = Missing::kNothing;
     bool searched = false;       // A search found no further entry.
@@ -160,6 +163,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
   void DropHint(Hint* hint);
 
   void Join(Lease* lease);
+  void OnListedBeforeCreate(Lease* lease, const ZooKeeperResponse& response);
   void CreateParents(Lease* lease);
   void CreateEntry(Lease* lease);
   void OnParentCreated(Lease* lease, const ZooKeeperResponse& response);

@@ -99,10 +99,17 @@ LockBackendTraits ZooKeeperLockBackend::Traits() const {
 }
 
 void ZooKeeperLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
-                                   MonotonicTime, Done<Grant> done) {
+                                   MonotonicTime deadline, Done<Grant> done) {
+  AcquireWithIntent(key, ttl, {}, deadline, std::move(done));
+}
+
+void ZooKeeperLockBackend::AcquireWithIntent(const LeaseKey& key,
+                                             absl::Duration ttl,
+                                             AcquireIntent intent,
+                                             MonotonicTime, Done<Grant> done) {
   impl_->Do(impl_->AndPath(impl_->CheckLease(key, ttl), key), std::move(done),
             [&](ZooKeeperLeases* leases, Done<Grant> callback) {
-              leases->Acquire(key, ttl, std::move(callback));
+              leases->Acquire(key, ttl, std::move(callback), intent);
             });
 }
 

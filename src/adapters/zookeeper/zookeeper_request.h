@@ -68,6 +68,7 @@ struct ZooKeeperRequest {
     kDelete,
     kQuorumCheck,  // A no-op write. Later requests see all earlier writes.
     kTransaction,  // Applies all of `operations`, or none.
+    kSync,         // The server catches up with its leader, without a write.
   };
   Kind kind;
   std::string path;

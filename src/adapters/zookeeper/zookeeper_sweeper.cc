@@ -43,6 +43,16 @@ void ZooKeeperSweeper::Use(std::string_view path) {
   }
 }
 
+bool ZooKeeperSweeper::WasWon(std::string_view path) const {
+  const auto known = index_.find(path);
+  return known != index_.end() && known->second->was_won;
+}
+
+void ZooKeeperSweeper::SetWon(std::string_view path, bool was_won) {
+  const auto known = index_.find(path);
+  if (known != index_.end()) known->second->was_won = was_won;
+}
+
 void ZooKeeperSweeper::Clear() {
   index_.clear();
   nodes_.clear();

@@ -53,6 +53,10 @@ class TRIVET_EXPORT ZooKeeperSweeper {
   // Whether the node was used lately, and so probably exists.
   bool IsRecent(std::string_view path) const { return index_.count(path) > 0; }
 
+  // Whether this client's latest entry in a recent node got the lock.
+  bool WasWon(std::string_view path) const;
+  void SetWon(std::string_view path, bool was_won);
+
   // Leaves all nodes to the server.
   void Clear();
 
@@ -60,6 +64,7 @@ class TRIVET_EXPORT ZooKeeperSweeper {
   struct Node {
     std::string path;
     MonotonicTime idle_at;
+    bool was_won = false;
   };
 
   void OnRead(const std::string& path, const ZooKeeperResponse& node);

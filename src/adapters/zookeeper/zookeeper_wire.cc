@@ -29,6 +29,7 @@ enum Type : int32_t {
   kDelete = 2,
   kGetData = 4,
   kGetChildren = 8,
+  kSync = 9,
   kMulti = 14,
   kCreate2 = 15,
   kCreateContainer = 19,
@@ -172,6 +173,8 @@ Type TypeOf(Kind kind) {
       return kGetChildren;
     case Kind::kDelete:
       return kDelete;
+    case Kind::kSync:
+      return kSync;
     case Kind::kQuorumCheck:
     case Kind::kTransaction:
       return kMulti;
@@ -222,6 +225,9 @@ std::string EncodeZooKeeperRequest(int32_t xid, const ZooKeeperRequest& request,
     case Kind::kList:
       out.Text(request.path);
       out.Byte(request.kind == Kind::kReadAndWatch);
+      break;
+    case Kind::kSync:
+      out.Text(request.path);
       break;
     case Kind::kDelete:
       out.Text(request.path);
@@ -323,6 +329,7 @@ absl::StatusOr<ZooKeeperResponse> DecodeZooKeeperResponse(
       break;
     case Kind::kDelete:
     case Kind::kQuorumCheck:
+    case Kind::kSync:
       break;
   }
   if (!in.ok()) return InvalidReply("truncated response");

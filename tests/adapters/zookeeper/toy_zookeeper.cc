@@ -115,6 +115,7 @@ ZooKeeperResponse ToyZooKeeper::Do(int64_t session,
     case Kind::kTransaction:  // Leases use none.
       return Refuse(ZooKeeperResponse::kNoAuth);
     case Kind::kQuorumCheck:
+    case Kind::kSync:
       return answer;
     case Kind::kList:
       if (node == nodes_.end()) return Refuse(ZooKeeperResponse::kNoNode);

@@ -168,7 +168,8 @@ class World {
         case 2:
           return leases->AwaitRelease(key, [] {});
         default:
-          return leases->Acquire(key, kTtl, OnGrant(client, lock));
+          return leases->Acquire(key, kTtl, OnGrant(client, lock),
+                                 {/*is_try=*/call == 3});
       }
     });
   }
