@@ -55,7 +55,7 @@ void Understand(std::string_view message, ZooKeeperRequest::Kind kind) {
 }
 
 void Run(Input input) {
-  const auto kind = static_cast<ZooKeeperRequest::Kind>(input.Below(9));
+  const auto kind = static_cast<ZooKeeperRequest::Kind>(input.Below(11));
   const size_t piece = 1 + input.Byte();
   const std::string bytes = input.Rest();
   ZooKeeperMessages whole;

@@ -2,6 +2,7 @@
 
 #include "trivet/adapters/zookeeper/zookeeper_fence.h"
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/adapters/zookeeper/option_checks.h"
+#include "src/adapters/zookeeper/zookeeper_acl.h"
 #include "src/adapters/zookeeper/zookeeper_client.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/internal/fork_generation.h"
@@ -31,7 +33,8 @@ using internal::ZooKeeperResponse;
 
 class ZooKeeperFence::Impl : public internal::ForkGuard {
  public:
-  explicit Impl(const ZooKeeperOptions& options) : client_(options) {}
+  explicit Impl(const ZooKeeperOptions& options)
+      : has_login_(!options.username.empty()), client_(options) {}
 
   absl::Status Start() { return client_.Start(); }
 
@@ -92,10 +95,33 @@ class ZooKeeperFence::Impl : public internal::ForkGuard {
         operations.push_back({type, path, *value, node.version});
       }
     }
+    absl::Status status = InheritAcls(&operations);
+    if (!status.ok()) return status;
     return Commit(operations);
   }
 
  private:
+  // Gives each new node its parent's ACL. REQUIRES: parents come first.
+  absl::Status InheritAcls(std::vector<ZooKeeperOperation>* operations) {
+    std::map<std::string, internal::ZooKeeperAcl> acls;  // By path.
+    for (ZooKeeperOperation& node : *operations) {
+      if (!has_login_ || node.type != ZooKeeperOperation::kCreate) continue;
+      const std::string parent = node.path.substr(0, node.path.rfind('/'));
+      if (acls.count(parent) == 0) {
+        std::vector<ZooKeeperRequest> request;
+        request.push_back({ZooKeeperRequest::Kind::kReadAcl,
+                           parent.empty() ? "/" : parent, "", nullptr});
+        const ZooKeeperResponse read = client_.Call(std::move(request))[0];
+        if (!read.status.ok() && read.code != ZooKeeperResponse::kNoNode &&
+            read.code != ZooKeeperResponse::kNoAuth)
+          return read.status;
+        acls[parent] = internal::InheritedAcl(read.acl);
+      }
+      node.acl = acls[node.path] = acls[parent];
+    }
+    return absl::OkStatus();
+  }
+
   absl::StatusOr<bool> Commit(
       const std::vector<ZooKeeperOperation>& operations) {
     std::vector<ZooKeeperRequest> request;
@@ -122,6 +148,7 @@ class ZooKeeperFence::Impl : public internal::ForkGuard {
     }
   }
 
+  const bool has_login_;
   internal::ZooKeeperClient client_;
 };
 

@@ -17,6 +17,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/zookeeper/zookeeper_acl.h"
 #include "src/adapters/zookeeper/zookeeper_listing.h"
 #include "src/adapters/zookeeper/zookeeper_names.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
@@ -235,13 +236,15 @@ void ZooKeeperLeases::Step(Lease* lease) {
 }
 
 void ZooKeeperLeases::Send(Lease* lease, Kind kind, std::string path,
-                           Handler handler, std::string data) {
+                           Handler handler, std::string data,
+                           ZooKeeperAcl acl) {
   effects_.requests.push_back(
       {kind, std::move(path), std::move(data),
        [this, lease, handler](const ZooKeeperResponse& response) {
          (this->*handler)(lease, response);
          Advance(lease);
        }});
+  effects_.requests.back().acl = std::move(acl);
 }
 
 void ZooKeeperLeases::SendAndForget(Kind kind, std::string path) {
@@ -306,10 +309,28 @@ void ZooKeeperLeases::Join(Lease* lease) {
   // The entries of refused tries would refuse the next tries, without end. A
   // client that has just won skips the read: it can be wrong only once a grant.
   const bool needs_queue = call.is_try && !sweeper_.WasWon(lease->queue);
-  if (!needs_queue) return CreateEntry(lease);
+  // No watch reports a changed ACL, so it is read for each new container.
+  const bool needs_acl = has_login_ && call.missing != Missing::kNothing;
+  if (!needs_queue && !needs_acl) return CreateEntry(lease);
   SendAndForget(Kind::kSync, "/");  // A follower may show a released entry.
+  if (has_login_) {
+    Send(lease, Kind::kReadAcl, paths_.base().empty() ? "/" : paths_.base(),
+         &ZooKeeperLeases::OnAclRead);
+  }
   Send(lease, Kind::kList, lease->queue,
        &ZooKeeperLeases::OnListedBeforeCreate);
+}
+
+void ZooKeeperLeases::OnAclRead(Lease* lease,
+                                const ZooKeeperResponse& response) {
+  Call& call = lease->calls.front();
+  call.acl = InheritedAcl(response.acl);
+  if (response.code == ZooKeeperResponse::kNoNode) {
+    call.missing = Missing::kAll;
+  } else if (!response.status.ok() &&
+             response.code != ZooKeeperResponse::kNoAuth) {
+    call.acl = response.status;
+  }
 }
 
 void ZooKeeperLeases::OnListedBeforeCreate(Lease* lease,
@@ -317,6 +338,7 @@ void ZooKeeperLeases::OnListedBeforeCreate(Lease* lease,
   Call& call = lease->calls.front();
   if (!response.status.ok() && response.code != ZooKeeperResponse::kNoNode)
     return Fail(lease, response.status);
+  if (!call.acl.ok()) return Fail(lease, call.acl.status());
   if (call.is_try && !paths_.First(response.children).empty())
     return Finish(lease, std::nullopt);
   call.missing = response.status.ok() ? Missing::kNothing
@@ -336,7 +358,7 @@ void ZooKeeperLeases::CreateParents(Lease* lease) {
              &ZooKeeperLeases::OnParentCreated);
     } else if (all || path == lease->queue || !sweeper_.IsRecent(path)) {
       Send(lease, Kind::kCreateQueue, path, &ZooKeeperLeases::OnParentCreated,
-           kContainerMark);
+           kContainerMark, *call.acl);
     }
   }
 }
@@ -348,7 +370,8 @@ void ZooKeeperLeases::CreateEntry(Lease* lease) {
   sweeper_.SetWon(lease->queue, false);
   Send(lease, Kind::kCreateEntry, absl::StrCat(lease->queue, "/", lease->name),
        &ZooKeeperLeases::OnEntryCreated,
-       absl::StrCat(std::string(kOwnerPrefix), lease->owner));
+       absl::StrCat(std::string(kOwnerPrefix), lease->owner),
+       has_login_ ? QueueEntryAcl() : ZooKeeperAcl());
   Send(lease, Kind::kList, lease->queue, &ZooKeeperLeases::OnListedAfterCreate);
 }
 

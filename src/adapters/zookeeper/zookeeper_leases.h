@@ -41,6 +41,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/adapters/zookeeper/zookeeper_acl.h"
 #include "src/adapters/zookeeper/zookeeper_names.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/adapters/zookeeper/zookeeper_sweeper.h"
@@ -72,7 +73,8 @@ class TRIVET_EXPORT ZooKeeperLeases {
     std::vector<absl::AnyInvocable<void() &&>> calls;  // User callbacks.
   };
 
-  explicit ZooKeeperLeases(const ZooKeeperOptions& options) : paths_(options) {}
+  explicit ZooKeeperLeases(const ZooKeeperOptions& options)
+      : paths_(options), has_login_(!options.username.empty()) {}
 
   // Call this before every other method and before delivering each response.
   void PassTime(MonotonicTime now, const Session& session);
@@ -125,6 +127,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
     bool is_try = false;
     int tries = 0;
     Missing missing = Missing::kNothing;
+    absl::StatusOr<ZooKeeperAcl> acl = ZooKeeperAcl();  // For new containers.
     bool searched = false;       // A search found no further entry.
     ZooKeeperResponse previous;  // Response to the first of two requests.
     absl::Status parent_status;  // From creating the lock's node.
@@ -151,7 +154,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
   void Advance(Lease* lease);
   void Step(Lease* lease);
   void Send(Lease* lease, ZooKeeperRequest::Kind kind, std::string path,
-            Handler handler, std::string data = "");
+            Handler handler, std::string data = "", ZooKeeperAcl acl = {});
   void SendAndForget(ZooKeeperRequest::Kind kind, std::string path);
   template <typename T>
   void Complete(Done<T> done, absl::StatusOr<T> result);
@@ -163,6 +166,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
   void DropHint(Hint* hint);
 
   void Join(Lease* lease);
+  void OnAclRead(Lease* lease, const ZooKeeperResponse& response);
   void OnListedBeforeCreate(Lease* lease, const ZooKeeperResponse& response);
   void CreateParents(Lease* lease);
   void CreateEntry(Lease* lease);
@@ -183,6 +187,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
                         const ZooKeeperResponse& response);
 
   const ZooKeeperPaths paths_;
+  const bool has_login_;
   MonotonicTime now_;
   Session session_;
   std::map<std::pair<std::string, std::string>, std::unique_ptr<Lease>>

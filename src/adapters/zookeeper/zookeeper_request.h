@@ -14,6 +14,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "src/adapters/zookeeper/zookeeper_acl.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -42,6 +43,7 @@ struct ZooKeeperResponse {
   uint64_t czxid = 0;   // The transaction that created the node.
   int64_t session = 0;  // The owner of an ephemeral node, otherwise 0.
   std::vector<std::string> children;
+  ZooKeeperAcl acl;
   bool has_children = false;    // Of a read node.
   int32_t version = 0;          // Of the node's data.
   size_t failed_operation = 0;  // Its index in a transaction.
@@ -54,7 +56,8 @@ struct ZooKeeperOperation {
   Type type;
   std::string path;
   std::string data = {};
-  int32_t version = -1;  // The expected one; -1 accepts any.
+  int32_t version = -1;   // The expected one; -1 accepts any.
+  ZooKeeperAcl acl = {};  // As in ZooKeeperRequest.
 };
 
 struct ZooKeeperRequest {
@@ -69,12 +72,14 @@ struct ZooKeeperRequest {
     kQuorumCheck,  // A no-op write. Later requests see all earlier writes.
     kTransaction,  // Applies all of `operations`, or none.
     kSync,         // The server catches up with its leader, without a write.
+    kReadAcl,
   };
   Kind kind;
   std::string path;
   std::string data;
   absl::AnyInvocable<void(const ZooKeeperResponse&) &&> done;
   std::vector<ZooKeeperOperation> operations = {};
+  ZooKeeperAcl acl = {};  // For a new node, besides its creator's rights.
 };
 
 }  // namespace internal

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/zookeeper/zookeeper_acl.h"
 #include "src/adapters/zookeeper/zookeeper_errors.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
 #include "src/internal/bytes.h"
@@ -28,6 +29,7 @@ using Kind = ZooKeeperRequest::Kind;
 enum Type : int32_t {
   kDelete = 2,
   kGetData = 4,
+  kGetAcl = 6,
   kGetChildren = 8,
   kSync = 9,
   kMulti = 14,
@@ -42,7 +44,6 @@ constexpr int32_t kPersistent = 0;
 constexpr int32_t kEphemeralSequential = 3;
 constexpr int32_t kContainer = 4;
 
-constexpr int32_t kAllPermissions = 31;
 constexpr int32_t kAnyVersion = -1;
 
 // The largest message lists a lock's entries. This allows about 250,000.
@@ -119,8 +120,13 @@ void WriteNewNode(const Request& request, int32_t mode, bool creator_only,
                   Writer* out) {
   out->Text(request.path);
   out->Text(request.data);
-  out->Int(1);  // The number of ACL entries.
-  out->Int(kAllPermissions);
+  out->Int(static_cast<int32_t>(request.acl.size() + 1));
+  for (const ZooKeeperAclEntry& entry : request.acl) {
+    out->Int(entry.rights);
+    out->Text(entry.scheme);
+    out->Text(entry.id);
+  }
+  out->Int(ZooKeeperAclEntry::kAll);
   out->Text(creator_only ? "auth" : "world");
   out->Text(creator_only ? "" : "anyone");
   out->Int(mode);
@@ -175,6 +181,8 @@ Type TypeOf(Kind kind) {
       return kDelete;
     case Kind::kSync:
       return kSync;
+    case Kind::kReadAcl:
+      return kGetAcl;
     case Kind::kQuorumCheck:
     case Kind::kTransaction:
       return kMulti;
@@ -227,6 +235,7 @@ std::string EncodeZooKeeperRequest(int32_t xid, const ZooKeeperRequest& request,
       out.Byte(request.kind == Kind::kReadAndWatch);
       break;
     case Kind::kSync:
+    case Kind::kReadAcl:
       out.Text(request.path);
       break;
     case Kind::kDelete:
@@ -320,6 +329,12 @@ absl::StatusOr<ZooKeeperResponse> DecodeZooKeeperResponse(
         const std::string_view name = in.Text();
         if (name.empty()) return InvalidReply("empty node name");
         response.children.emplace_back(name);
+      }
+      break;
+    case Kind::kReadAcl:
+      for (int32_t left = in.Int(); left > 0 && in.ok(); --left) {
+        response.acl.push_back(
+            {in.Int(), std::string(in.Text()), std::string(in.Text())});
       }
       break;
     case Kind::kTransaction:

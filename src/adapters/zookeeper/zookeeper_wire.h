@@ -46,7 +46,8 @@ TRIVET_EXPORT std::string EncodeZooKeeperHandshake(
 // `login` is "user:password". The reply has the xid kZooKeeperLoginXid.
 TRIVET_EXPORT std::string EncodeZooKeeperLogin(std::string_view login);
 
-// With `creator_only`, a new node's ACL admits only the current login.
+// With `creator_only`, a new node's ACL admits only the current login and those
+// in `request.acl`.
 TRIVET_EXPORT std::string EncodeZooKeeperRequest(
     int32_t xid, const ZooKeeperRequest& request, bool creator_only);
 

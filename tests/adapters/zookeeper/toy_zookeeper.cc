@@ -116,6 +116,7 @@ ZooKeeperResponse ToyZooKeeper::Do(int64_t session,
       return Refuse(ZooKeeperResponse::kNoAuth);
     case Kind::kQuorumCheck:
     case Kind::kSync:
+    case Kind::kReadAcl:
       return answer;
     case Kind::kList:
       if (node == nodes_.end()) return Refuse(ZooKeeperResponse::kNoNode);

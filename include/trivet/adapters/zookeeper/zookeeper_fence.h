@@ -13,7 +13,8 @@
 //
 // Paths are absolute printable ASCII, and ignore ZooKeeperOptions.base. New
 // nodes are persistent. A node's parent must exist or be part of the same
-// write. With a login, new nodes are accessible only to that login.
+// write. With a login, new nodes are accessible only to that login and to those
+// in their parent's ACL, unless that ACL names only the world.
 //
 // Thread safety: thread-safe. Read and Write block until ZooKeeper answers.
 

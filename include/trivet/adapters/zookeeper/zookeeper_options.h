@@ -36,9 +36,10 @@ struct ZooKeeperOptions {
   // The parent of all lock nodes.
   std::string base = "/trivet";
 
-  // Credentials for digest authentication. With them, the nodes that the
-  // backend creates are accessible only with the same credentials. Without
-  // them, the nodes are accessible to every client.
+  // Credentials for digest authentication. With them, a new lock's node is
+  // accessible only to this login and to those in the ACL of `base`, unless
+  // that ACL names only the world. Without them, it is accessible to every
+  // client.
   std::string username;
   std::string password;
 
