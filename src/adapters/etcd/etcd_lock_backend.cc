@@ -93,7 +93,8 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
     client_->Stop();
   }
 
-  void Acquire(const LeaseKey& key, absl::Duration ttl, Done<Grant> done);
+  void Acquire(const LeaseKey& key, absl::Duration ttl, AcquireIntent intent,
+               Done<Grant> done);
   void Renew(const LeaseKey& key, absl::Duration ttl, Done<Grant> done);
   void Release(const LeaseKey& key, Done<bool> done);
   void Await(const LeaseKey& key, absl::AnyInvocable<void() &&> done);
@@ -125,6 +126,8 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
   template <typename Read>
   void SendTxn(const LeaseTime& lease, const TxnRequest& txn, const Read& read,
                Done<Grant> done);
+  void Join(const LeaseKey& key, absl::Duration ttl, AcquireIntent intent,
+            Done<Grant> done);
   void HandleEnqueued(const TxnResponse& txn, const LeaseTime& lease,
                       Done<Grant> done);
   void Leave(const std::string& entry, Done<bool> done);
@@ -188,7 +191,7 @@ void EtcdLockBackend::Impl::SendTxn(const LeaseTime& lease,
 }
 
 void EtcdLockBackend::Impl::Acquire(const LeaseKey& key, absl::Duration ttl,
-                                    Done<Grant> done) {
+                                    AcquireIntent intent, Done<Grant> done) {
   const std::string entry = EntryKeyOf(key);
   order_.BeginAcquire(entry);
   done = [this, entry,
@@ -203,13 +206,22 @@ void EtcdLockBackend::Impl::Acquire(const LeaseKey& key, absl::Duration ttl,
         [turn](int64_t lease) { return PromoteEtcdEntry(*turn, lease); },
         PromotionHandler(turn->revision), std::move(done));
   }
+  Join(key, ttl, intent, std::move(done));
+}
+
+void EtcdLockBackend::Impl::Join(const LeaseKey& key, absl::Duration ttl,
+                                 AcquireIntent intent, Done<Grant> done) {
   SendWithLease(
       key, ttl,
-      [this, &key](int64_t lease) {
-        return JoinEtcdQueue(QueueOf(key), EntryKeyOf(key), key.owner, lease);
+      [this, &key, intent](int64_t lease) {
+        return JoinEtcdQueue(QueueOf(key), EntryKeyOf(key), key.owner, lease,
+                             intent);
       },
-      [this](const TxnResponse& txn, const LeaseTime& lease,
-             Done<Grant> callback) {
+      [this, intent](const TxnResponse& txn, const LeaseTime& lease,
+                     Done<Grant> callback) {
+        if (intent.is_try && KeyIn(txn, 1) == nullptr &&
+            KeyIn(txn, 2) != nullptr)
+          return std::move(callback)(std::nullopt);
         HandleEnqueued(txn, lease, std::move(callback));
       },
       std::move(done));
@@ -312,10 +324,16 @@ uint64_t EtcdLockBackend::Progress() const {
 LockBackendTraits EtcdLockBackend::Traits() const { return impl_->traits(); }
 
 void EtcdLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
-                              MonotonicTime, Done<Grant> done) {
+                              MonotonicTime deadline, Done<Grant> done) {
+  AcquireWithIntent(key, ttl, {}, deadline, std::move(done));
+}
+
+void EtcdLockBackend::AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
+                                        AcquireIntent intent, MonotonicTime,
+                                        Done<Grant> done) {
   absl::Status valid = impl_->CheckLease(key, ttl);
   if (!valid.ok()) return std::move(done)(std::move(valid));
-  impl_->Acquire(key, ttl, std::move(done));
+  impl_->Acquire(key, ttl, intent, std::move(done));
 }
 
 void EtcdLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,

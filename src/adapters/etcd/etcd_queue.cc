@@ -134,13 +134,14 @@ std::optional<LeaseHolder> EtcdHolderIn(
 }
 
 TxnRequest JoinEtcdQueue(const EtcdQueue& queue, const std::string& entry,
-                         std::string_view owner, int64_t lease) {
+                         std::string_view owner, int64_t lease,
+                         AcquireIntent intent) {
   TxnRequest txn;
   AddCreated(queue.begin, 0, &txn)->set_range_end(queue.end);
   AddPut(entry, kSinceCreationText, owner, lease, &txn);
   TxnRequest* const enqueue = txn.add_failure()->mutable_txn();
   AddCreated(entry, 0, enqueue);
-  AddPut(entry, kWaitingText, owner, lease, enqueue);
+  if (!intent.is_try) AddPut(entry, kWaitingText, owner, lease, enqueue);
   *enqueue->add_failure()->mutable_txn() = ExtendEtcdEntry(entry, lease);
   txn.add_failure()->mutable_range()->set_key(entry);
   *txn.add_failure()->mutable_range() = queue.First();

@@ -75,10 +75,12 @@ std::optional<LeaseHolder> EtcdHolderIn(
 
 // Acquires the lock if the queue is empty. Otherwise adds a waiting entry or
 // extends the existing one. In that case the second response is the entry and
-// the third is the head of the queue.
+// the third is the head of the queue. A try adds no waiting entry, which would
+// refuse the next try although the lock is free.
 trivet_etcd::TxnRequest JoinEtcdQueue(const EtcdQueue& queue,
                                       const std::string& entry,
-                                      std::string_view owner, int64_t lease);
+                                      std::string_view owner, int64_t lease,
+                                      AcquireIntent intent);
 
 // A waiting entry and a revision at which it was the head of the queue.
 struct EtcdTurn {

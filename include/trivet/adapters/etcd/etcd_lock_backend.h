@@ -84,6 +84,9 @@ class TRIVET_EXPORT EtcdLockBackend : public LockBackend {
   uint64_t Progress() const override;
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override;
+  void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
+                         AcquireIntent intent, MonotonicTime deadline,
+                         Done<std::optional<LeaseGrant>> done) override;
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
              Done<std::optional<LeaseGrant>> done) override;
   void Release(const LeaseKey& key, MonotonicTime deadline,
