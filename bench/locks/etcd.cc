@@ -83,8 +83,9 @@ class Grpc {
 
   // As the adapter does: the first in a line, and out of it.
   void Acquire(const std::string& lock, Then then) {
-    const EtcdQueue line("raw/", lock);
-    Ask(kTxn, internal::JoinEtcdQueue(line, line.begin + "me", "bench", lease_),
+    const EtcdQueue line({"raw/"}, lock);
+    Ask(kTxn,
+        internal::JoinEtcdQueue(line, line.begin + "me", "bench", lease_, {}),
         Succeeded(std::move(then)));
   }
   void Release(const std::string& lock, Then then) {
@@ -92,7 +93,7 @@ class Grpc {
         Succeeded(std::move(then)));
   }
   static std::string PlaceOf(const std::string& lock) {
-    return EtcdQueue("raw/", lock).begin + "me";
+    return EtcdQueue({"raw/"}, lock).begin + "me";
   }
 
   // As one would do it without a line: nobody can wait.

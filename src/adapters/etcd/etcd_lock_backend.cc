@@ -82,7 +82,7 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
   Impl(const EtcdOptions& options, std::unique_ptr<EtcdClient> client)
       : LeaseChecks(FenceStrength::kMonotonic, Order::kFair,
                     {/*ttl_min=*/absl::Seconds(1)}),
-        prefix_(options.prefix),
+        keys_{options.prefix, options.layout},
         client_(std::move(client)),
         lease_pool_(client_.get()),
         notifications_(client_.get()) {}
@@ -101,9 +101,9 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
   void Inspect(const LeaseKey& key, Done<std::optional<LeaseHolder>> done);
 
   EtcdClient* client() const { return client_.get(); }
-  const std::string& prefix() const { return prefix_; }
+  const internal::EtcdKeySpace& keys() const { return keys_; }
   EtcdQueue QueueOf(const LeaseKey& key) const {
-    return EtcdQueue(prefix_, key.lock);
+    return EtcdQueue(keys_, key.lock);
   }
 
  private:
@@ -128,8 +128,8 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
                Done<Grant> done);
   void Join(const LeaseKey& key, absl::Duration ttl, AcquireIntent intent,
             Done<Grant> done);
-  void HandleEnqueued(const TxnResponse& txn, const LeaseTime& lease,
-                      Done<Grant> done);
+  void HandleEnqueued(const TxnResponse& txn, const KeyValue* first,
+                      const LeaseTime& lease, Done<Grant> done);
   void Leave(const std::string& entry, Done<bool> done);
 
   // Returns the response handler for PromoteEtcdEntry.
@@ -144,7 +144,7 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
     };
   }
 
-  const std::string prefix_;
+  const internal::EtcdKeySpace keys_;
   const std::unique_ptr<EtcdClient> client_;
   internal::EtcdLeasePool lease_pool_;
   internal::EtcdNotifications notifications_;
@@ -167,7 +167,7 @@ void EtcdLockBackend::Impl::SendWithLease(const LeaseKey& key,
   if (ttl < internal::kStoreTtlMax || infix == std::string::npos)
     return lease_pool_.Get(ttl, now, std::move(send));
   // Not one lease for all jobs: its user needs the right to write all its keys.
-  lease_pool_.GetForJob(prefix_ + key.lock.substr(0, infix), ttl, now,
+  lease_pool_.GetForJob(keys_.prefix + key.lock.substr(0, infix), ttl, now,
                         std::move(send));
 }
 
@@ -217,17 +217,23 @@ void EtcdLockBackend::Impl::Join(const LeaseKey& key, absl::Duration ttl,
         return JoinEtcdQueue(QueueOf(key), EntryKeyOf(key), key.owner, lease,
                              intent);
       },
-      [this, intent](const TxnResponse& txn, const LeaseTime& lease,
-                     Done<Grant> callback) {
-        if (intent.is_try && KeyIn(txn, 1) == nullptr &&
-            KeyIn(txn, 2) != nullptr)
-          return std::move(callback)(std::nullopt);
-        HandleEnqueued(txn, lease, std::move(callback));
+      [this, &key, ttl, intent](const TxnResponse& txn, const LeaseTime& lease,
+                                Done<Grant> callback) {
+        const KeyValue* const first =
+            txn.responses_size() > 2
+                ? QueueOf(key).EntryIn(txn.responses(2).range())
+                : nullptr;
+        if (!intent.is_try || txn.succeeded() || KeyIn(txn, 1) != nullptr)
+          return HandleEnqueued(txn, first, lease, std::move(callback));
+        if (first != nullptr) return std::move(callback)(std::nullopt);
+        // The range has only the entries of nested locks.
+        Join(key, ttl, AcquireIntent(), std::move(callback));
       },
       std::move(done));
 }
 
 void EtcdLockBackend::Impl::HandleEnqueued(const TxnResponse& txn,
+                                           const KeyValue* first,
                                            const LeaseTime& lease,
                                            Done<Grant> done) {
   const int64_t revision = txn.header().revision();
@@ -236,7 +242,6 @@ void EtcdLockBackend::Impl::HandleEnqueued(const TxnResponse& txn,
         LeaseGrant{EtcdTokenOf(txn.header(), revision), lease.left});
   }
   const KeyValue* const entry = KeyIn(txn, 1);
-  const KeyValue* const first = KeyIn(txn, 2);
   if (entry == nullptr || first == nullptr) {
     return std::move(done)(EtcdClient::InvalidResponse());
   }
@@ -290,12 +295,13 @@ void EtcdLockBackend::Impl::Await(const LeaseKey& key,
 
 void EtcdLockBackend::Impl::Inspect(const LeaseKey& key,
                                     Done<std::optional<LeaseHolder>> done) {
+  const EtcdQueue queue = QueueOf(key);
   client_->Send<RangeResponse>(
-      EtcdClient::kRange, QueueOf(key).First(),
-      [done = std::move(done)](
+      EtcdClient::kRange, queue.First(),
+      [queue, done = std::move(done)](
           const absl::StatusOr<RangeResponse>& first) mutable {
         if (!first.ok()) return std::move(done)(first.status());
-        std::move(done)(internal::EtcdHolderIn(*first));
+        std::move(done)(queue.HolderIn(*first));
       });
 }
 
@@ -332,6 +338,7 @@ void EtcdLockBackend::AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
                                         AcquireIntent intent, MonotonicTime,
                                         Done<Grant> done) {
   absl::Status valid = impl_->CheckLease(key, ttl);
+  valid.Update(impl_->keys().Check(key.lock, key.lease_id));
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Acquire(key, ttl, intent, std::move(done));
 }
@@ -339,6 +346,7 @@ void EtcdLockBackend::AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
 void EtcdLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                             MonotonicTime, Done<Grant> done) {
   absl::Status valid = impl_->CheckLease(key, ttl);
+  valid.Update(impl_->keys().Check(key.lock, key.lease_id));
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Renew(key, ttl, std::move(done));
 }
@@ -346,6 +354,7 @@ void EtcdLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
 void EtcdLockBackend::Release(const LeaseKey& key, MonotonicTime,
                               Done<bool> done) {
   absl::Status valid = impl_->CheckKey(key);
+  valid.Update(impl_->keys().Check(key.lock, key.lease_id));
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Release(key, std::move(done));
 }
@@ -358,6 +367,7 @@ void EtcdLockBackend::AwaitRelease(const LeaseKey& key,
 void EtcdLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                               Done<std::optional<LeaseHolder>> done) {
   absl::Status valid = impl_->CheckName(key.lock);
+  valid.Update(impl_->keys().Check(key.lock, ""));
   if (!valid.ok()) return std::move(done)(std::move(valid));
   impl_->Inspect(key, std::move(done));
 }
@@ -365,13 +375,14 @@ void EtcdLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
 void EtcdLockBackend::ListHeld(const std::string& prefix, MonotonicTime,
                                Done<std::vector<HeldLease>> done) {
   if (impl_->IsForked()) return std::move(done)(impl_->CheckNotForked());
-  internal::ListEtcdLeases(impl_->client(), impl_->prefix(), prefix,
+  internal::ListEtcdLeases(impl_->client(), impl_->keys(), prefix,
                            std::move(done));
 }
 
 void EtcdLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
                                  MonotonicTime, Done<bool> done) {
   absl::Status valid = impl_->CheckName(key.lock);
+  valid.Update(impl_->keys().Check(key.lock, ""));
   if (!valid.ok()) return std::move(done)(std::move(valid));
   internal::BreakEtcdLease(impl_->client(), impl_->QueueOf(key), token,
                            std::move(done));
@@ -380,7 +391,7 @@ void EtcdLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
 void EtcdLockBackend::FindHeld(const std::string& prefix, int count,
                                MonotonicTime, Done<std::vector<int>> done) {
   if (impl_->IsForked()) return std::move(done)(impl_->CheckNotForked());
-  internal::FindEtcdLeases(impl_->client(), impl_->prefix(), prefix, count,
+  internal::FindEtcdLeases(impl_->client(), impl_->keys(), prefix, count,
                            std::move(done));
 }
 

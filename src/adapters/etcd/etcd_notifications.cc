@@ -80,9 +80,9 @@ void EtcdNotifications::FindPredecessor(const Wait& wait, const KeyValue& own) {
       [this, wait, own](const absl::StatusOr<RangeResponse>& predecessor) {
         if (!predecessor.ok()) return Fail(wait);
         const int64_t revision = predecessor->header().revision();
-        if (predecessor->kvs().empty())
-          return Notify(wait, EtcdTurn{own, revision});
-        Watch(wait, own, predecessor->kvs(0).key(), revision + 1);
+        const KeyValue* const entry = wait.queue.EntryIn(*predecessor);
+        if (entry == nullptr) return Notify(wait, EtcdTurn{own, revision});
+        Watch(wait, own, entry->key(), revision + 1);
       });
 }
 

@@ -14,11 +14,11 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/adapters/etcd/etcd_queue.h"
-#include "src/internal/percent.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -57,14 +57,11 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
   // An entry is NAME/ID and has a lease. Other keys are not of a lock.
   void OnKeys(const RangeResponse& page) {
     for (const trivet_etcd::KeyValue& entry : page.kvs()) {
-      const std::string queue =
-          entry.key().substr(0, entry.key().rfind('/') + 1);
-      if (entry.lease() == 0 || queue.size() <= root.size() + 1) continue;
-      std::string lock = PercentDecoded(
-          queue.substr(root.size(), queue.size() - root.size() - 1));
-      if (EtcdQueue(root, lock).begin == queue && locks.count(lock) == 0 &&
-          limit.Admit(lock))
-        locks.insert(std::move(lock));
+      if (entry.lease() == 0) continue;
+      const std::optional<std::string> lock = keys.LockOf(entry.key());
+      if (lock.has_value() && absl::StartsWith(*lock, prefix) &&
+          locks.count(*lock) == 0 && limit.Admit(*lock))
+        locks.insert(*lock);
     }
     if (!limit.status().ok()) return std::move(done)(limit.status());
     if (!page.more() || page.kvs().empty()) return ReadHolders();
@@ -93,14 +90,15 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
     }
     const std::string lock = std::move(locks.extract(locks.begin()).value());
     guard.unlock();
+    const EtcdQueue queue(keys, lock);
     client->Send<RangeResponse>(
-        EtcdClient::kRange, EtcdQueue(root, lock).First(),
-        [self = shared_from_this(),
+        EtcdClient::kRange, queue.First(),
+        [self = shared_from_this(), queue,
          lock](const absl::StatusOr<RangeResponse>& first) {
           const std::optional<LeaseHolder> holder =
-              first.ok() ? EtcdHolderIn(*first) : std::nullopt;
+              first.ok() ? queue.HolderIn(*first) : std::nullopt;
           if (!holder.has_value()) return self->ReadHolder(first.status());
-          self->ReadTime({lock, *holder}, first->kvs(0).lease());
+          self->ReadTime({lock, *holder}, queue.EntryIn(*first)->lease());
         });
   }
 
@@ -122,7 +120,8 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
   }
 
   EtcdClient* client = nullptr;
-  std::string root;
+  EtcdKeySpace keys;
+  std::string prefix;
   std::string end;
   LockBackend::Done<std::vector<HeldLease>> done;
   ListLimit limit;
@@ -144,24 +143,24 @@ std::string EndOfPrefix(std::string prefix) {
 
 }  // namespace
 
-void ListEtcdLeases(EtcdClient* client, const std::string& root,
+void ListEtcdLeases(EtcdClient* client, const EtcdKeySpace& keys,
                     const std::string& prefix,
                     LockBackend::Done<std::vector<HeldLease>> done) {
-  std::string begin = EtcdQueue(root, prefix).begin;
-  begin.pop_back();  // The slash after a whole name.
+  const std::string begin = keys.KeyPrefixOf(prefix);
   const auto listing = std::make_shared<EtcdListing>();
   listing->client = client;
-  listing->root = root;
+  listing->keys = keys;
+  listing->prefix = prefix;
   listing->end = EndOfPrefix(begin);
   listing->done = std::move(done);
   listing->ReadKeys(begin);
 }
 
 // An entry that only waits counts too, because it may be granted unseen.
-void FindEtcdLeases(EtcdClient* client, const std::string& root,
+void FindEtcdLeases(EtcdClient* client, const EtcdKeySpace& keys,
                     const std::string& prefix, int count,
                     LockBackend::Done<std::vector<int>> done) {
-  std::string begin = EtcdQueue(root, prefix).begin;
+  std::string begin = EtcdQueue(keys, prefix).begin;
   begin.pop_back();
   trivet_etcd::RangeRequest request;
   request.set_key(begin + "0");
@@ -186,22 +185,23 @@ void BreakEtcdLease(EtcdClient* client, const EtcdQueue& queue,
                     FencingToken token, LockBackend::Done<bool> done) {
   client->Send<RangeResponse>(
       EtcdClient::kRange, queue.First(),
-      [client, token, done = std::move(done)](
+      [client, queue, token, done = std::move(done)](
           const absl::StatusOr<RangeResponse>& first) mutable {
         if (!first.ok()) return std::move(done)(first.status());
-        const LeaseHolder holder = EtcdHolderIn(*first).value_or(LeaseHolder());
+        const LeaseHolder holder =
+            queue.HolderIn(*first).value_or(LeaseHolder());
         if (holder.token != token || token == FencingToken())
           return std::move(done)(false);
         if (holder.is_broken) return std::move(done)(true);
         client->Send<trivet_etcd::TxnResponse>(
-            EtcdClient::kTxn, BreakEtcdEntry(first->kvs(0)),
-            [done = std::move(done)](
+            EtcdClient::kTxn, BreakEtcdEntry(*queue.EntryIn(*first)),
+            [queue, done = std::move(done)](
                 const absl::StatusOr<trivet_etcd::TxnResponse>& txn) mutable {
               if (!txn.ok()) return std::move(done)(txn.status());
               // A repeated request finds its own write.
               std::move(done)(txn->succeeded() ||
                               (txn->responses_size() == 1 &&
-                               EtcdHolderIn(txn->responses(0).range())
+                               queue.HolderIn(txn->responses(0).range())
                                    .value_or(LeaseHolder())
                                    .is_broken));
             });

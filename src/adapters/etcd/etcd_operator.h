@@ -19,12 +19,11 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// `root` is EtcdOptions::prefix.
-void ListEtcdLeases(EtcdClient* client, const std::string& root,
+void ListEtcdLeases(EtcdClient* client, const EtcdKeySpace& keys,
                     const std::string& prefix,
                     LockBackend::Done<std::vector<HeldLease>> done);
 
-void FindEtcdLeases(EtcdClient* client, const std::string& root,
+void FindEtcdLeases(EtcdClient* client, const EtcdKeySpace& keys,
                     const std::string& prefix, int count,
                     LockBackend::Done<std::vector<int>> done);
 void BreakEtcdLease(EtcdClient* client, const EtcdQueue& queue,

@@ -8,11 +8,17 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "etcd_messages.pb.h"
+#include "src/internal/percent.h"
+#include "src/internal/quoted.h"
 #include "src/internal/strings.h"
+#include "src/lock/job_names.h"
+#include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -72,12 +78,51 @@ void AddPut(const std::string& key, std::string_view state,
   put->set_lease(lease);
 }
 
+std::string EscapedLockName(std::string_view lock) {
+  return absl::StrReplaceAll(Sv(lock), {{"%", "%25"}, {"/", "%2F"}});
+}
+
 }  // namespace
 
-EtcdQueue::EtcdQueue(std::string_view prefix, std::string_view lock)
-    : begin(absl::StrCat(
-          Sv(prefix),
-          absl::StrReplaceAll(Sv(lock), {{"%", "%25"}, {"/", "%2F"}}), "/")),
+absl::Status EtcdKeySpace::Check(std::string_view lock,
+                                 std::string_view lease_id) const {
+  if (layout != EtcdLayout::kPlain) return absl::OkStatus();
+  if (lock == "/trivet" || absl::StartsWith(Sv(lock), "/trivet/")) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "etcd with layout=plain cannot keep the lock name ", Quoted(lock),
+        ": /trivet/ holds registers and logs; use another name, or move that "
+        "part into the prefix"));
+  }
+  if (!absl::StrContains(Sv(lease_id), '/')) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "LeaseKey.lease_id has a '/', which etcd with layout=plain reads as the "
+      "end of the lock's name");
+}
+
+std::optional<std::string> EtcdKeySpace::LockOf(const std::string& key) const {
+  const size_t slash = key.rfind('/');
+  if (slash == key.npos || slash <= prefix.size()) return std::nullopt;
+  const std::string name = key.substr(prefix.size(), slash - prefix.size());
+  for (const std::string& lock : {name, PercentDecoded(name)}) {
+    if (EtcdQueue(*this, lock).begin == key.substr(0, slash + 1)) return lock;
+  }
+  return std::nullopt;
+}
+
+std::string EtcdKeySpace::KeyPrefixOf(std::string_view start) const {
+  // The plain layout has both plain and escaped names.
+  if (layout == EtcdLayout::kPlain)
+    start = start.substr(0, start.find_first_of("/%"));
+  return prefix + EscapedLockName(start);
+}
+
+// The marks of a job are escaped in both layouts. Those of "account/7" would
+// otherwise block `etcdctl lock account` for a year.
+EtcdQueue::EtcdQueue(const EtcdKeySpace& keys, std::string_view lock)
+    : can_nest(keys.layout == EtcdLayout::kPlain && !IsListedAsJob(lock)),
+      begin(absl::StrCat(keys.prefix,
+                         can_nest ? std::string(lock) : EscapedLockName(lock),
+                         "/")),
       end(begin) {
   end.back() = '/' + 1;
 }
@@ -88,7 +133,7 @@ RangeRequest EtcdQueue::First() const {
   request.set_range_end(end);
   request.set_sort_target(RangeRequest::CREATE);
   request.set_sort_order(RangeRequest::ASCEND);
-  request.set_limit(1);
+  if (!can_nest) request.set_limit(1);
   return request;
 }
 
@@ -123,10 +168,19 @@ FencingToken EtcdTokenOf(const trivet_etcd::Header& header, int64_t since) {
   return {header.cluster_id() & INT64_MAX, static_cast<uint64_t>(since)};
 }
 
-std::optional<LeaseHolder> EtcdHolderIn(
-    const trivet_etcd::RangeResponse& first) {
-  if (first.kvs().empty()) return std::nullopt;
-  const EtcdQueueEntry entry(first.kvs(0));
+const KeyValue* EtcdQueue::EntryIn(
+    const trivet_etcd::RangeResponse& response) const {
+  for (const KeyValue& entry : response.kvs()) {
+    if (!can_nest || entry.key().rfind('/') < begin.size()) return &entry;
+  }
+  return nullptr;
+}
+
+std::optional<LeaseHolder> EtcdQueue::HolderIn(
+    const trivet_etcd::RangeResponse& first) const {
+  const KeyValue* const head = EntryIn(first);
+  if (head == nullptr) return std::nullopt;
+  const EtcdQueueEntry entry(*head);
   if (entry.state == EtcdQueueEntry::kForeign) return LeaseHolder();
   if (entry.state == EtcdQueueEntry::kWaiting) return std::nullopt;
   return LeaseHolder{std::string(entry.owner),

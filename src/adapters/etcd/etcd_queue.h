@@ -30,7 +30,9 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
 #include "etcd_messages.pb.h"
+#include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/config.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -39,16 +41,41 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The key range [begin, end) of a lock's queue. The ranges of different locks
-// are disjoint for all names.
+// Where a backend keeps its locks.
+struct EtcdKeySpace {
+  // kInvalidArgument: the layout has no key for this lease.
+  absl::Status Check(std::string_view lock, std::string_view lease_id) const;
+
+  // Returns the lock whose queue would have `key` as an entry.
+  std::optional<std::string> LockOf(const std::string& key) const;
+
+  // Returns a prefix of the keys of all locks that start with `start`.
+  std::string KeyPrefixOf(std::string_view start) const;
+
+  std::string prefix;
+  EtcdLayout layout = EtcdLayout::kTrivet;
+};
+
+// The key range [begin, end) of a lock's queue.
 struct EtcdQueue {
-  EtcdQueue(std::string_view prefix, std::string_view lock);
+  EtcdQueue(const EtcdKeySpace& keys, std::string_view lock);
 
   // Requests for the oldest entry, and for the newest one created before
   // `revision`.
   trivet_etcd::RangeRequest First() const;
   trivet_etcd::RangeRequest LastBefore(int64_t revision) const;
 
+  // Returns that entry from the response, or null.
+  const trivet_etcd::KeyValue* EntryIn(
+      const trivet_etcd::RangeResponse& response) const;
+
+  // Returns the holder from a response to First.
+  std::optional<LeaseHolder> HolderIn(
+      const trivet_etcd::RangeResponse& first) const;
+
+  // Whether the range can include other locks, as that of "account" includes
+  // "account/7". etcd cannot filter them out, so requests read the whole range.
+  bool can_nest;
   std::string begin;
   std::string end;
 };
@@ -68,10 +95,6 @@ struct EtcdQueueEntry {
 // The generation is the low 63 bits of the cluster id, so that it fits a signed
 // SQL integer.
 FencingToken EtcdTokenOf(const trivet_etcd::Header& header, int64_t since);
-
-// Returns the holder in a response to EtcdQueue::First.
-std::optional<LeaseHolder> EtcdHolderIn(
-    const trivet_etcd::RangeResponse& first);
 
 // Acquires the lock if the queue is empty. Otherwise adds a waiting entry or
 // extends the existing one. In that case the second response is the entry and

@@ -112,7 +112,9 @@ Store RedisRow() {
 
 Store EtcdRow() {
   Store row = {
-      {{"etcd", "//[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][?prefix=TEXT]"},
+      {{"etcd",
+        "//[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][?prefix=TEXT]\n"
+        "    [?layout=plain]"},
        {"etcds", "//...[?ca=FILE][&cert=FILE&key=FILE]   etcd with TLS"},
        {"https", "//HOST:PORT[,https://HOST:PORT...]   etcd's own endpoints"},
        {"http"}},

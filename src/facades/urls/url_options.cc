@@ -266,6 +266,7 @@ absl::StatusOr<EtcdOptions> EtcdOptionsOf(const StoreUrl& url) {
   in.ReadCredentials(url.scheme == "etcds" || url.scheme == "https", &options);
   in.Read("answer_timeout", &options.answer_timeout);
   in.Read("prefix", &options.prefix);
+  in.ReadLayout(&options.layout);
   return in.Finish(options);
 }
 

@@ -14,11 +14,10 @@
 // a backup a new cluster token, as etcd's manual advises. Its grants then have
 // a different FencingToken.generation.
 //
-// The locks are compatible with `etcdctl lock`, etcd's v3lock service and the
-// Go client's concurrency.Mutex: all of them wait in one queue. For those
-// clients, the lock's name is EtcdOptions.prefix followed by the name used
-// here, and the lock's revision is FencingToken.value. This backend escapes '/'
-// and '%' in lock names and they do not, so put these characters in the prefix.
+// With EtcdLayout::kPlain, the locks are compatible with `etcdctl lock`, etcd's
+// v3lock service and the Go client's concurrency.Mutex: all of them wait in one
+// queue. For those clients, the lock's name is EtcdOptions.prefix followed by
+// the name used here, and the lock's revision is FencingToken.value.
 //
 // A lease can outlast its ttl by a second or a tenth of the ttl, whichever is
 // more, rounded up to whole seconds. etcd restarts all leases when its leader

@@ -17,6 +17,16 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// How a lock's name becomes a key. Processes with different layouts do not
+// exclude each other.
+enum class EtcdLayout {
+  // Accepts any name, and escapes '/' and '%'.
+  kTrivet,
+  // Keeps the name, to share locks with `etcdctl lock` and concurrency.Mutex.
+  // "/trivet" and the names below it get kInvalidArgument.
+  kPlain,
+};
+
 struct EtcdOptions {
   // Members of one cluster, as "HOST:PORT" or "[ADDRESS]:PORT". The client uses
   // any one of them, and fails over to another if that one does not respond.
@@ -57,6 +67,9 @@ struct EtcdOptions {
 
   // Optional. Receives reconnects, fail-overs and skipped servers.
   ConnectionLog log = nullptr;
+
+  // Affects only locks.
+  EtcdLayout layout = EtcdLayout::kTrivet;
 };
 
 TRIVET_NAMESPACE_END
