@@ -70,17 +70,27 @@ void ZooKeeperServers::Configure() {
            << "clientPort=" << servers_[i].port << "\n"
            << "admin.enableServer=false\nmaxClientCnxns=0\n"
            << "4lw.commands.whitelist=*\n";
-    for (const std::string& setting : settings_) config << setting << "\n";
+    // Processes are killed here, never the machine: nothing needs a disk.
+    std::vector<std::string> words = {"/usr/bin/java",
+                                      "-Xmx128m",
+                                      "-XX:TieredStopAtLevel=1",
+                                      "-XX:+UseSerialGC",
+                                      "-Dzookeeper.forceSync=no",
+                                      "-Dznode.container.checkIntervalMs=100"};
+    for (const std::string& setting : settings_) {
+      if (setting.substr(0, 2) == "-D") {
+        words.push_back(setting);
+      } else {
+        config << setting << "\n";
+      }
+    }
     if (size() > 1) config << all;
     config.close();
-    // Processes are killed here, never the machine: nothing needs a disk.
-    servers_[i].process =
-        std::make_unique<ServerProcess>(std::vector<std::string>{
-            "/usr/bin/java", "-Xmx128m", "-XX:TieredStopAtLevel=1",
-            "-XX:+UseSerialGC", "-Dzookeeper.forceSync=no",
-            "-Dznode.container.checkIntervalMs=100", "-cp", kClassPath,
-            "org.apache.zookeeper.server.quorum.QuorumPeerMain",
-            folder + "/zoo.cfg"});
+    words.insert(
+        words.end(),
+        {"-cp", kClassPath, "org.apache.zookeeper.server.quorum.QuorumPeerMain",
+         folder + "/zoo.cfg"});
+    servers_[i].process = std::make_unique<ServerProcess>(words);
   }
 }
 

@@ -22,13 +22,15 @@ class ZooKeeperServers {
  public:
   // Their ticks last for 200 ms; they allow sessions of 400 ms to a minute.
   // What was a container is removed within 100 ms when it is empty. `settings`
-  // are more lines of their zoo.cfg.
+  // are more lines of their zoo.cfg, or options of java if they start with
+  // "-D".
   explicit ZooKeeperServers(size_t number = 1,
                             std::vector<std::string> settings = {});
 
   size_t size() const { return servers_.size(); }
   int port(size_t server = 0) const;
   std::vector<int> ports() const;
+  std::string FolderOf(size_t server) const;
   ServerProcess& process(size_t server = 0) {
     return *servers_[server].process;
   }
@@ -54,7 +56,6 @@ class ZooKeeperServers {
   };
 
   void Configure();
-  std::string FolderOf(size_t server) const;
 
   const TempDir folder_;
   const std::vector<std::string> settings_;

@@ -16,6 +16,8 @@
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/register_store.h"
+#include "trivet/adapters/etcd/etcd_options.h"
+#include "trivet/adapters/zookeeper/zookeeper_options.h"
 
 namespace trivet {
 namespace url_options_test {
@@ -68,6 +70,15 @@ TEST(UrlOptionsTest, EtcdEndpoints) {
   EXPECT_THAT(options.endpoints, ElementsAre("a:1", "b:2", "c:2379"));
   EXPECT_TRUE(options.tls);
   EXPECT_EQ(options.prefix, "/x");
+}
+
+TEST(UrlOptionsTest, EtcdAndZooKeeperHaveAPlainLayout) {
+  EXPECT_EQ(
+      internal::EtcdOptionsOf(Url("etcd://h?layout=plain")).value().layout,
+      EtcdLayout::kPlain);
+  EXPECT_EQ(
+      internal::ZooKeeperOptionsOf(Url("zk://h?layout=plain")).value().layout,
+      ZooKeeperLayout::kPlain);
 }
 
 TEST(UrlOptionsTest, PostgresGetsEverythingButTheSchema) {

@@ -23,6 +23,7 @@
 #include "tests/adapters/etcd/etcd_test_support.h"
 #include "tests/adapters/etcd/etcdctl_lock.h"
 #include "tests/servers/etcd_server.h"
+#include "tests/servers/queue_checks.h"
 #include "tests/servers/server_process.h"
 #include "tests/servers/tcp_proxy.h"
 #include "tests/support/fork.h"
@@ -88,6 +89,13 @@ class EtcdLockBackendTest : public ::testing::Test {
     }
     ADD_FAILURE() << said;
     return 0;
+  }
+
+  std::unique_ptr<EtcdLockBackend> OpenPlain() const {
+    EtcdOptions options = At(server_);
+    options.prefix = "/jobs/";
+    options.layout = EtcdLayout::kPlain;
+    return Open(options);
   }
 
   EtcdServer server_;
@@ -228,6 +236,77 @@ TEST_F(EtcdLockBackendTest, ALockOfEtcdctlsWithSlashesIsOneBelowAPrefix) {
   const LeaseKey name = {"/jobs/nightly", "a", ""};
   EXPECT_NE(TokenOf(Acquire(backend_.get(), name, kTtl)), 0U);
   EXPECT_EQ(Line("%2Fjobs%2Fnightly").size(), 1U);
+}
+
+TEST_F(EtcdLockBackendTest, AFreeLockGoesToOneOfACrowd) {
+  CheckAFreeLockGoesToOneOfACrowd([&] { return Open(At(server_)); }, kTtl);
+}
+
+TEST_F(EtcdLockBackendTest, ThePlainLayoutExcludesEtcdctl) {
+  const auto plain = OpenPlain();
+  for (const std::string name : {"account/7", "50%"}) {
+    const LeaseKey key = {name, "a", ""};
+    EtcdctlLock first(server_, "/jobs/" + name);
+    EXPECT_NE(first.Revision(), 0U);
+    EXPECT_EQ(TokenOf(TryOnce(plain.get(), key, kTtl)), 0U);
+    EXPECT_EQ(HeldLocks(plain.get(), ""), std::vector{name});
+    first.Release();
+    EXPECT_NE(TokenOf(TryOnce(plain.get(), key, kTtl)), 0U);
+    EtcdctlLock second(server_, "/jobs/" + name);
+    AwaitLine("/jobs/" + name, 2);
+    const auto while_held = static_cast<uint64_t>(Revision());
+    EXPECT_TRUE(Release(plain.get(), key).ok());
+    EXPECT_GT(second.Revision(), while_held);
+    second.Release();
+  }
+}
+
+TEST_F(EtcdLockBackendTest, PlainNamesCanNest) {
+  const auto plain = OpenPlain();
+  CheckNestedNamesAreSeparateLocks(plain.get(), kTtl);
+  const auto holder = [&](const char* lock) {
+    return HolderOf(plain.get(), lock).value().value_or(LeaseHolder());
+  };
+  const LeaseKey outer = {"account", "", ""};
+  Awaiter<absl::StatusOr<bool>> broken;
+  plain->BreakLease(outer, holder("account").token,
+                    MonotonicTime::InfiniteFuture(), broken.Done());
+  EXPECT_TRUE(broken.Wait().value());
+  EXPECT_TRUE(holder("account").is_broken);
+  EXPECT_FALSE(holder("account/0000000000").is_broken);
+  CheckASharedLockWithASlash(plain.get());
+}
+
+TEST_F(EtcdLockBackendTest, APlainJobRunsOnceAndItsMarksBlockNoOuterLock) {
+  const auto plain = OpenPlain();
+  const auto executor = *ThreadExecutor::Create();
+  const auto locks = *LockClient::Create(executor.get(), plain.get(), "us", {});
+  int runs = 0;
+  for (int i = 0; i < 2; ++i) {
+    std::optional<Lease> run =
+        locks->LockAtMostEvery("account/7", absl::Hours(1), kPatience).value();
+    if (!run.has_value()) continue;
+    ++runs;
+    EXPECT_TRUE(run->MarkDone().ok());
+  }
+  EXPECT_EQ(runs, 1);
+  EXPECT_NE(EtcdctlLock(server_, "/jobs/account").Revision(), 0U);
+}
+
+TEST_F(EtcdLockBackendTest, PlainKeysAreGoldenOrRefused) {
+  const auto plain = OpenPlain();
+  std::ifstream golden("tests/golden/etcd_plain_keys_v1.txt");
+  ASSERT_TRUE(golden.is_open());
+  for (std::string name, key; golden >> name >> key;) {
+    EXPECT_NE(TokenOf(Acquire(plain.get(), {name, "id", ""}, kTtl)), 0U);
+    EXPECT_THAT(server_.Run({"get", key}), StartsWith(key));
+    EXPECT_EQ(HeldLocks(plain.get(), name), std::vector{name});
+  }
+  for (const LeaseKey& key :
+       {LeaseKey{"/trivet/register", "id", ""}, LeaseKey{"job", "a/b", ""}}) {
+    EXPECT_TRUE(
+        absl::IsInvalidArgument(Acquire(plain.get(), key, kTtl).status()));
+  }
 }
 
 TEST_F(EtcdLockBackendTest, WhoseLeaseWasRevokedIsToldAndServedAgain) {

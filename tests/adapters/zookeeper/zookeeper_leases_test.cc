@@ -6,10 +6,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <fstream>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -18,8 +20,14 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/adapters/zookeeper/session_life.h"
+#include "src/adapters/zookeeper/zookeeper_acl.h"
+#include "src/adapters/zookeeper/zookeeper_errors.h"
 #include "src/adapters/zookeeper/zookeeper_names.h"
+#include "src/adapters/zookeeper/zookeeper_request.h"
+#include "src/adapters/zookeeper/zookeeper_sweeper.h"
+#include "src/internal/status.h"
 #include "tests/adapters/zookeeper/toy_zookeeper.h"
+#include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -211,6 +219,116 @@ TEST_F(ZooKeeperLeasesTest, WhoWaitsForAPlaceThatHasGoneIsToldAtOnce) {
   });
   b_.AnswerAll();
   EXPECT_EQ(hints, 1);
+}
+
+TEST_F(ZooKeeperLeasesTest, OnlyTheTryAfterAGrantSkipsTheRead) {
+  // Returns the number of round trips.
+  const auto try_once = [&] {
+    a_.Do([&](ZooKeeperLeases* leases) {
+      leases->Acquire(one_, kTtl, nullptr, {/*is_try=*/true});
+    });
+    int trips = 0;
+    for (; a_.asked() > 0; ++trips) {
+      for (size_t left = a_.asked(); left > 0; --left) a_.Answer();
+    }
+    return trips;
+  };
+  const auto release = [&] {
+    StartRelease(&a_, one_);
+    a_.AnswerAll();
+  };
+  try_once();
+  release();
+  EXPECT_EQ(try_once(), 1);
+  release();
+  EXPECT_NE(Acquire(&b_, two_), 0U);
+  try_once();
+  release();
+  try_once();
+  EXPECT_EQ(keeper_.Places(), 1U);
+}
+
+TEST_F(ZooKeeperLeasesTest, ASweepSparesALockThatWasJustTaken) {
+  EXPECT_NE(Acquire(&a_, one_), 0U);
+  StartRelease(&a_, one_);
+  a_.AnswerAll();
+  now_ = now_ + internal::ZooKeeperSweeper::kIdleTime;
+  a_.Do([](ZooKeeperLeases*) {});
+  ASSERT_EQ(a_.asked(), 1U);
+  a_.Answer();  // The node is empty.
+  ASSERT_EQ(a_.asked(), 1U);
+  EXPECT_NE(Acquire(&b_, two_), 0U);
+  EXPECT_EQ(Acquire(&a_, one_), 0U);
+  EXPECT_NE(Renew(&b_, two_), 0U);
+}
+
+// Lists a base with more lock nodes than the limit. `held` of them have an
+// entry.
+absl::StatusOr<std::vector<std::string>> ListMany(size_t held) {
+  const ZooKeeperOptions options;
+  ZooKeeperLeases leases(options);
+  absl::StatusOr<std::vector<std::string>> listed;
+  leases.ListLocks("", [&](auto locks) { listed = std::move(locks); });
+  ZooKeeperLeases::Effects effects = leases.Take();
+  for (; !effects.requests.empty(); effects = leases.Take()) {
+    for (internal::ZooKeeperRequest& request : effects.requests) {
+      internal::ZooKeeperResponse response;
+      if (request.path == options.base) {
+        for (size_t i = 0; i <= LockBackend::kListedMax; ++i)
+          response.children.push_back(absl::StrCat(i));
+      } else if (held > 0) {
+        --held;
+        response.children = {"a-lock-0000000000"};
+      }
+      std::move(request.done)(response);
+    }
+  }
+  for (auto& call : effects.calls) std::move(call)();
+  return listed;
+}
+
+TEST(ZooKeeperListingTest, OnlyHeldLocksCountTowardsTheLimit) {
+  EXPECT_EQ(ListMany(2).value().size(), 2U);
+  EXPECT_TRUE(absl::IsResourceExhausted(
+      ListMany(LockBackend::kListedMax + 1).status()));
+}
+
+TEST(ZooKeeperErrorsTest, OnlyLastingCausesEndAWait) {
+  for (const int code : {-6, -8, -102, -108, -114, -115, -120, -124})
+    EXPECT_TRUE(internal::IsPermanent(internal::ZooKeeperError(code))) << code;
+  for (const int code : {-1, -2, -4, -5, -7, -112, -118, -119, -125, -127}) {
+    const absl::Status error = internal::ZooKeeperError(code);
+    EXPECT_FALSE(error.ok() || internal::IsPermanent(error)) << code;
+  }
+}
+
+TEST(ZooKeeperAclTest, AHiddenDigestIsNotInherited) {
+  const auto acl =
+      internal::InheritedAcl({{15, "digest", "app:x"}, {1, "world", "anyone"}});
+  ASSERT_EQ(acl.size(), 1U);
+  EXPECT_EQ(acl[0].scheme, "world");
+}
+
+TEST(ZooKeeperNamesTest, PlainPathsAreGoldenOrRefused) {
+  ZooKeeperOptions options;
+  options.layout = ZooKeeperLayout::kPlain;
+  const internal::ZooKeeperPaths paths(options);
+  std::ifstream golden("tests/golden/zookeeper_plain_paths_v1.txt");
+  ASSERT_TRUE(golden.is_open());
+  for (std::string name, path; golden >> name >> path;) {
+    EXPECT_EQ(paths.QueueOf(name), path);
+    EXPECT_EQ(paths.LockAt(path), name);
+  }
+  for (const char* const name :
+       {"/a", "a/", "a//b", "a/./b", "..", "a\n", "\x7f", "\xc2\x85", "\xc3",
+        "\xc3(", "\xbc", "\xc0\xaf", "\xe0\x80\xaf", "\xee\x80\x80",
+        "\xef\xbf\xbd", "\xf0\x9f\x98\x80", "a/b-lock-0000000001",
+        "a/b__lock__0000000001"}) {
+    EXPECT_TRUE(absl::IsInvalidArgument(paths.Check(name))) << name;
+  }
+  EXPECT_TRUE(paths.Check("zookeeper/a").ok());
+  options.base = "/";
+  EXPECT_FALSE(internal::ZooKeeperPaths(options).Check("zookeeper/a").ok());
 }
 
 TEST(ZooKeeperNamesTest, DifferentLocksHaveDifferentNodes) {

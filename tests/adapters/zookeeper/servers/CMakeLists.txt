@@ -7,9 +7,11 @@ function(trivet_zookeeper_test test)
                    ZooKeeper::zookeeper_mt trivet_test_servers
               LABELS servers TIMEOUT 300 ${ARGN})
 endfunction()
-foreach(test zookeeper_lock_backend zookeeper_foreign zookeeper_nemesis
-             zookeepers_nemesis)
+foreach(test zookeeper_foreign zookeeper_nemesis zookeepers_nemesis)
   trivet_zookeeper_test(${test})
 endforeach()
+trivet_zookeeper_test(zookeeper_lock_backend
+                      SOURCES zookeeper_nodes_test.cc zookeeper_refusals_test.cc
+                      TOGETHER ZooKeeperNodesTest.*)
 trivet_zookeeper_test(zookeeper_conformance TOGETHER ZooKeeperLockBackend_*)
 trivet_zookeeper_test(zookeeper_tls_nemesis TOGETHER ZooKeeperTls_*)

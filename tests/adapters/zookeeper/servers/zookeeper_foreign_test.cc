@@ -12,12 +12,14 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/zookeeper/servers/zookeeper_test_support.h"
+#include "tests/servers/queue_checks.h"
 #include "tests/servers/server_process.h"
 #include "tests/servers/zookeeper_servers.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/adapters/zookeeper/zookeeper_lock_backend.h"
+#include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 
@@ -60,10 +62,12 @@ class ZooKeeperForeignTest
   }
 
   // The foreign client, of the same lock.
-  ServerProcess Foreign(const Words& command) const {
+  ServerProcess Foreign(const Words& command,
+                        const std::string& lock = "job") const {
     Words words = GetParam()();
+    words.insert(words.begin(), {"/usr/bin/env", "LC_ALL=C.UTF-8"});
     words.push_back(std::to_string(servers_.port()));
-    words.push_back("/trivet/job");
+    words.push_back("/trivet/" + lock);
     words.insert(words.end(), command.begin(), command.end());
     return ServerProcess(words);
   }
@@ -94,6 +98,24 @@ TEST_P(ZooKeeperForeignTest, WhatWeHoldTheyAreRefused) {
   EXPECT_TRUE(lease->Release().ok());
   ServerProcess second = Foreign({"try"});
   EXPECT_TRUE(second.Start("has it")) << second.said();
+}
+
+TEST_P(ZooKeeperForeignTest, ThePlainLayoutSharesAnyPath) {
+  const std::string name = "user:m\u00fcller/50%/7";
+  ZooKeeperOptions options = At(servers_.ports());
+  options.layout = ZooKeeperLayout::kPlain;
+  const auto plain = Open(options);
+  ServerProcess holder = Foreign({"hold"}, name);
+  ASSERT_TRUE(holder.Start("has it")) << holder.said();
+  EXPECT_EQ(TokenOf(TryOnce(plain.get(), {name, "id", ""}, kTtl)), 0U);
+  EXPECT_EQ(HeldLocks(plain.get(), ""), Words{name});
+  holder.Kill();
+  const auto locks =
+      *LockClient::Create(executor_.get(), plain.get(), "us", {});
+  const absl::StatusOr<Lease> lease = locks->Lock(name, kPatience);
+  ASSERT_TRUE(lease.ok()) << lease.status();
+  ServerProcess rival = Foreign({"try"}, name);
+  EXPECT_TRUE(rival.Start("is refused")) << rival.said();
 }
 
 // A number that is read and written by all of them.

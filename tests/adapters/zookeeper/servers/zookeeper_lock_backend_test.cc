@@ -76,7 +76,7 @@ TEST_F(ZooKeeperLockBackendTest, WritesSignsOfLifeOnlyWhileALeaseNeedsThem) {
   };
   const auto backend = Open(At(servers_.ports()));
   EXPECT_NE(TokenOf(Acquire(backend.get(), a_, kTtl)), 0U);
-  EXPECT_GE(writes_during(2), 2);
+  EXPECT_GE(writes_during(3), 2);  // One is the sweeper's read.
   EXPECT_TRUE(Release(backend.get(), a_).ok());
   {  // The server removes the empty container, at a time of its own.
     const RawZooKeeper raw(servers_.port());

@@ -68,6 +68,25 @@ class RawZooKeeper {
 
   zhandle_t* get() const { return handle_; }
 
+  void Create(const std::string& path, const std::string& data = "") const {
+    EXPECT_EQ(zoo_create(handle_, path.c_str(), data.data(),
+                         static_cast<int>(data.size()), &ZOO_OPEN_ACL_UNSAFE,
+                         ZOO_PERSISTENT, nullptr, 0),
+              ZOK);
+  }
+
+  // Adds a login, "USER:PASSWORD", to the earlier ones.
+  void LogIn(const std::string& login) const {
+    EXPECT_EQ(zoo_exists(handle_, "/", 0, nullptr), ZOK);  // It is connected.
+    EXPECT_EQ(zoo_add_auth(handle_, "digest", login.data(),
+                           static_cast<int>(login.size()), nullptr, nullptr),
+              ZOK);
+  }
+  void RestrictToLogins(const std::string& path) const {
+    EXPECT_EQ(zoo_set_acl(handle_, path.c_str(), -1, &ZOO_CREATOR_ALL_ACL),
+              ZOK);
+  }
+
   std::vector<std::string> ChildrenOf(const std::string& path) const {
     String_vector names{};
     std::vector<std::string> children;
