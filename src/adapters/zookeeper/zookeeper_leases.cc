@@ -306,9 +306,9 @@ void ZooKeeperLeases::Join(Lease* lease) {
   Call& call = lease->calls.front();
   if (!sweeper_.IsRecent(lease->queue))
     call.missing = std::max(call.missing, Missing::kQueue);
-  // The entries of refused tries would refuse the next tries, without end. A
-  // client that has just won skips the read: it can be wrong only once a grant.
-  const bool needs_queue = call.is_try && !sweeper_.WasWon(lease->queue);
+  // The entries of refused tries would refuse the next tries, without end. Only
+  // a lock's sole user skips the read; among rivals, it would always win.
+  const bool needs_queue = call.is_try && !sweeper_.IsUncontended(lease->queue);
   // No watch reports a changed ACL, so it is read for each new container.
   const bool needs_acl = has_login_ && call.missing != Missing::kNothing;
   if (!needs_queue && !needs_acl) return CreateEntry(lease);
@@ -367,7 +367,6 @@ void ZooKeeperLeases::CreateEntry(Lease* lease) {
   Call& call = lease->calls.front();
   if (++call.tries > kTriesMax) return Fail(lease, TooManyTries());
   if (call.missing != Missing::kNothing) CreateParents(lease);
-  sweeper_.SetWon(lease->queue, false);
   Send(lease, Kind::kCreateEntry, absl::StrCat(lease->queue, "/", lease->name),
        &ZooKeeperLeases::OnEntryCreated,
        absl::StrCat(std::string(kOwnerPrefix), lease->owner),
@@ -426,7 +425,7 @@ void ZooKeeperLeases::OnListed(Lease* lease,
   if (!number.has_value() || *number == kLastSequenceNumber)
     return LeaveExhausted(lease);
   lease->predecessor = paths_.LastBefore(entries, *number);
-  sweeper_.SetWon(lease->queue, lease->predecessor.empty());
+  sweeper_.RecordEntry(lease->queue, *number, lease->predecessor.empty());
   if (lease->predecessor.empty()) return Hold(lease);
   lease->held = false;
   Finish(lease, std::nullopt);

@@ -2,6 +2,7 @@
 
 #include "src/adapters/zookeeper/zookeeper_sweeper.h"
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -43,14 +44,18 @@ void ZooKeeperSweeper::Use(std::string_view path) {
   }
 }
 
-bool ZooKeeperSweeper::WasWon(std::string_view path) const {
+bool ZooKeeperSweeper::IsUncontended(std::string_view path) const {
   const auto known = index_.find(path);
-  return known != index_.end() && known->second->was_won;
+  return known != index_.end() && known->second->is_uncontended;
 }
 
-void ZooKeeperSweeper::SetWon(std::string_view path, bool was_won) {
+void ZooKeeperSweeper::RecordEntry(std::string_view path, uint32_t number,
+                                   bool is_first) {
   const auto known = index_.find(path);
-  if (known != index_.end()) known->second->was_won = was_won;
+  if (known == index_.end()) return;
+  Node& node = *known->second;
+  node.is_uncontended = is_first && number == node.next_number;
+  node.next_number = number + 1;
 }
 
 void ZooKeeperSweeper::Clear() {

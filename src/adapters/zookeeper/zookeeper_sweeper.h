@@ -12,6 +12,7 @@
 #define TRIVET_SRC_ADAPTERS_ZOOKEEPER_ZOOKEEPER_SWEEPER_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <list>
 #include <map>
 #include <string>
@@ -53,9 +54,10 @@ class TRIVET_EXPORT ZooKeeperSweeper {
   // Whether the node was used lately, and so probably exists.
   bool IsRecent(std::string_view path) const { return index_.count(path) > 0; }
 
-  // Whether this client's latest entry in a recent node got the lock.
-  bool WasWon(std::string_view path) const;
-  void SetWon(std::string_view path, bool was_won);
+  // Whether a recent node's last two entries, as far as this client knows, were
+  // its own, and the second got the lock at once.
+  bool IsUncontended(std::string_view path) const;
+  void RecordEntry(std::string_view path, uint32_t number, bool is_first);
 
   // Leaves all nodes to the server.
   void Clear();
@@ -64,7 +66,8 @@ class TRIVET_EXPORT ZooKeeperSweeper {
   struct Node {
     std::string path;
     MonotonicTime idle_at;
-    bool was_won = false;
+    uint32_t next_number = 0;
+    bool is_uncontended = false;
   };
 
   void OnRead(const std::string& path, const ZooKeeperResponse& node);

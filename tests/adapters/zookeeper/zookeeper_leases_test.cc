@@ -221,7 +221,7 @@ TEST_F(ZooKeeperLeasesTest, WhoWaitsForAPlaceThatHasGoneIsToldAtOnce) {
   EXPECT_EQ(hints, 1);
 }
 
-TEST_F(ZooKeeperLeasesTest, OnlyTheTryAfterAGrantSkipsTheRead) {
+TEST_F(ZooKeeperLeasesTest, OnlyAnUncontendedTrySkipsTheRead) {
   // Returns the number of round trips.
   const auto try_once = [&] {
     a_.Do([&](ZooKeeperLeases* leases) {
@@ -240,6 +240,13 @@ TEST_F(ZooKeeperLeasesTest, OnlyTheTryAfterAGrantSkipsTheRead) {
   try_once();
   release();
   EXPECT_EQ(try_once(), 1);
+  EXPECT_EQ(Acquire(&b_, two_), 0U);
+  StartRelease(&b_, two_);
+  b_.AnswerAll();
+  release();
+  try_once();  // Its number shows the rival.
+  release();
+  EXPECT_EQ(try_once(), 2);
   release();
   EXPECT_NE(Acquire(&b_, two_), 0U);
   try_once();
