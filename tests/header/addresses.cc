@@ -132,6 +132,7 @@
 // trivet::host
 ADDRESS(ElectedCoordinator::RunOnceWith);
 ADDRESS(ElectedCoordinator::RunOnceWithOrError);
+ADDRESS(EtcdLockBackend::AcquireWithIntent);
 ADDRESS(EventLog::Accepts);
 ADDRESS(EventLog::Write);
 ADDRESS(EventLog::set_level);
@@ -160,6 +161,7 @@ ADDRESS(MonotonicTime::InfinitePast);
 ADDRESS(PostgresLockBackend::AcquireWithIntent);
 ADDRESS(ProcessLog);
 ADDRESS(RedirectProcessLog);
+ADDRESS(RedisLockBackend::AcquireWithIntent);
 ADDRESS(SqlSession::context);
 ADDRESS(TraceOfBranch);
 ADDRESS(Transport::CheckRoute);
@@ -676,6 +678,7 @@ ADDRESS(ZooKeeperFence::Open);
 ADDRESS(ZooKeeperFence::Read);
 ADDRESS(ZooKeeperFence::Write);
 ADDRESS(ZooKeeperLockBackend::Acquire);
+ADDRESS(ZooKeeperLockBackend::AcquireWithIntent);
 ADDRESS(ZooKeeperLockBackend::AwaitRelease);
 ADDRESS(ZooKeeperLockBackend::BreakLease);
 ADDRESS(ZooKeeperLockBackend::Inspect);
