@@ -440,7 +440,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     txn->committing_since = now_;
     for (const Member& member : txn->members) {
       if (member.vote == Vote::kYes)
-        unacked_[member.participant].insert(number);
+        AddLatest(number, &unacked_[member.participant]);
     }
     ResendCommit(number, txn);
   }

@@ -111,8 +111,12 @@ class CoordinatorState {
     if (it == pins_.end() || it->second.empty()) return table_.Next();
     return *it->second.begin();
   }
+  // `number` is nearly always the largest, and the hint then saves the search.
+  static void AddLatest(TxnNumber number, absl::btree_set<TxnNumber>* numbers) {
+    numbers->insert(numbers->end(), number);
+  }
   void Pin(PeerId participant, TxnNumber number) {
-    pins_[participant].insert(number);
+    AddLatest(number, &pins_[participant]);
   }
   void Unpin(PeerId participant, TxnNumber number) {
     pins_[participant].erase(number);
