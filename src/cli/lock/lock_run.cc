@@ -111,8 +111,9 @@ class Supervisor {
       return 128 + waiter_.ended_by();  // ~Locks cancels.
     if (!taken.ok()) {
       const int status = ReportError(
-          reporter_,
-          internal::WithHolder(taken.status(), run_.lock, &backend, executor_));
+          reporter_, internal::HolderNames().AddTo(taken.status(), run_.lock,
+                                                   /*others_wait=*/false,
+                                                   &backend, executor_));
       return absl::IsDeadlineExceeded(taken.status())
                  ? run_.conflict_status.value_or(kLockTimedOut)
                  : status;

@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/wait.h"
 #include "src/lock/backend_checks.h"
@@ -38,28 +39,20 @@ std::string NameOf(const LeaseHolder& holder) {
                       holder.is_broken ? ", broken" : "");
 }
 
-}  // namespace
-
-std::string DefaultOwner() {
-  std::array<char, 257> host = {};
-  if (gethostname(host.data(), host.size() - 1) != 0) return "trivet";
-  return absl::StrCat(host.data(), ":", getpid());
-}
-
-absl::Status WithHolder(const absl::Status& error, std::string_view lock,
-                        LockBackend* backend, const Executor& executor) {
+// Returns a text that starts with ": ", or "" if no holder is known.
+std::string ReadHolders(std::string_view lock, LockBackend* backend,
+                        const Executor& executor) {
   using Answer = absl::StatusOr<std::vector<HeldLease>>;
   constexpr absl::Duration kTimeout = absl::Seconds(1);
   constexpr size_t kNamedMax = 4;
-  if (!absl::IsDeadlineExceeded(error)) return error;
   const auto inspect = [&](const auto& done) {
     InspectAll(backend, LeaseNamesOf(lock, backend->Traits()),
                executor.Now() + kTimeout, done);
   };
   const std::vector<HeldLease> held = BlockUpTo<Answer>(kTimeout, inspect)
-                                          .value_or(error)
+                                          .value_or(Answer())
                                           .value_or(std::vector<HeldLease>());
-  std::string message(error.message());
+  std::string message;
   // The gate comes first, and beside slots its holder only waits.
   const bool has_waiter = held.size() > 1 && held[0].lock == lock;
   const size_t first = has_waiter ? 1 : 0;
@@ -79,7 +72,40 @@ absl::Status WithHolder(const absl::Status& error, std::string_view lock,
     absl::StrAppend(&message, "; ",
                     Quoted(held[0].holder.owner, kLeaseFieldMax),
                     " waits for them");
-  return absl::DeadlineExceededError(message);
+  return message;
+}
+
+}  // namespace
+
+std::string DefaultOwner() {
+  std::array<char, 257> host = {};
+  if (gethostname(host.data(), host.size() - 1) != 0) return "trivet";
+  return absl::StrCat(host.data(), ":", getpid());
+}
+
+absl::Status HolderNames::AddTo(const absl::Status& error,
+                                std::string_view lock, bool others_wait,
+                                LockBackend* backend,
+                                const Executor& executor) {
+  constexpr absl::Duration kShareFor = absl::Seconds(5);
+  if (!absl::IsDeadlineExceeded(error)) return error;
+  {
+    const PlainLock guard(&mu_);
+    if (const auto now = executor.Now(); now >= forget_at_) {
+      recent_.clear();
+      forget_at_ = now + kShareFor;
+    }
+    const auto [known, is_new] = recent_.try_emplace(std::string(lock));
+    if (others_wait && !is_new) {
+      if (known->second.empty()) return error;
+      return absl::DeadlineExceededError(absl::StrCat(
+          error.message(), "; its holder a moment ago", known->second));
+    }
+  }
+  const std::string holders = ReadHolders(lock, backend, executor);
+  const PlainLock guard(&mu_);
+  recent_[std::string(lock)] = holders;
+  return absl::DeadlineExceededError(absl::StrCat(error.message(), holders));
 }
 
 }  // namespace internal

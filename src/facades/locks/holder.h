@@ -5,12 +5,16 @@
 #ifndef TRIVET_SRC_FACADES_LOCKS_HOLDER_H_
 #define TRIVET_SRC_FACADES_LOCKS_HOLDER_H_
 
+#include <map>
 #include <string>
 #include <string_view>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
+#include "src/internal/plain_mutex.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -20,12 +24,21 @@ namespace internal {
 // Returns "HOST:PID".
 TRIVET_EXPORT std::string DefaultOwner();
 
-// If `error` is kDeadlineExceeded, appends the current holders of `lock` to its
-// message. Blocks for at most a second, and appends nothing without an answer.
-TRIVET_EXPORT absl::Status WithHolder(const absl::Status& error,
-                                      std::string_view lock,
-                                      LockBackend* backend,
-                                      const Executor& executor);
+// Names the holders of a lock in the error of a wait. Thread-safe.
+class TRIVET_EXPORT HolderNames {
+ public:
+  // Adds the holders if `error` is a time-out. Blocks on the store for up to a
+  // second. Those reads would delay the grants of a hot lock, so while
+  // `others_wait`, the calls of some seconds share one.
+  absl::Status AddTo(const absl::Status& error, std::string_view lock,
+                     bool others_wait, LockBackend* backend,
+                     const Executor& executor);
+
+ private:
+  PlainMutex mu_;
+  MonotonicTime forget_at_ ABSL_GUARDED_BY(mu_) = MonotonicTime::InfinitePast();
+  std::map<std::string, std::string> recent_ ABSL_GUARDED_BY(mu_);  // By lock.
+};
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

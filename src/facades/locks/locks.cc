@@ -83,7 +83,13 @@ struct Locks::Impl : internal::ForkGuard {
     return call();
   }
 
+  absl::Status WithHolder(const absl::Status& error, std::string_view lock) {
+    return holders.AddTo(error, lock, client->Counters().waiting() > 0,
+                         backend->inner(), *executor);
+  }
+
   LocksOptions options;
+  internal::HolderNames holders;
   std::unique_ptr<ThreadExecutor> executor;
   std::unique_ptr<internal::DrainingBackend> backend;
   std::unique_ptr<LockClient> client;
@@ -164,7 +170,7 @@ absl::StatusOr<Lease> Locks::Lock(std::string_view lock,
   return impl_->Run([&]() -> absl::StatusOr<Lease> {
     absl::StatusOr<Lease> lease = client()->Lock(lock, timeout);
     if (lease.ok()) return lease;
-    return internal::WithHolder(lease.status(), lock, backend(), *executor());
+    return impl_->WithHolder(lease.status(), lock);
   });
 }
 
@@ -177,7 +183,7 @@ absl::StatusOr<Lease> Locks::LockShared(std::string_view lock,
   return impl_->Run([&]() -> absl::StatusOr<Lease> {
     absl::StatusOr<Lease> lease = client()->LockShared(lock, timeout, limit);
     if (lease.ok()) return lease;
-    return internal::WithHolder(lease.status(), lock, backend(), *executor());
+    return impl_->WithHolder(lease.status(), lock);
   });
 }
 
@@ -229,8 +235,7 @@ absl::StatusOr<bool> Locks::RunAtMostEvery(std::string_view lock,
 absl::StatusOr<bool> Locks::RunJob(std::string_view lock,
                                    absl::StatusOr<std::optional<Lease>> taken,
                                    Work work, bool until_success) {
-  if (!taken.ok())
-    return internal::WithHolder(taken.status(), lock, backend(), *executor());
+  if (!taken.ok()) return impl_->WithHolder(taken.status(), lock);
   std::optional<Lease>& lease = *taken;
   if (!lease.has_value()) return false;
   const auto stop = std::make_shared<internal::StopState>(executor());

@@ -53,6 +53,19 @@ struct LocksTest : ::testing::Test {
   std::unique_ptr<Locks> locks;
 };
 
+TEST_F(LocksTest, TheTimeOutsOfAHotLockShareAReadOfItsHolder) {
+  const Lease lease = locks->Lock("job", kPatience).value();
+  const auto time_out = [&] {
+    return locks->Lock("job", absl::ZeroDuration()).status().ToString();
+  };
+  const auto is_shared = HasSubstr("its holder a moment ago: \"");
+  auto other = locks->client()->LockAsync("job", absl::InfiniteDuration(),
+                                          [](const auto&) {});
+  Eventually([&] { return ::testing::Value(time_out(), is_shared); });
+  other.Cancel();
+  EXPECT_THAT(time_out(), HasSubstr("holds the lock: \""));
+}
+
 TEST_F(LocksTest, RunsWorkUnderTheLock) {
   for (const absl::Status& result :
        {absl::OkStatus(), absl::DataLossError("")}) {
