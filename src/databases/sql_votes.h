@@ -70,7 +70,7 @@ inline Vote VoteOverloaded(absl::Duration patience) {
 }
 
 inline absl::Status KeyInProgress() {
-  return absl::UnavailableError(kKeyInProgress);
+  return absl::UnavailableError(Resource::kKeyInProgress);
 }
 
 // For a branch that has a marker, or is below the data's horizon.

@@ -110,9 +110,14 @@ auto LookUpFieldsOf(Request& s) {
   return std::tie(s.txn, s.horizon, s.key);
 }
 
+// kConflict concerns only the participant.
+bool HasObstacleToSend(const Vote& vote) {
+  return vote.obstacle == Vote::kOverload || vote.obstacle == Vote::kHeldRow;
+}
+
 // Whether a value needs such a type. Each value has exactly one encoding.
 bool NeedsAllFields(const VoteReply& m) {
-  return m.vote.is_refusal || m.vote.obstacle != Vote::kNoObstacle ||
+  return m.vote.is_refusal || HasObstacleToSend(m.vote) ||
          !m.vote.result.empty();
 }
 bool NeedsAllFields(const PrepareRequest& m) { return !m.key.empty(); }
@@ -161,7 +166,7 @@ class FieldWriter {
         std::string_view(vote.reason).substr(0, Vote::kReasonBytesMax));
   }
   void Write(KindOfNo<const Vote> no) {
-    if (no.vote->is_refusal || no.vote->obstacle == Vote::kNoObstacle)
+    if (no.vote->is_refusal || !HasObstacleToSend(*no.vote))
       return Write(no.vote->is_refusal);
     bytes_.U8(no.vote->obstacle == Vote::kOverload ? 2 : 3);
   }

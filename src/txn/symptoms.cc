@@ -97,7 +97,7 @@ void Symptoms::NoteOwnVote(Vote* vote, MonotonicTime now) {
     return;
   }
   // The resource names a held row itself.
-  if (vote->obstacle == Vote::kHeldRow ||
+  if (vote->obstacle == Vote::kHeldRow || vote->obstacle == Vote::kConflict ||
       VoteCauseOf(vote->reason) == VoteCause::kKeyIsBusy)
     return;
   if (vote->obstacle == Vote::kOverload) {

@@ -86,10 +86,6 @@ TRIVET_EXPORT absl::StatusOr<std::string> ReviewFinding(
 TRIVET_EXPORT absl::Status CheckNoStoredLoss(const std::string& coordinator,
                                              MarkerTables* tables);
 
-// The reason of a no vote that says nothing about the resource's health.
-inline constexpr char kKeyInProgress[] =
-    "another transaction with this key is in progress";
-
 inline constexpr char kAfterAFinding[] =
     ". Put the current data or log back, or run `trivet txn accept` with the "
     "logs and the databases; then restart the participant";

@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "src/txn/below_horizon.h"
-#include "src/txn/tally.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/resource.h"
 
@@ -16,7 +15,7 @@ namespace internal {
 VoteCause VoteCauseOf(std::string_view reason) {
   if (reason == kBelowHorizon) return VoteCause::kPastThisId;
   if (reason == Resource::kOtherWork) return VoteCause::kOtherWork;
-  if (reason == kKeyInProgress) return VoteCause::kKeyIsBusy;
+  if (reason == Resource::kKeyInProgress) return VoteCause::kKeyIsBusy;
   if (reason == RunOptions::kKeyNotFound) return VoteCause::kKeyNotFound;
   if (reason == Resource::kNoPrepareOnce) return VoteCause::kNoPrepareOnce;
   return VoteCause::kOther;

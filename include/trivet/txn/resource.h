@@ -92,7 +92,7 @@ class TRIVET_EXPORT Resource {
   // the work and the result atomically with the commit. Vote as follows:
   //   The key has committed with this work   kReadOnly, with the stored result
   //   The key has committed with other work  kNo, as a refusal, with kOtherWork
-  //   Another id is prepared with the key    kNo, not as a refusal
+  //   Another id is prepared with the key    kNo, with kKeyInProgress
   //   The key cannot be looked up            kNo, not as a refusal
   //   Otherwise                              as Prepare, but never kReadOnly
   // A wrapper around a Resource must forward this method.
@@ -109,6 +109,9 @@ class TRIVET_EXPORT Resource {
       "the resource does not implement PrepareOnce, which a request key needs";
   // This Vote::reason sets Outcome::key_has_committed.
   static constexpr char kOtherWork[] = "the key was used for other work";
+  // This Vote::reason is not a refusal, and not a failure of the resource.
+  static constexpr char kKeyInProgress[] =
+      "another transaction with this key is in progress";
 
   // Ties the resource to one log. Participant::Open stores the id in the log.
   // It fails with kDataLoss, and rolls nothing back, if the log or the data was
@@ -125,6 +128,10 @@ class TRIVET_EXPORT Resource {
     // same for all candidates, and differ for a copy. ElectedParticipant uses
     // it to refuse copies.
     std::string place = {};
+
+    // Whether the resource implements FenceWithMarkers. A participant then
+    // warns if a wrapper does not forward that method.
+    bool has_markers = false;
   };
   virtual absl::StatusOr<Identity> Identify(
       const std::string& /*participant*/) {

@@ -111,6 +111,9 @@ struct Vote {
     kNoObstacle,
     kOverload,  // Too many branches wait. Send fewer at a time.
     kHeldRow,   // Something outside of the service holds a lock. Pause.
+    // Another branch has a row or the request key, so the resource has not
+    // failed. The coordinator sees kNoObstacle, and RunOnce retries soon.
+    kConflict,
   };
   Obstacle obstacle = kNoObstacle;
 

@@ -215,7 +215,7 @@ TEST(SymptomsTest, SlowFailuresCountAndExplainTheQueueBehindThem) {
 
 TEST(SymptomsTest, AKeyInProgressIsNoFailure) {
   internal::Symptoms symptoms;
-  Vote waits(Vote::kNo, internal::kKeyInProgress);
+  Vote waits(Vote::kNo, Resource::kKeyInProgress);
   for (int i = 0; i < 100; ++i) symptoms.NoteOwnVote(&waits, MonotonicTime());
   internal::RoleReport report;
   symptoms.Warn(MonotonicTime(), &report);
