@@ -112,10 +112,10 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   }
 
  protected:
-  // Does not own `executor`.
-  Pump(Executor* executor, Machine machine)
+  // Does not own `executor`. With `keeps_running`, its loop runs until Close.
+  Pump(Executor* executor, Machine machine, bool keeps_running = true)
       : executor_(executor),
-        work_(executor->KeepRunning()),
+        work_(keeps_running ? executor->KeepRunning() : nullptr),
         machine_(std::move(machine)) {}
 
   // Called with the mutex held.

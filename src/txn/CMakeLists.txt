@@ -2,7 +2,8 @@
 # Two-phase commit: the machines, which are pure, and the drivers around them.
 trivet_library(
   NAME txn
-  SOURCES branch_trace.cc
+  SOURCES admission.cc
+          branch_trace.cc
           codec.cc
           commit_counts.cc
           coordinator.cc
@@ -20,6 +21,8 @@ trivet_library(
           participant_machine.cc
           participant_order.cc
           participant_replay.cc
+          request_machine.cc
+          requests.cc
           resource_claim.cc
           role_problems.cc
           step_hook.cc

@@ -16,9 +16,11 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
@@ -33,6 +35,7 @@
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/requests.h"
 #include "src/txn/results.h"
 #include "src/txn/role_problems.h"
 #include "src/txn/step_hook.h"
@@ -145,6 +148,9 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
         options_(options) {}
 
   void RunAsync(std::vector<Branch> branches, RunOptions options, RunDone done);
+  void RunOnceAsync(Coordinator* owner, RunOptions options,
+                    std::vector<Branch> branches, absl::Duration timeout,
+                    RunDone done);
   absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id) const;
   std::vector<TxnId> Untold() const;
   void Forget(const TxnId& id);
@@ -160,6 +166,7 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   void OnMessageForOtherLog(const Envelope& envelope);
   std::string Names(const std::vector<PeerId>& participants) const;
   void CheckDrained();
+  internal::Requests* EndRequests(const absl::Status& why);
   static absl::Status CheckArguments(const std::vector<Branch>& branches,
                                      const RunOptions& options);
   absl::Status CheckRoutes(const std::vector<Branch>& branches,
@@ -174,6 +181,9 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   uint64_t next_call_ ABSL_GUARDED_BY(calls_mu_) = 1;
   bool draining_ ABSL_GUARDED_BY(calls_mu_) = false;
   std::vector<Callback> drains_ ABSL_GUARDED_BY(calls_mu_);
+  // Made by the first RunOnceAsync.
+  std::unique_ptr<internal::Requests> requests_ ABSL_GUARDED_BY(calls_mu_);
+  absl::Status end_of_requests_ ABSL_GUARDED_BY(calls_mu_);
 };
 
 // --- Calls ------------------------------------------------------------------
@@ -267,6 +277,46 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
   Enqueue(std::move(begun));
 }
 
+void Coordinator::Impl::RunOnceAsync(Coordinator* owner, RunOptions options,
+                                     std::vector<Branch> branches,
+                                     absl::Duration timeout, RunDone done) {
+  if (IsForked()) return std::move(done)(Health());
+  internal::Requests* requests = nullptr;
+  absl::Status end;
+  {
+    const internal::PlainLock lock(&calls_mu_);
+    if (requests_ == nullptr) {
+      requests_ =
+          std::make_unique<internal::Requests>(internal::Requests::Ports{
+              executor(), &transport(), address(), options_.prepare_timeout,
+              [owner](absl::FunctionRef<void(Coordinator&)> use) {
+                use(*owner);
+                return true;
+              }});
+    }
+    requests = requests_.get();
+    end = end_of_requests_;
+  }
+  if (!end.ok()) return Complete(std::move(done), end);
+  requests->RunDirectly(
+      std::move(options), std::move(branches), timeout,
+      [this, reply = std::move(done)](absl::StatusOr<Outcome> outcome) mutable {
+        Complete(std::move(reply), std::move(outcome));
+      });
+}
+
+// Returns null if there never was a request.
+internal::Requests* Coordinator::Impl::EndRequests(const absl::Status& why) {
+  internal::Requests* requests = nullptr;
+  {
+    const internal::PlainLock lock(&calls_mu_);
+    end_of_requests_.Update(why);
+    requests = requests_.get();
+  }
+  if (requests != nullptr) requests->End(why);
+  return requests;
+}
+
 absl::StatusOr<std::optional<Decision>> Coordinator::Impl::OutcomeOf(
     const TxnId& id) const {
   if (IsForked()) return Health();
@@ -341,6 +391,7 @@ void Coordinator::Impl::OnMessageForOtherLog(const Envelope& envelope) {
 
 void Coordinator::Impl::Drain(Callback done) {
   if (IsForked()) return std::move(done)();
+  EndRequests(absl::CancelledError("the coordinator is draining"));
   {
     const internal::PlainLock lock(&calls_mu_);
     draining_ = true;
@@ -359,6 +410,8 @@ void Coordinator::Impl::Perform(Effects& effects) {
   // the log: their failure is the event that completes their callers.
   if (effects.stopped.has_value()) {
     Stop(*effects.stopped);
+    EndRequests(absl::UnavailableError("the coordinator has stopped: " +
+                                       effects.stopped->ToString()));
   }
   Report(effects);
   WriteAndSend(effects);
@@ -443,6 +496,9 @@ void Coordinator::Impl::CheckDrained() {
 // those too.
 void Coordinator::Impl::Shutdown() {
   Close();
+  if (auto* const requests =
+          EndRequests(absl::CancelledError("the coordinator was destroyed")))
+    requests->Close();
   EndObservations();
   Calls calls;
   std::vector<Callback> drains;
@@ -537,6 +593,12 @@ void Coordinator::RunAsync(std::vector<Branch> branches, RunDone done) {
 void Coordinator::RunAsync(std::vector<Branch> branches, RunOptions options,
                            RunDone done) {
   impl_->RunAsync(std::move(branches), std::move(options), std::move(done));
+}
+
+void Coordinator::RunOnceAsync(RunOptions options, std::vector<Branch> branches,
+                               absl::Duration timeout, RunDone done) {
+  impl_->RunOnceAsync(this, std::move(options), std::move(branches), timeout,
+                      std::move(done));
 }
 
 absl::StatusOr<Outcome> Coordinator::Run(std::vector<Branch> branches) {

@@ -125,7 +125,9 @@ class TRIVET_EXPORT Coordinator {
   //                        work exceeds max_work_bytes; the key or the trace is
   //                        too long; or the timeout is not positive and finite.
   //   kResourceExhausted   max_in_flight transactions are in flight.
-  //   kFailedPrecondition  The coordinator has stopped or is draining.
+  //   kFailedPrecondition  The coordinator has stopped or is draining. This is
+  //                        no refusal, unlike the same code from
+  //                        Outcome::ToStatus. RunOnceAsync keeps them apart.
   //   kCancelled           The coordinator was destroyed; see Destruction.
   //   Any error of Transport::CheckRoute, for an undeliverable branch.
   void RunAsync(std::vector<Branch> branches, RunDone done);
@@ -145,6 +147,28 @@ class TRIVET_EXPORT Coordinator {
   template <typename Token, typename = typename Token::IsCompletionToken>
   auto RunAsync(std::vector<Branch> branches, const Token& token) {
     return RunAsync(std::move(branches), RunOptions(), token);
+  }
+
+  // Runs `branches` with options.key until they commit or are refused, through
+  // conflicts, time-outs and overload. The Outcome is a commit or a refusal.
+  // options.prepare_timeout limits each try.
+  //   kInvalidArgument, kNotFound  As from RunAsync, or the key is empty.
+  // After any other error the request may have committed, so repeat it:
+  //   kDeadlineExceeded   `timeout` has passed. The message has the last cause.
+  //   kResourceExhausted  The participants are overloaded. Pause first.
+  //   kCancelled          The coordinator is draining, or was destroyed.
+  //   kUnavailable        The coordinator has stopped; see Health().
+  void RunOnceAsync(RunOptions options, std::vector<Branch> branches,
+                    absl::Duration timeout, RunDone done);
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto RunOnceAsync(RunOptions options, std::vector<Branch> branches,
+                    absl::Duration timeout, const Token& token) {
+    return token.template Start<absl::StatusOr<Outcome>>(
+        [this, how = std::move(options), all = std::move(branches),
+         timeout](RunDone done) mutable {
+          RunOnceAsync(std::move(how), std::move(all), timeout,
+                       std::move(done));
+        });
   }
 
   // Like RunAsync, but blocks until the outcome is available.

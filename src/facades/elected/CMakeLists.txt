@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME elected
-  SOURCES admission.cc elected.cc election.cc home.cc log_memory.cc role_events.cc
+  SOURCES elected.cc election.cc home.cc log_memory.cc role_events.cc
           role_log.cc siblings.cc
   HEADERS adapters/elected
   PUBLIC_DEPS trivet::txn trivet::backends trivet::file

@@ -2,8 +2,6 @@
 
 #include "trivet/adapters/elected/elected.h"
 
-#include <algorithm>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -17,30 +15,22 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/facades/elected/admission.h"
 #include "src/facades/elected/election.h"
 #include "src/facades/elected/role_log.h"
 #include "src/facades/elected/siblings.h"
 #include "src/facades/elected/terms.h"
 #include "src/internal/argument_checks.h"
-#include "src/internal/backoff.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/default_log.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/invariant.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
-#include "src/internal/random.h"
 #include "src/internal/status.h"
-#include "src/internal/wait.h"
-#include "src/txn/describe_pending.h"
+#include "src/txn/requests.h"
 #include "src/txn/results.h"
-#include "src/txn/vote_cause.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/event_log.h"
-#include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
-#include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
@@ -55,31 +45,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace {
 
-// Whether trying again would give the same answer.
-bool IsFinal(const absl::StatusOr<Outcome>& outcome) {
-  if (outcome.ok())
-    return outcome->decision == Decision::kCommit || outcome->is_refusal;
-  return absl::IsInvalidArgument(outcome.status()) ||
-         absl::IsNotFound(outcome.status());
-}
-
-std::string CauseOf(const absl::StatusOr<Outcome>& outcome) {
-  if (!outcome.ok()) return std::string(outcome.status().message());
-  if (outcome->no_voter.empty()) return outcome->reason;
-  return absl::StrCat("participant ", internal::Quoted(outcome->no_voter), ": ",
-                      outcome->reason);
-}
-
-internal::Admission::Ending EndingOf(const absl::StatusOr<Outcome>& outcome,
-                                     bool is_late) {
-  using internal::Admission;
-  if (outcome.ok() ? outcome->obstacle == Vote::kOverload
-                   : absl::IsResourceExhausted(outcome.status()))
-    return Admission::kTurnedAway;
-  if (outcome.ok() && IsFinal(outcome)) return Admission::kAnswered;
-  return is_late ? Admission::kTimedOut : Admission::kFailed;
-}
-
 // Only the participants in this process can be asked why they do not vote.
 std::string SiblingsThatDoNotServe(const Transport* transport,
                                    const std::vector<Branch>& branches) {
@@ -93,15 +58,6 @@ std::string SiblingsThatDoNotServe(const Transport* transport,
                     " does not serve: ", health.message());
   }
   return causes;
-}
-
-// A row that another program holds will not be free soon.
-absl::Duration PauseAfter(const absl::StatusOr<Outcome>& outcome,
-                          uint32_t attempt) {
-  const bool is_held = outcome.ok() && outcome->obstacle == Vote::kHeldRow;
-  return internal::BackoffDelay(absl::Milliseconds(is_held ? 100 : 2),
-                                absl::Milliseconds(is_held ? 2000 : 250),
-                                attempt, internal::RandomSeed());
 }
 
 }  // namespace
@@ -184,9 +140,16 @@ class ElectedRole::Impl : public internal::ForkGuard {
     return Guarded([&] { return Named(election_.AwaitServing(timeout)); });
   }
 
+  // For a coordinator, before Start.
+  void TakeRequests(absl::Duration prepare_timeout);
+  internal::Requests& requests() { return *requests_; }
+
   absl::StatusOr<Outcome> Request(const RunOptions& options,
                                   const std::vector<Branch>& branches,
-                                  absl::Duration timeout);
+                                  absl::Duration timeout) {
+    return Guarded(
+        [&] { return requests_->Await(options, branches, timeout); });
+  }
 
   bool Stop() {
     if (IsForked()) return false;
@@ -195,25 +158,17 @@ class ElectedRole::Impl : public internal::ForkGuard {
     return terms_->is_drained();
   }
 
+  void Close() {
+    Stop();
+    if (requests_ != nullptr) requests_->Close();
+  }
+
   const RoleNetwork& network() const { return network_; }
   const std::string& name() const { return name_; }
   const internal::Election& election() const { return election_; }
 
-  absl::Duration prepare_timeout;  // A coordinator's. Set before Start.
-
  private:
-  absl::StatusOr<Outcome> Repeat(RunOptions options,
-                                 const std::vector<Branch>& branches,
-                                 absl::Duration timeout);
-  std::optional<absl::StatusOr<Outcome>> Try(
-      const RunOptions& options, const std::vector<Branch>& branches,
-      absl::Duration left) const;
-  std::optional<std::string> WhyCutOff(const std::string& key,
-                                       const std::vector<Branch>& branches,
-                                       absl::Duration timeout) const;
-  absl::Status RefuseAsStandby(MonotonicTime end) const;
   std::optional<std::vector<internal::Problem>> FindProblems();
-  MonotonicTime Now() const { return network_.executor->Now(); }
   absl::Status Named(const absl::Status& status) const {
     return status.ok()
                ? status
@@ -224,7 +179,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
   const RoleNetwork network_;
   const std::string name_;
   internal::CallGate calls_;
-  internal::Admission admission_;
+  std::unique_ptr<internal::Requests> requests_;  // A coordinator's.
   std::unique_ptr<internal::Terms> terms_;
   internal::Election election_;
   std::optional<internal::Sibling> sibling_;
@@ -245,149 +200,31 @@ ElectedRole::Impl::FindProblems() {
   return problems;
 }
 
-absl::StatusOr<Outcome> ElectedRole::Impl::Request(
-    const RunOptions& options, const std::vector<Branch>& branches,
-    absl::Duration timeout) {
-  absl::Status valid =
-      internal::CheckSize("key", options.key, 1, RunOptions::kKeyBytesMax);
-  valid.Update(internal::CheckSize("trace", options.trace, 0,
-                                   RunOptions::kTraceBytesMax));
-  valid.Update(internal::CheckPositive(
-      "prepare_timeout", options.prepare_timeout.value_or(prepare_timeout)));
-  if (!valid.ok()) return valid;
-  for (const Branch& branch : branches) {
-    if (branch.participant != name_) continue;
-    return absl::InvalidArgumentError(
-        absl::StrCat("a branch is for ", internal::Quoted(name_),
-                     ", which is the coordinator; name a participant"));
+void ElectedRole::Impl::TakeRequests(absl::Duration prepare_timeout) {
+  internal::Requests::Ports ports = {
+      network_.executor, network_.transport, name_, prepare_timeout,
+      [this](absl::FunctionRef<void(Coordinator&)> use) { return With(use); }};
+  ports.explain = [this](const std::vector<Branch>& branches,
+                         const std::string& cause) {
+    const absl::Status health = election_.Health();
+    if (!health.ok())
+      return internal::JoinCauses(std::string(health.message()), cause);
+    return cause + SiblingsThatDoNotServe(network_.transport, branches);
+  };
+  if (election_.options().standby_refuses) {
+    ports.check_standby = [this](auto done) {
+      election_.RefuseAsStandby(std::move(done));
+    };
+    ports.standby_poll = election_.options().pause;
   }
-  return Guarded([&] {
-    TRIVET_INVARIANT(network_.executor->MayBlock(),
-                     "RunOnce on a thread that must not block");
-    return Repeat(options, branches, timeout);
-  });
-}
-
-// Returns OK once this candidate serves, or has stopped, or at `end`.
-absl::Status ElectedRole::Impl::RefuseAsStandby(MonotonicTime end) const {
-  constexpr absl::Duration kInspectTimeout = absl::Seconds(1);
-  const ElectedOptions& options = election_.options();
-  while (options.standby_refuses && Now() < end) {
-    if (const auto leader =
-            election_.OtherLeader(std::min(kInspectTimeout, end - Now())))
-      return absl::UnavailableError("it stands by; send the request to " +
-                                    *leader);
-    if (election_.AwaitServing(std::min(options.pause, end - Now())).ok() ||
-        !election_.Sleep(absl::ZeroDuration()))
-      break;
-  }
-  return absl::OkStatus();
-}
-
-// Returns nullopt if the term has ended, or if no outcome came in time.
-std::optional<absl::StatusOr<Outcome>> ElectedRole::Impl::Try(
-    const RunOptions& options, const std::vector<Branch>& branches,
-    absl::Duration left) const {
-  // Lets the coordinator's own time-out arrive, which names the missing voters.
-  constexpr absl::Duration kGrace = absl::Milliseconds(100);
-  const internal::PendingResult<absl::StatusOr<Outcome>> pending;
-  if (left <= absl::ZeroDuration() ||
-      !With<Coordinator>([&](Coordinator& role) {
-        role.RunAsync(branches, options, pending.Callback());
-      }))
-    return std::nullopt;
-  return pending.Wait(left + kGrace);
-}
-
-// A try would lock rows at the other participants until its time-out. A look-up
-// locks none, and also makes the transport connect again.
-std::optional<std::string> ElectedRole::Impl::WhyCutOff(
-    const std::string& key, const std::vector<Branch>& branches,
-    absl::Duration timeout) const {
-  if (branches.size() < 2) return std::nullopt;
-  const TransportStatus network = network_.transport->Diagnose();
-  for (const Branch& branch : branches) {
-    if (!internal::IsCutOff(network, branch.participant)) continue;
-    const auto answer = Try({timeout, key, /*is_look_up=*/true},
-                            {{branch.participant, ""}}, timeout);
-    if (!answer.has_value()) return "";
-    if (!IsFinal(*answer)) return CauseOf(*answer);
-  }
-  return std::nullopt;
-}
-
-absl::StatusOr<Outcome> ElectedRole::Impl::Repeat(
-    RunOptions options, const std::vector<Branch>& branches,
-    absl::Duration timeout) {
-  constexpr absl::Duration kFirstLookUp = absl::Milliseconds(250);
-  const MonotonicTime end = Now() + timeout;
-  const absl::Duration per_try =
-      options.prepare_timeout.value_or(prepare_timeout);
-  internal::Admission::Caller caller(&admission_, branches);
-  std::string cause;
-  // Later tries may only meet the branches that such a try has left running.
-  std::string timed_out;
-  for (uint32_t attempt = 0; Now() < end; ++attempt) {
-    if (const absl::Status refusal = RefuseAsStandby(end); !refusal.ok())
-      return Named(refusal);
-    const absl::Status health = election_.AwaitServing(end - Now());
-    if (!election_.Sleep(absl::ZeroDuration()))
-      return Named(election_.Health());
-    const absl::Duration patience =
-        std::min({per_try, end - Now(), kFirstLookUp * (attempt + 1)});
-    if (const auto why = health.ok()
-                             ? WhyCutOff(options.key, branches, patience)
-                             : std::nullopt) {
-      if (!why->empty()) cause = *why;
-      election_.Sleep(std::min(end - Now(), kFirstLookUp / 10));
-      continue;
-    }
-    const absl::Status turn = health.ok() ? caller.Enter(end - Now()) : health;
-    if (health.ok() && absl::IsResourceExhausted(turn)) {
-      return Named(absl::ResourceExhaustedError(
-          absl::StrCat("request ", internal::Quoted(options.key),
-                       " was turned away; repeat it later with the same key; ",
-                       turn.message())));
-    }
-    if (!turn.ok()) {
-      cause = std::string(turn.message());
-      break;
-    }
-    const MonotonicTime begin = Now();
-    // A try that outlived this call could commit after the next call's refusal.
-    const absl::Duration allowed = std::min(per_try, end - begin);
-    options.prepare_timeout = allowed;
-    std::optional<absl::StatusOr<Outcome>> outcome =
-        Try(options, branches, end - begin);
-    caller.Leave(outcome ? EndingOf(*outcome, Now() - begin >= allowed)
-                         : internal::Admission::kFailed,
-                 begin, Now(), allowed, outcome ? CauseOf(*outcome) : "");
-    if (!outcome.has_value()) continue;
-    if (IsFinal(*outcome)) return *std::move(outcome);
-    if (Now() - begin >= per_try) {
-      timed_out = absl::StrCat(CauseOf(*outcome), " (prepare_timeout is ",
-                               absl::FormatDuration(per_try), ")");
-      cause.clear();
-    } else if (Now() < end || (cause.empty() && timed_out.empty())) {
-      cause = CauseOf(*outcome);  // A try that was cut short says less.
-    }
-    election_.Sleep(std::min(end - Now(), PauseAfter(*outcome, attempt)));
-  }
-  if (!cause.empty() && !timed_out.empty()) cause += "; before that: ";
-  cause += timed_out;
-  return Named(absl::DeadlineExceededError(absl::StrCat(
-      "request ", internal::Quoted(options.key), " has no outcome after ",
-      absl::FormatDuration(timeout), "; repeat it with the same key",
-      cause.empty() ? "" : "; last cause: ", cause,
-      election_.Health().ok()
-          ? SiblingsThatDoNotServe(network_.transport, branches)
-          : "")));
+  requests_ = std::make_unique<internal::Requests>(std::move(ports));
+  election_.Inform(requests_.get());
 }
 
 // --- ElectedRole -------------------------------------------------------------
 
 ElectedRole::ElectedRole(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
-ElectedRole::~ElectedRole() { impl_->Stop(); }
+ElectedRole::~ElectedRole() { impl_->Close(); }
 bool ElectedRole::Stop() { return impl_->Stop(); }
 
 absl::Status ElectedRole::Health() const {
@@ -428,7 +265,7 @@ absl::StatusOr<std::unique_ptr<ElectedCoordinator>> ElectedCoordinator::Start(
   if (!created.ok()) return created.status();
   Impl* const impl = created->get();
   options.event_log = impl->election().events().log_for_terms();
-  impl->prepare_timeout = options.prepare_timeout;
+  impl->TakeRequests(options.prepare_timeout);
   status = impl->Start<Coordinator>(
       nullptr, [impl, options, tell = std::move(on_untold)](LogStore* log) {
         const RoleNetwork& net = impl->network();
@@ -455,14 +292,8 @@ absl::StatusOr<Outcome> ElectedCoordinator::RunOnce(
 absl::StatusOr<std::optional<std::string>> ElectedCoordinator::LookUp(
     const std::string& key, const std::string& participant,
     absl::Duration timeout) {
-  absl::StatusOr<Outcome> outcome = impl_->Request(
-      {std::nullopt, key, /*is_look_up=*/true}, {{participant, ""}}, timeout);
-  if (!outcome.ok()) return outcome.status();
-  if (!outcome->is_refusal) return std::move(outcome->results.front());
-  if (internal::VoteCauseOf(outcome->reason) ==
-      internal::VoteCause::kKeyNotFound)
-    return std::nullopt;
-  return absl::UnimplementedError(CauseOf(outcome));
+  return internal::LookUpResultOf(impl_->Request(
+      {std::nullopt, key, /*is_look_up=*/true}, {{participant, ""}}, timeout));
 }
 
 absl::StatusOr<std::vector<std::string>> ElectedCoordinator::RunOnceOrError(

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
@@ -19,7 +20,7 @@
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
-#include "src/internal/wait.h"
+#include "src/txn/requests.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
@@ -37,7 +38,27 @@ absl::Status Opening() {
   return absl::UnavailableError("it is opening its log");
 }
 
+// Without a message, because a request that times out asks Health for one.
+absl::Status NoTerm() { return absl::UnavailableError(""); }
+
+absl::Status SendTo(const std::string& leader) {
+  return absl::UnavailableError("it stands by; send the request to " + leader);
+}
+
+absl::Status SendToHolder(
+    const absl::StatusOr<std::optional<LeaseHolder>>& holder) {
+  if (!holder.ok()) return SendTo("another candidate");
+  const std::optional<LeaseHolder>& leader = *holder;
+  if (!leader.has_value()) return absl::OkStatus();
+  return SendTo(Quoted(leader->owner, leader->owner.size()));
+}
+
 }  // namespace
+
+void Election::Inform(Requests* requests) {
+  requests_ = requests;
+  requests_->SetHealth(NoTerm());
+}
 
 absl::Status Election::Start(Term term, Check check) {
   // Only here, so that a log that is lost later is not replaced.
@@ -127,21 +148,23 @@ void Election::RunCheck() {
   unfit_ = std::move(status);
 }
 
-std::optional<std::string> Election::OtherLeader(absl::Duration timeout) const {
-  if (!IsStandby()) return std::nullopt;
-  if (locks_ == nullptr) return "another process on this machine";
+void Election::RefuseAsStandby(
+    absl::AnyInvocable<void(absl::Status) &&> done) const {
+  constexpr absl::Duration kInspectTimeout = absl::Seconds(1);
+  if (!IsStandby()) return std::move(done)(absl::OkStatus());
+  if (locks_ == nullptr)
+    return std::move(done)(SendTo("another process on this machine"));
   LeaseKey key;
   key.lock = LockOfRole(name_);
-  const auto holder =
-      Block<absl::StatusOr<std::optional<LeaseHolder>>>([&](auto done) {
-        locks_->backend()->Inspect(key, locks_->executor()->Now() + timeout,
-                                   std::move(done));
+  locks_->backend()->Inspect(
+      key, locks_->executor()->Now() + kInspectTimeout,
+      [this, alive = alive_, reply = std::move(done)](
+          const absl::StatusOr<std::optional<LeaseHolder>>& holder) mutable {
+        if (!alive->Enter()) return;
+        // By now, the holder may be this candidate.
+        std::move(reply)(IsStandby() ? SendToHolder(holder) : absl::OkStatus());
+        alive->Leave();
       });
-  if (!IsStandby()) return std::nullopt;  // The holder may be this one.
-  if (!holder.ok()) return "another candidate";
-  const std::optional<LeaseHolder>& leader = *holder;
-  if (!leader.has_value()) return std::nullopt;
-  return Quoted(leader->owner, leader->owner.size());
 }
 
 absl::Status Election::Attempt(const HeldLock* lease) {
@@ -173,6 +196,7 @@ void Election::End(const absl::Status& why) {
     const MutexLock lock(&mu_);
     end_.Update(why);
   }
+  if (requests_ != nullptr) requests_->End(Health());
   alarm_->Ring();
 }
 
@@ -180,6 +204,7 @@ void Election::Stop() {
   End(Stopped());
   std::call_once(joined_, [this] {
     thread_.Join();
+    alive_->Close();
     events_->Close();
   });
 }
@@ -188,10 +213,14 @@ void Election::SetServing(bool is_serving) {
   if (is_serving)
     events_->Note(LogEvent::Level::kInfo, "elected",
                   "this process serves it now");
-  const MutexLock lock(&mu_);
-  is_serving_ = is_serving;
-  trouble_ = unfit_ = absl::OkStatus();
-  last_error_ = absl::UnavailableError("its term is ending");
+  {
+    const MutexLock lock(&mu_);
+    is_serving_ = is_serving;
+    trouble_ = unfit_ = absl::OkStatus();
+    last_error_ = absl::UnavailableError("its term is ending");
+  }
+  if (requests_ != nullptr)
+    requests_->SetHealth(is_serving ? absl::OkStatus() : NoTerm());
 }
 
 void Election::SetTrouble(absl::Status trouble) {

@@ -11,20 +11,22 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/facades/elected/alarm.h"
 #include "src/facades/elected/role_events.h"
 #include "src/facades/elected/role_log.h"
+#include "src/internal/call_gate.h"
 #include "src/internal/problem_log.h"
 #include "src/io/background_thread.h"
+#include "src/txn/requests.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/elected/elected.h"
 #include "trivet/config.h"
@@ -54,6 +56,10 @@ class Election {
         event_log_(event_log),
         events_(std::make_shared<RoleEvents>(event_log, executor, name_)) {}
 
+  // Tells `requests` when a term serves, and when the election is over. Call it
+  // before Start.
+  void Inform(Requests* requests);
+
   // Sets the log up, and fails unless waiting may cure the error.
   absl::Status Start(Term term, Check check);
 
@@ -79,8 +85,9 @@ class Election {
   void AddProblem(std::vector<Problem>* problems) const;
   RoleEvents& events() const { return *events_; }
 
-  // Names the leader if that is another candidate. Blocks on the store.
-  std::optional<std::string> OtherLeader(absl::Duration timeout) const;
+  // Calls `done` on any thread: with an error that names the leader if that is
+  // another candidate, and otherwise with OK. After Stop, it may drop `done`.
+  void RefuseAsStandby(absl::AnyInvocable<void(absl::Status) &&> done) const;
 
   // Rings when the election is over. Callbacks may keep it for longer.
   const std::shared_ptr<Alarm>& alarm() const { return alarm_; }
@@ -113,6 +120,9 @@ class Election {
   const EventLog* const event_log_;
   const std::shared_ptr<RoleEvents> events_;
   const std::shared_ptr<Alarm> alarm_ = std::make_shared<Alarm>();
+  // For the store's answers, which may outlive this object.
+  const std::shared_ptr<CallGate> alive_ = std::make_shared<CallGate>();
+  Requests* requests_ = nullptr;
   Term term_;
   Check check_;
   std::unique_ptr<Locks> own_locks_;

@@ -14,7 +14,6 @@
 #include "src/facades/elected/patience.h"
 #include "src/txn/role_problems.h"
 #include "src/txn/symptoms.h"
-#include "src/txn/tally.h"
 #include "tests/adapters/elected/account.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
@@ -27,6 +26,7 @@
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant_machine.h"
+#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

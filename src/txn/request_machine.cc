@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/txn/request_machine.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/backoff.h"
+#include "src/txn/admission.h"
+#include "src/txn/results.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+constexpr absl::Duration kFirstProbe = absl::Milliseconds(250);
+constexpr absl::Duration kPauseAfterProbe = absl::Milliseconds(25);
+constexpr absl::Duration kLastWaitInQueue = absl::Milliseconds(10);
+
+// RQ-1: whether trying again would give the same answer.
+bool IsFinal(const absl::StatusOr<Outcome>& outcome) {
+  if (outcome.ok())
+    return outcome->decision == Decision::kCommit || outcome->is_refusal;
+  return absl::IsInvalidArgument(outcome.status()) ||
+         absl::IsNotFound(outcome.status());
+}
+
+Admission::Ending EndingOf(const absl::StatusOr<Outcome>& outcome,
+                           bool is_late) {
+  if (outcome.ok() ? outcome->obstacle == Vote::kOverload
+                   : absl::IsResourceExhausted(outcome.status()))
+    return Admission::kTurnedAway;
+  if (outcome.ok() && IsFinal(outcome)) return Admission::kAnswered;
+  return is_late ? Admission::kTimedOut : Admission::kFailed;
+}
+
+// A row that another program holds will not be free soon.
+absl::Duration PauseAfter(const absl::StatusOr<Outcome>& outcome,
+                          uint32_t round, uint64_t random) {
+  const bool is_held = outcome.ok() && outcome->obstacle == Vote::kHeldRow;
+  return BackoffDelay(absl::Milliseconds(is_held ? 100 : 2),
+                      absl::Milliseconds(is_held ? 2000 : 250), round, random);
+}
+
+}  // namespace
+
+void RequestMachine::Effects::Clear() {
+  finished.clear();
+  tries.clear();
+  check_links = check_standby = false;
+}
+
+void RequestMachine::Step(MonotonicTime now, Event&& event, Effects* effects) {
+  now_ = now;
+  effects_ = effects;
+  std::visit([this](auto& one) { this->On(std::move(one)); }, event);
+  while (!timers_.empty() && timers_.begin()->first <= now)
+    OnDue(&requests_.at(timers_.begin()->second));
+  if (!awaiting_term_.empty() && next_standby_check_ <= now) {
+    next_standby_check_ = MonotonicTime::InfiniteFuture();
+    effects->check_standby = true;
+  }
+}
+
+MonotonicTime RequestMachine::NextWakeup() const {
+  if (timers_.empty()) return MonotonicTime::InfiniteFuture();
+  const MonotonicTime due = timers_.begin()->first;
+  return awaiting_term_.empty() ? due : std::min(due, next_standby_check_);
+}
+
+// --- Events -----------------------------------------------------------------
+
+void RequestMachine::On(Submitted event) {
+  std::sort(event.participants.begin(), event.participants.end());
+  Request& request = requests_[event.call];
+  request.call = event.call;
+  request.lane = lanes_.try_emplace(std::move(event.participants)).first;
+  ++request.lane->second.requests;
+  request.deadline = event.deadline;
+  request.per_try = event.per_try;
+  BeginRound(&request);
+}
+
+void RequestMachine::On(Answered event) {
+  const auto found = requests_.find(event.call);
+  if (found == requests_.end() || found->second.serial != event.serial) return;
+  Request* const request = &found->second;
+  if (request->stage == Stage::kTrying)
+    return EndTry(request, std::move(event.outcome));
+  if (request->stage != Stage::kProbing) return;
+  if (IsFinal(event.outcome)) return ProbeOrQueue(request);
+  request->cause = CauseOf(event.outcome);
+  Pause(request, kPauseAfterProbe);
+}
+
+void RequestMachine::On(const LinksChecked& event) {
+  for (const uint64_t call : std::exchange(awaiting_links_, {})) {
+    Request& request = requests_.at(call);
+    for (const std::string& participant : request.lane->first) {
+      if (event.cut_off.count(participant) != 0)
+        request.to_probe.push_back(participant);
+    }
+    ProbeOrQueue(&request);
+  }
+}
+
+void RequestMachine::On(const StandbyChecked& event) {
+  next_standby_check_ = event.refusal.ok() ? now_ + standby_poll_ : now_;
+  if (event.refusal.ok()) return;
+  for (const uint64_t call : std::exchange(awaiting_term_, {}))
+    Finish(&requests_.at(call), Finished::kNotServed, event.refusal);
+}
+
+void RequestMachine::On(HealthChanged event) {
+  health_ = std::move(event.health);
+  if (!health_.ok()) return;
+  for (const uint64_t call : std::exchange(awaiting_term_, {}))
+    BeginRound(&requests_.at(call));
+}
+
+// RQ-5: a running try can still commit while its coordinator drains.
+void RequestMachine::On(const Closed& event) {
+  closed_.Update(event.why);
+  for (auto next = requests_.begin(); next != requests_.end();) {
+    Request& request = next++->second;
+    if (request.stage != Stage::kTrying)
+      Finish(&request, Finished::kNotServed, closed_);
+  }
+}
+
+void RequestMachine::OnDue(Request* request) {
+  Lane& lane = request->lane->second;
+  switch (request->stage) {
+    case Stage::kAwaitingTerm:
+      if (!health_.message().empty())
+        request->cause = std::string(health_.message());
+      return Expire(request);
+    case Stage::kAwaitingLinks:
+      return Expire(request);
+    case Stage::kProbing:
+      return Pause(request, kPauseAfterProbe);
+    case Stage::kQueued:
+      return KeepQueued(request);
+    case Stage::kTrying:
+      lane.admission.Leave(request->ticket, Admission::kFailed, now_, "");
+      Admit(&lane);
+      return Expire(request);
+    case Stage::kPausing:
+      return BeginRound(request);
+  }
+}
+
+// --- Stages -----------------------------------------------------------------
+
+void RequestMachine::BeginRound(Request* request) {
+  if (!closed_.ok()) return Finish(request, Finished::kNotServed, closed_);
+  if (now_ >= request->deadline) return Expire(request);
+  if (!health_.ok())
+    return Enter(request, Stage::kAwaitingTerm, request->deadline);
+  request->to_probe.clear();
+  if (request->lane->first.size() < 2) return ProbeOrQueue(request);
+  Enter(request, Stage::kAwaitingLinks, request->deadline);
+  effects_->check_links = true;
+}
+
+// RQ-3: a try would lock rows at the other participants until its time-out. A
+// look-up locks none, and also makes the transport connect again.
+void RequestMachine::ProbeOrQueue(Request* request) {
+  const absl::Duration left = request->deadline - now_;
+  if (left <= absl::ZeroDuration()) return Expire(request);
+  if (request->to_probe.empty()) {
+    Lane& lane = request->lane->second;
+    request->answers_before = lane.admission.answers();
+    KeepQueued(request);
+    return Admit(&lane);
+  }
+  const absl::Duration timeout =
+      std::min({request->per_try, left, kFirstProbe * (request->round + 1)});
+  Enter(request, Stage::kProbing, now_ + timeout + kGrace);
+  effects_->tries.push_back({request->call, ++request->serial, timeout,
+                             std::move(request->to_probe.back())});
+  request->to_probe.pop_back();
+}
+
+// RQ-4: if half of its time has passed while others were answered, a later try
+// would have too little.
+void RequestMachine::KeepQueued(Request* request) {
+  const Lane& lane = request->lane->second;
+  const absl::Duration left = request->deadline - now_;
+  if (lane.admission.answers() != request->answers_before) {
+    return Finish(request, Finished::kOverloaded,
+                  absl::ResourceExhaustedError(absl::StrCat(
+                      "the service is overloaded: ", lane.admission.running(),
+                      " requests run and ", lane.queue.size() - 1,
+                      " more wait, since ", lane.admission.cause())));
+  }
+  if (left <= absl::ZeroDuration()) {
+    request->cause = lane.admission.cause();
+    return Expire(request);
+  }
+  Enter(request, Stage::kQueued,
+        now_ + (left > kLastWaitInQueue ? left / 2 : left));
+}
+
+void RequestMachine::Admit(Lane* lane) {
+  for (auto next = lane->queue.begin();
+       next != lane->queue.end() && lane->admission.HasRoom();) {
+    Request& request = requests_.at(*next++);
+    if (now_ >= request.deadline) continue;  // Its timer is due.
+    // RQ-2: a try that outlived its call could commit after the next call's
+    // refusal.
+    const absl::Duration timeout =
+        std::min(request.per_try, request.deadline - now_);
+    request.ticket = lane->admission.Enter(now_, timeout);
+    Enter(&request, Stage::kTrying, request.deadline + kGrace);
+    effects_->tries.push_back(
+        {request.call, ++request.serial, timeout, std::nullopt});
+  }
+}
+
+void RequestMachine::EndTry(Request* request, absl::StatusOr<Outcome> outcome) {
+  Lane& lane = request->lane->second;
+  const absl::Duration took = now_ - request->ticket.begin;
+  const std::string cause = CauseOf(outcome);
+  lane.admission.Leave(request->ticket,
+                       EndingOf(outcome, took >= request->ticket.timeout), now_,
+                       cause);
+  Admit(&lane);
+  if (IsFinal(outcome))
+    return Finish(request, Finished::kAnswer, std::move(outcome));
+  if (!closed_.ok()) return Finish(request, Finished::kNotServed, closed_);
+  if (took >= request->per_try) {
+    request->cause_of_time_out =
+        absl::StrCat(cause, " (prepare_timeout is ",
+                     absl::FormatDuration(request->per_try), ")");
+    request->cause.clear();
+  } else if (now_ < request->deadline ||
+             (request->cause.empty() && request->cause_of_time_out.empty())) {
+    request->cause = cause;  // A try that was cut short says less.
+  }
+  Pause(request, PauseAfter(outcome, request->round, random_.Next()));
+}
+
+void RequestMachine::Pause(Request* request, absl::Duration pause) {
+  ++request->round;
+  Enter(request, Stage::kPausing, std::min(request->deadline, now_ + pause));
+}
+
+void RequestMachine::Expire(Request* request) {
+  Finish(request, Finished::kExpired,
+         absl::DeadlineExceededError(
+             JoinCauses(request->cause, request->cause_of_time_out)));
+}
+
+void RequestMachine::Finish(Request* request, Finished::Kind kind,
+                            absl::StatusOr<Outcome> result) {
+  const uint64_t call = request->call;
+  effects_->finished.push_back({call, kind, std::move(result)});
+  timers_.erase({request->due, call});
+  LeaveStage(request);
+  if (--request->lane->second.requests == 0) lanes_.erase(request->lane);
+  requests_.erase(call);
+}
+
+void RequestMachine::Enter(Request* request, Stage stage, MonotonicTime due) {
+  timers_.erase({request->due, request->call});
+  timers_.emplace(due, request->call);
+  request->due = due;
+  if (request->stage == stage) return;
+  LeaveStage(request);
+  request->stage = stage;
+  if (stage == Stage::kAwaitingTerm) awaiting_term_.insert(request->call);
+  if (stage == Stage::kAwaitingLinks) awaiting_links_.insert(request->call);
+  if (stage == Stage::kQueued) {
+    auto& queue = request->lane->second.queue;
+    request->place = queue.insert(queue.end(), request->call);
+  }
+}
+
+void RequestMachine::LeaveStage(Request* request) {
+  awaiting_term_.erase(request->call);
+  awaiting_links_.erase(request->call);
+  if (request->stage == Stage::kQueued)
+    request->lane->second.queue.erase(request->place);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

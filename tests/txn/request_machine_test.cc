@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/txn/request_machine.h"
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace request_machine_test {
+namespace {
+
+using ::testing::HasSubstr;
+
+using Machine = internal::RequestMachine;
+
+Outcome Committed() { return {{}, Decision::kCommit, ""}; }
+Outcome Aborted(Vote::Obstacle obstacle = Vote::kNoObstacle) {
+  Outcome outcome = {{}, Decision::kAbort, "east is slow"};
+  outcome.obstacle = obstacle;
+  return outcome;
+}
+
+// The effects of all steps add up.
+struct RequestMachineTest : ::testing::Test {
+  void Step(Machine::Event event) { machine.Step(now, std::move(event), &out); }
+  void Submit(absl::Duration timeout = absl::Seconds(8),
+              std::vector<std::string> participants = {"east"}) {
+    Step(Machine::Submitted{++calls, std::move(participants), now + timeout,
+                            absl::Seconds(5)});
+  }
+  void Answer(const Machine::Try& attempt, Outcome outcome) {
+    Step(Machine::Answered{attempt.call, attempt.serial, std::move(outcome)});
+  }
+  void Pass(absl::Duration time) {
+    const MonotonicTime end = now + time;
+    while ((now = machine.NextWakeup()) <= end) Step(Machine::Ticked{});
+    now = end;
+  }
+  // Leaves one try running, one request queued, and a limit of one.
+  void Overload() {
+    Submit(absl::Hours(1));
+    Submit(absl::Hours(1));
+    Answer(out.tries.at(0), Aborted(Vote::kOverload));
+    Pass(absl::Seconds(1));
+    ASSERT_EQ(out.tries.size(), 2U);
+  }
+
+  Machine machine{/*seed=*/1, /*standby_poll=*/absl::Seconds(1)};
+  Machine::Effects out;
+  MonotonicTime now;
+  uint64_t calls = 0;
+};
+
+TEST_F(RequestMachineTest, TheLastTryEndsWithTheRequest) {
+  Submit();
+  EXPECT_EQ(out.tries.at(0).timeout, absl::Seconds(5));
+  Pass(absl::Seconds(5));
+  Answer(out.tries.at(0), Aborted());
+  Pass(absl::Seconds(4));
+  EXPECT_LT(out.tries.at(1).timeout, absl::Seconds(3));
+  EXPECT_EQ(
+      out.finished.at(0).result.status(),
+      absl::DeadlineExceededError("east is slow (prepare_timeout is 5s)"));
+  Answer(out.tries.at(1), Committed());
+  EXPECT_EQ(out.finished.size(), 1U);
+  EXPECT_EQ(machine.NextWakeup(), MonotonicTime::InfiniteFuture());
+}
+
+TEST_F(RequestMachineTest, AQueuedRequestBeginsWhenATryEnds) {
+  Overload();
+  Submit(absl::Seconds(8), {"north"});
+  EXPECT_EQ(out.tries.at(2).call, 3U) << "other participants have no limit";
+  Answer(out.tries.at(1), Committed());
+  EXPECT_EQ(out.tries.at(3).call, 1U);
+}
+
+TEST_F(RequestMachineTest, AQueuedRequestLearnsWhetherOthersWereAnswered) {
+  Overload();
+  Submit();
+  Pass(absl::Seconds(8));
+  EXPECT_EQ(out.finished.at(0).result.status(),
+            absl::DeadlineExceededError("east is slow"));
+  Submit(absl::Hours(1));
+  Submit();
+  Answer(out.tries.at(1), Committed());
+  Pass(absl::Seconds(4));
+  EXPECT_EQ(out.finished.at(2).kind, Machine::Finished::kOverloaded);
+  EXPECT_THAT(out.finished.at(2).result.status().ToString(),
+              HasSubstr("overloaded: 2 requests run"));
+}
+
+TEST_F(RequestMachineTest, NoRowsAreLockedWhileAParticipantIsCutOff) {
+  Submit(absl::Seconds(8), {"east", "west"});
+  for (int round = 0; round < 2; ++round) {
+    Pass(absl::Seconds(1));
+    ASSERT_TRUE(std::exchange(out.check_links, false));
+    Step(Machine::LinksChecked{{"west", "north"}});
+    EXPECT_EQ(out.tries.back().probe, "west");
+  }
+  Answer(out.tries.at(1), Committed());
+  EXPECT_FALSE(out.tries.at(2).probe.has_value());
+  Answer(out.tries.at(0), Committed());
+  EXPECT_TRUE(out.finished.empty()) << "a late look-up is not the outcome";
+}
+
+TEST_F(RequestMachineTest, AStandbyRefusesOnlyOnceThereIsALeader) {
+  Step(Machine::HealthChanged{absl::UnavailableError("no term")});
+  Submit();
+  for (const absl::Status& answer :
+       {absl::OkStatus(), absl::UnavailableError("ask b")}) {
+    EXPECT_TRUE(out.finished.empty());
+    ASSERT_TRUE(std::exchange(out.check_standby, false));
+    Step(Machine::StandbyChecked{answer});
+    Pass(absl::Seconds(1));
+  }
+  EXPECT_EQ(out.finished.at(0).result.status().message(), "ask b");
+  EXPECT_TRUE(out.tries.empty());
+}
+
+TEST_F(RequestMachineTest, ARunningTryOutlivesTheStop) {
+  Overload();
+  Step(Machine::Closed{absl::CancelledError("stopped")});
+  ASSERT_EQ(out.finished.size(), 1U);
+  EXPECT_TRUE(absl::IsCancelled(out.finished[0].result.status()));
+  Answer(out.tries.at(1), Committed());
+  EXPECT_EQ(out.finished.at(1).result.value().decision, Decision::kCommit);
+}
+
+}  // namespace
+
+}  // namespace request_machine_test
+}  // namespace trivet
