@@ -19,6 +19,7 @@ trivet_library(
           participant_audit.cc
           participant_horizon.cc
           participant_machine.cc
+          participant_opening.cc
           participant_order.cc
           participant_replay.cc
           request_machine.cc

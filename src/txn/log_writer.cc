@@ -13,8 +13,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "src/internal/status.h"
 #include "src/internal/strings.h"
+#include "src/internal/wait.h"
 #include "src/txn/codec.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/shared_peers.h"
@@ -74,6 +76,31 @@ absl::StatusOr<ClaimedLog> ClaimLog(LogStore* log, Epoch wanted,
 
 absl::Status LogReplayError(std::string_view owner, const absl::Status& why) {
   return WithContext(absl::StrCat("the log of ", Sv(owner)), why);
+}
+
+absl::StatusOr<LogIndex> AppendAndWait(LogStore* log, Epoch epoch,
+                                       std::string record,
+                                       const AppendWait& wait) {
+  constexpr absl::Duration kPoll = absl::Milliseconds(50);
+  const PendingResult<absl::StatusOr<LogIndex>> pending;
+  log->Append(epoch, {std::move(record)}, Durability::kForced,
+              pending.Callback());
+  for (absl::Duration waited; waited < wait.timeout; waited += kPoll) {
+    if (auto index = pending.Wait(kPoll)) return *std::move(index);
+    if (wait.is_cancelled != nullptr && wait.is_cancelled())
+      return absl::CancelledError("the role was stopped while it opened");
+  }
+  return absl::DeadlineExceededError(
+      absl::StrCat(AppendIsOverdue(wait.timeout).message(),
+                   ". If it does so on an event loop, keep that loop running, "
+                   "and use Participant::OpenAsync on the loop's thread"));
+}
+
+absl::Status AppendIsOverdue(absl::Duration age) {
+  return absl::DeadlineExceededError(absl::StrCat(
+      "LogStore::Append has not completed in ", absl::ToInt64Seconds(age),
+      "s; check the log's disk or server, and that the log always calls "
+      "`done`"));
 }
 
 void LogWriter::Write(const std::vector<LogWrite>& writes,

@@ -13,6 +13,7 @@
 #define TRIVET_SRC_TXN_LOG_WRITER_H_
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,6 +21,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/shared_peers.h"
 #include "trivet/config.h"
@@ -51,6 +53,20 @@ TRIVET_EXPORT absl::StatusOr<ClaimedLog> ClaimLog(
 // Prefixes the message of `why` with the log's `owner`.
 TRIVET_EXPORT absl::Status LogReplayError(std::string_view owner,
                                           const absl::Status& why);
+
+// Limits a blocking wait for a log, which may need the waiting thread.
+struct AppendWait {
+  absl::Duration timeout = absl::Minutes(1);
+  std::function<bool()> is_cancelled = nullptr;  // Polled, if set.
+};
+
+// Forces one record. After kDeadlineExceeded or kCancelled, the record may
+// still be written.
+TRIVET_EXPORT absl::StatusOr<LogIndex> AppendAndWait(LogStore* log, Epoch epoch,
+                                                     std::string record,
+                                                     const AppendWait& wait);
+
+absl::Status AppendIsOverdue(absl::Duration age);
 
 class TRIVET_EXPORT LogWriter {
  public:

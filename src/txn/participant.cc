@@ -10,7 +10,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -18,7 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "src/internal/argument_checks.h"
+#include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/problem_log.h"
@@ -27,6 +26,7 @@
 #include "src/txn/describe_pending.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
+#include "src/txn/participant_opening.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/resource_claim.h"
 #include "src/txn/role_problems.h"
@@ -46,7 +46,6 @@
 #include "trivet/txn/txn_counters.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
-#include "trivet/txn/txn_record.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -56,35 +55,6 @@ using ::trivet::internal::PeerTable;
 using ::trivet::internal::RoleReport;
 using ::trivet::internal::TxnStep;
 using Machine = ParticipantMachine;
-
-bool BelongsToParticipant(const TxnRecord& record) {
-  return !std::holds_alternative<LogIdentity>(record) &&
-         !std::holds_alternative<CommitDecided>(record) &&
-         !std::holds_alternative<Ended>(record);
-}
-
-// Checks that `records` belong to participant `name`. With another
-// participant's log it would inquire under the wrong name, receive an abort
-// (CO-16), and roll back a committed branch.
-absl::Status CheckLogOwner(const std::vector<LoggedRecord>& records,
-                           const std::string& name) {
-  bool owned = false;
-  for (const LoggedRecord& logged : records) {
-    const auto* owner = std::get_if<LogOwner>(&logged.record);
-    if (owner == nullptr) continue;
-    if (owner->participant != name) {
-      return absl::DataLossError(absl::StrCat(
-          "record ", logged.index, " assigns the log to participant ",
-          internal::Quoted(owner->participant),
-          "; check the name and the log's location"));
-    }
-    owned = true;
-  }
-  if (owned || records.empty()) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat(
-      "no owner record among its ", records.size(), " records from index ",
-      records.front().index, "; the log is damaged"));
-}
 
 Vote VoteOnLookUp(absl::StatusOr<std::optional<std::string>> found) {
   Vote vote(Vote::kNo, std::string(found.status().message()));
@@ -465,48 +435,34 @@ std::vector<TxnKey> Participant::Impl::KeysOf(const std::vector<TxnId>& ids) {
 absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
     Executor* executor, Transport* transport, LogStore* log, Resource* resource,
     std::string name, ParticipantOptions options) {
-  if (absl::Status status = options.Validate(); !status.ok()) return status;
-  if (absl::Status status =
-          internal::CheckSize("name", name, 1, PeerTable::kNameBytesMax);
-      !status.ok()) {
-    return status;
-  }
-  if (absl::Status status = internal::CheckRecordSize(
-          *log, "ParticipantOptions.max_work_bytes", options.max_work_bytes,
-          options.max_work_bytes + 1024);
-      !status.ok()) {
-    return status;
-  }
-  auto resource_claim = internal::ResourceClaim::Begin(resource, name);
-  if (!resource_claim.ok()) return resource_claim.status();
-  PeerTable table;
-  const std::string owner =
-      absl::StrCat("participant ", internal::Quoted(name));
-  absl::StatusOr<internal::ClaimedLog> claimed =
-      internal::ClaimLog(log, 0, owner, BelongsToParticipant, &table);
-  if (!claimed.ok()) return claimed.status();
-  if (const absl::Status own = CheckLogOwner(claimed->records, name);
-      !own.ok()) {
-    return internal::LogReplayError(owner, own);
-  }
+  internal::AppendWait wait;
+  // The log may need this thread, so the error should come soon.
+  if (!executor->MayBlock()) wait.timeout = absl::Seconds(10);
+  return internal::ParticipantOpening(executor, transport, log, resource,
+                                      std::move(name), options)
+      .Await(wait);
+}
 
-  const Epoch epoch = claimed->epoch;
-  RoleIdentity self{name, table.Intern(name), epoch};
-  if (absl::Status fenced =
-          resource_claim->Finish(log, table, &*claimed, &self);
-      !fenced.ok()) {
-    return fenced;
+void Participant::OpenAsync(Executor* executor, Transport* transport,
+                            LogStore* log, Resource* resource, std::string name,
+                            ParticipantOptions options, OpenDone done) {
+  internal::ParticipantOpening::Run(
+      std::make_unique<internal::ParticipantOpening>(
+          executor, transport, log, resource, std::move(name), options),
+      std::move(done));
+}
+
+std::unique_ptr<Participant> internal::ParticipantOpening::Start() {
+  const uint64_t seed = JitterSeed(name_, self_.epoch);
+  ParticipantMachine machine(self_, options_, seed, claimed_.records);
+  StepHook<ParticipantMachine> hook;
+  if (const auto make = StepHooksOfThisThread().participant) {
+    hook = make(self_, options_, seed, claimed_.records, peers_);
   }
-  const uint64_t seed = internal::JitterSeed(name, epoch);
-  Machine machine(self, options, seed, claimed->records);
-  internal::StepHook<Machine> hook;
-  if (const auto make = internal::StepHooksOfThisThread().participant) {
-    hook = make(self, options, seed, claimed->records, table);
-  }
-  auto impl = internal::MakeForkSafe<Impl>(
-      internal::TxnPorts{executor, transport, log, std::move(name),
-                         options.event_log, options.observer},
-      resource, self, std::move(table), std::move(machine), std::move(hook));
+  auto impl = MakeForkSafe<Participant::Impl>(
+      TxnPorts{executor_, transport_, log_, name_, options_.event_log,
+               options_.observer},
+      resource_, self_, std::move(peers_), std::move(machine), std::move(hook));
   impl->Start();
   return std::unique_ptr<Participant>(new Participant(std::move(impl)));
 }

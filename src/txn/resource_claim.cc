@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -15,13 +16,10 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
-#include "src/internal/wait.h"
-#include "src/txn/codec.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/logged_branches.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/tally.h"
-#include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
@@ -93,30 +91,32 @@ absl::StatusOr<ResourceClaim> ResourceClaim::Begin(
   return claim;
 }
 
-absl::Status ResourceClaim::Finish(LogStore* log, const PeerTable& peers,
-                                   ClaimedLog* claimed, RoleIdentity* self) {
-  const bool has_identity = !identity_.id.empty();
-  absl::Status status;
-  if (has_identity) status = Compare(LastOwner(*claimed));
-  if (has_identity && status.ok())
-    status = Record(identity_.epoch, log, claimed);
-  if (!status.ok()) return status;
-  status = resource_->FenceWithMarkers(participant_, claimed->epoch,
-                                       WaiversFor(*claimed, peers));
+ResourceClaim::Step ResourceClaim::Check(const ClaimedLog& claimed) {
+  if (identity_.id.empty()) return std::nullopt;
+  if (absl::Status same = Compare(LastOwner(claimed)); !same.ok()) return same;
+  return LogOwner{participant_, identity_.id, identity_.epoch, claimed.epoch};
+}
+
+ResourceClaim::Step ResourceClaim::Fence(const ClaimedLog& claimed,
+                                         const PeerTable& peers,
+                                         RoleIdentity* self) {
+  absl::Status status = resource_->FenceWithMarkers(participant_, claimed.epoch,
+                                                    WaiversFor(claimed, peers));
   self->has_markers = !absl::IsUnimplemented(status);
   if (!self->has_markers)
-    status = resource_->Fence(participant_, claimed->epoch);  // P7
+    status = resource_->Fence(participant_, claimed.epoch);  // P7
   self->has_fence = !absl::IsUnimplemented(status);
-  if (!self->has_fence) return absl::OkStatus();
+  if (!self->has_fence) return std::nullopt;
   if (absl::IsDataLoss(status))
     return WithContext("participant " + Quoted(participant_), status);
-  status = WithContext(
-      absl::StrCat("fencing the resource of participant ", Quoted(participant_),
-                   " at epoch ", claimed->epoch),
-      status);
-  if (status.ok() && has_identity)
-    status = Record(claimed->epoch, log, claimed);
-  return status;
+  if (!status.ok()) {
+    return WithContext(
+        absl::StrCat("fencing the resource of participant ",
+                     Quoted(participant_), " at epoch ", claimed.epoch),
+        status);
+  }
+  if (identity_.id.empty()) return std::nullopt;
+  return LogOwner{participant_, identity_.id, claimed.epoch, claimed.epoch};
 }
 
 absl::Status ResourceClaim::Identify() {
@@ -146,18 +146,6 @@ absl::Status ResourceClaim::Compare(const LogOwner& owner) {
       absl::StrCat("participant ", Quoted(participant_), ": ", mismatch,
                    ". If there is no better one, run `trivet txn accept` with "
                    "the logs and the databases"));
-}
-
-absl::Status ResourceClaim::Record(Epoch epoch_min, LogStore* log,
-                                   ClaimedLog* claimed) const {
-  const LogOwner owner = {participant_, identity_.id, epoch_min,
-                          claimed->epoch};
-  const auto index = Block<absl::StatusOr<LogIndex>>([&](auto done) {
-    log->Append(claimed->epoch, {EncodeRecord(owner, PeerTable())},
-                Durability::kForced, std::move(done));
-  });
-  if (index.ok()) claimed->records.push_back({*index, owner});
-  return LogReplayError("participant " + Quoted(participant_), index.status());
 }
 
 }  // namespace internal

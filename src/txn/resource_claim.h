@@ -9,6 +9,7 @@
 #ifndef TRIVET_SRC_TXN_RESOURCE_CLAIM_H_
 #define TRIVET_SRC_TXN_RESOURCE_CLAIM_H_
 
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -17,7 +18,6 @@
 #include "src/txn/log_writer.h"
 #include "src/txn/peer_table.h"
 #include "trivet/config.h"
-#include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_record.h"
@@ -38,10 +38,15 @@ class ResourceClaim {
   static absl::StatusOr<ResourceClaim> Begin(Resource* resource,
                                              const std::string& participant);
 
-  // Sets `has_fence` and `has_markers` of `self`. Adds the records that it
-  // appends to `claimed`, whose names are in `peers`.
-  absl::Status Finish(LogStore* log, const PeerTable& peers,
-                      ClaimedLog* claimed, RoleIdentity* self);
+  // Call these two in order. Each returns the record, if any, that must be
+  // forced before the next step. `peers` has the names of `claimed`. Fence sets
+  // `has_fence` and `has_markers` of `self`.
+  using Step = absl::StatusOr<std::optional<LogOwner>>;
+  Step Check(const ClaimedLog& claimed);
+  Step Fence(const ClaimedLog& claimed, const PeerTable& peers,
+             RoleIdentity* self);
+
+  const Resource::Identity& identity() const { return identity_; }
 
  private:
   ResourceClaim(Resource* resource, std::string participant)
@@ -49,8 +54,6 @@ class ResourceClaim {
 
   absl::Status Identify();
   absl::Status Compare(const LogOwner& owner);
-  absl::Status Record(Epoch epoch_min, LogStore* log,
-                      ClaimedLog* claimed) const;
 
   Resource* resource_;
   std::string participant_;

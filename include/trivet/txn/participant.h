@@ -46,6 +46,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
+class ParticipantOpening;
 struct RoleProblems;
 }  // namespace internal
 
@@ -68,9 +69,22 @@ class TRIVET_EXPORT Participant {
   //   kDataLoss         The log is damaged, belongs to a coordinator or another
   //                     participant, or does not match Resource::Identify.
   //   kUnimplemented    A newer version of trivet wrote the log.
+  //   kDeadlineExceeded An append has taken a minute, or 10 s on the executor's
+  //                     thread. A log that completes there needs OpenAsync.
   static absl::StatusOr<std::unique_ptr<Participant>> Open(
       Executor* executor, Transport* transport, LogStore* log,
       Resource* resource, std::string name, ParticipantOptions options);
+
+  // Like Open, but it returns immediately and calls `done` on the executor. No
+  // thread waits for an append. LogStore::Claim, Resource::Identify and
+  // Resource::Fence run in tasks of the executor; an ElectedParticipant calls
+  // them on a thread of its own. The pointers must stay valid until `done`.
+  using OpenDone =
+      absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<Participant>>) &&>;
+  static void OpenAsync(Executor* executor, Transport* transport, LogStore* log,
+                        Resource* resource, std::string name,
+                        ParticipantOptions options, OpenDone done);
+
   ~Participant();
 
   Participant(const Participant&) = delete;
@@ -141,6 +155,7 @@ class TRIVET_EXPORT Participant {
   TxnCounters Counters() const;
 
  private:
+  friend class internal::ParticipantOpening;
   friend struct internal::RoleProblems;
   class Impl;
   explicit Participant(std::shared_ptr<Impl> impl);
