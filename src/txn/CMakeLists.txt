@@ -3,6 +3,7 @@
 trivet_library(
   NAME txn
   SOURCES admission.cc
+          append_watch.cc
           branch_trace.cc
           codec.cc
           commit_counts.cc

@@ -75,12 +75,13 @@ Vote VoteOnLookUp(absl::StatusOr<std::optional<std::string>> found) {
 class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
  public:
   Impl(const internal::TxnPorts& ports, Resource* resource,
-       const RoleIdentity& self, PeerTable table, Machine machine,
-       internal::StepHook<Machine> hook)
+       const RoleIdentity& self, bool announces_markers, PeerTable table,
+       Machine machine, internal::StepHook<Machine> hook)
       : TxnDriver(ports, self.epoch, internal::Mailer::Peers::kCoordinators,
                   std::move(table), std::move(machine), std::move(hook)),
         resource_(resource),
-        lacks_fence_(!self.has_fence && ports.log->IsShared()) {}
+        lacks_fence_(!self.has_fence && ports.log->IsShared()),
+        hides_markers_(announces_markers && !self.has_markers) {}
 
   void Receive(Envelope&& envelope);
   std::vector<Doubt> InDoubt() const;
@@ -126,6 +127,7 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
 
   Resource* const resource_;
   const bool lacks_fence_;
+  const bool hides_markers_;
   std::optional<PeerId> id_coordinator_;
   TxnId id_;
 
@@ -225,6 +227,13 @@ RoleReport Participant::Impl::Describe() const {
          "the log is shared, but the resource has no fence, so a deposed "
          "process can change the data beside its successor; implement "
          "Resource::Fence"});
+  }
+  if (hides_markers_) {
+    report.Warn({"safety_warning",
+                 "a wrapper hides the resource's markers, so commits that a "
+                 "restore loses go unnoticed; derive it from ResourceWrapper, "
+                 "or forward FenceWithMarkers and Audit",
+                 "markers"});
   }
   if (!report.status.health.ok()) return report;
   std::vector<internal::Problem> warnings;
@@ -462,7 +471,8 @@ std::unique_ptr<Participant> internal::ParticipantOpening::Start() {
   auto impl = MakeForkSafe<Participant::Impl>(
       TxnPorts{executor_, transport_, log_, name_, options_.event_log,
                options_.observer},
-      resource_, self_, std::move(peers_), std::move(machine), std::move(hook));
+      resource_, self_, resource_claim_->identity().has_markers,
+      std::move(peers_), std::move(machine), std::move(hook));
   impl->Start();
   return std::unique_ptr<Participant>(new Participant(std::move(impl)));
 }

@@ -28,6 +28,7 @@
 #include "src/internal/problem_log.h"
 #include "src/internal/pump.h"
 #include "src/internal/quoted.h"
+#include "src/txn/append_watch.h"
 #include "src/txn/codec.h"
 #include "src/txn/describe_pending.h"
 #include "src/txn/log_writer.h"
@@ -41,6 +42,7 @@
 #include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_counters.h"
@@ -118,6 +120,8 @@ class TxnDriver : public Pump<Machine> {
         [](const Machine& machine) { return machine.Unfinished(); });
     DescribePending(pending, this->executor()->Now(), peers_, *transport_,
                     address_, symptoms_, &report);
+    if (report.status.health.ok())
+      appends_.Warn(this->executor()->Now(), &report);
     return report;
   }
 
@@ -226,6 +230,33 @@ class TxnDriver : public Pump<Machine> {
   }
 
  private:
+  // The callback of one append. It may outlive the driver.
+  class AppendCompletion {
+   public:
+    explicit AppendCompletion(TxnDriver* driver)
+        : driver_(driver->weak_from_this()),
+          append_(driver->appends_.Begin(driver->stepped_at_)) {}
+    AppendCompletion(AppendCompletion&&) noexcept = default;
+    AppendCompletion& operator=(AppendCompletion&&) = delete;
+    ~AppendCompletion() {
+      if (const auto self = driver_.lock(); self && !self->IsForked())
+        static_cast<TxnDriver&>(*self).appends_.Drop();
+    }
+
+    void operator()(std::vector<Appended> appended) {
+      const auto self = std::exchange(driver_, {}).lock();
+      if (self == nullptr || self->IsForked()) return;
+      static_cast<TxnDriver&>(*self).appends_.Complete(
+          append_, appended.front().index.ok());
+      self->EnqueueAll(std::move(appended),
+                       [](Appended&& one) { return std::move(one); });
+    }
+
+   private:
+    std::weak_ptr<Pump<Machine>> driver_;  // Empty after the call.
+    uint64_t append_;
+  };
+
   void PollProblems(absl::Duration delay) {
     this->CallBackAfter(delay, [this] {
       RoleReport report = Describe();
@@ -242,6 +273,7 @@ class TxnDriver : public Pump<Machine> {
 
   void Step(Machine* machine, MonotonicTime now, Event&& event,
             typename Machine::Effects* effects) final {
+    stepped_at_ = now;
     if (hook_ == nullptr) return machine->Step(now, std::move(event), effects);
     hook_(machine, now, std::move(event), effects, peers_);
   }
@@ -251,24 +283,21 @@ class TxnDriver : public Pump<Machine> {
     for (const LogWrite& write : writes) {
       forced += write.durability == Durability::kForced ? 1 : 0;
     }
-    Count(&TxnCounters::appends);
-    Count(&TxnCounters::records_forced, forced);
-    Count(&TxnCounters::records_lazy, writes.size() - forced);
-    log_writer_.Write(
-        writes, peers_,
-        [weak = this->weak_from_this()](std::vector<Appended> appended) {
-          const auto self = weak.lock();
-          if (self == nullptr) return;  // The driver is gone.
-          self->EnqueueAll(std::move(appended),
-                           [](Appended&& one) { return std::move(one); });
-        });
+    {
+      const PlainLock lock(&mu_);
+      ++counters_.appends;
+      counters_.records_forced += forced;
+      counters_.records_lazy += writes.size() - forced;
+    }
+    log_writer_.Write(writes, peers_, AppendCompletion(this));
   }
 
   void Send(const std::vector<Outgoing>& messages) {
     const size_t envelopes =
         mailer_.Send(messages, peers_, [this] { return this->IsOpen(); });
-    Count(&TxnCounters::envelopes_sent, envelopes);
-    Count(&TxnCounters::messages_sent, messages.size());
+    const PlainLock lock(&mu_);
+    counters_.envelopes_sent += envelopes;
+    counters_.messages_sent += messages.size();
   }
 
   StepHook<Machine> hook_;
@@ -276,9 +305,11 @@ class TxnDriver : public Pump<Machine> {
   const std::string address_;
   SharedPeers peers_;
   Symptoms symptoms_;
-  LogWriter log_writer_;    // Used only by the pump's runner.
-  Mailer mailer_;           // Used only by the pump's runner.
-  ProblemLog problem_log_;  // This and the next: changed only by callbacks.
+  AppendWatch appends_;
+  MonotonicTime stepped_at_;  // Used only by the pump's runner.
+  LogWriter log_writer_;      // Used only by the pump's runner.
+  Mailer mailer_;             // Used only by the pump's runner.
+  ProblemLog problem_log_;    // This and the next: changed only by callbacks.
   TxnTracker tracker_;
 
   mutable PlainMutex mu_;
