@@ -13,3 +13,11 @@ trivet_library(
               absl::status absl::statusor absl::synchronization absl::time
               Threads::Threads
   PRIVATE_DEPS absl::strings ${random_library})
+
+# Timers cannot be cancelled, and the log has a thread. Both would run unmapped
+# code after a dlclose of a library or plug-in that contains trivet.
+if(NOT WIN32 AND NOT APPLE)
+  target_link_options(
+    trivet_host PUBLIC
+    "$<$<NOT:$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>>:LINKER:-z,nodelete>")
+endif()

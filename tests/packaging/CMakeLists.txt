@@ -70,6 +70,10 @@ if(NOT BUILD_SHARED_LIBS)
                        FIXTURES_REQUIRED trivet_package)
 endif()
 
+trivet_stranger_test(
+  NAME packaging.unloaded_plugin PROJECT ${CMAKE_CURRENT_SOURCE_DIR}/plugin
+  LABELS packaging RUN unload)
+
 # What is refused, and how.
 trivet_stranger_test(
   NAME packaging.unknown_component PROJECT ${stranger} LABELS packaging
