@@ -90,6 +90,8 @@ constexpr Line kBugs[] = {
     {"named_commit_not_awaited", "ordered_txn", 5000},
     {"early_refusal_is_final", "ordered_txn", 5000},
     {"deposed_refusal_is_final", "ordered_txn", 5000},
+    {"try_outlives_request", "repeated_txn", 5000},
+    {"conflict_is_final", "repeated_txn", 5000},
     {"file_log_acknowledges_early", "txn_on_files", 5000},
     {"file_log_no_sync_of_new_segment", "txn_on_files", 5000},
     {"file_log_no_directory_sync", "txn_on_files", 5000},
@@ -160,7 +162,8 @@ bool IsThere(std::string_view scenario) {
 #ifdef TRIVET_SIM_TXN
   if (scenario == "txn" || scenario == "long_txn" || scenario == "torn_txn" ||
       scenario == "txn_on_files" || scenario == "keyed_txn" ||
-      scenario == "audited_txn" || scenario == "ordered_txn") {
+      scenario == "audited_txn" || scenario == "ordered_txn" ||
+      scenario == "repeated_txn") {
     return true;
   }
 #endif

@@ -34,6 +34,9 @@ History RunAuditHistory(const HistoryOptions& options);
 // Requests that must see earlier commits, across fail-overs.
 History RunOrderHistory(const HistoryOptions& options);
 
+// RunOnce, through conflicts, overload and new terms.
+History RunRequestHistory(const HistoryOptions& options);
+
 // With some of the logs on real files, on simulated disks.
 History RunTxnOnFilesHistory(const HistoryOptions& options);
 

@@ -30,6 +30,7 @@ std::vector<testing::Scenario> Scenarios() {
       {"keyed_txn", RunKeyedTxnHistory},
       {"audited_txn", RunAuditHistory},
       {"ordered_txn", RunOrderHistory},
+      {"repeated_txn", RunRequestHistory},
 #endif
 #ifdef TRIVET_SIM_LOCK
       {"lock", RunLockHistory},
