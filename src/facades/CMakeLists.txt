@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_add_component(locks NEEDS lock)
 trivet_add_component(backends NEEDS lock FOLDER urls)
+trivet_add_component(roles NEEDS lock txn)
 trivet_add_component(elected NEEDS lock txn)
 if(TARGET trivet_grpc)
   trivet_add_component(node NEEDS txn)

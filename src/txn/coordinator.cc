@@ -156,6 +156,10 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   void Forget(const TxnId& id);
   void Receive(Envelope&& envelope);
   void Drain(Callback done);
+  bool HasDrained() {
+    const internal::PlainLock lock(&calls_mu_);
+    return drains_.empty();
+  }
   void Shutdown();
 
  private:
@@ -640,6 +644,10 @@ RoleStatus Coordinator::Status() const { return impl_->Describe().status; }
 
 internal::RoleReport internal::RoleProblems::Of(const Coordinator& role) {
   return role.impl_->Describe();
+}
+
+bool internal::RoleProblems::HasDrained(const Coordinator& role) {
+  return role.impl_->HasDrained();
 }
 
 TxnCounters Coordinator::Counters() const { return impl_->Counters(); }

@@ -89,6 +89,10 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
   std::vector<Verdict> Verdicts() const;
   RoleReport Describe() const override;
   void Drain(Callback done);
+  bool HasDrained() {
+    const internal::PlainLock lock(&drains_mu_);
+    return drains_.empty();
+  }
   void Shutdown();
 
  private:
@@ -513,6 +517,10 @@ RoleStatus Participant::Status() const { return impl_->Describe().status; }
 
 internal::RoleReport internal::RoleProblems::Of(const Participant& role) {
   return role.impl_->Describe();
+}
+
+bool internal::RoleProblems::HasDrained(const Participant& role) {
+  return role.impl_->HasDrained();
 }
 
 TxnCounters Participant::Counters() const { return impl_->Counters(); }

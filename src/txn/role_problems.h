@@ -43,6 +43,10 @@ TRIVET_EXPORT void LogStop(const ProblemLog& log, const absl::Status& why);
 struct TRIVET_EXPORT RoleProblems {
   static RoleReport Of(const Coordinator& role);
   static RoleReport Of(const Participant& role);
+
+  // After Drain: whether its callback has run or is about to.
+  static bool HasDrained(const Coordinator& role);
+  static bool HasDrained(const Participant& role);
 };
 
 }  // namespace internal

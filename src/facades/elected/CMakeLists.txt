@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
+# Elected roles with every store that is built.
 trivet_library(
   NAME elected
-  SOURCES elected.cc election.cc home.cc log_memory.cc role_events.cc
-          role_log.cc siblings.cc
+  SOURCES roles_from_url.cc
   HEADERS adapters/elected
-  PUBLIC_DEPS trivet::txn trivet::backends trivet::file
-  PRIVATE_DEPS absl::cleanup absl::cord)
+  PUBLIC_DEPS trivet::roles trivet::backends trivet::file
+  PRIVATE_DEPS absl::cord)

@@ -11,7 +11,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/facades/elected/patience.h"
+#include "src/facades/roles/patience.h"
 #include "src/txn/role_problems.h"
 #include "src/txn/symptoms.h"
 #include "tests/adapters/elected/account.h"

@@ -9,9 +9,10 @@
 // rests on the log's epochs and the resource's fence, never on the lease. See
 // src/manual/transactions/across-services.md.
 //
-// Thread safety: thread-safe. Start, Stop, AwaitServing, RunOnce, LookUp and
-// the destructor block, so do not call them on the network's executor. In a
-// forked child, every call fails or does nothing.
+// Thread safety: thread-safe. Each candidate opens its role on a thread of its
+// own. On the network's executor, use the methods that end in Async: there,
+// RunOnce and LookUp fail, Stop does not drain, and no method waits for over 10
+// s. In a forked child, every call fails or does nothing.
 
 #ifndef TRIVET_ADAPTERS_ELECTED_ELECTED_H_
 #define TRIVET_ADAPTERS_ELECTED_ELECTED_H_
@@ -32,6 +33,7 @@
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
@@ -47,8 +49,14 @@ TRIVET_NAMESPACE_BEGIN
 
 class InProcessTransport;
 
+namespace internal {
+struct RoleStore;
+}  // namespace internal
+
 // An executor, and a transport that has Register and Unregister: an
 // InProcessTransport, a GrpcTransport or your own. Both must outlive the role.
+// The role calls Register(role, receiver) and Unregister(role) on its own
+// thread. A receiver that is called after Unregister drops the envelope.
 // With a Node, pass node->executor() and node->transport().
 struct RoleNetwork {
   using Receiver = absl::AnyInvocable<void(Envelope) const>;
@@ -127,13 +135,29 @@ struct ElectedOptions {
   // What other candidates call this one, such as the address for your clients.
   // Empty: "HOST:PID". With `locks`, it is their LocksOptions::owner.
   std::string candidate = {};
+
+  // Opens your own log, in place of one in `store`. Then `locks` elects, or
+  // `store`, which may be the URL of any lock store. A log that is not
+  // LogStore::IsShared needs neither: return kFailedPrecondition while another
+  // process has it open. Return kNotFound for a missing log unless `create`.
+  //
+  // Start calls it once. The role's thread calls it before each term, and drops
+  // the log afterwards, possibly with appends pending. You may keep the log and
+  // return it again. Each `name` needs a separate log: a participant with a
+  // Resource::Identity::place also opens NAME.home.
+  using OpenLog = std::function<absl::StatusOr<std::shared_ptr<LogStore>>(
+      const std::string& name, bool create)>;
+  OpenLog open_log = nullptr;
 };
 
 // One candidate for a role. This is what ElectedCoordinator and
 // ElectedParticipant have in common.
 class TRIVET_EXPORT ElectedRole {
  public:
-  // Calls Stop, and waits for calls on other threads.
+  // Calls Stop, waits for calls on other threads, and runs the pending
+  // callbacks of requests.
+  // REQUIRES: not called inside one of the role's calls to its resource, log,
+  // transport or observer, or inside a callback that was passed through With.
   virtual ~ElectedRole();
   ElectedRole(const ElectedRole&) = delete;
   ElectedRole& operator=(const ElectedRole&) = delete;
@@ -165,7 +189,13 @@ class TRIVET_EXPORT ElectedRole {
   // Stop coordinators before their participants. Idempotent.
   bool Stop();
 
+  // Like Stop, but it returns immediately, and passes the result to `done` on
+  // the executor. From then on, the destructor has nothing to wait for.
+  void StopAsync(absl::AnyInvocable<void(bool is_drained) &&> done);
+
  protected:
+  using StoreFinder =
+      absl::StatusOr<internal::RoleStore> (*)(const ElectedOptions&);
   class Impl;
   explicit ElectedRole(std::shared_ptr<Impl> impl);
   const std::shared_ptr<Impl> impl_;
@@ -185,6 +215,14 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
       CoordinatorOptions options = {},
       std::function<void(const TxnId&)> on_untold = nullptr);
 
+  // Like Start with elected.open_log, but elected.store must be empty. Only
+  // Start needs trivet::elected. The rest of this header is in trivet::roles,
+  // which loads no store's client library.
+  static absl::StatusOr<std::unique_ptr<ElectedCoordinator>> StartOnOwnLog(
+      RoleNetwork network, std::string name, ElectedOptions elected,
+      CoordinatorOptions options = {},
+      std::function<void(const TxnId&)> on_untold = nullptr);
+
   // Runs `branches` with the request key `key` (see RunOptions) until they
   // commit or are refused, through time-outs and new terms. On a standby it
   // waits to be elected. The Outcome is a commit with its results, or a
@@ -198,7 +236,8 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   //       The same, but pause first. The service is overloaded, and the call
   //       has waited for its turn for half of its time.
   //   kInvalidArgument, kNotFound
-  //       As from Coordinator::RunAsync, or `key` is empty.
+  //       As from Coordinator::RunAsync, `key` is empty, or this thread is the
+  //       executor's.
   absl::StatusOr<Outcome> RunOnce(const std::string& key,
                                   const std::vector<Branch>& branches,
                                   absl::Duration timeout);
@@ -227,12 +266,36 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
       const std::string& key, const std::string& participant,
       absl::Duration timeout);
 
+  // Like RunOnceWith and LookUp, but they return immediately, and call `done`
+  // on the executor. A token gives a future or an awaitable; see
+  // trivet/host/completion.h.
+  void RunOnceAsync(RunOptions options, std::vector<Branch> branches,
+                    absl::Duration timeout, Coordinator::RunDone done);
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  auto RunOnceAsync(RunOptions options, std::vector<Branch> branches,
+                    absl::Duration timeout, const Token& token) {
+    return token.template Start<absl::StatusOr<Outcome>>(
+        [this, how = std::move(options), all = std::move(branches),
+         timeout](Coordinator::RunDone done) mutable {
+          RunOnceAsync(std::move(how), std::move(all), timeout,
+                       std::move(done));
+        });
+  }
+  using LookUpDone =
+      absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>) &&>;
+  void LookUpAsync(const std::string& key, const std::string& participant,
+                   absl::Duration timeout, LookUpDone done);
+
   // Calls `use` if the role is open here, and returns whether it did. The term
   // cannot end meanwhile, so `use` must not block, call this object or keep the
   // reference.
   bool With(absl::FunctionRef<void(Coordinator&)> use) const;
 
  private:
+  static absl::StatusOr<std::unique_ptr<ElectedCoordinator>> StartWith(
+      StoreFinder find, RoleNetwork network, std::string name,
+      ElectedOptions elected, CoordinatorOptions options,
+      std::function<void(const TxnId&)> on_untold);
   explicit ElectedCoordinator(std::shared_ptr<Impl> impl)
       : ElectedRole(std::move(impl)) {}
 };
@@ -241,10 +304,15 @@ class TRIVET_EXPORT ElectedParticipant final : public ElectedRole {
  public:
   // Starts a candidate for the participant `name`. Fails like
   // ElectedCoordinator::Start. `resource` must outlive the role, and each
-  // candidate needs an object of its own. With a log in PostgreSQL or etcd,
+  // candidate needs an object of its own. With a shared log, as in etcd,
   // this calls Resource::Fence with epoch 0, and fails with kFailedPrecondition
   // if that is not implemented.
   static absl::StatusOr<std::unique_ptr<ElectedParticipant>> Start(
+      RoleNetwork network, std::string name, Resource* resource,
+      ElectedOptions elected, ParticipantOptions options = {});
+
+  // See ElectedCoordinator::StartOnOwnLog.
+  static absl::StatusOr<std::unique_ptr<ElectedParticipant>> StartOnOwnLog(
       RoleNetwork network, std::string name, Resource* resource,
       ElectedOptions elected, ParticipantOptions options = {});
 
@@ -253,6 +321,9 @@ class TRIVET_EXPORT ElectedParticipant final : public ElectedRole {
   bool With(absl::FunctionRef<void(Participant&)> use) const;
 
  private:
+  static absl::StatusOr<std::unique_ptr<ElectedParticipant>> StartWith(
+      StoreFinder find, RoleNetwork network, std::string name,
+      Resource* resource, ElectedOptions elected, ParticipantOptions options);
   explicit ElectedParticipant(std::shared_ptr<Impl> impl)
       : ElectedRole(std::move(impl)) {}
 };

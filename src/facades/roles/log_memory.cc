@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/facades/elected/log_memory.h"
+#include "src/facades/roles/log_memory.h"
 
-#include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
@@ -13,11 +12,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/internal/mutex_lock.h"
-#include "src/internal/wait.h"
 #include "src/txn/below_horizon.h"
 #include "src/txn/codec.h"
+#include "src/txn/log_writer.h"
 #include "src/txn/peer_table.h"
 #include "trivet/host/log_store.h"
+#include "trivet/host/log_store_wrapper.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_record.h"
 
@@ -49,14 +49,17 @@ class LogMemory::Search {
   bool differs_ = false;
 };
 
-class LogMemory::WatchedLog final : public LogStore {
+class LogMemory::WatchedLog final : public LogStoreWrapper {
  public:
-  WatchedLog(LogMemory* memory, LogStore* log) : memory_(memory), log_(log) {}
+  WatchedLog(std::shared_ptr<LogMemory> memory, LogStore* log, AppendWait wait)
+      : LogStoreWrapper(log),
+        memory_(std::move(memory)),
+        wait_(std::move(wait)) {}
 
   absl::StatusOr<Epoch> Claim(Epoch wanted, Visitor visit) override {
     Search search(memory_->last());
     absl::StatusOr<Epoch> epoch =
-        log_->Claim(wanted, [&](LogIndex index, std::string_view bytes) {
+        target()->Claim(wanted, [&](LogIndex index, std::string_view bytes) {
           search.Visit(index, bytes);
           return visit(index, bytes);
         });
@@ -82,33 +85,24 @@ class LogMemory::WatchedLog final : public LogStore {
         std::move(reply)(std::move(index));
       };
     }
-    log_->Append(epoch, std::move(records), durability, std::move(done));
+    target()->Append(epoch, std::move(records), durability, std::move(done));
   }
-
-  void Trim(Epoch epoch, LogIndex first_needed) override {
-    log_->Trim(epoch, first_needed);
-  }
-  size_t RecordSizeMax() const override { return log_->RecordSizeMax(); }
-  bool IsShared() const override { return log_->IsShared(); }
 
  private:
   // Other candidates, and this one after a restart, remember nothing.
   absl::Status MarkOutdated(Epoch epoch, TxnNumber bound) {
     PeerTable peers;
     const HorizonPassed mark = {peers.Intern("outdated"), bound};
-    return Block<absl::StatusOr<LogIndex>>([&](auto done) {
-             log_->Append(epoch, {EncodeRecord(mark, peers)},
-                          Durability::kForced, std::move(done));
-           })
+    return AppendAndWait(target(), epoch, EncodeRecord(mark, peers), wait_)
         .status();
   }
 
-  LogMemory* const memory_;
-  LogStore* const log_;
+  const std::shared_ptr<LogMemory> memory_;
+  const AppendWait wait_;
 };
 
-std::unique_ptr<LogStore> LogMemory::Watch(LogStore* log) {
-  return std::make_unique<WatchedLog>(this, log);
+std::unique_ptr<LogStore> LogMemory::Watch(LogStore* log, AppendWait wait) {
+  return std::make_unique<WatchedLog>(shared_from_this(), log, std::move(wait));
 }
 
 absl::Status LogMemory::Verify(
@@ -118,6 +112,7 @@ absl::Status LogMemory::Verify(
     search.Visit(index, bytes);
     return absl::OkStatus();
   });
+  if (absl::IsUnimplemented(status)) return absl::OkStatus();
   if (!status.ok()) return absl::UnavailableError(status.message());
   return search.HasFailed() ? OutdatedLogError(search.bound())
                             : absl::OkStatus();

@@ -10,15 +10,19 @@
 #include <vector>
 
 #include "absl/cleanup/cleanup.h"
+#include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/facades/elected/election.h"
-#include "src/facades/elected/role_log.h"
-#include "src/facades/elected/siblings.h"
-#include "src/facades/elected/terms.h"
+#include "src/facades/role_format.h"
+#include "src/facades/roles/election.h"
+#include "src/facades/roles/host_role_log.h"
+#include "src/facades/roles/role_log.h"
+#include "src/facades/roles/siblings.h"
+#include "src/facades/roles/terms.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/default_log.h"
@@ -26,10 +30,13 @@
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
+#include "src/internal/wait.h"
+#include "src/txn/participant_opening.h"
 #include "src/txn/requests.h"
 #include "src/txn/results.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/event_log.h"
+#include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
@@ -44,6 +51,16 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace {
+
+constexpr absl::Duration kWaitOnLoop = absl::Seconds(10);
+
+absl::StatusOr<internal::RoleStore> FindNoStore(const ElectedOptions& options) {
+  if (options.open_log != nullptr && options.store.empty())
+    return internal::RoleStore();
+  return absl::InvalidArgumentError(
+      "StartOnOwnLog needs ElectedOptions.open_log, and opens no "
+      "ElectedOptions.store; elect with ElectedOptions.locks, or call Start");
+}
 
 // Only the participants in this process can be asked why they do not vote.
 std::string SiblingsThatDoNotServe(const Transport* transport,
@@ -64,7 +81,8 @@ std::string SiblingsThatDoNotServe(const Transport* transport,
 
 class ElectedRole::Impl : public internal::ForkGuard {
  public:
-  static absl::StatusOr<std::shared_ptr<Impl>> Create(RoleNetwork network,
+  static absl::StatusOr<std::shared_ptr<Impl>> Create(StoreFinder find,
+                                                      RoleNetwork network,
                                                       std::string name,
                                                       ElectedOptions options,
                                                       const EventLog* events) {
@@ -77,20 +95,27 @@ class ElectedRole::Impl : public internal::ForkGuard {
          internal::CheckDuration("drain_timeout", options.drain_timeout,
                                  absl::ZeroDuration(),
                                  absl::InfiniteDuration())}));
+    if (absl::EndsWith(name, internal::kHomeSuffix)) {
+      status.Update(absl::InvalidArgumentError(
+          absl::StrCat("name is ", internal::Quoted(name),
+                       "; it must not end in ", internal::kHomeSuffix)));
+    }
     if (status.ok()) status = network.check(name);
     if (!status.ok()) return status;
-    auto log = internal::RoleLog::At(options.store, name);
-    if (!log.ok()) return log.status();
+    absl::StatusOr<internal::RoleStore> store = find(options);
+    if (!store.ok()) return store.status();
+    if (store->log == nullptr)
+      store->log = std::make_unique<internal::HostRoleLog>(options.open_log);
     return internal::MakeForkSafe<Impl>(std::move(network), std::move(name),
-                                        std::move(options), *std::move(log),
+                                        std::move(options), *std::move(store),
                                         events);
   }
 
   Impl(RoleNetwork network, std::string name, ElectedOptions options,
-       internal::RoleLog log, const EventLog* events)
+       internal::RoleStore store, const EventLog* events)
       : network_(std::move(network)),
         name_(std::move(name)),
-        election_(name_, std::move(options), std::move(log), events,
+        election_(name_, std::move(options), std::move(store), events,
                   network_.executor) {}
 
   // `open` makes the role from the log. A coordinator has no `resource`.
@@ -103,7 +128,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
         [this](const internal::OpenedLog& log, const HeldLock* lease) {
           return terms_->Run(log, lease);
         },
-        [this] { return terms_->Check(); });
+        [this] { return terms_->Check(); },
+        [this] { return terms_->CheckFence(); });
     if (started.ok() && network_.is_in_process)
       sibling_.emplace(network_.transport, name_, resource == nullptr,
                        &election_);
@@ -137,7 +163,12 @@ class ElectedRole::Impl : public internal::ForkGuard {
   }
 
   absl::Status AwaitServing(absl::Duration timeout) {
-    return Guarded([&] { return Named(election_.AwaitServing(timeout)); });
+    return Guarded([&] {
+      // The role may need this thread in order to open.
+      if (timeout > kWaitOnLoop && !network_.executor->MayBlock())
+        timeout = kWaitOnLoop;
+      return Named(election_.AwaitServing(timeout));
+    });
   }
 
   // For a coordinator, before Start.
@@ -151,15 +182,36 @@ class ElectedRole::Impl : public internal::ForkGuard {
         [&] { return requests_->Await(options, branches, timeout); });
   }
 
-  bool Stop() {
+  // On the executor, it gives up after `patience`: the term cannot end while
+  // this thread is inside one of its callbacks.
+  bool Stop(absl::Duration patience) {
     if (IsForked()) return false;
+    if (!election_.HasStopped() && !network_.executor->MayBlock()) {
+      terms_->SkipDrain();
+      if (!internal::BlockUpTo<bool>(patience, [this](const auto& done) {
+             election_.StopAsync([done] { done(true); });
+           }).has_value())
+        return false;
+    }
     election_.Stop();
     calls_.Close();
     return terms_->is_drained();
   }
 
+  void StopAsync(absl::AnyInvocable<void(bool) &&> done) {
+    if (IsForked()) return std::move(done)(false);
+    election_.StopAsync([this, reply = std::move(done),
+                         keeps_running =
+                             network_.executor->KeepRunning()]() mutable {
+      network_.executor->Post([tell = std::move(reply), keeps_running,
+                               is_drained = terms_->is_drained()]() mutable {
+        std::move(tell)(is_drained);
+      });
+    });
+  }
+
   void Close() {
-    Stop();
+    Stop(absl::InfiniteDuration());
     if (requests_ != nullptr) requests_->Close();
   }
 
@@ -225,7 +277,11 @@ void ElectedRole::Impl::TakeRequests(absl::Duration prepare_timeout) {
 
 ElectedRole::ElectedRole(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 ElectedRole::~ElectedRole() { impl_->Close(); }
-bool ElectedRole::Stop() { return impl_->Stop(); }
+bool ElectedRole::Stop() { return impl_->Stop(kWaitOnLoop); }
+
+void ElectedRole::StopAsync(absl::AnyInvocable<void(bool) &&> done) {
+  impl_->StopAsync(std::move(done));
+}
 
 absl::Status ElectedRole::Health() const {
   return impl_->AwaitServing(absl::ZeroDuration());
@@ -249,9 +305,20 @@ RoleStatus ElectedRole::Status() const {
 
 // --- ElectedCoordinator ------------------------------------------------------
 
-absl::StatusOr<std::unique_ptr<ElectedCoordinator>> ElectedCoordinator::Start(
-    RoleNetwork network, std::string name, ElectedOptions elected,
-    CoordinatorOptions options, std::function<void(const TxnId&)> on_untold) {
+absl::StatusOr<std::unique_ptr<ElectedCoordinator>>
+ElectedCoordinator::StartOnOwnLog(RoleNetwork network, std::string name,
+                                  ElectedOptions elected,
+                                  CoordinatorOptions options,
+                                  std::function<void(const TxnId&)> on_untold) {
+  return StartWith(FindNoStore, std::move(network), std::move(name),
+                   std::move(elected), options, std::move(on_untold));
+}
+
+absl::StatusOr<std::unique_ptr<ElectedCoordinator>>
+ElectedCoordinator::StartWith(StoreFinder find, RoleNetwork network,
+                              std::string name, ElectedOptions elected,
+                              CoordinatorOptions options,
+                              std::function<void(const TxnId&)> on_untold) {
   absl::Status status = options.Validate();
   if (options.epoch.has_value()) {
     status.Update(absl::InvalidArgumentError(
@@ -259,9 +326,9 @@ absl::StatusOr<std::unique_ptr<ElectedCoordinator>> ElectedCoordinator::Start(
         "claims the next one"));
   }
   if (!status.ok()) return status;
-  auto created =
-      Impl::Create(std::move(network), std::move(name), std::move(elected),
-                   internal::WithDefaultLog(options).event_log);
+  auto created = Impl::Create(find, std::move(network), std::move(name),
+                              std::move(elected),
+                              internal::WithDefaultLog(options).event_log);
   if (!created.ok()) return created.status();
   Impl* const impl = created->get();
   options.event_log = impl->election().events().log_for_terms();
@@ -314,38 +381,59 @@ absl::StatusOr<std::vector<std::string>> ElectedCoordinator::RunOnceWithOrError(
   return internal::ResultsOf(RunOnceWith(options, branches, timeout));
 }
 
+void ElectedCoordinator::RunOnceAsync(RunOptions options,
+                                      std::vector<Branch> branches,
+                                      absl::Duration timeout,
+                                      Coordinator::RunDone done) {
+  impl_->requests().Run(std::move(options), std::move(branches), timeout,
+                        std::move(done));
+}
+
+void ElectedCoordinator::LookUpAsync(const std::string& key,
+                                     const std::string& participant,
+                                     absl::Duration timeout, LookUpDone done) {
+  RunOnceAsync(
+      {std::nullopt, key, /*is_look_up=*/true}, {{participant, ""}}, timeout,
+      [reply = std::move(done)](absl::StatusOr<Outcome> outcome) mutable {
+        std::move(reply)(internal::LookUpResultOf(std::move(outcome)));
+      });
+}
+
 bool ElectedCoordinator::With(absl::FunctionRef<void(Coordinator&)> use) const {
   return impl_->With(use);
 }
 
 // --- ElectedParticipant ------------------------------------------------------
 
-absl::StatusOr<std::unique_ptr<ElectedParticipant>> ElectedParticipant::Start(
-    RoleNetwork network, std::string name, Resource* resource,
-    ElectedOptions elected, ParticipantOptions options) {
+absl::StatusOr<std::unique_ptr<ElectedParticipant>>
+ElectedParticipant::StartOnOwnLog(RoleNetwork network, std::string name,
+                                  Resource* resource, ElectedOptions elected,
+                                  ParticipantOptions options) {
+  return StartWith(FindNoStore, std::move(network), std::move(name), resource,
+                   std::move(elected), options);
+}
+
+absl::StatusOr<std::unique_ptr<ElectedParticipant>>
+ElectedParticipant::StartWith(StoreFinder find, RoleNetwork network,
+                              std::string name, Resource* resource,
+                              ElectedOptions elected,
+                              ParticipantOptions options) {
   if (resource == nullptr)
     return absl::InvalidArgumentError("resource is null");
   absl::Status status = options.Validate();
   if (!status.ok()) return status;
-  auto created =
-      Impl::Create(std::move(network), std::move(name), std::move(elected),
-                   internal::WithDefaultLog(options).event_log);
+  auto created = Impl::Create(find, std::move(network), std::move(name),
+                              std::move(elected),
+                              internal::WithDefaultLog(options).event_log);
   if (!created.ok()) return created.status();
   Impl* const impl = created->get();
   options.event_log = impl->election().events().log_for_terms();
-  // No epoch is below 0, so this changes nothing.
-  if (impl->election().log().is_shared() &&
-      absl::IsUnimplemented(resource->Fence(impl->name(), 0))) {
-    return absl::FailedPreconditionError(
-        "with a log in PostgreSQL or etcd, the resource must implement "
-        "Resource::Fence; a deposed process could otherwise roll back its "
-        "successor's branches");
-  }
   status = impl->Start<Participant>(
       resource, [impl, resource, options](LogStore* log) {
         const RoleNetwork& net = impl->network();
-        return Participant::Open(net.executor, net.transport, log, resource,
-                                 impl->name(), options);
+        return internal::ParticipantOpening(net.executor, net.transport, log,
+                                            resource, impl->name(), options)
+            .Await(impl->election().append_wait());
       });
   if (!status.ok()) return status;
   return std::unique_ptr<ElectedParticipant>(

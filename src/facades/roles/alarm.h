@@ -4,8 +4,8 @@
 //
 // Thread safety: thread-safe.
 
-#ifndef TRIVET_SRC_FACADES_ELECTED_ALARM_H_
-#define TRIVET_SRC_FACADES_ELECTED_ALARM_H_
+#ifndef TRIVET_SRC_FACADES_ROLES_ALARM_H_
+#define TRIVET_SRC_FACADES_ROLES_ALARM_H_
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -40,4 +40,4 @@ class Alarm {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_FACADES_ELECTED_ALARM_H_
+#endif  // TRIVET_SRC_FACADES_ROLES_ALARM_H_

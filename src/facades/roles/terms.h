@@ -5,8 +5,8 @@
 //
 // Thread safety: Run and Check must not overlap; the rest is thread-safe.
 
-#ifndef TRIVET_SRC_FACADES_ELECTED_TERMS_H_
-#define TRIVET_SRC_FACADES_ELECTED_TERMS_H_
+#ifndef TRIVET_SRC_FACADES_ROLES_TERMS_H_
+#define TRIVET_SRC_FACADES_ROLES_TERMS_H_
 
 #include <algorithm>
 #include <atomic>
@@ -26,14 +26,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/facades/elected/alarm.h"
-#include "src/facades/elected/election.h"
-#include "src/facades/elected/home.h"
-#include "src/facades/elected/log_memory.h"
-#include "src/facades/elected/patience.h"
-#include "src/facades/elected/resource_probe.h"
-#include "src/facades/elected/role_log.h"
-#include "src/facades/elected/siblings.h"
+#include "src/facades/roles/alarm.h"
+#include "src/facades/roles/election.h"
+#include "src/facades/roles/home.h"
+#include "src/facades/roles/log_memory.h"
+#include "src/facades/roles/patience.h"
+#include "src/facades/roles/resource_probe.h"
+#include "src/facades/roles/role_log.h"
+#include "src/facades/roles/siblings.h"
+#include "src/internal/call_gate.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/status.h"
@@ -64,6 +65,12 @@ class Terms {
 
   // See Election::Check.
   virtual absl::Status Check() = 0;
+
+  // Fails if the role has a resource without a fence.
+  virtual absl::Status CheckFence() const = 0;
+
+  // For a Stop that blocks the executor, which a drain would need.
+  virtual void SkipDrain() = 0;
 
   // The sums over all terms.
   virtual TxnCounters Counters() const = 0;
@@ -97,20 +104,23 @@ class TermsOf final : public Terms {
     if (absl::Status cut_off = CheckNetwork(); !cut_off.ok()) return cut_off;
     const absl::StatusOr<Home> here = Locate(log);
     if (!here.ok()) return here.status();
-    auto home =
-        HomeLog::Check(election_.log(), *here, election_.options().moved_to);
+    auto home = HomeLog::Check(election_.log(), name_, *here,
+                               election_.options().moved_to);
     if (!home.ok()) return home.status();
     const std::unique_ptr<LogStore> watched =
-        resource_ == nullptr ? memory_.Watch(log.store.get()) : nullptr;
+        resource_ == nullptr
+            ? memory_->Watch(log.store.get(), election_.append_wait())
+            : nullptr;
     is_log_verified_ = watched == nullptr || !watched->IsShared();
     const auto role =
         open_(watched == nullptr ? log.store.get() : watched.get());
-    if (absl::IsDataLoss(role.status())) {
+    if (absl::IsDataLoss(role.status()) && !here->log.empty()) {
       return absl::DataLossError(absl::StrCat(
           role.status().message(), " (the log is in '", here->log,
           here->data.empty() ? "" : "', the data in '", here->data, "')"));
     }
-    const absl::Status status = role.ok() ? home->Settle() : role.status();
+    const absl::Status status =
+        role.ok() ? home->Settle(election_.append_wait()) : role.status();
     return status.ok() ? Serve(role->get(), log, lease) : status;
   }
 
@@ -119,6 +129,19 @@ class TermsOf final : public Terms {
     status.Update(CheckNotExpired(network_.transport->Diagnose()));
     return status;
   }
+
+  absl::Status CheckFence() const override {
+    // No epoch is below 0, so this changes nothing.
+    if (resource_ == nullptr ||
+        !absl::IsUnimplemented(resource_->Fence(name_, 0)))
+      return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        "with a shared log, as in PostgreSQL or etcd, the resource must "
+        "implement Resource::Fence; a deposed process could otherwise roll "
+        "back its successor's branches");
+  }
+
+  void SkipDrain() override { skips_drain_ = true; }
 
   TxnCounters Counters() const override {
     const ReaderMutexLock lock(&role_mu_);
@@ -170,15 +193,18 @@ class TermsOf final : public Terms {
   absl::Status CheckLog() {
     if (is_log_verified_) return absl::OkStatus();
     const RoleLog& role_log = election_.log();
-    absl::Status status = memory_.Verify(
-        [&](LogStore::Visitor visit) { return role_log.Read(visit); });
+    absl::Status status = memory_->Verify(
+        [&](LogStore::Visitor visit) { return role_log.Read(name_, visit); });
     if (absl::IsDataLoss(status)) {
-      const absl::StatusOr<OpenedLog> log = role_log.Open();
+      const absl::StatusOr<OpenedLog> log =
+          role_log.Open(name_, /*create=*/false);
       if (!log.ok()) return log.status();
       const auto skip = [](LogIndex, std::string_view) {
         return absl::OkStatus();
       };
-      status = memory_.Watch(log->store.get())->Claim(0, skip).status();
+      status = memory_->Watch(log->store.get(), election_.append_wait())
+                   ->Claim(0, skip)
+                   .status();
     }
     is_log_verified_ = status.ok();
     return status;
@@ -189,7 +215,7 @@ class TermsOf final : public Terms {
     const absl::StatusOr<Resource::Identity> data = resource_->Identify(name_);
     if (absl::IsUnimplemented(data.status())) return absl::OkStatus();
     const absl::Status status =
-        data.ok() ? HomeLog::CheckData(election_.log(), *data,
+        data.ok() ? HomeLog::CheckData(election_.log(), name_, *data,
                                        election_.options().moved_to)
                   : WithContext("its resource", data.status());
     return absl::IsDataLoss(status)
@@ -244,6 +270,7 @@ class TermsOf final : public Terms {
     // Checked after the claim, so that the next holder's claim is a later one.
     if (!IsElected(lease)) return deposed;
     Publish(role);
+    receiving_ = std::make_shared<CallGate>();
     std::weak_ptr<const void> route = Route(role);
     election_.SetServing(true);
     const absl::Status fault = Watch(role, log, lease, std::move(route));
@@ -253,6 +280,7 @@ class TermsOf final : public Terms {
                           absl::IsDataLoss(role->Health());
     is_drained_ = is_drained || !is_final;
     network_.route(name_, nullptr);
+    receiving_->Close();
     Publish(nullptr);
     absl::Status end = role->Health();
     end.Update(fault);
@@ -280,7 +308,7 @@ class TermsOf final : public Terms {
       election_.SetTrouble(trouble);
       absl::Status fault = probe.HasGivenUp(Now())
                                ? trouble
-                               : election_.log().CheckFilesRemain();
+                               : election_.log().CheckFilesRemain(name_);
       fault.Update(CheckNetwork());
       fault.Update(CheckNotApart());
       fault.Update(
@@ -324,8 +352,10 @@ class TermsOf final : public Terms {
     const std::shared_ptr<Role> target(
         role,
         [alarm = election_.alarm()](Role* /*unowned*/) { alarm->Ring(); });
-    network_.route(name_, [target](Envelope envelope) {
+    network_.route(name_, [target, gate = receiving_](Envelope envelope) {
+      if (!gate->Enter()) return;
       target->Receive(std::move(envelope));
+      gate->Leave();
     });
     return target;
   }
@@ -335,9 +365,12 @@ class TermsOf final : public Terms {
     role->Drain([done = drained.Callback()] { done(true); });
     const MonotonicTime end = Now() + election_.options().drain_timeout;
     do {
-      if (drained.Wait(std::min(kShortPause, end - Now())).has_value())
+      // The callback needs the executor, whose loop may have ended.
+      if (drained.Wait(std::min(kShortPause, end - Now())).has_value() ||
+          RoleProblems::HasDrained(*role))
         return role->Health().ok();
-    } while (Now() < end && (lease == nullptr || lease->CheckHeld().ok()));
+    } while (!skips_drain_ && Now() < end &&
+             (lease == nullptr || lease->CheckHeld().ok()));
     return false;
   }
 
@@ -357,7 +390,10 @@ class TermsOf final : public Terms {
   Patience patience_;
   Patience patience_apart_{absl::Milliseconds(500)};
   std::atomic<bool> is_drained_{true};
-  LogMemory memory_;             // A coordinator's.
+  std::atomic<bool> skips_drain_{false};
+  std::shared_ptr<CallGate> receiving_;  // One for each term.
+  // A coordinator's.
+  const std::shared_ptr<LogMemory> memory_ = std::make_shared<LogMemory>();
   bool is_log_verified_ = true;  // Since the last term.
 
   mutable absl::Mutex role_mu_;
@@ -369,4 +405,4 @@ class TermsOf final : public Terms {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_FACADES_ELECTED_TERMS_H_
+#endif  // TRIVET_SRC_FACADES_ROLES_TERMS_H_

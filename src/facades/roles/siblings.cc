@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/facades/elected/siblings.h"
+#include "src/facades/roles/siblings.h"
 
 #include <atomic>
 #include <memory>
@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/facades/elected/election.h"
+#include "src/facades/roles/election.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
 #include "trivet/host/transport.h"

@@ -8,13 +8,13 @@
 //
 // Thread safety: thread-safe.
 
-#ifndef TRIVET_SRC_FACADES_ELECTED_SIBLINGS_H_
-#define TRIVET_SRC_FACADES_ELECTED_SIBLINGS_H_
+#ifndef TRIVET_SRC_FACADES_ROLES_SIBLINGS_H_
+#define TRIVET_SRC_FACADES_ROLES_SIBLINGS_H_
 
 #include <string>
 
 #include "absl/status/status.h"
-#include "src/facades/elected/election.h"
+#include "src/facades/roles/election.h"
 #include "trivet/config.h"
 #include "trivet/host/transport.h"
 
@@ -52,4 +52,4 @@ class Sibling {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_FACADES_ELECTED_SIBLINGS_H_
+#endif  // TRIVET_SRC_FACADES_ROLES_SIBLINGS_H_

@@ -5,8 +5,8 @@
 //
 // Thread safety: thread-safe, after Start.
 
-#ifndef TRIVET_SRC_FACADES_ELECTED_ELECTION_H_
-#define TRIVET_SRC_FACADES_ELECTED_ELECTION_H_
+#ifndef TRIVET_SRC_FACADES_ROLES_ELECTION_H_
+#define TRIVET_SRC_FACADES_ROLES_ELECTION_H_
 
 #include <functional>
 #include <memory>
@@ -20,12 +20,13 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/facades/elected/alarm.h"
-#include "src/facades/elected/role_events.h"
-#include "src/facades/elected/role_log.h"
+#include "src/facades/roles/alarm.h"
+#include "src/facades/roles/role_events.h"
+#include "src/facades/roles/role_log.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/problem_log.h"
 #include "src/io/background_thread.h"
+#include "src/txn/log_writer.h"
 #include "src/txn/requests.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/elected/elected.h"
@@ -48,11 +49,11 @@ class Election {
   // lease_ttl. Returns its health as a standby. kDataLoss is final.
   using Check = std::function<absl::Status()>;
 
-  Election(std::string name, ElectedOptions options, RoleLog log,
+  Election(std::string name, ElectedOptions options, RoleStore store,
            const EventLog* event_log, Executor* executor)
       : name_(std::move(name)),
         options_(std::move(options)),
-        log_(std::move(log)),
+        store_(std::move(store)),
         event_log_(event_log),
         events_(std::make_shared<RoleEvents>(event_log, executor, name_)) {}
 
@@ -61,10 +62,17 @@ class Election {
   void Inform(Requests* requests);
 
   // Sets the log up, and fails unless waiting may cure the error.
-  absl::Status Start(Term term, Check check);
+  // `check_fence` says whether the role may use a shared log.
+  absl::Status Start(Term term, Check check, Check check_fence);
 
   // Returns when the last term has ended and the lease is released.
   void Stop();
+  // Calls `done` at that time, on any thread. Stop must still follow.
+  void StopAsync(absl::AnyInvocable<void() &&> done);
+  bool HasStopped() const;
+
+  // A wait that ends with the election.
+  AppendWait append_wait() const;
 
   // For the term.
   void SetServing(bool is_serving);
@@ -92,10 +100,13 @@ class Election {
   // Rings when the election is over. Callbacks may keep it for longer.
   const std::shared_ptr<Alarm>& alarm() const { return alarm_; }
 
-  const RoleLog& log() const { return log_; }
+  const RoleLog& log() const { return *store_.log; }
   const ElectedOptions& options() const { return options_; }
 
  private:
+  absl::Status SetUpLog(bool create);
+  absl::Status CheckMayShare();
+  void Run(const absl::Status& found);
   bool AwaitStore(absl::Status status);
   void CompeteForLease(Locks* locks);
   absl::Status Attempt(const HeldLock* lease);
@@ -116,7 +127,7 @@ class Election {
 
   const std::string name_;
   const ElectedOptions options_;
-  const RoleLog log_;
+  const RoleStore store_;
   const EventLog* const event_log_;
   const std::shared_ptr<RoleEvents> events_;
   const std::shared_ptr<Alarm> alarm_ = std::make_shared<Alarm>();
@@ -125,6 +136,7 @@ class Election {
   Requests* requests_ = nullptr;
   Term term_;
   Check check_;
+  Check check_fence_;  // Null once it has passed.
   std::unique_ptr<Locks> own_locks_;
   Locks* locks_ = nullptr;  // Null if the log's file lock elects.
 
@@ -141,6 +153,8 @@ class Election {
   bool is_attempting_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status gave_way_for_ ABSL_GUARDED_BY(mu_);
   const LockedWorker* worker_ ABSL_GUARDED_BY(mu_) = nullptr;
+  bool has_stopped_ ABSL_GUARDED_BY(mu_) = false;
+  std::vector<absl::AnyInvocable<void() &&>> on_stopped_ ABSL_GUARDED_BY(mu_);
 
   std::once_flag joined_;
   BackgroundThread thread_;
@@ -150,4 +164,4 @@ class Election {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_FACADES_ELECTED_ELECTION_H_
+#endif  // TRIVET_SRC_FACADES_ROLES_ELECTION_H_

@@ -12,8 +12,8 @@
 //
 // Thread safety: thread-compatible.
 
-#ifndef TRIVET_SRC_FACADES_ELECTED_HOME_H_
-#define TRIVET_SRC_FACADES_ELECTED_HOME_H_
+#ifndef TRIVET_SRC_FACADES_ROLES_HOME_H_
+#define TRIVET_SRC_FACADES_ROLES_HOME_H_
 
 #include <memory>
 #include <string>
@@ -22,8 +22,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/facades/elected/role_log.h"
 #include "src/facades/role_format.h"
+#include "src/facades/roles/role_log.h"
+#include "src/txn/log_writer.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
@@ -37,23 +38,23 @@ class HomeLog {
   // kDataLoss: `here` is not the stored home, and `moved_to` does not list the
   // place that differs.
   static absl::StatusOr<HomeLog> Check(
-      const RoleLog& role, const Home& here,
+      const RoleLog& logs, const std::string& role, const Home& here,
       const std::vector<std::string>& moved_to);
 
   // For a standby: returns the error that Check or Participant::Open would give
   // for `data`. OK if the home cannot be read.
-  static absl::Status CheckData(const RoleLog& role,
+  static absl::Status CheckData(const RoleLog& logs, const std::string& role,
                                 const Resource::Identity& data,
                                 const std::vector<std::string>& moved_to);
 
   // Makes `here` the home, and closes the log. Call it once, when the role has
   // accepted its log and data.
-  absl::Status Settle();
+  absl::Status Settle(const AppendWait& wait);
 
  private:
-  explicit HomeLog(std::unique_ptr<LogStore> log) : log_(std::move(log)) {}
+  explicit HomeLog(std::shared_ptr<LogStore> log) : log_(std::move(log)) {}
 
-  std::unique_ptr<LogStore> log_;
+  std::shared_ptr<LogStore> log_;
   Epoch epoch_ = 0;
   std::string unwritten_;  // The record of `here`, unless it is the last one.
 };
@@ -62,4 +63,4 @@ class HomeLog {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_FACADES_ELECTED_HOME_H_
+#endif  // TRIVET_SRC_FACADES_ROLES_HOME_H_

@@ -8,8 +8,8 @@
 //
 // Thread safety: thread-compatible.
 
-#ifndef TRIVET_SRC_FACADES_ELECTED_PATIENCE_H_
-#define TRIVET_SRC_FACADES_ELECTED_PATIENCE_H_
+#ifndef TRIVET_SRC_FACADES_ROLES_PATIENCE_H_
+#define TRIVET_SRC_FACADES_ROLES_PATIENCE_H_
 
 #include <algorithm>
 
@@ -54,4 +54,4 @@ class Patience {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_FACADES_ELECTED_PATIENCE_H_
+#endif  // TRIVET_SRC_FACADES_ROLES_PATIENCE_H_

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/facades/elected/role_events.h"
+#include "src/facades/roles/role_events.h"
 
 #include <string>
 #include <utility>

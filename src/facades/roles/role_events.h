@@ -5,8 +5,8 @@
 //
 // Thread safety: thread-safe.
 
-#ifndef TRIVET_SRC_FACADES_ELECTED_ROLE_EVENTS_H_
-#define TRIVET_SRC_FACADES_ELECTED_ROLE_EVENTS_H_
+#ifndef TRIVET_SRC_FACADES_ROLES_ROLE_EVENTS_H_
+#define TRIVET_SRC_FACADES_ROLES_ROLE_EVENTS_H_
 
 #include <functional>
 #include <memory>
@@ -65,4 +65,4 @@ class RoleEvents : public std::enable_shared_from_this<RoleEvents>,
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_FACADES_ELECTED_ROLE_EVENTS_H_
+#endif  // TRIVET_SRC_FACADES_ROLES_ROLE_EVENTS_H_

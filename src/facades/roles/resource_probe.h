@@ -5,8 +5,8 @@
 //
 // Thread safety: thread-compatible.
 
-#ifndef TRIVET_SRC_FACADES_ELECTED_RESOURCE_PROBE_H_
-#define TRIVET_SRC_FACADES_ELECTED_RESOURCE_PROBE_H_
+#ifndef TRIVET_SRC_FACADES_ROLES_RESOURCE_PROBE_H_
+#define TRIVET_SRC_FACADES_ROLES_RESOURCE_PROBE_H_
 
 #include <algorithm>
 #include <functional>
@@ -95,4 +95,4 @@ class ResourceProbe {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_FACADES_ELECTED_RESOURCE_PROBE_H_
+#endif  // TRIVET_SRC_FACADES_ROLES_RESOURCE_PROBE_H_

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/facades/elected/election.h"
+#include "src/facades/roles/election.h"
 
 #include <memory>
 #include <mutex>
@@ -20,6 +20,7 @@
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
+#include "src/txn/log_writer.h"
 #include "src/txn/requests.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/event_log.h"
@@ -60,23 +61,45 @@ void Election::Inform(Requests* requests) {
   requests_->SetHealth(NoTerm());
 }
 
-absl::Status Election::Start(Term term, Check check) {
+absl::Status Election::CheckMayShare() {
+  if (!log().is_shared() || check_fence_ == nullptr) return absl::OkStatus();
+  if (options_.locks == nullptr && store_.open_locks == nullptr) {
+    return absl::InvalidArgumentError(
+        "the log is shared, so its candidates need a lease; set "
+        "ElectedOptions.locks");
+  }
+  absl::Status fenced = check_fence_();
+  if (fenced.ok()) check_fence_ = nullptr;
+  return fenced;
+}
+
+// A URL tells in advance that its log is shared, and a host's log afterwards.
+absl::Status Election::SetUpLog(bool create) {
+  if (absl::Status unfit = CheckMayShare(); !unfit.ok()) return unfit;
+  const absl::Status status = log().Open(name_, create).status();
+  const bool exists =
+      status.ok() || log().IsInUse(status) || absl::IsAlreadyExists(status);
+  return exists ? CheckMayShare() : status;
+}
+
+absl::Status Election::Start(Term term, Check check, Check check_fence) {
+  check_fence_ = std::move(check_fence);
   // Only here, so that a log that is lost later is not replaced.
-  absl::Status found = log_.SetUp(options_.create);
+  absl::Status found = SetUpLog(options_.create);
   const bool may_pass =
       !options_.create && absl::IsUnavailable(found) && !IsPermanent(found);
   if (!found.ok() && !may_pass) return found;
   term_ = std::move(term);
   check_ = std::move(check);
   Locks* locks = options_.locks;
-  if (locks == nullptr && log_.has_leases()) {
+  if (locks == nullptr && store_.open_locks != nullptr) {
     LocksOptions timing;
     timing.owner = options_.candidate;
     timing.client.event_log = event_log_;
     timing.client.lease.ttl = options_.lease_ttl;
     const absl::Status valid = timing.client.lease.Validate();
     if (!valid.ok()) return WithContext("ElectedOptions.lease_ttl", valid);
-    auto opened = Locks::Open(options_.store, timing);
+    auto opened = store_.open_locks(timing);
     if (!opened.ok()) return opened.status();
     own_locks_ = *std::move(opened);
     locks = own_locks_.get();
@@ -86,27 +109,38 @@ absl::Status Election::Start(Term term, Check check) {
     const MutexLock lock(&mu_);
     last_error_ = found.ok() ? Opening() : found;
   }
-  return thread_.Start([this, locks, found] {
-    std::optional<StopListener> listener;
-    if (locks != nullptr) listener.emplace(locks, [this] { End(Stopped()); });
-    if (!AwaitStore(found)) return;
-    if (locks != nullptr) return CompeteForLease(locks);
-    absl::Duration unchecked = absl::InfiniteDuration();
-    do {
-      Attempt(nullptr).IgnoreError();  // Health has it.
-      unchecked += options_.pause;
-      if (unchecked < options_.lease_ttl / kChecksPerLease) continue;
-      RunCheck();
-      unchecked = absl::ZeroDuration();
-    } while (Sleep(options_.pause));
+  return thread_.Start([this, found] {
+    Run(found);
+    std::vector<absl::AnyInvocable<void() &&>> callbacks;
+    {
+      const MutexLock lock(&mu_);
+      has_stopped_ = true;
+      callbacks.swap(on_stopped_);
+    }
+    for (auto& callback : callbacks) std::move(callback)();
   });
+}
+
+void Election::Run(const absl::Status& found) {
+  std::optional<StopListener> listener;
+  if (locks_ != nullptr) listener.emplace(locks_, [this] { End(Stopped()); });
+  if (!AwaitStore(found)) return;
+  if (locks_ != nullptr) return CompeteForLease(locks_);
+  absl::Duration unchecked = absl::InfiniteDuration();
+  do {
+    Attempt(nullptr).IgnoreError();  // Health has it.
+    unchecked += options_.pause;
+    if (unchecked < options_.lease_ttl / kChecksPerLease) continue;
+    RunCheck();
+    unchecked = absl::ZeroDuration();
+  } while (Sleep(options_.pause));
 }
 
 // A candidate that has never reached its store must not look like a standby.
 bool Election::AwaitStore(absl::Status status) {
   while (!status.ok()) {
     if (!Sleep(options_.pause)) return false;
-    status = log_.SetUp(/*create=*/false);
+    status = SetUpLog(/*create=*/false);
     const MutexLock lock(&mu_);
     last_error_ = status.ok() ? Opening() : status;
   }
@@ -175,7 +209,7 @@ absl::Status Election::Attempt(const HeldLock* lease) {
     is_attempting_ = true;
   }
   std::unique_lock no_check(attempt_mu_);
-  const auto log = log_.Open();
+  const auto log = store_.log->Open(name_, /*create=*/false);
   absl::Status status = log.ok() ? term_(*log, lease) : log.status();
   no_check.unlock();
   // Trying again could only disturb the candidates that have the right data.
@@ -183,7 +217,8 @@ absl::Status Election::Attempt(const HeldLock* lease) {
   const MutexLock lock(&mu_);
   is_elected_ = is_attempting_ = false;
   has_served_ = log.ok();
-  const bool lost_election = lease == nullptr && log_.IsInUse(log.status());
+  const bool lost_election =
+      lease == nullptr && store_.log->IsInUse(log.status());
   last_error_ = lost_election ? absl::OkStatus() : status;
   return status;
 }
@@ -207,6 +242,26 @@ void Election::Stop() {
     alive_->Close();
     events_->Close();
   });
+}
+
+void Election::StopAsync(absl::AnyInvocable<void() &&> done) {
+  End(Stopped());
+  {
+    const MutexLock lock(&mu_);
+    if (!has_stopped_) return on_stopped_.push_back(std::move(done));
+  }
+  std::move(done)();
+}
+
+bool Election::HasStopped() const {
+  const MutexLock lock(&mu_);
+  return has_stopped_;
+}
+
+AppendWait Election::append_wait() const {
+  AppendWait wait;
+  wait.is_cancelled = [this] { return !Sleep(absl::ZeroDuration()); };
+  return wait;
 }
 
 void Election::SetServing(bool is_serving) {

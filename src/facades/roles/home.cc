@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/facades/elected/home.h"
+#include "src/facades/roles/home.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -15,9 +15,9 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "src/facades/elected/role_log.h"
 #include "src/facades/role_format.h"
-#include "src/internal/wait.h"
+#include "src/facades/roles/role_log.h"
+#include "src/txn/log_writer.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
 
@@ -38,7 +38,7 @@ bool HasNoOriginal(const std::string& path, const std::string& now) {
 absl::Status CheckPlace(const char* what, const std::string& home,
                         const std::string& now,
                         const std::vector<std::string>& moved_to) {
-  if (home == now || home.empty() || HasNoOriginal(home, now) ||
+  if (home == now || home.empty() || now.empty() || HasNoOriginal(home, now) ||
       std::find(moved_to.begin(), moved_to.end(), now) != moved_to.end())
     return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(
@@ -50,13 +50,16 @@ absl::Status CheckPlace(const char* what, const std::string& home,
 }  // namespace
 
 absl::StatusOr<HomeLog> HomeLog::Check(
-    const RoleLog& role, const Home& here,
+    const RoleLog& logs, const std::string& role, const Home& here,
     const std::vector<std::string>& moved_to) {
-  auto log = role.OpenHomeLog();
+  if (here.log.empty() && here.data.empty()) return HomeLog(nullptr);
+  auto log = logs.Open(role + kHomeSuffix, /*create=*/false);
+  if (absl::IsNotFound(log.status()))
+    log = logs.Open(role + kHomeSuffix, /*create=*/true);
   if (!log.ok()) return log.status();
   std::string last = EncodeHome({});
   const absl::StatusOr<Epoch> epoch =
-      (*log)->Claim(0, [&last](LogIndex, std::string_view record) {
+      log->store->Claim(0, [&last](LogIndex, std::string_view record) {
         last = record;
         return absl::OkStatus();
       });
@@ -67,18 +70,18 @@ absl::StatusOr<HomeLog> HomeLog::Check(
   if (home->data_id == here.data_id)
     status.Update(CheckPlace("data", home->data, here.data, moved_to));
   if (!status.ok()) return status;
-  HomeLog checked(*std::move(log));
+  HomeLog checked(std::move(log->store));
   checked.epoch_ = *epoch;
   if (EncodeHome(here) != last) checked.unwritten_ = EncodeHome(here);
   return checked;
 }
 
-absl::Status HomeLog::CheckData(const RoleLog& role,
+absl::Status HomeLog::CheckData(const RoleLog& logs, const std::string& role,
                                 const Resource::Identity& data,
                                 const std::vector<std::string>& moved_to) {
   std::string last = EncodeHome({});
   const absl::Status read =
-      role.ReadHomeLog([&last](LogIndex, std::string_view record) {
+      logs.Read(role + kHomeSuffix, [&last](LogIndex, std::string_view record) {
         last = record;
         return absl::OkStatus();
       });
@@ -91,14 +94,10 @@ absl::Status HomeLog::CheckData(const RoleLog& role,
       home->data, "'; check the location of both"));
 }
 
-absl::Status HomeLog::Settle() {
-  const std::unique_ptr<LogStore> log = std::move(log_);
+absl::Status HomeLog::Settle(const AppendWait& wait) {
+  const std::shared_ptr<LogStore> log = std::move(log_);
   if (unwritten_.empty()) return absl::OkStatus();
-  return Block<absl::StatusOr<LogIndex>>([&](auto done) {
-           log->Append(epoch_, {unwritten_}, Durability::kForced,
-                       std::move(done));
-         })
-      .status();
+  return AppendAndWait(log.get(), epoch_, unwritten_, wait).status();
 }
 
 }  // namespace internal

@@ -5,8 +5,8 @@
 //
 // Thread safety: thread-safe.
 
-#ifndef TRIVET_SRC_FACADES_ELECTED_LOG_MEMORY_H_
-#define TRIVET_SRC_FACADES_ELECTED_LOG_MEMORY_H_
+#ifndef TRIVET_SRC_FACADES_ROLES_LOG_MEMORY_H_
+#define TRIVET_SRC_FACADES_ROLES_LOG_MEMORY_H_
 
 #include <functional>
 #include <memory>
@@ -15,6 +15,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
+#include "src/txn/log_writer.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
 
@@ -22,14 +23,15 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-class LogMemory {
+class LogMemory : public std::enable_shared_from_this<LogMemory> {
  public:
   // Returns a log that keeps this memory up to date. If the record is missing,
-  // its Claim marks the log as outdated (CO-28) and fails with kDataLoss. This
-  // object and `log` must outlive it, and this object also its callbacks.
-  std::unique_ptr<LogStore> Watch(LogStore* log);
+  // its Claim marks the log as outdated (CO-28) and fails with kDataLoss.
+  // `log` must outlive it.
+  std::unique_ptr<LogStore> Watch(LogStore* log, AppendWait wait);
 
-  // Reads the log without claiming it. kDataLoss: the record is missing.
+  // Reads the log without claiming it. kDataLoss: the record is missing. OK if
+  // `read` is kUnimplemented.
   absl::Status Verify(
       const std::function<absl::Status(LogStore::Visitor)>& read) const;
 
@@ -54,4 +56,4 @@ class LogMemory {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_FACADES_ELECTED_LOG_MEMORY_H_
+#endif  // TRIVET_SRC_FACADES_ROLES_LOG_MEMORY_H_

@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Elected roles on a host's own loop, network and log.
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "src/internal/plain_mutex.h"
+#include "tests/support/manual_executor.h"
+#include "tests/support/memory_log_store.h"
+#include "tests/support/own_adapters.h"
+#include "tests/support/real_time.h"
+#include "tests/txn/driver_fixture.h"
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/adapters/elected/elected.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/transport.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace own_log_test {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+
+// It keeps calling a receiver after Unregister.
+struct OwnNet : Transport {
+  explicit OwnNet(Executor* loop) : inner(loop) {}
+  void Register(const std::string& role, RoleNetwork::Receiver receiver) {
+    inner.Connect(role, [to = std::make_shared<RoleNetwork::Receiver>(
+                             std::move(receiver))](Envelope envelope) {
+      (*to)(std::move(envelope));
+    });
+  }
+  void Unregister(const std::string& /*role*/) {}
+  void Send(Envelope envelope) override { inner.Send(std::move(envelope)); }
+  TestNet inner;
+};
+
+// The test's thread is the loop.
+struct OwnLogTest : ::testing::Test {
+  OwnLogTest() {
+    options.create = true;
+    options.pause = absl::Milliseconds(10);
+    options.drain_timeout = absl::InfiniteDuration();
+    options.locks = locks.get();
+    options.open_log =
+        [this](const std::string& name,
+               bool create) -> absl::StatusOr<std::shared_ptr<LogStore>> {
+      const internal::PlainLock lock(&mu);
+      if (logs.count(name) == 0) {
+        if (!create) return absl::NotFoundError("no such log");
+        (logs[name] = std::make_shared<LoopLog>(&loop))->is_shared = true;
+      }
+      return logs.at(name);
+    };
+  }
+
+  void RunUntil(absl::FunctionRef<bool()> goal) {
+    Eventually([&] {
+      loop.AdvanceBy(absl::Milliseconds(20));
+      return goal();
+    });
+  }
+  auto StartBank() const {
+    return ElectedCoordinator::StartOnOwnLog(net, "bank", options);
+  }
+  auto StartEast() {
+    return ElectedParticipant::StartOnOwnLog(net, "east", &row, options);
+  }
+  static Answer Begin(ElectedCoordinator& bank, const std::string& key) {
+    Answer answer;
+    bank.RunOnceAsync({std::nullopt, key}, {{"east", "paid"}},
+                      absl::InfiniteDuration(), answer.Done());
+    return answer;
+  }
+  Answer Pay(ElectedCoordinator& bank, const std::string& key) {
+    Answer answer = Begin(bank, key);
+    RunUntil([&] { return answer.has_come(); });
+    return answer;
+  }
+  bool StopAsync(ElectedRole& role) {
+    std::optional<bool> result;
+    role.StopAsync([&](bool is_drained) { result = is_drained; });
+    RunUntil([&] { return result.has_value(); });
+    return result.value_or(false);
+  }
+
+  ManualExecutor loop;
+  OwnNet transport{&loop};
+  const RoleNetwork net{&loop, &transport};
+  const std::unique_ptr<Locks> locks = Locks::Open("memory:").value();
+  internal::PlainMutex mu;
+  std::map<std::string, std::shared_ptr<LoopLog>> logs;
+  OneRow row;
+  ElectedOptions options;
+};
+
+TEST_F(OwnLogTest, AStandbyTakesOverWithoutBlockingTheLoop) {
+  const auto east = StartEast().value();
+  const auto bank = StartBank().value();
+  EXPECT_EQ(Pay(*bank, "a").decision(), Decision::kCommit);
+  const auto next = StartBank().value();
+  const Answer waiting = Begin(*next, "b");
+  EXPECT_TRUE(StopAsync(*bank));
+  EXPECT_TRUE(absl::IsCancelled(Pay(*bank, "c").status()));
+  RunUntil([&] { return waiting.decision() == Decision::kCommit; });
+  absl::StatusOr<std::optional<std::string>> found;
+  next->LookUpAsync("a", "east", absl::InfiniteDuration(),
+                    [&](auto result) { found = std::move(result); });
+  RunUntil([&] { return found.ok(); });
+  EXPECT_EQ(found.value(), "paid");
+  EXPECT_TRUE(StopAsync(*next) && StopAsync(*east) && StopAsync(*east));
+  transport.inner.Deliver({"bank", "east", "late"});
+  EXPECT_EQ(logs.size(), 2U);
+}
+
+TEST_F(OwnLogTest, TheGuidesCodeRuns) {
+  const auto east = StartEast().value();
+  const ElectedOptions::OpenLog open_my_log = options.open_log;
+  std::string answer;
+  const auto reply = [&](const std::string& text) { answer = text; };
+  // [start]
+  ElectedOptions where;
+  where.create = true;
+  where.locks = locks.get();
+  where.open_log = open_my_log;  // Gets a name and `create`.
+  const auto bank =
+      ElectedCoordinator::StartOnOwnLog({&loop, &transport}, "bank", where)
+          .value();
+  // [/start]
+  // [request]
+  RunOptions how;
+  how.key = "order-17";
+  bank->RunOnceAsync(
+      how, {{"east", "-40"}}, absl::Minutes(1),
+      [reply](const absl::StatusOr<Outcome>& outcome) {
+        if (!outcome.ok()) return reply("send it again with the same key");
+        reply(outcome->is_refusal ? "refused: " + outcome->reason : "paid");
+      });
+  // [/request]
+  RunUntil([&] { return !answer.empty(); });
+  EXPECT_EQ(answer, "paid");
+}
+
+TEST_F(OwnLogTest, ARequestOutlivesAFailedWrite) {
+  options.locks = nullptr;
+  options.store = "memory:";
+  const auto east =
+      ElectedParticipant::Start(net, "east", &row, options).value();
+  const auto bank = ElectedCoordinator::Start(net, "bank", options).value();
+  const TxnId first = Pay(*bank, "a").id();
+  logs.at("bank")->FailNextAppend(absl::InternalError("bad disk"),
+                                  MemoryLogStore::Written::kYes);
+  EXPECT_GT(Pay(*bank, "b").id().number.epoch, first.number.epoch);
+  RunUntil([&] { return row.ResultOf("b") == "paid"; });
+}
+
+TEST_F(OwnLogTest, BlockingCallsReturnOnTheLoop) {
+  auto east = StartEast().value();
+  Eventually([&] { return loop.pending() > 1; });  // It waits for an append.
+  EXPECT_TRUE(east->Stop());
+  auto bank = StartBank().value();
+  RunUntil([&] { return bank->Health().ok(); });
+  EXPECT_THAT(bank->RunOnce("a", {{"east", "1"}}, absl::InfiniteDuration())
+                  .status()
+                  .ToString(),
+              AllOf(HasSubstr("INVALID_ARGUMENT"), HasSubstr("RunOnceAsync")));
+  const Answer unfinished = Begin(*bank, "a");
+  RunUntil([&] { return bank->Counters().messages_sent > 0; });
+  EXPECT_FALSE(bank->Stop());
+  bank = nullptr;
+  EXPECT_TRUE(absl::IsCancelled(unfinished.status()));
+  loop.AdvanceBy(absl::Minutes(1));
+}
+
+TEST_F(OwnLogTest, AnIdleRoleStopsAfterItsLoopHasEnded) {
+  struct EndedLoop : Executor {
+    MonotonicTime Now() const override { return {}; }
+    void Post(Task /*task*/) override {}
+    void PostAt(MonotonicTime /*when*/, Task /*task*/) override {}
+    bool MayBlock() const override { return true; }
+  } ended;
+  const auto bank =
+      ElectedCoordinator::StartOnOwnLog({&ended, &transport}, "bank", options)
+          .value();
+  ASSERT_EQ(bank->AwaitServing(kPatience), absl::OkStatus());
+  EXPECT_TRUE(bank->Stop());
+}
+
+TEST_F(OwnLogTest, ACopyOfTheDataIsRefused) {
+  for (const std::string place : {"original", "copy"}) {
+    row.place = place;
+    const auto east = StartEast().value();
+    RunUntil([&] { return !absl::IsUnavailable(east->Health()); });
+    EXPECT_EQ(absl::IsDataLoss(east->Health()), place == "copy");
+  }
+}
+
+TEST_F(OwnLogTest, RefusesWrongOptionsAtOnce) {
+  const auto error = [this] { return StartBank().status().ToString(); };
+  TestResource unfenced;
+  EXPECT_THAT(ElectedParticipant::StartOnOwnLog(net, "east", &unfenced, options)
+                  .status()
+                  .ToString(),
+              HasSubstr("Resource::Fence"));
+  options.create = false;
+  EXPECT_THAT(error(), HasSubstr("ElectedOptions.open_log: no such log"));
+  options.create = true;
+  options.locks = nullptr;
+  EXPECT_THAT(error(), HasSubstr("set ElectedOptions.locks"));
+  options.open_log = [](const std::string&, bool) {
+    return std::unique_ptr<LogStore>();
+  };
+  EXPECT_THAT(error(), HasSubstr("has returned null"));
+  options.store = "memory:";
+  EXPECT_THAT(error(), HasSubstr("or call Start"));
+}
+
+}  // namespace
+
+}  // namespace own_log_test
+}  // namespace trivet
