@@ -72,9 +72,7 @@ class LogQueue : private internal::ForkGuard {
     lock.WaitUpTo(
         &changed_, std::chrono::seconds(1),
         [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return !has_writer_; });
-    if (has_writer_) return false;
-    writer_.Join();  // Its code may be about to be unloaded.
-    return lines_.empty();
+    return !has_writer_ && lines_.empty();
   }
 
   void AwaitReturnOf(const EventLog::Callback* callback) {
@@ -93,13 +91,14 @@ class LogQueue : private internal::ForkGuard {
   // If the system has no thread left, the next event tries again.
   void StartWriter() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     if (has_writer_ || lines_.empty()) return;
-    writer_.Join();
-    has_writer_ = writer_
+    internal::BackgroundThread writer;
+    has_writer_ = writer
                       .Start([this] {
                         while (WriteNext()) {
                         }
                       })
                       .ok();
+    writer.Detach();
   }
 
   bool WriteNext() {
@@ -141,7 +140,6 @@ class LogQueue : private internal::ForkGuard {
   const EventLog::Callback* calling_ ABSL_GUARDED_BY(mu_) = nullptr;
   bool flushes_at_exit_ ABSL_GUARDED_BY(mu_) = false;
   bool has_writer_ ABSL_GUARDED_BY(mu_) = false;
-  internal::BackgroundThread writer_ ABSL_GUARDED_BY(mu_);
 };
 
 // Returns nullopt if TRIVET_LOG is unset or invalid. Logs the latter.
