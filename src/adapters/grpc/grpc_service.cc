@@ -64,7 +64,10 @@ class GrpcService::Stream final
     Finish(status);
   }
 
+  // gRPC keeps the stream until a reaction returns. `self` shows that order to
+  // ThreadSanitizer, which cannot see into gRPC.
   void OnReadDone(bool ok) override {
+    const std::shared_ptr<Stream> self = shared_from_this();
     if (!ok) return End(grpc::Status::OK);
     ahead_ += std::max(bytes_.Length(), kAheadMax / 32);
     service_->Receive(&bytes_, names_);
@@ -77,7 +80,7 @@ class GrpcService::Stream final
     });
   }
 
-  void OnCancel() override { End(grpc::Status::CANCELLED); }
+  void OnCancel() override { shared_from_this()->End(grpc::Status::CANCELLED); }
 
   void OnDone() override {
     const std::shared_ptr<Stream> self = shared_from_this();
