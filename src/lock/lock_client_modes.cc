@@ -140,10 +140,17 @@ absl::StatusOr<Lease> LockClient::LockShared(std::string_view lock,
   absl::Status may_wait = internal::RunningWork::CheckMayWait(
       this, lock, timeout, internal::RunningWork::Mode::kShared);
   if (!may_wait.ok()) return may_wait;
-  return internal::BlockOn<absl::StatusOr<Lease>>(
+  auto lease = internal::BlockOn<absl::StatusOr<Lease>>(
       impl_->executor(), [&](LockDone done) {
         LockSharedAsync(lock, timeout, std::move(done), limit);
       });
+  if (!absl::IsDeadlineExceeded(lease.status()) ||
+      internal::RunningWork::Find(this, lock) == nullptr)
+    return lease;
+  return absl::DeadlineExceededError(absl::StrCat(
+      lease.status().message(),
+      "; this thread already shares the lock, and may have waited for itself; "
+      "pass the HeldLock on, or set LocksOptions.reentrant"));
 }
 
 LockClient::Waiting LockClient::LockOncePerAsync(std::string_view lock,

@@ -257,6 +257,7 @@ void LockQueues::OnGrant(const LeaseTable::Change& change, Line* line) {
 
 void LockQueues::OnLeaseEnded(Line* line) {
   line->holder = kNone;
+  if (!line->callers.empty()) line->status = released_here_;
   if (traits_.fair || line->callers.empty() || now_ < line->turn_began + kTurn)
     return;
   line->turn_began = kNever;

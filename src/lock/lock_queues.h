@@ -177,6 +177,9 @@ class LockQueues {
   std::vector<Line*> dirty_;
   absl::Status held_here_ = absl::DeadlineExceededError(
       "another call in this process holds the lock");
+  absl::Status released_here_ = absl::DeadlineExceededError(
+      "another call in this process has released the lock, and the store has "
+      "not answered since");
 
   // Of the current step.
   MonotonicTime now_;

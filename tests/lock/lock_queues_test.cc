@@ -93,6 +93,17 @@ TEST_F(LockQueuesTest, Q1_CallersGetNewTokensInOrderForOneRequestEach) {
   EXPECT_EQ(client->Counters().releases, 100U);
 }
 
+TEST_F(LockQueuesTest, ASilentStoreIsNotReportedAsAHolder) {
+  const auto holder = Ask(*client);
+  const auto waiter = Ask(*client, 0.5);
+  Meet(Op::kAcquire, Fate::kHoldRequest);
+  Free(holder);
+  Wait(0.6);
+  EXPECT_THAT(waiter->lease.status().ToString(),
+              HasSubstr("the store has not answered"));
+  DeliverAll();
+}
+
 TEST_F(LockQueuesTest, Q1_TheNextCallerInheritsThePlaceOfOneThatLeft) {
   const auto holder = Ask(*other);
   const auto timed_out = Ask(*client, 1);

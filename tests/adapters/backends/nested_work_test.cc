@@ -76,6 +76,17 @@ TEST_F(NestedWorkTest, AReaderMayReadAgainButNeverWrite) {
   }
 }
 
+TEST_F(NestedWorkTest, ANestedWaitForAPermitNamesTheOuterCall) {
+  Open(/*reentrant=*/false);
+  const auto outer = [&](const HeldLock&) {
+    return locks->RunShared("a#shared", absl::Milliseconds(50), NoWork,
+                            /*limit=*/1);
+  };
+  EXPECT_THAT(
+      locks->RunShared("a#shared", kPatience, outer, /*limit=*/1).ToString(),
+      HasSubstr("may have waited for itself"));
+}
+
 TEST_F(NestedWorkTest, OnlyItsOwnThreadReentersALock) {
   Open(/*reentrant=*/true);
   const auto work = [&](const HeldLock& outer) {

@@ -162,6 +162,8 @@ class TRIVET_EXPORT Locks {
 
   // Runs `work` in up to `limit` callers at a time, but in none while RunLocked
   // has the lock. The name must end in "#shared". Fails like RunLocked.
+  // While other callers are being admitted, it can wait for up to a ttl, even
+  // with a shorter `timeout`.
   absl::Status RunShared(std::string_view lock, absl::Duration timeout,
                          Work work, int limit = kSharedHoldersMax);
 
