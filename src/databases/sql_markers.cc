@@ -175,13 +175,15 @@ bool SqlMarkers::HasMarker(TxnNumber number) {
               .empty();
 }
 
-std::optional<absl::Duration> SqlMarkers::AgeOfMarker(TxnNumber number) {
+std::optional<SqlMarkers::Marker> SqlMarkers::FindMarker(const TxnId& id) {
+  Of(id.coordinator);
   const auto rows = Run(absl::StrCat("SELECT ", dialect_.age,
                                      " FROM {schema}trivet_marker WHERE {own} "
                                      "AND epoch = $1 AND sequence = $2"),
-                        {number.epoch, number.sequence});
+                        {id.number.epoch, id.number.sequence});
   if (rows.empty()) return std::nullopt;
-  return absl::Seconds(rows[0][0].number);
+  const absl::Duration age = absl::Seconds(rows[0][0].number);
+  return Marker{age, /*is_of_loss=*/age < -absl::Hours(24 * 365 * 1000)};
 }
 
 std::optional<TxnNumber> SqlMarkers::LastMarker() {
@@ -196,6 +198,7 @@ void SqlMarkers::AddMarker(TxnNumber number) {
   InsertMarker(number, dialect_.now);
 }
 
+// It is dated in the year 9999, and deleted with the next marker that expires.
 void SqlMarkers::AddMarkerOfLoss(TxnNumber number) {
   InsertMarker(number, absl::StrCat(dialect_.from_unix, "(253370764800)"));
 }

@@ -17,6 +17,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/txn/resource_data.h"
 #include "src/txn/tally.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/config.h"
@@ -37,7 +38,8 @@ struct SqlDialect {
   std::function<std::vector<TxnId>(SqlSession&)> list_branches;
 };
 
-class TRIVET_EXPORT SqlMarkers final : public MarkerTables {
+class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
+                                       public ParticipantMarkers {
  public:
   // Does not own `sql` and `dialect`. The session keeps any error.
   SqlMarkers(SqlSession* sql, const SqlDialect* dialect,
@@ -51,9 +53,6 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables {
   absl::Status BeginTerm(Epoch previous, Epoch epoch,
                          const std::vector<TxnId>& waivers);
 
-  // Whether the term `epoch`, which is the last one, has written markers.
-  bool CoverTerm(Epoch epoch);
-
   // See ExpiryClock.
   std::optional<absl::Time> ReadClock();
   void WriteClock(absl::Time time);
@@ -62,19 +61,10 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables {
   // `cutoff`. Returns whether more may remain.
   bool DeleteExpired(absl::Time cutoff);
 
-  std::vector<std::string> Coordinators();
-
-  // Returns nullopt if the branch has no marker. REQUIRES: Of was called.
-  std::optional<absl::Duration> AgeOfMarker(TxnNumber number);
-
-  // The marker of an accepted loss is dated in the year 9999. It is deleted
-  // with the next one that expires.
-  static bool IsAgeOfLoss(absl::Duration age) {
-    return age < -absl::Hours(24 * 365 * 1000);
-  }
-
-  // Chooses the coordinator for the methods of MarkerTables.
-  MarkerTables* Of(const std::string& coordinator) {
+  std::vector<std::string> Coordinators() override;
+  bool CoverTerm(Epoch epoch) override;
+  std::optional<Marker> FindMarker(const TxnId& id) override;
+  MarkerTables* Of(const std::string& coordinator) override {
     coordinator_ = coordinator;
     return this;
   }

@@ -14,6 +14,7 @@
 #ifndef TRIVET_TXN_RESOURCE_H_
 #define TRIVET_TXN_RESOURCE_H_
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -29,6 +30,10 @@
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
+
+namespace internal {
+class ResourceData;
+}  // namespace internal
 
 // The Participant calls these methods from any thread, with none of its mutexes
 // held. Calls for one transaction never overlap; calls for different ones may.
@@ -189,6 +194,16 @@ class TRIVET_EXPORT Resource {
         "a wrapper that forwards FenceWithMarkers must forward Audit too"));
   }
   // NOLINTEND(performance-unnecessary-value-param)
+
+  // Gives the functions of repair.h access to the markers of a resource that
+  // trivet supplies. Your own resource does not implement it. It may block. A
+  // wrapper must forward this method.
+  using RepairAccess = std::shared_ptr<internal::ResourceData>;
+  virtual absl::StatusOr<RepairAccess> OpenForRepair(
+      const std::string& /*participant*/) {
+    return absl::UnimplementedError(
+        "the resource does not implement OpenForRepair");
+  }
 };
 
 // Returns the RunOptions::trace of `id`, while this thread is inside the call

@@ -19,10 +19,10 @@
 #include "absl/strings/escaping.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/sqlite_session.h"
-#include "src/databases/resource_data.h"
 #include "src/databases/sql_markers.h"
 #include "src/internal/status.h"
 #include "src/internal/strings.h"
+#include "src/txn/resource_data.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
@@ -114,7 +114,7 @@ class SqliteResourceData final : public ResourceData {
 
   absl::Status WithMarkers(
       bool may_write,
-      absl::FunctionRef<absl::Status(SqlMarkers&)> use) override {
+      absl::FunctionRef<absl::Status(ParticipantMarkers&)> use) override {
     return Transact(may_write, [&](SqlSession& sql) {
       SqlMarkers markers(&sql, &SqliteDialect(), participant_);
       return HasTable(sql, "trivet_tally") ? use(markers) : absl::OkStatus();

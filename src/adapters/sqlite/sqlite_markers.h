@@ -8,8 +8,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/databases/resource_data.h"
 #include "src/databases/sql_markers.h"
+#include "src/txn/resource_data.h"
 #include "trivet/config.h"
 
 namespace trivet {

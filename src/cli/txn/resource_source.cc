@@ -13,8 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/cli/txn/txn_source.h"
-#include "src/databases/resource_data.h"
-#include "src/databases/sql_markers.h"
+#include "src/txn/resource_data.h"
 #include "src/txn/tally.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/resource.h"
@@ -81,30 +80,27 @@ class ResourceSource final : public TxnSource {
       branch.is_prepared |= data_->can_finish();
       if (data_->can_finish() || !has_markers_) return absl::OkStatus();
       return data_->WithMarkers(
-          /*may_write=*/false, [&](internal::SqlMarkers& markers) {
+          /*may_write=*/false, [&](internal::ParticipantMarkers& markers) {
             branch.lacks_marker = !internal::MayHaveCommitted(
                 id.number, markers.Of(id.coordinator));
             return absl::OkStatus();
           });
     }
     return data_->WithMarkers(
-        /*may_write=*/false, [&](internal::SqlMarkers& markers) {
-          markers.Of(id.coordinator);
-          const std::optional<absl::Duration> age =
-              markers.AgeOfMarker(id.number);
-          if (!age.has_value()) {
+        /*may_write=*/false, [&](internal::ParticipantMarkers& markers) {
+          const auto marker = markers.FindMarker(id);
+          if (!marker.has_value()) {
             if (is_expected) logged->second.state = BranchReport::kGone;
             return absl::OkStatus();
           }
           BranchReport& branch = report->branches[name()];
-          if (PredatesABranch(*age, *report)) {
+          if (marker->age && PredatesABranch(*marker->age, *report)) {
             branch.state = "committed an earlier one with this id";
             return absl::OkStatus();
           }
           report->has_marker = true;
-          branch.state = internal::SqlMarkers::IsAgeOfLoss(*age)
-                             ? "lost, and accepted"
-                             : "committed";
+          branch.state =
+              marker->is_of_loss ? "lost, and accepted" : "committed";
           branch.is_doubted = is_expected;
           branch.is_prepared = branch.is_open_in_log = false;
           branch.decision = report->decision = Decision::kCommit;
@@ -133,7 +129,7 @@ class ResourceSource final : public TxnSource {
     if (data_->can_finish()) return Resolve(id, decision);
     if (decision == Decision::kAbort) return absl::OkStatus();
     return data_->WithMarkers(
-        /*may_write=*/true, [&](internal::SqlMarkers& markers) {
+        /*may_write=*/true, [&](internal::ParticipantMarkers& markers) {
           markers.Of(id.coordinator)->AddMarker(id.number);
           return absl::OkStatus();
         });
@@ -144,7 +140,7 @@ class ResourceSource final : public TxnSource {
     const absl::StatusOr<Resource::Identity> identity = data_->Identify();
     if (!identity.ok()) return identity.status();
     return data_->WithMarkers(
-        /*may_write=*/false, [&](internal::SqlMarkers& markers) {
+        /*may_write=*/false, [&](internal::ParticipantMarkers& markers) {
           has_markers_ =
               identity->epoch != 0 && markers.CoverTerm(identity->epoch);
           return absl::OkStatus();

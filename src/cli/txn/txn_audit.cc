@@ -11,9 +11,9 @@
 #include "absl/status/statusor.h"
 #include "src/cli/txn/stored_log.h"
 #include "src/cli/txn/txn_source.h"
-#include "src/databases/sql_markers.h"
 #include "src/txn/commit_counts.h"
 #include "src/txn/logged_branches.h"
+#include "src/txn/resource_data.h"
 #include "src/txn/tally.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/txn_effects.h"
@@ -36,7 +36,7 @@ absl::StatusOr<std::set<std::string>> DataAudit::Coordinators(
     bool is_replaced) const {
   std::set<std::string> names;
   absl::Status status = data_->WithMarkers(
-      /*may_write=*/false, [&](internal::SqlMarkers& markers) {
+      /*may_write=*/false, [&](internal::ParticipantMarkers& markers) {
         for (const std::string& name : markers.Coordinators())
           names.insert(name);
         return absl::OkStatus();
@@ -92,8 +92,8 @@ absl::StatusOr<internal::Review> DataAudit::Run(
       ReadAccount(coordinator);
   if (!account.ok()) return account.status();
   absl::StatusOr<internal::Review> review = internal::Review();
-  absl::Status status =
-      data_->WithMarkers(!accepted.empty(), [&](internal::SqlMarkers& markers) {
+  absl::Status status = data_->WithMarkers(
+      !accepted.empty(), [&](internal::ParticipantMarkers& markers) {
         review = ReviewAgainstLogs(coordinator,
                                    markers.CoverTerm(identity->epoch)
                                        ? *account

@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "src/cli/txn/stored_log.h"
 #include "src/cli/txn/txn_source.h"
-#include "src/databases/resource_data.h"
+#include "src/txn/resource_data.h"
 #include "src/txn/tally.h"
 #include "trivet/config.h"
 

@@ -20,7 +20,7 @@
 #include "src/cli/txn/txn_output.h"
 #include "src/cli/txn/txn_repair.h"
 #include "src/cli/txn/txn_source.h"
-#include "src/databases/resource_data.h"
+#include "src/txn/resource_data.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

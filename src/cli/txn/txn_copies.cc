@@ -12,8 +12,8 @@
 #include "absl/strings/str_cat.h"
 #include "src/cli/text.h"
 #include "src/cli/txn/txn_source.h"
-#include "src/databases/resource_data.h"
 #include "src/facades/role_format.h"
+#include "src/txn/resource_data.h"
 #include "trivet/txn/resource.h"
 
 namespace trivet {

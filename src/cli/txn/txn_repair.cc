@@ -18,12 +18,11 @@
 #include "src/cli/txn/stored_log.h"
 #include "src/cli/txn/txn_audit.h"
 #include "src/cli/txn/txn_source.h"
-#include "src/databases/resource_data.h"
-#include "src/databases/sql_markers.h"
 #include "src/internal/status.h"
 #include "src/txn/below_horizon.h"
 #include "src/txn/logged_branches.h"
 #include "src/txn/resource_claim.h"
+#include "src/txn/resource_data.h"
 #include "src/txn/tally.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
@@ -38,8 +37,8 @@ namespace cli {
 
 namespace {
 
+using ::trivet::internal::ParticipantMarkers;
 using ::trivet::internal::ResourceData;
-using ::trivet::internal::SqlMarkers;
 using Records = std::vector<TxnRecord>;
 
 absl::Status Changed() {
@@ -83,15 +82,17 @@ absl::Status RaiseEpoch(const TxnSource& coordinator, TxnSource& witness,
       note(log->peers().Name(peer), last.record->horizon);
   }
   if (witness.data() == nullptr) return absl::OkStatus();
-  return witness.data()->WithMarkers(/*may_write=*/false, [&](SqlMarkers&
-                                                                  markers) {
-    for (const std::string& name : markers.Coordinators()) {
-      note(name, markers.Of(name)->LastMarker().value_or(TxnNumber()));
-      note(name,
-           markers.Of(name)->ReadTally().value_or(internal::Tally()).horizon);
-    }
-    return absl::OkStatus();
-  });
+  return witness.data()->WithMarkers(
+      /*may_write=*/false, [&](ParticipantMarkers& markers) {
+        for (const std::string& name : markers.Coordinators()) {
+          note(name, markers.Of(name)->LastMarker().value_or(TxnNumber()));
+          note(name, markers.Of(name)
+                         ->ReadTally()
+                         .value_or(internal::Tally())
+                         .horizon);
+        }
+        return absl::OkStatus();
+      });
 }
 
 // The next term's ids must be above those of the lost past.
@@ -163,7 +164,8 @@ struct Named {
 // An audit needs the participant's log or the coordinator's as a second party.
 absl::Status AddWhatNoAuditCovers(const TxnSources& sources, ResourceData* data,
                                   std::string* text) {
-  return data->WithMarkers(/*may_write=*/false, [&](SqlMarkers& markers) {
+  return data->WithMarkers(/*may_write=*/false, [&](ParticipantMarkers&
+                                                        markers) {
     for (const std::string& coordinator : markers.Coordinators()) {
       if (LogOf(sources, coordinator) == nullptr) {
         absl::StrAppend(

@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/cli/txn/stored_log.h"
-#include "src/databases/resource_data.h"
+#include "src/txn/resource_data.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"

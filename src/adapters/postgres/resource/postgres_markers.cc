@@ -22,9 +22,9 @@
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/resource/postgres_session.h"
-#include "src/databases/resource_data.h"
 #include "src/databases/sql_markers.h"
 #include "src/internal/status.h"
+#include "src/txn/resource_data.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/log_store.h"
@@ -148,7 +148,7 @@ class PostgresResourceData final : public ResourceData {
 
   absl::Status WithMarkers(
       bool may_write,
-      absl::FunctionRef<absl::Status(SqlMarkers&)> use) override {
+      absl::FunctionRef<absl::Status(ParticipantMarkers&)> use) override {
     return connection_->Transact(may_write, [&](SqlSession& sql) {
       const SqlDialect dialect = PostgresDialect(schema_, participant_);
       SqlMarkers markers(&sql, &dialect, participant_);
@@ -163,9 +163,6 @@ class PostgresResourceData final : public ResourceData {
         decision == Decision::kCommit ? "COMMIT" : "ROLLBACK", " PREPARED ",
         SqlLiteral(BranchName::Prefix(schema_, participant_) + id.ToString())));
   }
-
-  bool is_exclusive() const override { return false; }
-  absl::Status Release() override { return absl::OkStatus(); }
 
  private:
   const std::shared_ptr<const ToolConnection> connection_;

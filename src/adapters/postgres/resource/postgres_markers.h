@@ -10,8 +10,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/databases/resource_data.h"
 #include "src/databases/sql_markers.h"
+#include "src/txn/resource_data.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
