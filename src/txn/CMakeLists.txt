@@ -17,7 +17,7 @@ trivet_library(
           log_writer.cc
           mailer.cc
           participant.cc
-          participant_audit.cc
+          participant_audits.cc
           participant_horizon.cc
           participant_machine.cc
           participant_opening.cc

@@ -54,6 +54,7 @@ void ParticipantState::Drop(const TxnKey& txn, LocalBranch* branch) {
   log_.Retire(&branch->resolved_ticket);
   log_.Retire(&branch->forgotten_ticket);
   if (listing_) finished_during_scan_.insert(txn);
+  audits_.OnBranchDropped(txn);
   recycler_.Recycle(std::move(branches_.extract(txn).mapped()));
 }
 
@@ -147,18 +148,16 @@ void ParticipantState::TickHorizons() {
     Peer* const peer = &peers_[coordinator];
     peer->request_at = MonotonicTime::InfiniteFuture();
     if (peer->NeedsNewerHorizon() && !peer->received_since_armed) {
-      Send(coordinator, HorizonRequestTo(coordinator, *peer));  // PA-29
+      SendHorizonRequest(coordinator);  // PA-29
     }
     ArmHorizonRequest(coordinator, peer);
   }
   if (horizon_at_ <= now_) WriteHorizons();
 }
 
-// With markers, a reply without a statement must mean an older release.
-HorizonRequest ParticipantState::HorizonRequestTo(PeerId coordinator,
-                                                  const Peer& peer) const {
-  if (!has_markers_) return {coordinator};
-  return {coordinator, std::max(peer.auditor.seen, peer.received)};
+void ParticipantState::SendHorizonRequest(PeerId coordinator) {
+  Send(coordinator,
+       audits_.RequestTo(coordinator, peers_[coordinator].received));
 }
 
 MonotonicTime ParticipantState::NextHorizonWakeup() {
@@ -202,12 +201,8 @@ void ParticipantState::Compact() {
     copy(Forgotten{txn}, &branch->forgotten_ticket);
   }
   // These are not live, but they are trimmed only by the next compaction.
-  for (const auto& [coordinator, peer] : peers_) {  // PA-52
-    if (const std::optional<TxnNumber> last = peer.auditor.last_commit) {
-      Write(Durability::kForced,
-            Resolved{{coordinator, *last}, Decision::kCommit}, {}, nullptr);
-    }
-  }
+  for (const TxnKey& last : audits_.LastCommits())  // PA-52
+    Write(Durability::kForced, Resolved{last, Decision::kCommit}, {}, nullptr);
   log_.EndCopies();
 }
 

@@ -19,13 +19,13 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/internal/invariant.h"
-#include "src/txn/auditor.h"
 #include "src/txn/below_horizon.h"
 #include "src/txn/participant_state.h"
 #include "src/txn/tally.h"
 #include "src/txn/vote_cause.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
@@ -61,7 +61,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         std::move(event));
     if (stopped_ || !data_loss_.ok()) return;
     RunQueue(&out_->prepares);
-    RunDueAudits(&out_->audits);
+    for (const PeerId coordinator : audits_.RunDue(now_, &out_->audits))
+      SendHorizonRequest(coordinator);
     EndStep();
   }
 
@@ -69,7 +70,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (!started_) return MonotonicTime::InfinitePast();
     if (stopped_ || !data_loss_.ok()) return MonotonicTime::InfiniteFuture();
     return std::min({timers_.Earliest(IsCurrent()), NextHorizonWakeup(),
-                     scan_at_, audit_at_, queue_at_});
+                     scan_at_, audits_.next_wakeup(), queue_at_});
   }
 
   std::vector<Doubt> InDoubt() const {
@@ -123,13 +124,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   const absl::Status& scan_error() const { return scan_error_; }
   bool awaits_host() const {
-    return listing_ || log_.has_writes_in_flight() ||
-           std::any_of(peers_.begin(), peers_.end(), [](const auto& peer) {
-             return peer.second.auditor.IsInResource();
-           });
+    return listing_ || log_.has_writes_in_flight() || audits_.IsAnyInResource();
   }
 
-  using ParticipantState::FailedAudits;
+  std::vector<Audited> FailedAudits() const { return audits_.Failed(); }
   size_t in_flight() const { return in_flight_; }
   size_t remembered() const { return branches_.size() - in_flight_; }
 
@@ -184,7 +182,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
                                                " bytes; max_work_bytes is ",
                                                options_.max_work_bytes)});
     }
-    if (!IsOpenTo(from)) return Hold(std::move(request), peer);
+    if (!audits_.IsOpenTo(from)) return Hold(std::move(request), *peer);
     // P4: no Prepare reaches the host below the horizon or for a resolved id.
     TRIVET_INVARIANT(txn.number >= peer->received, "P4");
     LocalBranch* const branch = Add(txn);  // PA-1
@@ -286,9 +284,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       case State::kInDoubt:
         if (notice.decision == Decision::kCommit && !CanCommit(*branch))
           return Probe(notice.txn);
-        if (notice.decision == Decision::kAbort && !IsOpenTo(from))
-          return Hurry(from, &peers_[from]);  // PA-43
-        if (notice.decision == Decision::kAbort && has_markers_ &&
+        if (notice.decision == Decision::kAbort && !audits_.IsOpenTo(from))
+          return Hurry(from);  // PA-43
+        if (notice.decision == Decision::kAbort && audits_.has_markers() &&
             branch->inquiries > 1)
           return CheckClaim(notice.txn, branch);
         SetAnswer(branch, notice.decision);
@@ -319,7 +317,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   // Without markers, Apply needs the work.
   bool CanCommit(const LocalBranch& branch) const {
-    return branch.is_recorded || has_markers_;
+    return branch.is_recorded || audits_.has_markers();
   }
 
   void SetAnswer(LocalBranch* branch, Decision decision) {
@@ -344,7 +342,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (notice.decision == Decision::kAbort) return;  // PA-17: it may be stale.
     if (branch->answer == Decision::kCommit)
       return AcknowledgeIfDone(notice.txn, *branch);  // PA-15
-    if (!has_markers_ || branch->state != State::kDone || branch->verdict)
+    if (!audits_.has_markers() || branch->state != State::kDone ||
+        branch->verdict)
       return;
     // PA-44: the abort was stale, or the branch is lost. The marker tells.
     log_.Retire(&branch->resolved_ticket);
@@ -353,15 +352,11 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   }
 
   void OnUnknownDecision(const TxnKey& txn, Decision decision) {
-    if (decision == Decision::kAbort) {  // PA-22
-      if (has_markers_)
-        peers_[txn.coordinator].auditor.requests.erase(txn.number);
-      return;
-    }
+    if (decision == Decision::kAbort) return audits_.DropHeld(txn);  // PA-22
     if (txn.number < peers_[txn.coordinator].durable) {
       return Acknowledge(txn, true);  // PA-20
     }
-    if (!has_markers_) return Probe(txn);
+    if (!audits_.has_markers()) return Probe(txn);
     LocalBranch* const branch = Add(txn);  // PA-44
     branch->is_recorded = false;
     SetAnswer(branch, Decision::kCommit);
@@ -397,8 +392,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     TRIVET_INVARIANT(matches_answer || branch->verdict_durable, "P2");
     branch->state = State::kApplying;
     branch->retry_at = MonotonicTime::InfiniteFuture();
-    if (has_markers_ && branch->verdict && !branch->is_waived)
-      return WantWaiver(txn);
+    if (branch->verdict && audits_.HoldVerdict(txn, now_)) return;  // PA-46
     branch->apply_pending = true;
     out_->applies.push_back({txn, branch->decision(), branch->work});
   }
@@ -420,7 +414,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       return;
     if (IsDeposedBy(returned.status)) return Stop(returned.status);
     branch->apply_error = returned.status;
-    if (absl::IsDataLoss(returned.status)) WantAudit(txn.coordinator, now_);
+    if (absl::IsDataLoss(returned.status)) audits_.Want(txn.coordinator, now_);
     if (!returned.status.ok()) {  // PA-14
       branch->retry_at =
           AfterBackoff(options_.apply_retry_min, options_.apply_retry_max,
@@ -437,9 +431,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       if (branch->resolved_ticket == 0) WriteResolved(txn, branch);  // PA-9
       Write(Durability::kLazy, Applied{txn}, {}, nullptr);
       AcknowledgeIfDone(txn, *branch);
-      WantAudit(txn.coordinator, now_ + options_.inquire_min);
-      if (has_markers_ && !branch->verdict)
-        peers_[txn.coordinator].auditor.last_commit = txn.number;
+      audits_.Want(txn.coordinator, now_ + options_.inquire_min);
+      if (!branch->verdict) audits_.SetLastCommit(txn);
     } else if (branch->prepared_ticket != 0) {  // PA-10
       WriteResolved(txn, branch);
     }
@@ -551,10 +544,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     out_->list_prepared = true;
     listing_ = true;
     scan_at_ = MonotonicTime::InfiniteFuture();
-    for (auto& [coordinator, peer] : peers_) {
-      peer.auditor.may_advance = true;
-      WantAudit(coordinator, now_);
-    }
+    for (const auto& [coordinator, peer] : peers_)
+      audits_.AddCoordinator(coordinator);
+    audits_.OnScanBegun(now_);
   }
 
   void On(Listed listed) {
@@ -562,19 +554,18 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (!std::exchange(listing_, false)) return;
     scan_error_ = listed.prepared.status();
     if (IsDeposedBy(scan_error_)) return Stop(scan_error_);
-    const bool holds_requests = has_markers_ && !has_scanned_;
-    has_scanned_ = has_scanned_ || scan_error_.ok();
-    scan_at_ = now_ + (has_markers_ && !has_scanned_ ? options_.inquire_min
-                                                     : options_.orphan_scan);
+    const bool holds_requests = audits_.awaits_scan();
     if (listed.prepared.ok()) {
       for (const TxnKey& txn : *listed.prepared) {
         if (!finished_during_scan_.contains(txn)) OnListed(txn);
       }
+      audits_.OnScanPassed();
     }
     finished_during_scan_.clear();
-    if (has_scanned_) passed_commits_.clear();
+    scan_at_ = now_ + (audits_.awaits_scan() ? options_.inquire_min
+                                             : options_.orphan_scan);
     if (!holds_requests) return;
-    for (auto& [coordinator, peer] : peers_) Release(coordinator, &peer);
+    for (const auto& [coordinator, peer] : peers_) Release(coordinator, peer);
   }
 
   void OnListed(const TxnKey& txn) {
@@ -582,55 +573,45 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       // PA-41: the data has gone back, or a crash came before a verdict's
       // Apply.
       if (known->state == State::kDone &&
-          (has_markers_ || known->decision() == Decision::kAbort))
+          (audits_.has_markers() || known->decision() == Decision::kAbort))
         ApplyAgain(txn, known);
       return;
     }
     LocalBranch* const branch = Add(txn);
     branch->is_recorded = false;
-    if (passed_commits_.contains(txn)) {  // PA-41
+    if (audits_.IsPassedCommit(txn)) {  // PA-41
       SetAnswer(branch, Decision::kCommit);
       return Apply(txn, branch);
     }
     // PA-23: the log may have lost its yes vote, so only the coordinator knows.
     branch->state = State::kInDoubt;
     branch->since = now_;
-    Distrust(txn.coordinator);
+    audits_.Distrust(txn.coordinator, now_);
     Inquire(txn, branch);
   }
 
   // --- Audits --------------------------------------------------------------
 
   // PA-43
-  void Hold(PrepareRequest request, Peer* peer) {
+  void Hold(PrepareRequest request, const Peer& peer) {
     const TxnKey txn = request.txn;
-    Hurry(txn.coordinator, peer);
-    const absl::Status& error =
-        has_scanned_ ? peer->auditor.error : scan_error_;
-    if (!error.ok())
-      return SendVote(txn, {Vote::kNo, std::string(error.message())});
-    auto& requests = peer->auditor.requests;
-    requests.erase(requests.begin(), requests.lower_bound(peer->received));
-    if (requests.size() < options_.max_in_flight)
-      requests.try_emplace(txn.number, std::move(request));
+    Hurry(txn.coordinator);
+    const absl::Status held =
+        audits_.Hold(std::move(request), peer.received, scan_error_);
+    if (!held.ok()) SendVote(txn, {Vote::kNo, std::string(held.message())});
   }
 
-  // The coordinator is up and waiting, so a backoff would only delay it.
-  void Hurry(PeerId coordinator, Peer* peer) {
-    const internal::Auditor& auditor = peer->auditor;
-    if (auditor.has_passed || auditor.IsInResource() || auditor.waiver ||
-        now_ < auditor.asked_at + options_.apply_retry_min)
-      return;
-    AskForStatement(coordinator, peer);
+  void Hurry(PeerId coordinator) {
+    if (audits_.Hurry(coordinator, now_)) SendHorizonRequest(coordinator);
   }
 
   // Runs, refuses or keeps the requests that were held. An abort is asked for
   // again, because it may have come from an outdated log.
-  void Release(PeerId coordinator, Peer* peer) {
-    for (auto& [number, request] : std::exchange(peer->auditor.requests, {})) {
-      if (number >= peer->received) OnMessage(coordinator, request);
+  void Release(PeerId coordinator, const Peer& peer) {
+    for (auto& [number, request] : audits_.TakeHeld(coordinator)) {
+      if (number >= peer.received) OnMessage(coordinator, request);
     }
-    if (!IsOpenTo(coordinator)) return;
+    if (!audits_.IsOpenTo(coordinator)) return;
     for (const Doubt& doubt : InDoubt()) {
       if (doubt.txn.coordinator == coordinator)
         Send(coordinator, DecisionInquiry{doubt.txn});
@@ -639,37 +620,33 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   void OnAudited(const Audited& audited) {
     const PeerId coordinator = audited.coordinator;
-    Peer* const peer = &peers_[coordinator];
-    if (!peer->auditor.IsInResource()) return;
+    if (!audits_.IsInResource(coordinator)) return;
     if (IsDeposedBy(audited.result.status()))
       return Stop(audited.result.status());
     if (audited.result.ok() && !audited.result->finding.empty()) {  // PA-45
       // An outdated coordinator would abort the other halves of those commits.
       const TxnNumber seen = audited.result->seen;
-      if (seen > peer->auditor.stated_next.value_or(seen))
+      if (audits_.IsAheadOfStatement(coordinator, seen))
         Send(coordinator, HorizonRequest{coordinator, seen});
       return Stop(absl::DataLossError(audited.result->finding +
                                       internal::kAfterAFinding));
     }
-    const bool was_open = IsOpenTo(coordinator);
-    const bool has_waived =
-        audited.result.ok() &&
-        peer->auditor.phase == internal::Auditor::Phase::kWaiving;
-    EndAudit(coordinator, audited.result);
-    if (has_waived) ApplyVerdictsBelow({coordinator, peer->auditor.waived});
-    if (!was_open) Release(coordinator, peer);
+    const bool was_open = audits_.IsOpenTo(coordinator);
+    for (const TxnKey& waived :
+         audits_.OnAudited(coordinator, audited.result, now_))
+      Apply(waived, Find(waived));
+    if (!was_open) Release(coordinator, peers_[coordinator]);
   }
 
-  void ApplyVerdictsBelow(const TxnKey& end) {  // PA-46
-    for (const TxnKey& txn : SortedKeys()) {
-      LocalBranch* const branch = Find(txn);
-      if (txn.coordinator != end.coordinator || txn.number >= end.number ||
-          branch->state != State::kApplying || !branch->verdict ||
-          branch->is_waived)
-        continue;
-      branch->is_waived = true;
-      Apply(txn, branch);
+  void RunAudit(PeerId coordinator, AuditRequest request) {
+    for (const auto& [txn, branch] : branches_) {
+      if (txn.coordinator != coordinator || branch->applied) continue;
+      request.advance_to = std::min(request.advance_to, txn.number);
+      if (absl::IsDataLoss(branch->apply_error))
+        request.lost.push_back(txn.number);
     }
+    std::sort(request.lost.begin(), request.lost.end());
+    out_->audits.push_back({coordinator, std::move(request)});
   }
 
   // --- Horizons ------------------------------------------------------------
@@ -677,7 +654,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   void OnMessage(PeerId from, HorizonNotice& notice) {
     if (from != notice.coordinator) return;
     ObserveHorizon(from, notice.horizon);
-    OnStatement(std::move(notice), &out_->audits);
+    if (auto request = audits_.OnStatement(std::move(notice)))
+      RunAudit(from, *std::move(request));
   }
 
   // Messages meant for coordinators are ignored.

@@ -46,8 +46,8 @@ ParticipantState::ParticipantState(const RoleIdentity& self,
                                    absl::Span<const LoggedRecord> recovered)
     : owner_{self.name},
       options_(options),
-      has_markers_(self.has_markers),
-      random_(jitter_seed) {
+      random_(jitter_seed),
+      audits_(self.has_markers, &options_, &random_) {
   Replay(recovered);
 }
 
@@ -67,8 +67,8 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
     keep(last, &peer.horizon_ticket);
   }
   for (const auto& [coordinator, number] : facts.LastCommits()) {  // PA-52
-    if (!has_markers_) continue;
-    peers_[coordinator].auditor.last_commit = number;
+    if (!audits_.has_markers()) continue;
+    audits_.SetLastCommit({coordinator, number});
     // It precedes this term's LogOwner, and must last until a compaction.
     keep(facts.branches.at({coordinator, number}).resolved,
          &last_commit_ticket);
@@ -77,12 +77,12 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
     std::unique_ptr<LocalBranch> branch = RestoreBranch(fact);
     // A restored coordinator may have issued the id again, and the resource may
     // have committed the branch under its first use.
-    branch->may_vote_yes = !has_markers_;
+    branch->may_vote_yes = !audits_.has_markers();
     Peer& peer = peers_[key.coordinator];
     if (branch->Finished()) {
       if (facts.IsPassed(key)) {
-        if (has_markers_ && branch->decision() == Decision::kCommit)
-          passed_commits_.insert(key);
+        if (branch->decision() == Decision::kCommit)
+          audits_.AddPassedCommit(key);
         continue;
       }
       peer.finished.insert(key.number);

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The in-memory state of a ParticipantMachine, with its replay, audits and
-// garbage collection. The protocol's transitions are in participant_machine.cc.
+// The in-memory state of a ParticipantMachine, with its replay and garbage
+// collection. The protocol's transitions are in participant_machine.cc.
 //
 //   branches_  id -> branch: state, work, decisions
 //   peers_     coordinator -> its horizon, and the branches that wait for one
 //   log_       which records are live
+//   audits_    when to audit, and what waits for that
 //
 // Thread safety: thread-compatible.
 
@@ -26,19 +27,17 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
-#include "src/txn/auditor.h"
 #include "src/txn/live_records.h"
+#include "src/txn/participant_audits.h"
 #include "src/txn/recycler.h"
 #include "src/txn/timer_queue.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
-#include "trivet/txn/audit.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
@@ -72,7 +71,6 @@ struct LocalBranch {
   bool answer_durable = false;      // Set only for a commit.
   std::optional<Decision> verdict;  // An operator's decision.
   bool verdict_durable = false;
-  bool is_waived = false;  // The data no longer audits it.
   bool forgotten = false;  // By the operator.
 
   bool apply_pending = false;  // Apply has not returned yet.
@@ -131,8 +129,6 @@ struct Peer {
   bool received_since_armed = false;
 
   Epoch last_epoch = 0;  // Of the branches that this term has known.
-
-  Auditor auditor;  // Only with markers.
 
   // Returns whether making `received` durable would drop a branch or allow a no
   // vote.
@@ -202,21 +198,7 @@ class ParticipantState {
   void CheckFinished(const TxnKey& txn, LocalBranch* branch);
   void TickHorizons();
   MonotonicTime NextHorizonWakeup();
-  HorizonRequest HorizonRequestTo(PeerId coordinator, const Peer& peer) const;
-
-  // --- Audits ---------------------------------------------------------------
-  using Audits = std::vector<ParticipantMachine::Audit>;
-  // Whether the coordinator's requests and aborts may reach the resource.
-  bool IsOpenTo(PeerId coordinator) const;
-  void WantAudit(PeerId coordinator, MonotonicTime when);
-  void WantWaiver(const TxnKey& txn);
-  // Closes the participant to the coordinator until another audit has passed.
-  void Distrust(PeerId coordinator);
-  void AskForStatement(PeerId coordinator, Peer* peer);
-  void RunDueAudits(Audits* audits);
-  void OnStatement(HorizonNotice notice, Audits* audits);
-  void EndAudit(PeerId coordinator, const absl::StatusOr<AuditResult>& result);
-  std::vector<ParticipantMachine::Audited> FailedAudits() const;
+  void SendHorizonRequest(PeerId coordinator);
 
   // --- Order ----------------------------------------------------------------
   // Queues a request with a key behind the commits that it must see.
@@ -243,7 +225,8 @@ class ParticipantState {
 
   LogOwner owner_;
   const ParticipantOptions options_;
-  const bool has_markers_;
+  SplitMix64 random_;
+  ParticipantAudits audits_;
   absl::flat_hash_map<TxnKey, std::unique_ptr<LocalBranch>> branches_;
   Recycler<LocalBranch> recycler_;
   size_t in_flight_ = 0;          // Branches that are not kDone.
@@ -252,14 +235,8 @@ class ParticipantState {
   LiveRecords<ParticipantWriteTag> log_;
   uint64_t owner_ticket_ = 0;
 
-  bool listing_ = false;      // ListPrepared is in progress.
-  bool has_scanned_ = false;  // It has succeeded in this term.
+  bool listing_ = false;  // ListPrepared is in progress.
   absl::flat_hash_set<TxnKey> finished_during_scan_;
-  // The log's commits that replay has dropped. Kept until the first scan.
-  absl::flat_hash_set<TxnKey> passed_commits_;
-
-  // No auditor is due before this time.
-  MonotonicTime audit_at_ = MonotonicTime::InfiniteFuture();
 
   std::deque<PrepareRequest> queue_;
   // When its first request stops waiting.
@@ -280,7 +257,6 @@ class ParticipantState {
     };
   }
 
-  SplitMix64 random_;
   TimerQueue<PeerId> horizon_requests_;
   std::vector<PeerId> dirty_peers_;  // Peers with `received` > `issued`.
   MonotonicTime horizon_at_ = MonotonicTime::InfiniteFuture();
