@@ -34,6 +34,12 @@ trivet_library(
           txn_options.cc
           txn_tracker.cc
           vote_cause.cc
+          repair/data_audit.cc
+          repair/log_source.cc
+          repair/losses.cc
+          repair/resource_source.cc
+          repair/stored_log.cc
+          repair/transactions.cc
   PUBLIC_DEPS trivet::host absl::any_invocable absl::btree absl::flat_hash_map
               absl::flat_hash_set absl::function_ref absl::hash absl::inlined_vector
               absl::span absl::status

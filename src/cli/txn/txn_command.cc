@@ -2,24 +2,22 @@
 
 #include "src/cli/txn/txn_command.h"
 
-#include <algorithm>
 #include <istream>
 #include <optional>
 #include <ostream>
 #include <string>
-#include <utility>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "src/cli/text.h"
-#include "src/cli/txn/txn_audit.h"
 #include "src/cli/txn/txn_copies.h"
 #include "src/cli/txn/txn_output.h"
-#include "src/cli/txn/txn_repair.h"
 #include "src/cli/txn/txn_source.h"
+#include "src/txn/repair/data_audit.h"
+#include "src/txn/repair/losses.h"
+#include "src/txn/repair/source.h"
+#include "src/txn/repair/transactions.h"
 #include "src/txn/resource_data.h"
 #include "trivet/txn/transaction.h"
 
@@ -28,104 +26,32 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
-// A branch that is gone needs nothing more, unless it had to commit.
-bool IsUnfinished(const TxnSources& sources, const TxnId& id,
-                  const TxnReport& report) {
-  const bool is_uncommitted =
-      report.decision != Decision::kCommit &&
-      std::any_of(sources.begin(), sources.end(),
-                  [&](const auto& source) { return source->Decides(id); });
-  return report.is_unfinished ||
-         std::any_of(
-             report.branches.begin(), report.branches.end(),
-             [&](const auto& entry) {
-               const BranchReport& branch = entry.second;
-               return branch.is_open_in_log &&
-                      !(is_uncommitted && branch.state == BranchReport::kGone);
-             });
-}
+using internal::repair::Collect;
+using internal::repair::Danger;
+using internal::repair::FindLosses;
+using internal::repair::LacksCommit;
+using internal::repair::LogOf;
+using internal::repair::PlanAcceptance;
+using internal::repair::PlanRetirement;
+using internal::repair::Repair;
+using internal::repair::Resolve;
 
-// Returns the unfinished transactions, or exactly the one that is `wanted`.
-absl::StatusOr<TxnReports> Collect(const TxnSources& sources,
-                                   const TxnId* wanted) {
-  TxnReports all;
-  absl::Status status;
-  for (const auto& source : sources) status.Update(source->Read(&all));
-  if (!status.ok()) return status;
-  if (wanted != nullptr) all.try_emplace(*wanted);
-  TxnReports selected;
-  for (auto& [id, report] : all) {
-    if (wanted != nullptr ? id != *wanted : !IsUnfinished(sources, id, report))
-      continue;
-    for (const auto& source : sources) {
-      // `list` names such a source instead of failing.
-      if (wanted != nullptr || source->unread().empty())
-        status.Update(source->ReadDecision(id, &report));
-    }
-    if (!status.ok()) return status;
-    if (wanted == nullptr && !IsUnfinished(sources, id, report)) continue;
-    if (report.branches.empty()) {
-      return absl::NotFoundError("these sources have no record of " +
-                                 Shown(id.ToString()) +
-                                 "; finished transactions are not kept");
-    }
-    for (const auto& source : sources) {
-      const auto branch = report.branches.find(source->name());
-      if (branch == report.branches.end()) continue;
-      branch->second.display_name = source->display_name();
-      if (branch->second.state == BranchReport().state)
-        branch->second.state = "no record";
-    }
-    selected[id] = std::move(report);
-  }
-  return selected;
-}
-
-// Nothing can commit such a branch. Only `accept` ends it.
-bool IsLostCommit(const BranchReport& branch,
-                  std::optional<Decision> decision) {
-  return decision == Decision::kCommit && branch.has_markers &&
-         branch.state == BranchReport::kGone;
-}
-
-bool IsPreparedIn(const TxnSource& source, const TxnReport& report) {
-  const auto branch = report.branches.find(source.name());
-  return branch != report.branches.end() && branch->second.is_prepared;
-}
-
-// A participant's branch shows in its log and in its data. The data comes first
-// if it can finish the branch, because that needs no running participant.
-bool FinishesBranch(TxnSource& source, const TxnSources& sources,
-                    const TxnReport& report) {
-  if (!IsPreparedIn(source, report)) return false;
-  const bool is_in_reach = report.branches.at(source.name()).is_in_reach;
-  if (source.log() != nullptr) return !is_in_reach;
-  return source.data() == nullptr || is_in_reach ||
-         std::none_of(sources.begin(), sources.end(), [&](const auto& other) {
-           return other->log() != nullptr && other->name() == source.name();
-         });
-}
-
-absl::Status CheckAgrees(const TxnSources& sources, const TxnId& id,
-                         const TxnReport& report, Decision decision) {
-  const auto refuse = [&](const std::string& why) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "cannot ", NameOf(decision), ": ", why, "; nothing was changed"));
-  };
-  if (report.decision == decision) return absl::OkStatus();
-  if (report.decision.has_value())
-    return refuse(
-        absl::StrCat("the recorded decision is ", NameOf(report.decision)));
-  for (const auto& [name, branch] : report.branches) {
-    if (branch.decision.value_or(decision) != decision)
-      return refuse(Brief(name) + " has a " + branch.state);
-  }
-  for (const auto& source : sources) {
-    if (decision == Decision::kCommit && source->Decides(id))
-      return refuse("its coordinator has recorded no commit");
-  }
-  return absl::OkStatus();
-}
+constexpr internal::repair::Advice kToolAdvice = {
+    /*run_accept=*/"run `trivet txn accept`",
+    /*resolve=*/"`trivet txn resolve`",
+    /*show_prints=*/"`trivet txn show` prints",
+    /*if_no_loss=*/
+    "these sources show no loss; name the role's log and one database for each "
+    "participant. If a log is missing, first start its role with `create`",
+    /*if_nothing_audits=*/
+    ", so nothing can check the data: if it is a backup, it has lost commits; "
+    "compare trivet_request with the other participants'",
+    /*accept_without_data=*/
+    "If it is lost or out of reach, name only the other roles' logs, each with "
+    "?log=NAME or by its directory",
+    /*retire_without_data=*/
+    "If that is lost for good, run the command with only the coordinator's "
+    "log, as in URL?log=NAME, and then with both logs"};
 
 constexpr char kResolveWarning[] =
     "Danger: this cannot be undone. If the coordinator has decided otherwise, "
@@ -137,9 +63,6 @@ constexpr char kGiveUpWarning[] =
     "branches:\n"
     "recovery stops reporting them, and their changes may be missing. The\n"
     "decision is kept, so a branch whose database returns still commits.\n";
-
-using Confirmation =
-    absl::FunctionRef<absl::Status(const TxnReport&, const char* warning)>;
 
 constexpr char kAcceptWarning[] =
     "Danger: this cannot be undone, and repairs no data. The transactions "
@@ -164,87 +87,20 @@ absl::Status Confirm(const TxnCommand& command, const char* word,
       "not confirmed, so nothing was changed; scripts can pass --yes");
 }
 
-// The coordinator would presume abort for such a branch, or an audit would
-// count it as lost and then find it.
-absl::Status CheckNothingToSave(const TxnReports& reports) {
-  for (const auto& [id, report] : reports) {
-    for (const auto& [name, branch] : report.branches) {
-      const bool is_logged = branch.decision == Decision::kCommit;
-      if (!branch.is_prepared || report.decision != Decision::kCommit ||
-          report.is_resent || IsLostCommit(branch, report.decision) ||
-          (is_logged && !branch.lacks_marker))
-        continue;
-      return absl::FailedPreconditionError(
-          absl::StrCat(Shown(id.ToString()),
-                       " has committed, and is still prepared at ", Brief(name),
-                       "; commit it first with `trivet txn resolve`, or it "
-                       "will be ",
-                       is_logged ? "counted as lost" : "rolled back"));
-    }
-  }
-  return absl::OkStatus();
-}
-
-// Without its commit in the coordinator's log, such a branch would roll back.
-absl::Status CheckDataIsNamed(const TxnSources& sources,
-                              const TxnReports& reports,
-                              const std::string& participant) {
-  for (const auto& source : sources) {
-    if (source->data() != nullptr && source->name() == participant)
-      return absl::OkStatus();
-  }
-  for (const auto& [id, report] : reports) {
-    const auto branch = report.branches.find(participant);
-    if (branch == report.branches.end() || !branch->second.is_prepared ||
-        (!branch->second.is_awaited &&
-         LogOf(sources, id.coordinator) != nullptr))
-      continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the log of ", Brief(participant), " has ", Shown(id.ToString()),
-        " as prepared; name its database too. If that is lost for good, run "
-        "the command with only the coordinator's log, as in URL?log=NAME, and "
-        "then with both logs"));
-  }
-  return absl::OkStatus();
-}
-
-bool LacksCommit(const TxnReport& report) {
-  return report.decision == Decision::kCommit &&
-         std::any_of(report.branches.begin(), report.branches.end(),
-                     [](const auto& branch) {
-                       return branch.second.state == BranchReport::kGone;
-                     });
-}
-
 absl::Status AcceptOrRetire(const TxnCommand& command,
                             const TxnSources& sources, std::istream& in,
                             std::ostream& out, std::ostream& err) {
   const auto reports = Collect(sources, nullptr);
   if (!reports.ok()) return reports.status();
-  const auto repairs = command.retired
-                           ? PlanRetirement(sources, *command.retired)
-                           : FindLosses(sources);
+  const auto repairs =
+      command.retired
+          ? PlanRetirement(sources, *reports, *command.retired, kToolAdvice)
+          : PlanAcceptance(sources, *reports, kToolAdvice);
   if (!repairs.ok()) return repairs.status();
-  if (repairs->empty()) {
-    return absl::NotFoundError(
-        command.retired
-            ? "nothing in these sources awaits " + Brief(*command.retired) +
-                  "; name its coordinators' logs"
-            : "these sources show no loss; name the role's log and one "
-              "database for each participant. If a log is "
-              "missing, first start its role with `create`");
-  }
-  absl::Status status =
-      command.retired ? CheckDataIsNamed(sources, *reports, *command.retired)
-                      : CheckNothingToSave(*reports);
-  for (const Repair& repair : *repairs) {
-    if (status.ok() && repair.presumes_aborts)
-      status = CheckAllDataIsNamed(sources);
-  }
-  if (!status.ok()) return status;
   for (const Repair& repair : *repairs) err << repair.text << "\n";
   err << (command.retired ? kRetireWarning : kAcceptWarning);
-  status = Confirm(command, command.retired ? "retire" : "accept", in, err);
+  absl::Status status =
+      Confirm(command, command.retired ? "retire" : "accept", in, err);
   for (const Repair& repair : *repairs) {
     if (status.ok()) status = repair.perform();
     if (status.ok())
@@ -259,120 +115,6 @@ absl::Status AcceptOrRetire(const TxnCommand& command,
   }
   out << "Restart all candidates of the stopped roles.\n";
   return status;
-}
-
-absl::Status GiveUp(const TxnSources& sources, const TxnId& id,
-                    const TxnReport& report, Decision decision,
-                    Confirmation confirm) {
-  for (const auto& source : sources) {
-    if (!source->CanGiveUp(id)) continue;
-    const absl::Status confirmed = confirm(report, kGiveUpWarning);
-    return confirmed.ok() ? source->GiveUp(id) : confirmed;
-  }
-  for (const auto& [name, branch] : report.branches) {
-    if (!IsLostCommit(branch, decision)) continue;
-    return absl::FailedPreconditionError(
-        absl::StrCat("the branch of ", Brief(name),
-                     " is gone from its database; put the current data back, "
-                     "or run `trivet txn accept`"));
-  }
-  return absl::FailedPreconditionError(
-      "it has no prepared branch in these sources");
-}
-
-// Ends the doubt of an old log about a branch that has committed, if no
-// coordinator can. Returns nullopt if there is no such log.
-std::optional<absl::Status> EndDoubt(const TxnSources& sources, const TxnId& id,
-                                     const TxnReport& report,
-                                     Confirmation confirm) {
-  if (LogOf(sources, id.coordinator) != nullptr) return std::nullopt;
-  std::optional<absl::Status> status;
-  for (const auto& source : sources) {
-    const auto branch = report.branches.find(source->name());
-    if (source->log() == nullptr || branch == report.branches.end() ||
-        !branch->second.is_doubted)
-      continue;
-    if (!status.has_value()) status = confirm(report, kResolveWarning);
-    if (status->ok()) status = source->Conclude(id, Decision::kCommit);
-  }
-  return status;
-}
-
-absl::Status Resolve(const TxnSources& sources, const TxnId& id,
-                     Decision decision, Confirmation confirm) {
-  auto reports = Collect(sources, &id);
-  if (!reports.ok()) return reports.status();
-  absl::Status status = CheckAgrees(sources, id, reports->at(id), decision);
-  const TxnReport before = reports->at(id);
-  // The commit is proved, and no coordinator's log here has it.
-  const bool is_lost =
-      !before.is_resent &&
-      (before.has_marker ||
-       std::any_of(before.branches.begin(), before.branches.end(),
-                   [](const auto& entry) {
-                     return entry.second.lacks_marker &&
-                            entry.second.state == "committing";
-                   }));
-  bool has_coordinator = false;
-  for (const auto& source : sources) {
-    if (!status.ok() || is_lost || !source->Decides(id)) continue;
-    has_coordinator = true;
-    status = source->LockCoordinator(before);
-  }
-  std::vector<TxnSource*> locked;     // These finish their branch.
-  std::vector<TxnSource*> concluded;  // These also end its doubt.
-  for (const auto& source : sources) {
-    if (!status.ok() || !IsPreparedIn(*source, before)) continue;
-    const BranchReport& branch = before.branches.at(source->name());
-    if (IsLostCommit(branch, decision)) continue;
-    // A verdict would waive the audit that shows why the branch is gone.
-    const bool is_gone = branch.state == BranchReport::kGone;
-    const bool is_final =
-        is_lost || (branch.has_markers && (!has_coordinator || is_gone));
-    if (FinishesBranch(*source, sources, before)) {
-      // Only the participant can finish such a branch, and it may have stopped.
-      status = is_final || branch.is_in_data ? source->LockOrDepose()
-                                             : source->Lock();
-      (is_final ? concluded : locked).push_back(source.get());
-    } else if (is_final &&
-               (source->data() != nullptr || source->LockOrDepose().ok())) {
-      concluded.push_back(source.get());
-    }
-  }
-  if (!status.ok()) return status;
-  if (locked.empty() && concluded.empty()) {
-    const std::optional<absl::Status> ended =
-        EndDoubt(sources, id, before, confirm);
-    return ended.has_value() ? *ended
-                             : GiveUp(sources, id, before, decision, confirm);
-  }
-  status = confirm(before, kResolveWarning);
-  if (!status.ok()) return status;
-
-  reports = Collect(sources, &id);  // It may have been decided meanwhile.
-  if (!reports.ok()) return reports.status();
-  status = CheckAgrees(sources, id, reports->at(id), decision);
-  for (const auto& source : sources) {
-    if (status.ok() && source->Decides(id))
-      status = source->Settle(id, decision);
-  }
-  if (!status.ok()) return status;
-  for (TxnSource* const source : locked) {
-    if (IsPreparedIn(*source, reports->at(id)))
-      status.Update(source->Resolve(id, decision));
-  }
-  // No log or marker may record what its database has failed to do.
-  std::stable_partition(concluded.begin(), concluded.end(),
-                        [&](TxnSource* source) {
-                          return FinishesBranch(*source, sources, before);
-                        });
-  for (TxnSource* const source : concluded) {
-    if (status.ok() && IsPreparedIn(*source, reports->at(id)))
-      status = source->Conclude(id, decision);
-  }
-  return {status.code(),
-          absl::StrCat(status.message(),
-                       "; repeat the command for the remaining branches")};
 }
 
 void NameWhatIsLeft(const TxnSources& sources, const TxnId& id,
@@ -396,7 +138,7 @@ absl::Status List(const TxnInputs& inputs, bool json, std::ostream& out,
                   std::ostream& err) {
   const auto reports = Collect(inputs.sources, nullptr);
   if (!reports.ok()) return reports.status();
-  const auto losses = FindLosses(inputs.sources);
+  const auto losses = FindLosses(inputs.sources, kToolAdvice);
   if (!losses.ok()) return losses.status();
   std::vector<std::string> unread = inputs.unread;
   for (const auto& source : inputs.sources) {
@@ -461,9 +203,11 @@ absl::Status RunTxn(const TxnCommand& command, std::istream& in,
   if (!id.ok()) return id.status();
   if (command.decision.has_value()) {
     absl::Status status =
-        Resolve(sources, *id, *command.decision,
-                [&](const TxnReport& report, const char* warning) {
-                  err << TxnText(*id, report, /*with_work=*/true) << warning;
+        Resolve(sources, *id, *command.decision, kToolAdvice,
+                [&](const TxnReport& report, Danger danger) {
+                  err << TxnText(*id, report, /*with_work=*/true)
+                      << (danger == Danger::kGivesUp ? kGiveUpWarning
+                                                     : kResolveWarning);
                   return Confirm(command, NameOf(command.decision), in, err);
                 });
     if (!status.ok()) return status;

@@ -28,7 +28,8 @@ std::optional<Original> OriginalOf(const TxnSources& sources,
     if (source->log() == nullptr ||
         source->log()->name() != data->participant())
       continue;
-    const internal::Home home = source->log()->ReadHome();
+    const internal::Home home = internal::DecodeHome(source->log()->ReadHome())
+                                    .value_or(internal::Home());
     std::error_code unknown;
     if (home.data_id == identity->id && absl::StartsWith(home.data, "/") &&
         !std::filesystem::equivalent(home.data, data->place(), unknown))

@@ -18,12 +18,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/cli/text.h"
-#include "src/cli/txn/stored_log.h"
+#include "src/cli/txn/tool_log.h"
 #include "src/databases/inventory.h"
 #include "src/facades/role_format.h"
 #include "src/facades/urls/backend_url.h"
 #include "src/facades/urls/stores.h"
 #include "src/internal/wait.h"
+#include "src/txn/repair/source.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/adapters/databases/database.h"
@@ -34,6 +35,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
+
+using internal::repair::NewLogSource;
+using internal::repair::NewResourceSource;
 
 bool IsUrl(const std::string& text) {
   const std::string scheme = text.substr(0, text.find(":/"));
@@ -144,7 +148,7 @@ class SourceOpener {
     const std::string real = std::filesystem::canonical(directory, error);
     auto& source = logs_[error ? directory : real];
     if (source == nullptr || found_as.empty())
-      source = NewFileLogSource(directory, found_as);
+      source = NewLogSource(ToolLog::InFolder(directory), found_as);
   }
 
   void AddLog(const internal::Store& store, const StoreUrl& url,
@@ -158,18 +162,19 @@ class SourceOpener {
                      SchemaOf(url), log)];
     if (source != nullptr && !is_named) return;
     source = NewLogSource(
-        {log,
-         [read = store.read_log, url, log](LogStore::Visitor visit) {
-           return read(url, log, visit);
-         },
-         [open = store.open_log, url,
-          log]() -> absl::StatusOr<std::unique_ptr<LogStore>> {
-           return open(url, log, /*create=*/false);
-         },
-         [read = store.read_log, url, log](LogStore::Visitor visit) {
-           return read(url, log + internal::kHomeSuffix, visit);
-         },
-         [text = text_, log] { return LeaderOf(text, log); }},
+        std::make_unique<ToolLog>(
+            log,
+            [read = store.read_log, url, log](LogStore::Visitor visit) {
+              return read(url, log, visit);
+            },
+            [open = store.open_log, url,
+             log]() -> absl::StatusOr<std::unique_ptr<LogStore>> {
+              return open(url, log, /*create=*/false);
+            },
+            [read = store.read_log, url, log](LogStore::Visitor visit) {
+              return read(url, log + internal::kHomeSuffix, visit);
+            },
+            [text = text_, log] { return LeaderOf(text, log); }),
         found_as);
   }
 

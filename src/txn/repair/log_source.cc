@@ -16,12 +16,12 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "src/cli/text.h"
-#include "src/cli/txn/stored_log.h"
-#include "src/cli/txn/txn_source.h"
+#include "src/internal/shown.h"
 #include "src/txn/commit_counts.h"
 #include "src/txn/logged_branches.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/repair/source.h"
+#include "src/txn/repair/stored_log.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
@@ -29,10 +29,11 @@
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
-namespace cli {
+namespace internal::repair {
+
 namespace {
 
-void AddBranch(const std::string& name, const internal::LoggedBranch& logged,
+void AddBranch(const std::string& name, const LoggedBranch& logged,
                TxnReport* report) {
   const std::optional<Decision> answer = logged.answer();
   const std::optional<Decision> verdict = logged.verdict();
@@ -65,11 +66,11 @@ void AddBranch(const std::string& name, const internal::LoggedBranch& logged,
 
 class LogSource : public TxnSource {
  public:
-  LogSource(StoredLog log, std::string found_as)
+  LogSource(std::unique_ptr<StoredLog> log, std::string found_as)
       : log_(std::move(log)), found_as_(std::move(found_as)) {}
 
   absl::Status Read(TxnReports* reports) override {
-    absl::Status status = log_.Read();
+    absl::Status status = log_->Read();
     if (status.ok()) AddTo(reports);
     if (status.ok() || found_as_.empty() || absl::IsUnavailable(status))
       return status;
@@ -79,11 +80,11 @@ class LogSource : public TxnSource {
 
   std::string unread() const override { return unread_; }
 
-  StoredLog* log() override { return &log_; }
+  StoredLog* log() override { return log_.get(); }
 
   void AddTo(TxnReports* reports) {
-    const internal::PeerTable& peers = log_.peers();
-    const std::vector<LoggedRecord>& records = log_.records();
+    const PeerTable& peers = log_->peers();
+    const std::vector<LoggedRecord>& records = log_->records();
     const auto report_of = [&](const TxnKey& key) -> TxnReport& {
       return (*reports)[{peers.Name(key.coordinator), key.number}];
     };
@@ -99,7 +100,7 @@ class LogSource : public TxnSource {
     }
     for (const LoggedRecord& logged : records) {
       const auto* const commit = std::get_if<CommitDecided>(&logged.record);
-      if (commit == nullptr || internal::HoldsCounts(commit->txn)) continue;
+      if (commit == nullptr || HoldsCounts(commit->txn)) continue;
       report_of(commit->txn).decision = Decision::kCommit;
       commits[commit->txn] = commit;
     }
@@ -111,8 +112,8 @@ class LogSource : public TxnSource {
         report.branches[peers.Name(voter)].is_awaited = report.is_resent;
     }
 
-    const internal::LoggedBranches log(records);
-    if (log_.is_read() && records.empty()) participant_ = log_.name();
+    const LoggedBranches log(records);
+    if (log_->is_read() && records.empty()) participant_ = log_->name();
     if (log.owner.record != nullptr)
       participant_ = log.owner.record->participant;
     for (const auto& [key, branch] : log.branches)
@@ -148,7 +149,7 @@ class LogSource : public TxnSource {
 
   absl::Status Settle(const TxnId& id, Decision /*decision*/) override {
     if (!must_depose_) return absl::OkStatus();
-    return log_.Amend(0, [&]() -> absl::StatusOr<std::vector<TxnRecord>> {
+    return log_->Amend(0, [&]() -> absl::StatusOr<std::vector<TxnRecord>> {
       TxnReports now;
       AddTo(&now);
       if (now[id].decision != Decision::kCommit)
@@ -159,7 +160,7 @@ class LogSource : public TxnSource {
   }
 
   absl::Status LockOrDepose() override {
-    return log_.Lock("stop its participant first");
+    return log_->Lock("stop its participant first");
   }
 
   absl::Status Resolve(const TxnId& id, Decision decision) override {
@@ -174,16 +175,16 @@ class LogSource : public TxnSource {
  private:
   template <typename Record>
   absl::Status Decide(const TxnId& id, Decision decision) {
-    return log_.Amend(0, [&] {
+    return log_->Amend(0, [&] {
       std::vector<TxnRecord> records;
-      if (log_.records().empty()) records.emplace_back(LogOwner{participant_});
+      if (log_->records().empty()) records.emplace_back(LogOwner{participant_});
       records.emplace_back(
-          Record{{log_.peers().Intern(id.coordinator), id.number}, decision});
+          Record{{log_->peers().Intern(id.coordinator), id.number}, decision});
       return records;
     });
   }
 
-  StoredLog log_;
+  const std::unique_ptr<StoredLog> log_;
   const std::string found_as_;
   std::string unread_;
   std::string log_id_;  // Only a coordinator's log has one.
@@ -191,10 +192,9 @@ class LogSource : public TxnSource {
   bool must_depose_ = false;
 };
 
-class FileLogSource final : public LogSource {
+class ExclusiveLogSource final : public LogSource {
  public:
-  FileLogSource(const std::string& directory, std::string found_as)
-      : LogSource(StoredLog::InFolder(directory), std::move(found_as)) {}
+  using LogSource::LogSource;
 
   absl::Status Lock() override { return LockOrDepose(); }
 
@@ -211,15 +211,14 @@ class FileLogSource final : public LogSource {
 
 }  // namespace
 
-std::unique_ptr<TxnSource> NewFileLogSource(const std::string& directory,
-                                            std::string found_as) {
-  return std::make_unique<FileLogSource>(directory, std::move(found_as));
-}
-
-std::unique_ptr<TxnSource> NewLogSource(StoredLog log, std::string found_as) {
+std::unique_ptr<TxnSource> NewLogSource(std::unique_ptr<StoredLog> log,
+                                        std::string found_as) {
+  if (log->is_exclusive())
+    return std::make_unique<ExclusiveLogSource>(std::move(log),
+                                                std::move(found_as));
   return std::make_unique<LogSource>(std::move(log), std::move(found_as));
 }
 
-}  // namespace cli
+}  // namespace internal::repair
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The data of a PostgresResource or SqliteResource as a TxnSource.
+// A participant's data as a TxnSource.
 
 #include <algorithm>
 #include <memory>
@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/cli/txn/txn_source.h"
+#include "src/txn/repair/source.h"
 #include "src/txn/resource_data.h"
 #include "src/txn/tally.h"
 #include "trivet/txn/coordinator_machine.h"
@@ -21,7 +21,7 @@
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
-namespace cli {
+namespace internal::repair {
 
 namespace {
 
@@ -42,7 +42,7 @@ bool PredatesABranch(absl::Duration marker_age, const TxnReport& report) {
 
 class ResourceSource final : public TxnSource {
  public:
-  explicit ResourceSource(std::unique_ptr<internal::ResourceData> data)
+  explicit ResourceSource(std::shared_ptr<ResourceData> data)
       : data_(std::move(data)) {}
 
   absl::Status Read(TxnReports* reports) override {
@@ -80,14 +80,14 @@ class ResourceSource final : public TxnSource {
       branch.is_prepared |= data_->can_finish();
       if (data_->can_finish() || !has_markers_) return absl::OkStatus();
       return data_->WithMarkers(
-          /*may_write=*/false, [&](internal::ParticipantMarkers& markers) {
-            branch.lacks_marker = !internal::MayHaveCommitted(
-                id.number, markers.Of(id.coordinator));
+          /*may_write=*/false, [&](ParticipantMarkers& markers) {
+            branch.lacks_marker =
+                !MayHaveCommitted(id.number, markers.Of(id.coordinator));
             return absl::OkStatus();
           });
     }
     return data_->WithMarkers(
-        /*may_write=*/false, [&](internal::ParticipantMarkers& markers) {
+        /*may_write=*/false, [&](ParticipantMarkers& markers) {
           const auto marker = markers.FindMarker(id);
           if (!marker.has_value()) {
             if (is_expected) logged->second.state = BranchReport::kGone;
@@ -110,7 +110,7 @@ class ResourceSource final : public TxnSource {
 
   std::string name() const override { return data_->participant(); }
   std::string unread() const override { return data_->unread(); }
-  internal::ResourceData* data() override { return data_.get(); }
+  ResourceData* data() override { return data_.get(); }
   bool Decides(const TxnId& /*id*/) const override { return false; }
 
   absl::Status Lock() override {
@@ -129,7 +129,7 @@ class ResourceSource final : public TxnSource {
     if (data_->can_finish()) return Resolve(id, decision);
     if (decision == Decision::kAbort) return absl::OkStatus();
     return data_->WithMarkers(
-        /*may_write=*/true, [&](internal::ParticipantMarkers& markers) {
+        /*may_write=*/true, [&](ParticipantMarkers& markers) {
           markers.Of(id.coordinator)->AddMarker(id.number);
           return absl::OkStatus();
         });
@@ -140,14 +140,14 @@ class ResourceSource final : public TxnSource {
     const absl::StatusOr<Resource::Identity> identity = data_->Identify();
     if (!identity.ok()) return identity.status();
     return data_->WithMarkers(
-        /*may_write=*/false, [&](internal::ParticipantMarkers& markers) {
+        /*may_write=*/false, [&](ParticipantMarkers& markers) {
           has_markers_ =
               identity->epoch != 0 && markers.CoverTerm(identity->epoch);
           return absl::OkStatus();
         });
   }
 
-  const std::unique_ptr<internal::ResourceData> data_;
+  const std::shared_ptr<ResourceData> data_;
   std::set<TxnId> prepared_;
   bool has_markers_ = false;
 };
@@ -155,10 +155,10 @@ class ResourceSource final : public TxnSource {
 }  // namespace
 
 std::unique_ptr<TxnSource> NewResourceSource(
-    std::unique_ptr<internal::ResourceData> data) {
+    std::shared_ptr<ResourceData> data) {
   return std::make_unique<ResourceSource>(std::move(data));
 }
 
-}  // namespace cli
+}  // namespace internal::repair
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/cli/txn/txn_repair.h"
+#include "src/txn/repair/losses.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -14,13 +14,14 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "src/cli/text.h"
-#include "src/cli/txn/stored_log.h"
-#include "src/cli/txn/txn_audit.h"
-#include "src/cli/txn/txn_source.h"
+#include "src/internal/shown.h"
 #include "src/internal/status.h"
 #include "src/txn/below_horizon.h"
 #include "src/txn/logged_branches.h"
+#include "src/txn/repair/data_audit.h"
+#include "src/txn/repair/source.h"
+#include "src/txn/repair/stored_log.h"
+#include "src/txn/repair/transactions.h"
 #include "src/txn/resource_claim.h"
 #include "src/txn/resource_data.h"
 #include "src/txn/tally.h"
@@ -33,12 +34,10 @@
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
-namespace cli {
+namespace internal::repair {
 
 namespace {
 
-using ::trivet::internal::ParticipantMarkers;
-using ::trivet::internal::ResourceData;
 using Records = std::vector<TxnRecord>;
 
 absl::Status Changed() {
@@ -61,8 +60,7 @@ bool IsCoordinators(const StoredLog& log) {
 
 // An empty log belongs to the participant after which it is named.
 LogOwner OwnerOf(const StoredLog& log) {
-  const LogOwner* const owner =
-      internal::LoggedBranches(log.records()).owner.record;
+  const LogOwner* const owner = LoggedBranches(log.records()).owner.record;
   if (owner != nullptr) return *owner;
   return {log.is_read() && log.records().empty() ? log.name() : ""};
 }
@@ -77,7 +75,7 @@ absl::Status RaiseEpoch(const TxnSource& coordinator, TxnSource& witness,
       *epoch = std::max(*epoch, number.epoch);
   };
   if (StoredLog* const log = witness.log()) {
-    const internal::LoggedBranches logged(log->records());
+    const LoggedBranches logged(log->records());
     for (const auto& [peer, last] : logged.horizons)
       note(log->peers().Name(peer), last.record->horizon);
   }
@@ -86,10 +84,7 @@ absl::Status RaiseEpoch(const TxnSource& coordinator, TxnSource& witness,
       /*may_write=*/false, [&](ParticipantMarkers& markers) {
         for (const std::string& name : markers.Coordinators()) {
           note(name, markers.Of(name)->LastMarker().value_or(TxnNumber()));
-          note(name, markers.Of(name)
-                         ->ReadTally()
-                         .value_or(internal::Tally())
-                         .horizon);
+          note(name, markers.Of(name)->ReadTally().value_or(Tally()).horizon);
         }
         return absl::OkStatus();
       });
@@ -104,7 +99,7 @@ absl::Status PassLostTerms(const TxnSources& sources, TxnSource* source,
   if (!status.ok()) return status;
   StoredLog& log = *source->log();
   return log.Amend(epoch, [&log] {
-    if (!internal::OutdatedAt(log.records())) return Records();
+    if (!OutdatedAt(log.records())) return Records();
     return Records{HorizonPassed{log.peers().Intern("accepted"), {}}};
   });
 }
@@ -113,8 +108,7 @@ void AddOutdated(const TxnSources& sources, TxnSource* source,
                  std::vector<Repair>* repairs) {
   const StoredLog* const log = source->log();
   const std::optional<TxnNumber> missing =
-      IsCoordinators(*log) ? internal::OutdatedAt(log->records())
-                           : std::nullopt;
+      IsCoordinators(*log) ? OutdatedAt(log->records()) : std::nullopt;
   if (!missing.has_value()) return;
   repairs->push_back(
       {absl::StrCat("the coordinator's log ", Shown(log->name()),
@@ -132,23 +126,21 @@ absl::StatusOr<std::string> MismatchOf(const StoredLog& log,
                                        ResourceData* data) {
   const absl::StatusOr<Resource::Identity> identity = data->Identify();
   if (!identity.ok()) return identity.status();
-  return identity->id.empty()
-             ? ""
-             : internal::DescribeMismatch(OwnerOf(log), *identity);
+  return identity->id.empty() ? "" : DescribeMismatch(OwnerOf(log), *identity);
 }
 
 absl::Status Bind(StoredLog* log, ResourceData* data,
                   const std::string& mismatch) {
   // A participant with that data would have stopped. This one has its own.
   if (const absl::Status running = log->CheckIsStopped(); !running.ok()) {
-    return internal::WithContext(absl::StrCat("check that ", data->place(),
-                                              " is the participant's database"),
-                                 running);
+    return WithContext(absl::StrCat("check that ", data->place(),
+                                    " is the participant's database"),
+                       running);
   }
   const absl::StatusOr<Resource::Identity> identity = data->Identify();
   if (!identity.ok()) return identity.status();
   return log->Amend(identity->epoch, [&]() -> absl::StatusOr<Records> {
-    if (internal::DescribeMismatch(OwnerOf(*log), *identity) != mismatch)
+    if (DescribeMismatch(OwnerOf(*log), *identity) != mismatch)
       return Changed();
     return Records{LogOwner{data->participant(), identity->id, identity->epoch,
                             identity->epoch}};
@@ -162,24 +154,24 @@ struct Named {
 };
 
 // An audit needs the participant's log or the coordinator's as a second party.
-absl::Status AddWhatNoAuditCovers(const TxnSources& sources, ResourceData* data,
+absl::Status AddWhatNoAuditCovers(const TxnSources& sources,
+                                  const Advice& advice, ResourceData* data,
                                   std::string* text) {
-  return data->WithMarkers(/*may_write=*/false, [&](ParticipantMarkers&
-                                                        markers) {
-    for (const std::string& coordinator : markers.Coordinators()) {
-      if (LogOf(sources, coordinator) == nullptr) {
-        absl::StrAppend(
-            text, ". These sources also lack the log of ", Shown(coordinator),
-            ", so nothing can check the data: if it is a backup, it has lost "
-            "commits; compare trivet_request with the other participants'");
-      }
-    }
-    return absl::OkStatus();
-  });
+  return data->WithMarkers(
+      /*may_write=*/false, [&](ParticipantMarkers& markers) {
+        for (const std::string& coordinator : markers.Coordinators()) {
+          if (LogOf(sources, coordinator) == nullptr) {
+            absl::StrAppend(text, ". These sources also lack the log of ",
+                            Shown(coordinator), advice.if_nothing_audits);
+          }
+        }
+        return absl::OkStatus();
+      });
 }
 
 // With several logs or databases of one name, the tool cannot tell the pairs.
-absl::Status AddMismatch(const TxnSources& sources, const Named& participant,
+absl::Status AddMismatch(const TxnSources& sources, const Advice& advice,
+                         const Named& participant,
                          std::vector<Repair>* repairs) {
   if (participant.logs.size() != 1 || participant.data.size() != 1)
     return absl::OkStatus();
@@ -194,7 +186,7 @@ absl::Status AddMismatch(const TxnSources& sources, const Named& participant,
       {absl::StrCat(Where(*data), " does not fit the log ", Shown(log->name()),
                     ": ", *mismatch),
        [log, data, seen = *mismatch] { return Bind(log, data, seen); }});
-  return AddWhatNoAuditCovers(sources, data, &repairs->back().text);
+  return AddWhatNoAuditCovers(sources, advice, data, &repairs->back().text);
 }
 
 // --- Audits ------------------------------------------------------------------
@@ -202,7 +194,7 @@ absl::Status AddMismatch(const TxnSources& sources, const Named& participant,
 absl::Status AcceptFinding(const TxnSources& sources, const DataAudit& audit,
                            const std::string& coordinator,
                            const std::string& text) {
-  const absl::StatusOr<internal::Review> now = audit.Run(coordinator, text);
+  const absl::StatusOr<Review> now = audit.Run(coordinator, text);
   if (!now.ok()) return now.status();
   if (now->text != text) return Changed();
   TxnSource* const source = LogOf(sources, coordinator);
@@ -226,8 +218,7 @@ absl::Status AddFindings(const TxnSources& sources, const Named& participant,
     const auto coordinators = audit.Coordinators(participant.is_mismatched);
     if (!coordinators.ok()) return coordinators.status();
     for (const std::string& coordinator : *coordinators) {
-      const absl::StatusOr<internal::Review> review =
-          audit.Run(coordinator, "");
+      const absl::StatusOr<Review> review = audit.Run(coordinator, "");
       if (!review.ok()) return review.status();
       if (review->text.empty()) continue;
       repairs->push_back({Where(*data) + ": " + review->text,
@@ -247,17 +238,18 @@ std::map<std::string, Named> ByName(const TxnSources& sources) {
     if (source->log() != nullptr) {
       participants[OwnerOf(*source->log()).participant].logs.push_back(
           source->log());
-    } else if (ResourceData* const data = source->data()) {
-      participants[data->participant()].data.push_back(data);
+    } else if (source->data() != nullptr) {
+      participants[source->data()->participant()].data.push_back(
+          source->data());
     }
   }
   return participants;
 }
 
-absl::Status AddLosses(const TxnSources& sources, Named participant,
-                       std::vector<Repair>* repairs) {
+absl::Status AddLosses(const TxnSources& sources, const Advice& advice,
+                       Named participant, std::vector<Repair>* repairs) {
   const size_t before = repairs->size();
-  absl::Status status = AddMismatch(sources, participant, repairs);
+  absl::Status status = AddMismatch(sources, advice, participant, repairs);
   participant.is_mismatched = repairs->size() > before;
   status.Update(AddFindings(sources, participant, repairs));
   return status;
@@ -284,11 +276,10 @@ Records CommitsWithout(StoredLog* log, const std::string& participant) {
 // for each. A branch in doubt gets no decision, because none is known.
 Records EndsOfBranches(const StoredLog& log) {
   Records records;
-  const internal::LoggedBranches logged(log.records());
+  const LoggedBranches logged(log.records());
   for (const auto& [txn, branch] : logged.branches) {
     if (!branch.IsDecided()) {
-      records.emplace_back(
-          HorizonPassed{txn.coordinator, internal::After(txn.number)});
+      records.emplace_back(HorizonPassed{txn.coordinator, After(txn.number)});
     } else if (!branch.IsApplied()) {
       records.emplace_back(Applied{txn});
     }
@@ -296,30 +287,32 @@ Records EndsOfBranches(const StoredLog& log) {
   return records;
 }
 
-void AddLeftBranches(StoredLog* log, std::vector<Repair>* repairs) {
+void AddLeftBranches(StoredLog* log, const Advice& advice,
+                     std::vector<Repair>* repairs) {
   const size_t count = EndsOfBranches(*log).size();
   if (count == 0) return;
   repairs->push_back(
       {absl::StrCat("the log ", Shown(log->name()), " has ", count,
                     count == 1 ? " unfinished branch" : " unfinished branches",
-                    ", and forgets the work that `trivet txn show` prints"),
+                    ", and forgets the work that ", advice.show_prints),
        [log] {
          return log->Amend(0, [log] { return EndsOfBranches(*log); });
        }});
 }
 
 // Nothing audits a retired participant, so its losses would go unreported.
-absl::Status CheckMayRetire(const TxnSources& sources,
+absl::Status CheckMayRetire(const TxnSources& sources, const Advice& advice,
                             const Named& participant) {
   std::vector<Repair> losses;
   absl::Status status;
   for (StoredLog* const log : participant.logs)
     status.Update(log->CheckIsStopped());
-  if (status.ok()) status = AddLosses(sources, participant, &losses);
+  if (status.ok()) status = AddLosses(sources, advice, participant, &losses);
   if (!status.ok() || losses.empty()) return status;
   return absl::FailedPreconditionError(
-      losses.back().text +
-      ". Put the current data back, or run `trivet txn accept` first. To free "
+      losses.back().text + ". Put the current data back, or " +
+      advice.run_accept +
+      " first. To free "
       "a copy for another participant, name only the copy");
 }
 
@@ -337,37 +330,9 @@ absl::Status Release(const std::vector<StoredLog*>& logs, ResourceData* data) {
   return status;
 }
 
-}  // namespace
-
-absl::StatusOr<std::vector<Repair>> FindLosses(const TxnSources& sources) {
-  std::vector<Repair> repairs;
-  for (const auto& source : sources) {
-    if (source->log() != nullptr) AddOutdated(sources, source.get(), &repairs);
-  }
-  absl::Status status;
-  for (const auto& [name, participant] : ByName(sources))
-    status.Update(AddLosses(sources, participant, &repairs));
-  if (!status.ok()) return status;
-  return repairs;
-}
-
-absl::Status CheckAllDataIsNamed(const TxnSources& sources) {
-  for (const auto& [name, participant] : ByName(sources)) {
-    if (name.empty() || !participant.data.empty() ||
-        OwnerOf(*participant.logs.front()).resource.empty())
-      continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        "a coordinator's log has lost commits, and the database of ",
-        Brief(name),
-        " may still have their branches, which would be rolled back; name that "
-        "database too. If it is lost or out of reach, name only the other "
-        "roles' logs, each with ?log=NAME or by its directory"));
-  }
-  return absl::OkStatus();
-}
-
-absl::StatusOr<std::vector<Repair>> PlanRetirement(
-    const TxnSources& sources, const std::string& participant) {
+absl::StatusOr<std::vector<Repair>> FindWhatAwaits(
+    const TxnSources& sources, const Advice& advice,
+    const std::string& participant) {
   const Named named = ByName(sources)[participant];
   std::vector<Repair> repairs;
   for (const auto& source : sources) {
@@ -393,28 +358,137 @@ absl::StatusOr<std::vector<Repair>> PlanRetirement(
           Where(*data), " has ", prepared->size(), " prepared, such as ",
           Shown(prepared->front().id.ToString()),
           data->can_finish()
-              ? "; start it until it has drained, or use `trivet txn resolve`"
+              ? "; start it until it has drained, or use "
               : "; only its own confirm and cancel can finish them, so start "
                 "it under that name until it has drained. If their coordinator "
-                "is gone, first use `trivet txn resolve`"));
+                "is gone, first use ",
+          advice.resolve));
     }
     if (!data->is_exclusive()) continue;
     repairs.push_back(
         {Where(*data) + " keeps any other participant out of that file",
          [logs = named.logs, data] { return Release(logs, data); }});
     absl::Status status =
-        AddWhatNoAuditCovers(sources, data, &repairs.back().text);
+        AddWhatNoAuditCovers(sources, advice, data, &repairs.back().text);
     if (!status.ok()) return status;
   }
   for (StoredLog* const log : named.logs) {
-    if (named.data.empty()) AddLeftBranches(log, &repairs);
+    if (named.data.empty()) AddLeftBranches(log, advice, &repairs);
   }
   if (repairs.empty()) return repairs;
-  if (absl::Status status = CheckMayRetire(sources, named); !status.ok())
+  if (absl::Status status = CheckMayRetire(sources, advice, named);
+      !status.ok())
     return status;
   return repairs;
 }
 
-}  // namespace cli
+// --- Commits that can still be saved -----------------------------------------
+
+// Fails if the sources have the log of a participant, but not its database.
+absl::Status CheckAllDataIsNamed(const TxnSources& sources,
+                                 const Advice& advice) {
+  for (const auto& [name, participant] : ByName(sources)) {
+    if (name.empty() || !participant.data.empty() ||
+        OwnerOf(*participant.logs.front()).resource.empty())
+      continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "a coordinator's log has lost commits, and the database of ",
+        Brief(name),
+        " may still have their branches, which would be rolled back; name that "
+        "database too. ",
+        advice.accept_without_data));
+  }
+  return absl::OkStatus();
+}
+
+// The coordinator would presume abort for such a branch, or an audit would
+// count it as lost and then find it.
+absl::Status CheckNothingToSave(const TxnReports& reports,
+                                const Advice& advice) {
+  for (const auto& [id, report] : reports) {
+    for (const auto& [name, branch] : report.branches) {
+      const bool is_logged = branch.decision == Decision::kCommit;
+      if (!branch.is_prepared || report.decision != Decision::kCommit ||
+          report.is_resent || IsLostCommit(branch, report.decision) ||
+          (is_logged && !branch.lacks_marker))
+        continue;
+      return absl::FailedPreconditionError(absl::StrCat(
+          Shown(id.ToString()), " has committed, and is still prepared at ",
+          Brief(name), "; commit it first with ", advice.resolve,
+          ", or it "
+          "will be ",
+          is_logged ? "counted as lost" : "rolled back"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Without its commit in the coordinator's log, such a branch would roll back.
+absl::Status CheckDataIsNamed(const TxnSources& sources, const Advice& advice,
+                              const TxnReports& reports,
+                              const std::string& participant) {
+  for (const auto& source : sources) {
+    if (source->data() != nullptr && source->name() == participant)
+      return absl::OkStatus();
+  }
+  for (const auto& [id, report] : reports) {
+    const auto branch = report.branches.find(participant);
+    if (branch == report.branches.end() || !branch->second.is_prepared ||
+        (!branch->second.is_awaited &&
+         LogOf(sources, id.coordinator) != nullptr))
+      continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the log of ", Brief(participant), " has ", Shown(id.ToString()),
+        " as prepared; name its database too. ", advice.retire_without_data));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<Repair>> FindLosses(const TxnSources& sources,
+                                               const Advice& advice) {
+  std::vector<Repair> repairs;
+  for (const auto& source : sources) {
+    if (source->log() != nullptr) AddOutdated(sources, source.get(), &repairs);
+  }
+  absl::Status status;
+  for (const auto& [name, participant] : ByName(sources))
+    status.Update(AddLosses(sources, advice, participant, &repairs));
+  if (!status.ok()) return status;
+  return repairs;
+}
+
+absl::StatusOr<std::vector<Repair>> PlanAcceptance(const TxnSources& sources,
+                                                   const TxnReports& reports,
+                                                   const Advice& advice) {
+  auto repairs = FindLosses(sources, advice);
+  if (!repairs.ok()) return repairs;
+  if (repairs->empty()) return absl::NotFoundError(advice.if_no_loss);
+  absl::Status status = CheckNothingToSave(reports, advice);
+  for (const Repair& repair : *repairs) {
+    if (status.ok() && repair.presumes_aborts)
+      status = CheckAllDataIsNamed(sources, advice);
+  }
+  if (!status.ok()) return status;
+  return repairs;
+}
+
+absl::StatusOr<std::vector<Repair>> PlanRetirement(
+    const TxnSources& sources, const TxnReports& reports,
+    const std::string& participant, const Advice& advice) {
+  auto repairs = FindWhatAwaits(sources, advice, participant);
+  if (!repairs.ok()) return repairs;
+  if (repairs->empty()) {
+    return absl::NotFoundError("nothing in these sources awaits " +
+                               Brief(participant) +
+                               "; name its coordinators' logs");
+  }
+  absl::Status status = CheckDataIsNamed(sources, advice, reports, participant);
+  if (!status.ok()) return status;
+  return repairs;
+}
+
+}  // namespace internal::repair
 TRIVET_NAMESPACE_END
 }  // namespace trivet

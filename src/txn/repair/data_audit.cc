@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/cli/txn/txn_audit.h"
+#include "src/txn/repair/data_audit.h"
 
 #include <algorithm>
 #include <set>
@@ -9,10 +9,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/cli/txn/stored_log.h"
-#include "src/cli/txn/txn_source.h"
 #include "src/txn/commit_counts.h"
 #include "src/txn/logged_branches.h"
+#include "src/txn/repair/source.h"
+#include "src/txn/repair/stored_log.h"
 #include "src/txn/resource_data.h"
 #include "src/txn/tally.h"
 #include "trivet/txn/resource.h"
@@ -22,7 +22,7 @@
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
-namespace cli {
+namespace internal::repair {
 
 TxnSource* LogOf(const TxnSources& sources, const std::string& coordinator) {
   for (const auto& source : sources) {
@@ -36,7 +36,7 @@ absl::StatusOr<std::set<std::string>> DataAudit::Coordinators(
     bool is_replaced) const {
   std::set<std::string> names;
   absl::Status status = data_->WithMarkers(
-      /*may_write=*/false, [&](internal::ParticipantMarkers& markers) {
+      /*may_write=*/false, [&](ParticipantMarkers& markers) {
         for (const std::string& name : markers.Coordinators())
           names.insert(name);
         return absl::OkStatus();
@@ -53,17 +53,17 @@ absl::StatusOr<std::set<std::string>> DataAudit::Coordinators(
   }
   if (log_ == nullptr) return names;
   for (const auto& [peer, number] :
-       internal::LoggedBranches(log_->records()).LastCommits())
+       LoggedBranches(log_->records()).LastCommits())
     names.insert(log_->peers().Name(peer));
   return names;
 }
 
-absl::StatusOr<internal::LoggedAccount> DataAudit::ReadAccount(
+absl::StatusOr<LoggedAccount> DataAudit::ReadAccount(
     const std::string& coordinator) const {
-  internal::LoggedAccount account;
+  LoggedAccount account;
   if (log_ != nullptr) {
     for (const auto& [peer, number] :
-         internal::LoggedBranches(log_->records()).LastCommits()) {
+         LoggedBranches(log_->records()).LastCommits()) {
       if (log_->peers().Name(peer) == coordinator) account.last_commit = number;
     }
   }
@@ -72,11 +72,11 @@ absl::StatusOr<internal::LoggedAccount> DataAudit::ReadAccount(
   StoredLog* const log = source->log();
   if (absl::Status status = log->Read(); !status.ok()) return status;
   const PeerId participant = log->peers().Intern(data_->participant());
-  const internal::CommitCounts counts(log->records());
+  const CommitCounts counts(log->records());
   account.origin = counts.origin();
   account.commits = counts.Of(participant);
   for (const auto& [txn, commit] : log->UnendedCommits()) {
-    if (!internal::HoldsCounts(txn) &&
+    if (!HoldsCounts(txn) &&
         std::count(commit.yes_voters.begin(), commit.yes_voters.end(),
                    participant) > 0)
       account.unended.push_back(txn.number);
@@ -84,32 +84,29 @@ absl::StatusOr<internal::LoggedAccount> DataAudit::ReadAccount(
   return account;
 }
 
-absl::StatusOr<internal::Review> DataAudit::Run(
-    const std::string& coordinator, const std::string& accepted) const {
+absl::StatusOr<Review> DataAudit::Run(const std::string& coordinator,
+                                      const std::string& accepted) const {
   const absl::StatusOr<Resource::Identity> identity = data_->Identify();
   if (!identity.ok()) return identity.status();
-  const absl::StatusOr<internal::LoggedAccount> account =
-      ReadAccount(coordinator);
+  const absl::StatusOr<LoggedAccount> account = ReadAccount(coordinator);
   if (!account.ok()) return account.status();
-  absl::StatusOr<internal::Review> review = internal::Review();
-  absl::Status status = data_->WithMarkers(
-      !accepted.empty(), [&](internal::ParticipantMarkers& markers) {
-        review = ReviewAgainstLogs(coordinator,
-                                   markers.CoverTerm(identity->epoch)
-                                       ? *account
-                                       : internal::LoggedAccount(),
-                                   accepted, markers.Of(coordinator));
+  absl::StatusOr<Review> review = Review();
+  absl::Status status =
+      data_->WithMarkers(!accepted.empty(), [&](ParticipantMarkers& markers) {
+        review = ReviewAgainstLogs(
+            coordinator,
+            markers.CoverTerm(identity->epoch) ? *account : LoggedAccount(),
+            accepted, markers.Of(coordinator));
         return review.status();
       });
   if (!status.ok()) return status;
   if (review->text.empty() || !accepted.empty()) return review;
   // A participant that goes on committing makes its own audits.
-  const absl::StatusOr<internal::LoggedAccount> later =
-      ReadAccount(coordinator);
+  const absl::StatusOr<LoggedAccount> later = ReadAccount(coordinator);
   if (!later.ok()) return later.status();
-  return later->commits == account->commits ? review : internal::Review();
+  return later->commits == account->commits ? review : Review();
 }
 
-}  // namespace cli
+}  // namespace internal::repair
 TRIVET_NAMESPACE_END
 }  // namespace trivet
