@@ -35,8 +35,11 @@ trivet_library(
           txn_tracker.cc
           vote_cause.cc
           repair/data_audit.cc
+          repair/host_data.cc
+          repair/host_log.cc
           repair/log_source.cc
           repair/losses.cc
+          repair/repair.cc
           repair/resource_source.cc
           repair/stored_log.cc
           repair/transactions.cc

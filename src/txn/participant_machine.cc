@@ -369,7 +369,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     data_loss_ = absl::DataLossError(absl::StrCat(
         "transaction ", txn.number.epoch, ".", txn.number.sequence,
         " was committed with this participant's vote, but its log has no "
-        "record of it; the log was lost or replaced"));
+        "record of it; the log was lost or replaced. Put the current log back, "
+        "or call RestoreCommit"));
     Write(Durability::kForced, owner_, {ParticipantWriteTag::kProbe, txn},
           nullptr);
   }

@@ -145,7 +145,7 @@ absl::Status ResourceClaim::Compare(const LogOwner& owner) {
   return absl::DataLossError(
       absl::StrCat("participant ", Quoted(participant_), ": ", mismatch,
                    ". If there is no better one, run `trivet txn accept` with "
-                   "the logs and the databases"));
+                   "the logs and the databases, or call AcceptLoss"));
 }
 
 }  // namespace internal

@@ -81,6 +81,12 @@ class ResourceData {
       bool may_write,
       absl::FunctionRef<absl::Status(ParticipantMarkers&)> use) = 0;
 
+  // Describes a loss that neither Identify nor WithMarkers shows, or returns
+  // "". Also accepts it, if `accept` is true.
+  virtual absl::StatusOr<std::string> ReviewOtherLoss(bool /*accept*/) {
+    return std::string();
+  }
+
   // False if only the participant's own functions can finish a branch. A
   // repair then logs the decision, and adds the marker of a commit at once. So
   // Apply must commit a prepared branch even if that has a marker.

@@ -34,7 +34,7 @@ constexpr uint64_t kSilencesForWarning = 2;
 
 constexpr char kOtherLogRemedy[] =
     "; check the location of the coordinator's log, or, if the earlier one is "
-    "lost, finish its branches with `trivet txn resolve`";
+    "lost, finish its branches with `trivet txn resolve` or ResolveTransaction";
 
 std::string Whole(std::string_view name) {
   return Quoted(name, PeerTable::kNameBytesMax);

@@ -88,7 +88,7 @@ TRIVET_EXPORT absl::Status CheckNoStoredLoss(const std::string& coordinator,
 
 inline constexpr char kAfterAFinding[] =
     ". Put the current data or log back, or run `trivet txn accept` with the "
-    "logs and the databases; then restart the participant";
+    "logs and the databases, or call AcceptLoss; then restart the participant";
 
 // What the logs of a coordinator and a participant record of their commits.
 struct LoggedAccount {

@@ -20,7 +20,7 @@ trivet_test(
   NAME txn_driver_test
   SOURCES driver_calls_test.cc driver_commit_test.cc driver_destruction_test.cc
           driver_every_call_test.cc driver_every_fault_test.cc
-          driver_open_test.cc driver_recovery_test.cc
+          driver_open_test.cc driver_recovery_test.cc repair_test.cc
           driver_identity_test.cc driver_restore_test.cc
           driver_standby_test.cc driver_status_test.cc
           driver_events_test.cc driver_threads_test.cc mailer_test.cc

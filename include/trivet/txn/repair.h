@@ -10,8 +10,8 @@
 //
 // Destroy those roles first, and open them again afterwards. A LogStore is read
 // by claiming it, so every function deposes a role that is still running. It
-// may also fence a resource that fits its log, as Participant::Open does. It
-// calls neither Prepare nor Apply. To watch a running role, use its Status().
+// may also fence a resource that fits its log, as Participant::Open does. To
+// watch a running role, use its Status().
 //
 // The functions block. After an error or a crash, repeat the call. Each returns
 // any error of a log or resource, or:
@@ -90,7 +90,7 @@ struct StoredTransaction {
 struct RepairReport {
   std::vector<StoredTransaction> transactions;
   std::vector<std::string> losses;
-  std::vector<std::string> unread;  // What the report omits, and why.
+  std::vector<std::string> unread;  // What InspectRoles omits, and why.
 };
 
 // `trivet txn list`: returns the unfinished transactions, and the losses that
@@ -118,8 +118,9 @@ TRIVET_EXPORT absl::Status ResolveTransaction(
 
 // `trivet txn accept`: lets roles open again that have stopped with kDataLoss.
 // This cannot be undone, and repairs no data, so never call it unattended.
-// Returns the accepted losses, and the commits whose branch is gone. Repair
-// those by hand, because the logs now forget their work.
+// Returns the accepted losses, and the commits whose branch is gone, as far as
+// markers show that. Repair those by hand, because the logs now forget their
+// work.
 //
 // Without the coordinator's log, the participant's next audit may find more.
 // It then stops again, and needs a second call.
@@ -132,7 +133,7 @@ TRIVET_EXPORT absl::StatusOr<RepairReport> AcceptLoss(
 // markers, a participant stops whenever its coordinator sends such a commit.
 // The coordinator's Status() lists the ids as kUnacknowledged.
 //
-// If the resource still has the branch, the next Open commits it with `work`,
+// If the resource still has the branch, this call commits it with `work`,
 // which may be empty if Apply does not read it. Otherwise the branch counts as
 // applied.
 //   kFailedPrecondition  The log has an abort of `id`, or other work. Or the
@@ -144,8 +145,9 @@ TRIVET_EXPORT absl::Status RestoreCommit(const StoppedRole& participant,
 
 // `trivet txn retire`: makes the given coordinators stop waiting for
 // `participant`, which must never return with its prepared branches. A commit
-// that it has not applied stays half committed. If it is among `roles` without
-// a resource, its log forgets its branches. Returns what was ended.
+// that it has not applied stays half committed. If `roles` has it without a
+// resource, beside its coordinators, its log forgets its branches. Returns what
+// was ended.
 //   kNotFound            Nothing in these roles awaits it.
 //   kFailedPrecondition  It has a prepared branch, or a loss to accept.
 TRIVET_EXPORT absl::StatusOr<std::vector<std::string>> RetireParticipant(

@@ -20,6 +20,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/sqlite_session.h"
 #include "src/databases/sql_markers.h"
+#include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/internal/strings.h"
 #include "src/txn/resource_data.h"
@@ -56,10 +57,10 @@ bool HasTable(SqlSession& sql, const char* table) {
 
 class SqliteResourceData final : public ResourceData {
  public:
-  explicit SqliteResourceData(std::string path) : path_(std::move(path)) {}
+  explicit SqliteResourceData(std::string path, std::string participant = "")
+      : path_(std::move(path)), participant_(std::move(participant)) {}
 
-  // Leaves participant() empty if it was retired. kNotFound: there never was
-  // one.
+  // Sets participant() to the file's, if it has one now.
   absl::Status Open() {
     sqlite3* handle = nullptr;
     const int code =
@@ -121,7 +122,6 @@ class SqliteResourceData final : public ResourceData {
     });
   }
 
-  bool can_finish() const override { return false; }
   absl::Status Finish(const TxnId& /*id*/, Decision /*decision*/) override {
     return absl::FailedPreconditionError(
         "only the participant's own confirm and cancel can finish a branch "
@@ -195,6 +195,16 @@ absl::StatusOr<ResourceDataList> OpenSqliteResourceData(
   if (absl::Status status = data->Open(); !status.ok()) return status;
   if (!data->participant().empty()) list.push_back(std::move(data));
   return list;
+}
+
+absl::StatusOr<Resource::RepairAccess> OpenSqliteForRepair(
+    const std::string& path, const std::string& participant) {
+  auto data = std::make_shared<SqliteResourceData>(path, participant);
+  if (absl::Status status = data->Open(); !status.ok()) return status;
+  if (data->participant() == participant) return data;
+  return absl::InvalidArgumentError(path + " belongs to participant " +
+                                    Quoted(data->participant()) +
+                                    "; pass it under that name");
 }
 
 }  // namespace internal

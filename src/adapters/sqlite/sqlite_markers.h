@@ -11,6 +11,7 @@
 #include "src/databases/sql_markers.h"
 #include "src/txn/resource_data.h"
 #include "trivet/config.h"
+#include "trivet/txn/resource.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -22,6 +23,10 @@ const SqlDialect& SqliteDialect();
 // nothing.
 TRIVET_EXPORT absl::StatusOr<ResourceDataList> OpenSqliteResourceData(
     const std::string& path);
+
+// Resource::OpenForRepair.
+absl::StatusOr<Resource::RepairAccess> OpenSqliteForRepair(
+    const std::string& path, const std::string& participant);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

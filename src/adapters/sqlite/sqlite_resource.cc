@@ -102,7 +102,7 @@ absl::StatusOr<Resource::Identity> IdentityIn(SqlSession& sql,
     return absl::DataLossError(
         absl::StrCat("the file belongs to participant ", Quoted(row[0].text),
                      "; give each participant a file of its own, or free this "
-                     "one with `trivet txn retire`"));
+                     "one with `trivet txn retire` or RetireParticipant"));
   }
   Resource::Identity identity = {UniqueId(), 0};
   sql.Run("INSERT INTO trivet_participant VALUES ($1, $2, 0)",
@@ -158,8 +158,15 @@ class SqliteResourceImpl final : public SqliteResource {
   absl::StatusOr<Identity> Identify(const std::string& participant) override {
     absl::StatusOr<Identity> identity = Await<Identity>(
         [&](SqlSession& sql) { return IdentityIn(sql, participant); });
-    if (identity.ok()) identity->place = path_;
+    if (!identity.ok()) return identity;
+    identity->place = path_;
+    identity->has_markers = true;
     return identity;
+  }
+
+  absl::StatusOr<RepairAccess> OpenForRepair(
+      const std::string& participant) override {
+    return OpenSqliteForRepair(path_, participant);
   }
 
   absl::Status Fence(const std::string& participant, Epoch epoch) override {

@@ -252,6 +252,15 @@ absl::Status AddLosses(const TxnSources& sources, const Advice& advice,
   absl::Status status = AddMismatch(sources, advice, participant, repairs);
   participant.is_mismatched = repairs->size() > before;
   status.Update(AddFindings(sources, participant, repairs));
+  for (ResourceData* const data : participant.data) {
+    const absl::StatusOr<std::string> loss =
+        data->ReviewOtherLoss(/*accept=*/false);
+    status.Update(loss.status());
+    if (!loss.ok() || loss->empty()) continue;
+    repairs->push_back(
+        {Where(*data) + ": " + *loss,
+         [data] { return data->ReviewOtherLoss(/*accept=*/true).status(); }});
+  }
   return status;
 }
 

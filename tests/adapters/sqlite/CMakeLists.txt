@@ -16,8 +16,8 @@ foreach(call faccessat fcntl ftruncate mmap pwrite statfs)
 endforeach()
 
 if(TARGET trivet_txn AND TARGET trivet_testkit)
-  trivet_test(NAME sqlite_resource_test SOURCES sqlite_resource_test.cc
-              DEPS trivet::sqlite trivet::testkit SQLite3::SQLite3)
+  trivet_test(NAME sqlite_resource_test SOURCES sqlite_repair_test.cc sqlite_resource_test.cc
+              DEPS trivet::inprocess trivet::thread trivet::sqlite trivet::testkit SQLite3::SQLite3)
 endif()
 
 # The nemesis, without servers.

@@ -147,10 +147,13 @@ absl::StatusOr<Resource::Identity> PostgresFencedConnection::Identify(
         has_connected = true;
         return Continue(LimitLockWaitsSql(server_->target.answer_timeout) +
                         Sql(kAddParticipant, participant, UniqueId()) +
-                        IdentitySql(participant));
+                        "SELECT *, (" + Sql(kMayUseMarkerTables, "") +
+                        ") FROM (" + IdentitySql(participant) + ") AS own");
       });
   if (!has_connected) return reply.status;
   Resource::Identity identity = {reply.Value(0), 0, reply.Value(2)};
+  // A role without the rights has no markers, and no wrapper is to blame.
+  identity.has_markers = reply.Value(3) == "t";
   if (reply.status.ok() && absl::SimpleAtoi(reply.Value(1), &identity.epoch))
     return identity;
   // With its own code, a missing table would read as "has no identity".

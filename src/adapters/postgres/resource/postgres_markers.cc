@@ -252,6 +252,16 @@ absl::StatusOr<ResourceDataList> OpenPostgresResourceData(
   return list;
 }
 
+absl::StatusOr<Resource::RepairAccess> OpenPostgresForRepair(
+    const PostgresTarget& target, const std::string& participant) {
+  auto handle = target.ConnectAndWait();
+  if (!handle.ok()) return Unmarked(handle.status());
+  return std::make_shared<PostgresResourceData>(
+      std::make_shared<const ToolConnection>(
+          ToolConnection{target, *std::move(handle)}),
+      target.schema, participant);
+}
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

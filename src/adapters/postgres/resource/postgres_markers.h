@@ -14,6 +14,7 @@
 #include "src/txn/resource_data.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
+#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -39,6 +40,12 @@ SqlDialect PostgresDialect(const std::string& schema,
 // Every participant that has a row or a branch in the database, in any schema.
 TRIVET_EXPORT absl::StatusOr<ResourceDataList> OpenPostgresResourceData(
     const PostgresOptions& options);
+
+struct PostgresTarget;  // Its header needs libpq.
+
+// Resource::OpenForRepair.
+absl::StatusOr<Resource::RepairAccess> OpenPostgresForRepair(
+    const PostgresTarget& target, const std::string& participant);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

@@ -14,6 +14,7 @@
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/resource/postgres_branch_threads.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
+#include "src/adapters/postgres/resource/postgres_markers.h"
 #include "src/adapters/postgres/resource/postgres_resource_statements.h"
 #include "src/databases/sql_votes.h"
 #include "src/internal/argument_checks.h"
@@ -40,6 +41,12 @@ class PostgresResourceImpl final : public PostgresResource, ForkGuard {
   absl::StatusOr<Identity> Identify(const std::string& participant) override {
     if (IsForked()) return CheckNotForked();
     return PostgresFencedConnection(threads_->server()).Identify(participant);
+  }
+
+  absl::StatusOr<RepairAccess> OpenForRepair(
+      const std::string& participant) override {
+    if (IsForked()) return CheckNotForked();
+    return OpenPostgresForRepair(threads_->server()->target, participant);
   }
 
   absl::Status Fence(const std::string& participant, Epoch epoch) override {

@@ -256,7 +256,8 @@ absl::Status PostgresResourceStatements::WarnOfForsaken(
   }
   if (!text.empty())
     text +=
-        "start it, or use `trivet txn resolve` and then `trivet txn retire`";
+        "start it, or use `trivet txn resolve` and then `trivet txn retire`"
+        ", or ResolveTransaction and RetireParticipant";
   server_.Warn(PostgresServerState::kForsaken, std::move(text));
   return absl::OkStatus();
 }

@@ -16,9 +16,11 @@
 #include "tests/adapters/elected/account.h"
 #include "tests/adapters/elected/servers/service.h"
 #include "tests/cli/txn/txn_tool.h"
+#include "tests/support/memory_log_store.h"
 #include "tests/support/real_time.h"
 #include "tests/support/resource_calls.h"
 #include "trivet/adapters/elected/elected.h"
+#include "trivet/txn/repair.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 
@@ -57,6 +59,28 @@ TEST_P(ServiceLossTest, ABranchThatIsGoneStopsItsParticipantUntilAccepted) {
   EXPECT_EQ(Pay("next"), absl::OkStatus());
   AwaitQuiet();
   EXPECT_EQ(InEast("SELECT count(*) FROM entry"), "2");
+}
+
+TEST_P(ServiceLossTest, TheFunctionsReachTheMarkersThroughTheResource) {
+  StartAll();
+  const std::string id = CommitWithoutEast();
+  EXPECT_EQ(InEast(is_sqlite ? "DELETE FROM trivet_branch"
+                             : "ROLLBACK PREPARED '" +
+                                   InEast("SELECT gid FROM pg_prepared_xacts "
+                                          "WHERE database = 'east'") +
+                                   "'"),
+            "");
+  EXPECT_THAT(LossOf(Start("east")), HasSubstr("AcceptLoss"));
+  roles.erase("east");
+  EXPECT_TRUE(data["east"]->Identify("east").value().has_markers);
+  MemoryLogStore own_log;
+  EXPECT_THAT(
+      AcceptLoss({{"east", &own_log, data["east"].get()}}).value().losses,
+      ::testing::Contains(HasSubstr(id)));
+  EXPECT_THAT(TxnTool({Sources(), id}),
+              ContainsRegex("east +lost, and accepted"));
+  Start("east");
+  EXPECT_EQ(Pay("next"), absl::OkStatus());
 }
 
 TEST_P(ServiceLossTest, DataThatGoesBackDuringATermStopsItsParticipant) {

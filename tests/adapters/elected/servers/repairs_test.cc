@@ -467,6 +467,7 @@ TEST_F(Service, TermsWithoutTheRightToMarkersWarnAndRaiseNoAlarm) {
   roles.erase("east");
   data.erase("east");
   AwaitWarning(Start("east", "app"), "lost commits go unnoticed");
+  EXPECT_FALSE(data["east"]->Identify("east").value().has_markers);
   ASSERT_EQ(Pay("unmarked"), absl::OkStatus());
   AwaitQuiet();
   Start("east");

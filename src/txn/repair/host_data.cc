@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/txn/repair/host_data.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/internal/shown.h"
+#include "src/internal/status.h"
+#include "src/txn/logged_branches.h"
+#include "src/txn/repair/host_log.h"
+#include "src/txn/resource_claim.h"
+#include "src/txn/resource_data.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_message.h"
+#include "trivet/txn/txn_record.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal::repair {
+
+namespace {
+
+constexpr char kHowToReachMarkers[] =
+    "; a wrapper must forward Resource::OpenForRepair, and your own markers "
+    "need StoppedRole.review_findings";
+
+}  // namespace
+
+absl::Status HostData::Open() {
+  const auto identity = role_.resource->Identify(role_.name);
+  if (identity.ok()) {
+    identity_ = *identity;
+    if (!DescribeMismatch(log_.owner(), identity_).empty())
+      return absl::OkStatus();
+  } else if (!absl::IsUnimplemented(identity.status())) {
+    return WithContext("Resource::Identify of " + Brief(role_.name),
+                       identity.status());
+  }
+  fenced_ = log_.FenceResource(&self_);
+  // Without an identity, a lost log shows only in the fence.
+  if ((absl::IsDataLoss(fenced_) && self_.has_markers) ||
+      (absl::IsAborted(fenced_) && !identity.ok()))
+    return absl::OkStatus();
+  if (!fenced_.ok()) return fenced_;
+  if (self_.has_fence) identity_.epoch = log_.epoch();
+  const auto ids = Await<absl::StatusOr<std::vector<TxnId>>>(
+      options_, "the call",
+      [this](auto done) { role_.resource->ListPrepared(std::move(done)); });
+  is_listed_ = ids.ok();
+  if (ids.ok()) prepared_.insert(ids->begin(), ids->end());
+  return WithContext("Resource::ListPrepared of " + Brief(role_.name),
+                     ids.status());
+}
+
+std::string HostData::unread() const {
+  if (!is_listed_) {
+    return "the prepared branches of " + Brief(role_.name) +
+           "; put its current log and data back, or call AcceptLoss first";
+  }
+  if (role_.review_findings || !(self_.has_markers || identity_.has_markers))
+    return "";
+  return "the markers of " + Brief(role_.name) + kHowToReachMarkers;
+}
+
+absl::StatusOr<std::vector<ResourceData::Branch>> HostData::ListPrepared() {
+  std::vector<Branch> branches;
+  branches.reserve(prepared_.size());
+  for (const TxnId& id : prepared_)
+    branches.push_back({id, std::nullopt, std::nullopt});
+  return branches;
+}
+
+absl::StatusOr<std::string> HostData::ReviewOtherLoss(bool accept) {
+  if (absl::IsAborted(fenced_)) {
+    std::string loss =
+        absl::StrCat("its fence refuses the log's epoch ", log_.epoch(),
+                     ", so the log is new or a backup");
+    absl::Status status = accept ? PassLostEpochs() : absl::OkStatus();
+    if (!status.ok()) return status;
+    return loss;
+  }
+  if (role_.review_findings) return role_.review_findings(accept);
+  if (!accept) return std::string(fenced_.message());
+  return absl::UnimplementedError("cannot accept the loss in the markers of " +
+                                  Brief(role_.name) + kHowToReachMarkers);
+}
+
+// The resource does not tell its epoch, so the log's is doubled until it fits.
+absl::Status HostData::PassLostEpochs() {
+  constexpr Epoch kDoubledMax = Epoch{1} << 61;
+  while (absl::IsAborted(fenced_) && log_.epoch() <= kDoubledMax) {
+    absl::Status claimed = log_.Amend(2 * log_.epoch() + 1,
+                                      [] { return std::vector<TxnRecord>(); });
+    if (!claimed.ok()) return claimed;
+    fenced_ = log_.FenceResource(&self_);
+  }
+  return fenced_;
+}
+
+bool HostData::NeedsRestoreCommit(const TxnId& id) {
+  const LoggedBranch logged =
+      LoggedBranches(log_.records()).branches[KeyOf(id)];
+  return !self_.has_markers && prepared_.count(id) > 0 &&
+         (logged.prepared.record == nullptr || logged.IsApplied());
+}
+
+absl::Status HostData::RestoreCommit(const TxnId& id, const std::string& work) {
+  const TxnKey txn = KeyOf(id);
+  const LoggedBranch logged = LoggedBranches(log_.records()).branches[txn];
+  const auto refuse = [&](const char* why) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("cannot restore ", Shown(id.ToString()), " at ",
+                     Brief(role_.name), ": ", why));
+  };
+  if (!is_listed_) return refuse("it has a loss; call AcceptLoss first");
+  if (self_.has_markers) {
+    return refuse(
+        "it has markers, so it finishes a commit without a record. If the "
+        "coordinator is gone, use ResolveTransaction");
+  }
+  if (logged.answer() == Decision::kAbort ||
+      logged.verdict() == Decision::kAbort)
+    return refuse("its log has an abort");
+  if (logged.prepared.record != nullptr && logged.prepared.record->work != work)
+    return refuse("its log has other work, which InspectTransaction returns");
+  // P3: the records allow an acknowledgement, so Apply comes first.
+  if (prepared_.count(id) > 0 ||
+      (logged.prepared.record != nullptr && !logged.IsApplied())) {
+    const auto applied =
+        Await<absl::Status>(options_, "the call", [&](auto done) {
+          role_.resource->Apply(id, Decision::kCommit, work, std::move(done));
+        });
+    if (!applied.ok())
+      return WithContext("Resource::Apply of " + Brief(role_.name), applied);
+  }
+  return log_.Amend(0, [&] {
+    std::vector<TxnRecord> records;
+    if (log_.records().empty()) records.emplace_back(LogOwner{role_.name});
+    records.emplace_back(Resolved{txn, Decision::kCommit});
+    records.emplace_back(Applied{txn});
+    return records;
+  });
+}
+
+}  // namespace internal::repair
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// HostData: the data of a Resource without OpenForRepair, as a repair sees it.
+//
+// Such a resource lists its branches only after Fence. A fence from the wrong
+// log would make the right one look like a backup, so a resource that does not
+// fit its log is left alone.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_TXN_REPAIR_HOST_DATA_H_
+#define TRIVET_SRC_TXN_REPAIR_HOST_DATA_H_
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/txn/repair/host_log.h"
+#include "src/txn/resource_data.h"
+#include "trivet/config.h"
+#include "trivet/txn/repair.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_message.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal::repair {
+
+class HostData final : public ResourceData {
+ public:
+  // Does not own its arguments. `log` is the role's, and is open.
+  HostData(const StoppedRole* role, const RepairOptions* options, HostLog* log)
+      : role_(*role), options_(*options), log_(*log) {}
+
+  // Fences the resource and lists its branches, unless a loss prevents that.
+  absl::Status Open();
+
+  // Whether a commit of `id` needs work that the log no longer supplies.
+  bool NeedsRestoreCommit(const TxnId& id);
+  absl::Status RestoreCommit(const TxnId& id, const std::string& work);
+
+  const std::string& participant() const override { return role_.name; }
+  std::string place() const override {
+    return identity_.place.empty() ? "its resource" : identity_.place;
+  }
+  std::string unread() const override;
+  absl::StatusOr<Resource::Identity> Identify() override { return identity_; }
+  absl::StatusOr<std::vector<Branch>> ListPrepared() override;
+  absl::Status WithMarkers(
+      bool /*may_write*/,
+      absl::FunctionRef<absl::Status(ParticipantMarkers&)> /*use*/) override {
+    return absl::OkStatus();
+  }
+  absl::StatusOr<std::string> ReviewOtherLoss(bool accept) override;
+
+ private:
+  absl::Status PassLostEpochs();
+  TxnKey KeyOf(const TxnId& id) {
+    return {log_.peers().Intern(id.coordinator), id.number};
+  }
+
+  const StoppedRole& role_;
+  const RepairOptions& options_;
+  HostLog& log_;
+  Resource::Identity identity_;  // Without an id if the resource has none.
+  RoleIdentity self_;
+  absl::Status fenced_;  // An error is a loss.
+  bool is_listed_ = false;
+  std::set<TxnId> prepared_;
+};
+
+}  // namespace internal::repair
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_TXN_REPAIR_HOST_DATA_H_
