@@ -112,10 +112,14 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
           branch.state == State::kApplying) {
         add(UnfinishedBranch::kUnapplied, branch.apply_error);
       }
-      if (branch.state == State::kVoting &&
-          (branch.answer || now_ - branch.since >= options_.inquire_max)) {
-        add(UnfinishedBranch::kUnapplied,
-            absl::DeadlineExceededError("Resource::Prepare has not voted"));
+      if (branch.state == State::kVoting) {
+        if (now_ - branch.since >= options_.inquire_max) {
+          add(UnfinishedBranch::kUnapplied,
+              absl::DeadlineExceededError("Resource::Prepare has not voted"));
+        } else if (branch.answer) {
+          // An abort overtakes Prepare whenever another participant votes no.
+          add(UnfinishedBranch::kUnapplied, {});
+        }
       }
       if (branch.Mixed()) add(UnfinishedBranch::kMixed, {});
     }

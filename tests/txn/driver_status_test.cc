@@ -93,6 +93,18 @@ TEST_F(RoleStatusTest, ListsAPrepareThatNeverVotes) {
   Release();
 }
 
+TEST_F(RoleStatusTest, AnAbortDuringPrepareIsNoErrorUntilThatIsOverdue) {
+  b.resource.hold = true;
+  world.Run({{"a", "no: funds"}, {"b", "w"}});
+  b.resource.hold = false;
+  EXPECT_EQ(b.role->Status().unfinished.at(0).last_error, absl::OkStatus());
+  world.executor.AdvanceBy(minute);
+  EXPECT_TRUE(
+      absl::IsDeadlineExceeded(b.role->Status().unfinished.at(0).last_error));
+  Release();
+  EXPECT_THAT(b.role->Status().unfinished, IsEmpty());
+}
+
 TEST_F(RoleStatusTest, TheCoordinatorNamesAMissingAckAlsoAfterARestart) {
   const Answer answer = BeginAndHold();
   world.CrashShard("a");
