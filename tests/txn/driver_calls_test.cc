@@ -135,13 +135,15 @@ TEST(DriverDrainTest, EndsWhenAllIsReportedAndAcknowledged) {
   EXPECT_FALSE(drained);
 
   b_is_cut = false;
-  // The commit is decided, and b does not hear of it.
+  // b applies the commit, but its acknowledgement is lost.
   world.shards["b"].resource.on_call = [&](const std::string& call) {
-    if (call == "prepare") world.executor.Post([&] { b_is_cut = true; });
+    if (call == "apply") b_is_cut = true;
   };
-  world.executor.AdvanceBy(absl::Seconds(4));
-  b_is_cut = true;
-  EXPECT_TRUE(before.has_come());
+  world.executor.AdvanceBy(absl::Minutes(1));
+  EXPECT_EQ(before.decision(), Decision::kCommit);
+  EXPECT_EQ(world.shards["b"].resource.committed.size(), 1U);
+  EXPECT_FALSE(drained);
+
   b_is_cut = false;
   world.executor.AdvanceBy(absl::Seconds(30));
   EXPECT_TRUE(drained);
