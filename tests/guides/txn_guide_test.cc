@@ -23,6 +23,7 @@
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/repair.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -162,6 +163,37 @@ TEST_F(TxnGuideTest, StandbyFencesThePreviousCoordinator) {
   EXPECT_EQ(alice_account.BalanceAfterApplies(2), 60);
   EXPECT_EQ(bob_account.BalanceAfterApplies(2), 140);
   net.Unregister("bank");
+}
+
+TEST_F(TxnGuideTest, AStoppedParticipantIsResolved) {
+  LeaveBobInDoubt();
+  // [resolve_stopped]
+  bob.reset();
+  const StoppedRole role = {"bob", bob_log.get(), &bob_account};
+  const RepairReport report = InspectRoles({role}).value();
+  // Alice committed this transaction, so Bob must commit it too.
+  const absl::Status resolved = ResolveTransaction(
+      {role}, report.transactions.at(0).id, Decision::kCommit);
+  // [/resolve_stopped]
+  ASSERT_EQ(resolved, absl::OkStatus());
+  OpenBob();
+  EXPECT_EQ(bob_account.BalanceAfterApplies(1), 140);
+}
+
+TEST_F(TxnGuideTest, ALostLogIsReplaced) {
+  const TxnId id = LeaveBobInDoubt();
+  // [accept]
+  bob.reset();
+  bob_log = FileLogStore::Create(dir + "/bob-new").value();  // Any LogStore.
+  const StoppedRole role = {"bob", bob_log.get(), &bob_account};
+  // kNotFound means that there is nothing to accept.
+  const absl::StatusOr<RepairReport> accepted = AcceptLoss({role});
+  // Without markers: for each commit that Bob has not acknowledged.
+  const absl::Status restored = RestoreCommit(role, id, /*work=*/"40");
+  // [/accept]
+  EXPECT_TRUE(absl::IsNotFound(accepted.status()));  // It has no fence.
+  ASSERT_EQ(restored, absl::OkStatus());
+  EXPECT_EQ(bob_account.BalanceAfterApplies(1), 140);
 }
 
 TEST_F(TxnGuideTest, OperatorResolvesAnInDoubtTransaction) {
