@@ -19,6 +19,7 @@
 
 #include <vector>
 
+#include "absl/time/time.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/testing/conformance/pace.h"
@@ -42,6 +43,11 @@ class TRIVET_EXPORT ExecutorSubject {
 
   // Optional hook: destroys the executor. Returns false if unsupported.
   virtual bool Destroy() { return false; }
+
+  // Optional hook, needed only if Now() equals the Unix time: adds `step` to
+  // the time of day that the executor would read, as libfaketime can. Do not
+  // set the machine's clock. Returns false if unsupported.
+  virtual bool ShiftFakeTimeOfDay(absl::Duration /*step*/) { return false; }
 };
 
 struct TRIVET_EXPORT ExecutorSuite {

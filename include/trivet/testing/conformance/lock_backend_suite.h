@@ -74,6 +74,12 @@ class TRIVET_EXPORT LockBackendSubject {
   // that lets two racing writes win. A store that extends its leases when it
   // restarts needs it too.
   virtual LockBackend* rival() { return nullptr; }
+
+  // Optional hook: like Restart, but also discards every write that was not
+  // synced, as a power cut does. Closing the store or killing its process does
+  // not do that. Without this hook, a missing sync goes unnoticed; see "Power
+  // cuts" in src/manual/reference/testkit.md. Returns false if unsupported.
+  virtual bool RestartWithoutUnsyncedWrites() { return false; }
 };
 
 struct TRIVET_EXPORT LockBackendSuite {

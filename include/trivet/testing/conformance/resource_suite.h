@@ -31,6 +31,7 @@
 #define TRIVET_TESTING_CONFORMANCE_RESOURCE_SUITE_H_
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "trivet/config.h"
@@ -77,6 +78,21 @@ class TRIVET_EXPORT ResourceSubject {
   // Optional hook: returns a second object for the same data, as a standby
   // process would open it, or nullptr. The subject owns it.
   virtual Resource* standby_resource() { return nullptr; }
+
+  // Optional hook: returns two works that must not be prepared at the same
+  // time, such as two increments of one row, or two bookings of the last seat.
+  // Either one alone gets a yes vote, and adds one to CountDone() if it
+  // commits. The second branch may vote no, or wait for the first. Called at
+  // most once. Returns empty strings if unsupported.
+  virtual std::pair<std::string, std::string> NewConflictingWorkPair() {
+    return {};
+  }
+
+  // Optional hook: like Restart, but also discards every write that was not
+  // synced, as a power cut does. Closing the store or killing its process does
+  // not do that. Without this hook, a missing sync goes unnoticed; see "Power
+  // cuts" in src/manual/reference/testkit.md. Returns false if unsupported.
+  virtual bool RestartWithoutUnsyncedWrites() { return false; }
 };
 
 struct TRIVET_EXPORT ResourceSuite {

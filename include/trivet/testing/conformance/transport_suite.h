@@ -61,6 +61,13 @@ class TRIVET_EXPORT TransportSubject {
 
   // The largest payload that the transport delivers, in bytes.
   virtual size_t payload_max() const { return kPayloadMax; }
+
+  // Optional hook: routes `role` to a peer that takes no bytes, such as a
+  // socket that is never read, or an address without a listener. Called before
+  // transport(). Returns false if unsupported.
+  virtual bool RouteToUnresponsivePeer(std::string_view /*role*/) {
+    return false;
+  }
 };
 
 struct TRIVET_EXPORT TransportSuite {

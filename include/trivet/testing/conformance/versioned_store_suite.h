@@ -45,6 +45,12 @@ class TRIVET_EXPORT VersionedStoreSubject {
   // Optional hook: returns a second client of the same store, as another host
   // would open it. Returns nullptr if only one can be open at a time.
   virtual VersionedStore* rival() { return nullptr; }
+
+  // Optional hook: like Restart, but also discards every write that was not
+  // synced, as a power cut does. Closing the store or killing its process does
+  // not do that. Without this hook, a missing sync goes unnoticed; see "Power
+  // cuts" in src/manual/reference/testkit.md. Returns false if unsupported.
+  virtual bool RestartWithoutUnsyncedWrites() { return false; }
 };
 
 struct TRIVET_EXPORT VersionedStoreSuite {
