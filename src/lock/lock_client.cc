@@ -414,7 +414,10 @@ LockClient::~LockClient() {
        owner = internal::ForkGuard()](bool is_usable) {
         if (is_usable && !owner.IsForked()) released.Wait(limit);
       });
-  impl_->backend()->releases_.Add(listener);
+  for (LockBackend* layer = impl_->backend(); layer != nullptr;
+       layer = layer->NextToAwaitReleases()) {
+    layer->releases_.Add(listener);
+  }
   impl_->Shutdown(impl_->backend(),
                   Impl::Released(nullptr, [done = released.Callback(),
                                            listener](void*) { done(true); }));

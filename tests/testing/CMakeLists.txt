@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 set(subjects child_process fault_classes fault_options simulation sim_host
              sim_log checkers sim_main sim_death sim_replay sim_scripts
-             sim_shrink faulty_ports)
+             sim_shrink faulty_ports wrappers)
 if(TARGET trivet_lock)
   list(APPEND subjects lock_checkers faulty_lock_backend)
 endif()

@@ -5,6 +5,8 @@
 
 #include "trivet/testing/faulty_lock_backend.h"
 
+#include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -18,9 +20,13 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/manual_executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lease_options.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_backend_wrapper.h"
+#include "trivet/lock/lock_client.h"
 #include "trivet/testing/fault_options.h"
 #include "trivet/testing/history.h"
 #include "trivet/testing/sim_host.h"
@@ -222,6 +228,82 @@ TEST(FaultyLockBackend, WhatIsNotAnsweredYetIsAnsweredAtTheEnd) {
   EXPECT_EQ(told, 1);
   sim.RunFor(absl::Seconds(5));
   EXPECT_EQ(told, 1);
+}
+
+struct IntentBackend final : GenerousBackend {
+  void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
+                         AcquireIntent intent, MonotonicTime deadline,
+                         Done<std::optional<LeaseGrant>> done) override {
+    tries += intent.is_try ? 1 : 0;
+    Acquire(key, ttl, deadline, std::move(done));
+  }
+  uint64_t Progress() const override { return 7; }
+  int tries = 0;
+};
+
+// [wrapper]
+struct CountsAcquires : LockBackendWrapper {
+  using LockBackendWrapper::LockBackendWrapper;
+  void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
+               Done<std::optional<LeaseGrant>> done) override {
+    ++count;
+    LockBackendWrapper::Acquire(key, ttl, deadline, std::move(done));
+  }
+  std::atomic<int> count = 0;
+};
+// [/wrapper]
+
+TEST(LockBackendWrapperTest, AnIntentPassesThroughOverridesAndFaults) {
+  for (const bool is_lost : {false, true}) {
+    FaultOptions faults;
+    faults.request_loss = is_lost ? 1 : 0;
+    IntentBackend mine;
+    Simulation sim(1, faults);
+    FaultyLockBackend faulty(&sim.AddHost("h"), "locks", &mine);
+    CountsAcquires counted(&faulty);
+    const LeaseKey key = {"a", "id", "owner"};
+    const MonotonicTime never = MonotonicTime::InfiniteFuture();
+    counted.AcquireWithIntent(key, absl::Seconds(3), {/*is_try=*/true}, never,
+                              [](const auto&) {});
+    counted.Acquire(key, absl::Seconds(3), never, [](const auto&) {});
+    sim.RunFor(absl::Minutes(1));
+    EXPECT_EQ(counted.count, 2);
+    EXPECT_EQ(mine.acquired, is_lost ? 0 : 2);
+    EXPECT_EQ(mine.tries, is_lost ? 0 : 1);
+    EXPECT_EQ(counted.Progress(), 7U);
+  }
+}
+
+struct NeverReleases final : GenerousBackend {
+  using LockBackend::AwaitLastReleases;
+  void Release(const LeaseKey&, MonotonicTime, Done<bool> done) override {
+    unanswered = std::move(done);
+  }
+  Done<bool> unanswered;
+};
+
+TEST(LockBackendWrapperTest, TheTargetAwaitsTheReleasesOfADestroyedClient) {
+  ManualExecutor executor;
+  NeverReleases mine;
+  LockClientOptions options;
+  options.require_fence = FenceStrength::kNone;
+  options.lease.request_timeout = absl::Milliseconds(50);
+  absl::StatusOr<Lease> lease;
+  {
+    LockBackendWrapper wrapper(&mine);
+    const auto client =
+        LockClient::Create(&executor, &wrapper, "me", options).value();
+    client->LockAsync("a", absl::Seconds(1), [&](absl::StatusOr<Lease> got) {
+      lease = std::move(got);
+    });
+    executor.RunUntilIdle();
+    ASSERT_TRUE(lease.ok()) << lease.status();
+  }
+  const auto start = std::chrono::steady_clock::now();
+  mine.AwaitLastReleases();
+  // Only a lower bound, which a slow machine cannot break.
+  EXPECT_GE(std::chrono::steady_clock::now() - start,
+            std::chrono::milliseconds(25));
 }
 
 }  // namespace

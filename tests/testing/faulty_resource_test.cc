@@ -165,5 +165,23 @@ TEST(FaultyResource, EachFaultCanBeLeftOut) {
   }
 }
 
+struct IdentifiedResource final : WillingResource {
+  absl::StatusOr<Identity> Identify(const std::string&) override {
+    return Identity{"id"};
+  }
+  std::vector<std::string> SafetyWarnings() const override { return {"risk"}; }
+};
+
+TEST(FaultyResourceWrapperTest, ForwardsWarningsAndOnRequestTheIdentity) {
+  IdentifiedResource mine;
+  Simulation sim(1);
+  FaultyResource resource(&sim.AddHost("h"), "r", &mine, 0);
+  EXPECT_THAT(resource.SafetyWarnings(), ElementsAre("risk"));
+  // Otherwise the blocking Participant::Open would wait in a simulation.
+  EXPECT_TRUE(absl::IsUnimplemented(resource.Identify("p").status()));
+  resource.ExposeIdentity();
+  EXPECT_EQ(resource.Identify("p").value().id, "id");
+}
+
 }  // namespace
 }  // namespace trivet

@@ -20,28 +20,44 @@ namespace internal {
 
 template <typename T>
 class CallHint {
+  struct Slot;
+
  public:
-  CallHint(const void* wrapper, T value) { Current() = {wrapper, value}; }
-  ~CallHint() { Current().wrapper = nullptr; }
-  CallHint(const CallHint&) = delete;
-  CallHint& operator=(const CallHint&) = delete;
+  // Sets the hint for as long as it exists.
+  class Scope {
+   public:
+    Scope(const CallHint* hint, T value) : current_(hint->current_) {
+      current_() = {hint, value};
+    }
+    ~Scope() { current_().owner = nullptr; }
+    Scope(const Scope&) = delete;
+    Scope& operator=(const Scope&) = delete;
+
+   private:
+    Slot& (*const current_)();
+  };
 
   // Returns the value only once, because a callback may start another call.
-  static std::optional<T> Take(const void* wrapper) {
-    if (Current().wrapper != wrapper) return std::nullopt;
-    Current().wrapper = nullptr;
-    return Current().value;
+  std::optional<T> Take() const {
+    Slot& slot = current_();
+    if (slot.owner != this) return std::nullopt;
+    slot.owner = nullptr;
+    return slot.value;
   }
 
  private:
   struct Slot {
-    const void* wrapper = nullptr;
+    const CallHint* owner = nullptr;
     T value = {};
   };
   static Slot& Current() {
     thread_local Slot slot;
     return slot;
   }
+
+  // Each shared library may have its own copy of Current, so an object picks
+  // one.
+  Slot& (*current_)() = Current;
 };
 
 }  // namespace internal

@@ -32,7 +32,7 @@ class TRIVET_EXPORT LogStoreWrapper : public LogStore {
   }
   void Append(Epoch epoch, std::vector<std::string> records,
               Durability durability, AppendDone done) override {
-    if (internal::CallHint<Durability>::Take(this) == durability) {
+    if (next_sync_.Take() == durability) {
       target_->AppendWithNextSync(epoch, std::move(records), std::move(done));
     } else {
       target_->Append(epoch, std::move(records), durability, std::move(done));
@@ -49,7 +49,8 @@ class TRIVET_EXPORT LogStoreWrapper : public LogStore {
   // returns, the target receives AppendWithNextSync.
   void AppendWithNextSync(Epoch epoch, std::vector<std::string> records,
                           AppendDone done) override {
-    const internal::CallHint<Durability> hint(this, Durability::kForced);
+    const internal::CallHint<Durability>::Scope scope(&next_sync_,
+                                                      Durability::kForced);
     Append(epoch, std::move(records), Durability::kForced, std::move(done));
   }
 
@@ -58,6 +59,7 @@ class TRIVET_EXPORT LogStoreWrapper : public LogStore {
 
  private:
   LogStore* target_;
+  internal::CallHint<Durability> next_sync_;
 };
 
 TRIVET_NAMESPACE_END

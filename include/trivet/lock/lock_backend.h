@@ -200,7 +200,7 @@ class TRIVET_EXPORT LockBackend {
   // Like Acquire, which the default calls. A LockClient uses it for exclusive
   // locks. `intent` may affect only fairness and speed, never exclusion. The
   // backend may refuse a waiter while a free lock is briefly reserved for
-  // another. A wrapper around a backend should forward this method.
+  // another. LockBackendWrapper forwards it, like all other methods.
   virtual void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
                                  AcquireIntent intent, MonotonicTime deadline,
                                  Done<std::optional<LeaseGrant>> done);
@@ -216,6 +216,10 @@ class TRIVET_EXPORT LockBackend {
 
  private:
   friend class LockClient;
+
+  // A wrapper's target, whose AwaitLastReleases covers the wrapper's clients.
+  virtual LockBackend* NextToAwaitReleases() { return nullptr; }
+
   internal::Ending ending_;
   internal::Ending releases_;
 };

@@ -31,6 +31,7 @@
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_backend_wrapper.h"
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
@@ -41,7 +42,7 @@ class PendingCalls;
 
 namespace testing {
 
-class TRIVET_EXPORT FaultyLockBackend : public LockBackend {
+class TRIVET_EXPORT FaultyLockBackend : public LockBackendWrapper {
  public:
   // The wrapper belongs to the current process of `host`. Does not own its
   // arguments; `backend` must live as long as the process. `name` appears in
@@ -73,13 +74,15 @@ class TRIVET_EXPORT FaultyLockBackend : public LockBackend {
                  Done<absl::Time> done) override;
 
  private:
+  // A simulation cannot wait.
+  LockBackend* NextToAwaitReleases() override { return nullptr; }
+
   template <typename T, typename Send>
   void Call(const LeaseKey& key, Done<T> done, Send send);
 
   SimHost* const host_;
   Executor* const executor_;
   const std::string name_;
-  LockBackend* const backend_;
   const std::shared_ptr<internal::PendingCalls> pending_;
 };
 

@@ -30,13 +30,14 @@
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
+#include "trivet/host/log_store_wrapper.h"
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
-class TRIVET_EXPORT FaultyLogStore : public LogStore {
+class TRIVET_EXPORT FaultyLogStore : public LogStoreWrapper {
  public:
   // The wrapper belongs to the current process of `host`. Does not own its
   // arguments; `log` must live as long as the process. `name` appears in fault
@@ -48,15 +49,14 @@ class TRIVET_EXPORT FaultyLogStore : public LogStore {
   void Append(Epoch epoch, std::vector<std::string> records,
               Durability durability, AppendDone done) override;
   void Trim(Epoch epoch, LogIndex first_needed) override;
-  size_t RecordSizeMax() const override { return log_->RecordSizeMax(); }
-  bool IsShared() const override { return log_->IsShared(); }
+  size_t RecordSizeMax() const override { return target()->RecordSizeMax(); }
+  bool IsShared() const override { return target()->IsShared(); }
 
  private:
   class CompletionQueue;
 
   SimHost* const host_;
   const std::string name_;
-  LogStore* const log_;
   Epoch claimed_ = 0;    // The latest epoch claimed through this wrapper.
   bool failed_ = false;  // An append has failed since that claim.
   const std::shared_ptr<CompletionQueue> completions_;

@@ -11,9 +11,9 @@
 // With probability `error`, Prepare votes no, and ListPrepared and Apply fail
 // with kUnavailable. A failed Apply may or may not have taken effect. The
 // Resource contract allows all of this, so a participant must tolerate it.
-// PrepareOnce fails like Prepare, and Fence is forwarded without faults.
-// Identify is not forwarded, because Participant::Open would then wait for an
-// append, and a simulated process cannot wait.
+// PrepareOnce fails like Prepare, and Audit like ListPrepared. The methods
+// without a `done` are forwarded without faults; for Identify, see
+// ExposeIdentity.
 //
 // The process may crash before and after your resource handles each call. Each
 // completion is delayed by up to FaultOptions::sync_max.
@@ -36,13 +36,14 @@
 #include "trivet/testing/sim_host.h"
 #include "trivet/txn/audit.h"
 #include "trivet/txn/resource.h"
+#include "trivet/txn/resource_wrapper.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
-class TRIVET_EXPORT FaultyResource : public Resource {
+class TRIVET_EXPORT FaultyResource : public ResourceWrapper {
  public:
   // The wrapper belongs to the current process of `host`. Does not own its
   // arguments; `resource` must live as long as the process. `name` appears in
@@ -51,6 +52,13 @@ class TRIVET_EXPORT FaultyResource : public Resource {
   FaultyResource(SimHost* host, std::string name, Resource* resource,
                  double error);
 
+  // Forwards Identify from now on. The participant must then be opened with
+  // Participant::OpenAsync, because Open waits for an append if the resource
+  // has an identity, and a simulated process cannot wait. By default, Identify
+  // returns kUnimplemented.
+  void ExposeIdentity() { exposes_identity_ = true; }
+
+  absl::StatusOr<Identity> Identify(const std::string& participant) override;
   void ListPrepared(
       absl::AnyInvocable<void(absl::StatusOr<std::vector<TxnId>>) &&> done)
       override;
@@ -61,14 +69,14 @@ class TRIVET_EXPORT FaultyResource : public Resource {
   void Apply(const TxnId& id, Decision decision, std::string work,
              absl::AnyInvocable<void(absl::Status) &&> done) override;
   absl::Status Fence(const std::string& participant, Epoch epoch) override {
-    return resource_->Fence(participant, epoch);
+    return target()->Fence(participant, epoch);
   }
   absl::Status JoinDatabases(const std::string& database) override {
-    return resource_->JoinDatabases(database);
+    return target()->JoinDatabases(database);
   }
   absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
                                 const std::vector<TxnId>& waivers) override {
-    return resource_->FenceWithMarkers(participant, epoch, waivers);
+    return target()->FenceWithMarkers(participant, epoch, waivers);
   }
   void Audit(
       const std::string& coordinator, AuditRequest request,
@@ -85,8 +93,8 @@ class TRIVET_EXPORT FaultyResource : public Resource {
   SimHost* const host_;
   Executor* const executor_;
   const std::string name_;
-  Resource* const resource_;
   const double error_;
+  bool exposes_identity_ = false;
 };
 
 }  // namespace testing

@@ -26,13 +26,14 @@
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/transport.h"
+#include "trivet/host/transport_wrapper.h"
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
-class TRIVET_EXPORT FaultyTransport : public Transport {
+class TRIVET_EXPORT FaultyTransport : public TransportWrapper {
  public:
   // The wrapper belongs to the current process of `host`. Does not own its
   // arguments; `transport` must live as long as the process.
@@ -41,16 +42,15 @@ class TRIVET_EXPORT FaultyTransport : public Transport {
   void Send(Envelope envelope) override;
   absl::Status CheckRoute(const std::string& from, const std::string& to,
                           size_t payload_size) const override {
-    return transport_->CheckRoute(from, to, payload_size);
+    return target()->CheckRoute(from, to, payload_size);
   }
-  TransportStatus Diagnose() const override { return transport_->Diagnose(); }
+  TransportStatus Diagnose() const override { return target()->Diagnose(); }
 
  private:
   void SendAfter(absl::Duration delay, Envelope envelope);
 
   SimHost* const host_;
   Executor* const executor_;
-  Transport* const transport_;
 };
 
 }  // namespace testing

@@ -19,6 +19,7 @@
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_backend_wrapper.h"
 #include "trivet/testing/fault_options.h"
 #include "trivet/testing/sim_host.h"
 
@@ -28,10 +29,10 @@ namespace testing {
 
 FaultyLockBackend::FaultyLockBackend(SimHost* host, std::string name,
                                      LockBackend* backend)
-    : host_(host),
+    : LockBackendWrapper(backend),
+      host_(host),
       executor_(host->executor()),
       name_(std::move(name)),
-      backend_(backend),
       pending_(std::make_shared<internal::PendingCalls>()) {}
 
 FaultyLockBackend::~FaultyLockBackend() {
@@ -39,11 +40,11 @@ FaultyLockBackend::~FaultyLockBackend() {
 }
 
 LockBackendTraits FaultyLockBackend::Traits() const {
-  return backend_->Traits();
+  return target()->Traits();
 }
 
 std::vector<std::string> FaultyLockBackend::SafetyWarnings() const {
-  return backend_->SafetyWarnings();
+  return target()->SafetyWarnings();
 }
 
 // Simulates one round trip. `send` calls the wrapped backend. It receives a
@@ -86,14 +87,20 @@ void FaultyLockBackend::Call(const LeaseKey& key, Done<T> done, Send send) {
       });
 }
 
+// AcquireWithIntent arrives here too.
 void FaultyLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
                                 MonotonicTime deadline,
                                 Done<std::optional<LeaseGrant>> done) {
   Call<std::optional<LeaseGrant>>(
       key, std::move(done),
-      [backend = backend_, ttl, deadline](
+      [backend = target(), ttl, deadline, intent = TakeIntent()](
           const LeaseKey& k, Done<std::optional<LeaseGrant>> reply) {
-        backend->Acquire(k, ttl, deadline, std::move(reply));
+        if (intent.has_value()) {
+          backend->AcquireWithIntent(k, ttl, *intent, deadline,
+                                     std::move(reply));
+        } else {
+          backend->Acquire(k, ttl, deadline, std::move(reply));
+        }
       });
 }
 
@@ -105,7 +112,7 @@ void FaultyLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
       host_->Strikes("backend lease lost", host_->faults().lease_lost, name_);
   Call<std::optional<LeaseGrant>>(
       key, std::move(done),
-      [backend = backend_, ttl, deadline, is_lost](
+      [backend = target(), ttl, deadline, is_lost](
           const LeaseKey& k, Done<std::optional<LeaseGrant>> reply) {
         if (is_lost) {
           const auto key_copy = std::make_shared<LeaseKey>(k);
@@ -120,7 +127,7 @@ void FaultyLockBackend::Release(const LeaseKey& key, MonotonicTime deadline,
                                 Done<bool> done) {
   Call<bool>(
       key, std::move(done),
-      [backend = backend_, deadline](const LeaseKey& k, Done<bool> reply) {
+      [backend = target(), deadline](const LeaseKey& k, Done<bool> reply) {
         backend->Release(k, deadline, std::move(reply));
       });
 }
@@ -129,7 +136,7 @@ void FaultyLockBackend::Inspect(const LeaseKey& key, MonotonicTime deadline,
                                 Done<std::optional<LeaseHolder>> done) {
   Call<std::optional<LeaseHolder>>(
       key, std::move(done),
-      [backend = backend_, deadline](const LeaseKey& k,
+      [backend = target(), deadline](const LeaseKey& k,
                                      Done<std::optional<LeaseHolder>> reply) {
         backend->Inspect(k, deadline, std::move(reply));
       });
@@ -140,7 +147,7 @@ void FaultyLockBackend::ListHeld(const std::string& prefix,
                                  Done<std::vector<HeldLease>> done) {
   Call<std::vector<HeldLease>>(
       {prefix, "", ""}, std::move(done),
-      [backend = backend_, deadline](const LeaseKey& k,
+      [backend = target(), deadline](const LeaseKey& k,
                                      Done<std::vector<HeldLease>> reply) {
         backend->ListHeld(k.lock, deadline, std::move(reply));
       });
@@ -149,7 +156,7 @@ void FaultyLockBackend::ListHeld(const std::string& prefix,
 void FaultyLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
                                    MonotonicTime deadline, Done<bool> done) {
   Call<bool>(key, std::move(done),
-             [backend = backend_, token, deadline](const LeaseKey& k,
+             [backend = target(), token, deadline](const LeaseKey& k,
                                                    Done<bool> reply) {
                backend->BreakLease(k, token, deadline, std::move(reply));
              });
@@ -168,7 +175,7 @@ void FaultyLockBackend::AwaitRelease(const LeaseKey& key,
   // Copy the key: if a Release is lost, the caller may destroy its key while
   // the backend is still waiting.
   const auto key_copy = std::make_shared<LeaseKey>(key);
-  backend_->AwaitRelease(*key_copy, [key_copy, executor = executor_, delay,
+  target()->AwaitRelease(*key_copy, [key_copy, executor = executor_, delay,
                                      done = std::move(done)]() mutable {
     executor->PostAt(executor->Now() + delay, std::move(done));
   });
@@ -178,7 +185,7 @@ void FaultyLockBackend::FindHeld(const std::string& prefix, int count,
                                  MonotonicTime deadline,
                                  Done<std::vector<int>> done) {
   Call<std::vector<int>>({prefix, "", ""}, std::move(done),
-                         [backend = backend_, count, deadline](
+                         [backend = target(), count, deadline](
                              const LeaseKey& k, Done<std::vector<int>> reply) {
                            backend->FindHeld(k.lock, count, deadline,
                                              std::move(reply));
@@ -188,7 +195,7 @@ void FaultyLockBackend::FindHeld(const std::string& prefix, int count,
 void FaultyLockBackend::ReadClock(const LeaseKey& key, MonotonicTime deadline,
                                   Done<absl::Time> done) {
   Call<absl::Time>(key, std::move(done),
-                   [backend = backend_, deadline](const LeaseKey& k,
+                   [backend = target(), deadline](const LeaseKey& k,
                                                   Done<absl::Time> reply) {
                      backend->ReadClock(k, deadline, std::move(reply));
                    });

@@ -17,6 +17,7 @@
 #include "src/testing/faults/own_faults.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
+#include "trivet/host/log_store_wrapper.h"
 #include "trivet/testing/fault_options.h"
 #include "trivet/testing/sim_host.h"
 
@@ -67,9 +68,9 @@ class FaultyLogStore::CompletionQueue
 };
 
 FaultyLogStore::FaultyLogStore(SimHost* host, std::string name, LogStore* log)
-    : host_(host),
+    : LogStoreWrapper(log),
+      host_(host),
       name_(std::move(name)),
-      log_(log),
       completions_(std::make_shared<CompletionQueue>(host->executor())) {}
 
 FaultyLogStore::~FaultyLogStore() = default;
@@ -79,7 +80,8 @@ absl::StatusOr<Epoch> FaultyLogStore::Claim(Epoch wanted, Visitor visit) {
   const bool takes_effect = host_->Draw("store claim error", name_) % 2 == 0;
   if (host_->Strikes("store claim error", host_->faults().claim_error, name_)) {
     if (takes_effect) {
-      log_->Claim(wanted,
+      target()
+          ->Claim(wanted,
                   [](LogIndex, std::string_view) { return absl::OkStatus(); })
           .IgnoreError();
     }
@@ -92,7 +94,7 @@ absl::StatusOr<Epoch> FaultyLogStore::Claim(Epoch wanted, Visitor visit) {
     return absl::UnavailableError("the store could not read its records");
   };
   uint64_t read = 0;
-  absl::StatusOr<Epoch> epoch = log_->Claim(
+  absl::StatusOr<Epoch> epoch = target()->Claim(
       wanted, [&](LogIndex index, std::string_view record) -> absl::Status {
         if (is_unreadable && read++ == readable) return unreadable();
         return visit(index, record);
@@ -138,16 +140,17 @@ void FaultyLogStore::Append(Epoch epoch, std::vector<std::string> records,
   if (!failure.ok()) {
     failed_ = true;
     if (!records.empty()) {
-      log_->Append(epoch, std::move(records), durability,
-                   [](const absl::StatusOr<LogIndex>&) {});
+      LogStoreWrapper::Append(epoch, std::move(records), durability,
+                              [](const absl::StatusOr<LogIndex>&) {});
     }
     completions_->CompleteAfter(delay, entry, std::move(failure));
   } else {
-    log_->Append(epoch, std::move(records), durability,
-                 [completions = completions_, entry,
-                  delay](absl::StatusOr<LogIndex> last) {
-                   completions->CompleteAfter(delay, entry, std::move(last));
-                 });
+    LogStoreWrapper::Append(epoch, std::move(records), durability,
+                            [completions = completions_, entry,
+                             delay](absl::StatusOr<LogIndex> last) {
+                              completions->CompleteAfter(delay, entry,
+                                                         std::move(last));
+                            });
   }
   host_->PassCrashPoint(/*in_append=*/true);
 }
@@ -158,7 +161,7 @@ void FaultyLogStore::Trim(Epoch epoch, LogIndex first_needed) {
                      name_)) {
     return;
   }
-  log_->Trim(epoch, first_needed);
+  target()->Trim(epoch, first_needed);
 }
 
 }  // namespace testing

@@ -19,6 +19,7 @@
 #include "trivet/testing/sim_host.h"
 #include "trivet/txn/audit.h"
 #include "trivet/txn/resource.h"
+#include "trivet/txn/resource_wrapper.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -41,10 +42,10 @@ void PrepareIn(Resource* resource, const TxnId& id, std::string key,
 
 FaultyResource::FaultyResource(SimHost* host, std::string name,
                                Resource* resource, double error)
-    : host_(host),
+    : ResourceWrapper(resource),
+      host_(host),
       executor_(host->executor()),
       name_(std::move(name)),
-      resource_(resource),
       error_(error) {
   TRIVET_INVARIANT(error >= 0 && error <= 1, "FaultyResource: error in 0..1");
 }
@@ -66,6 +67,13 @@ absl::AnyInvocable<void(T) &&> FaultyResource::Delayed(
       };
 }
 
+absl::StatusOr<Resource::Identity> FaultyResource::Identify(
+    const std::string& participant) {
+  if (exposes_identity_) return target()->Identify(participant);
+  return absl::UnimplementedError(
+      "FaultyResource forwards Identify only after ExposeIdentity()");
+}
+
 void FaultyResource::ListPrepared(
     absl::AnyInvocable<void(absl::StatusOr<std::vector<TxnId>>) &&> done) {
   if (!host_->PassCrashPoint()) return;
@@ -74,7 +82,7 @@ void FaultyResource::ListPrepared(
     std::move(reply)(Failed());
     return;
   }
-  resource_->ListPrepared(std::move(reply));
+  target()->ListPrepared(std::move(reply));
 }
 
 void FaultyResource::Audit(
@@ -86,7 +94,7 @@ void FaultyResource::Audit(
     std::move(reply)(Failed());
     return;
   }
-  resource_->Audit(coordinator, std::move(request), std::move(reply));
+  target()->Audit(coordinator, std::move(request), std::move(reply));
 }
 
 void FaultyResource::FindKey(
@@ -94,7 +102,7 @@ void FaultyResource::FindKey(
     absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>) &&>
         done) {
   if (!host_->PassCrashPoint()) return;
-  resource_->FindKey(std::move(key), Delayed(std::move(done)));
+  target()->FindKey(std::move(key), Delayed(std::move(done)));
 }
 
 void FaultyResource::Prepare(const TxnId& id, std::string work,
@@ -108,15 +116,15 @@ void FaultyResource::PrepareOnce(const TxnId& id, std::string key,
   if (!host_->PassCrashPoint()) return;
   auto reply = Delayed(std::move(done));
   if (!host_->Strikes("resource refusal", error_, name_)) {
-    PrepareIn(resource_, id, std::move(key), std::move(work), std::move(reply));
+    PrepareIn(target(), id, std::move(key), std::move(work), std::move(reply));
     return;
   }
   // A no vote means that nothing stays prepared, even from before a crash, so
   // abort first. If the abort fails, forward the Prepare instead. That needs a
   // separate task, because this callback may run in the resource's destructor.
-  resource_->Apply(
+  target()->Apply(
       id, Decision::kAbort, /*work=*/"",
-      [resource = resource_, executor = executor_, id = id,
+      [resource = target(), executor = executor_, id = id,
        trace = TraceOfBranch(id), key = std::move(key), work = std::move(work),
        reply = std::move(reply)](const absl::Status& aborted) mutable {
         if (aborted.ok()) {
@@ -141,17 +149,17 @@ void FaultyResource::Apply(const TxnId& id, Decision decision, std::string work,
   auto reply = Delayed(std::move(done));
   const bool is_done = host_->Draw("resource apply error", name_) % 2 != 0;
   if (!host_->Strikes("resource apply error", error_, name_)) {
-    resource_->Apply(id, decision, std::move(work), std::move(reply));
+    target()->Apply(id, decision, std::move(work), std::move(reply));
     return;
   }
   if (!is_done) {
     std::move(reply)(Failed());
     return;
   }
-  resource_->Apply(id, decision, std::move(work),
-                   [reply = std::move(reply)](const absl::Status&) mutable {
-                     std::move(reply)(Failed());
-                   });
+  target()->Apply(id, decision, std::move(work),
+                  [reply = std::move(reply)](const absl::Status&) mutable {
+                    std::move(reply)(Failed());
+                  });
 }
 
 }  // namespace testing

@@ -9,6 +9,7 @@
 #include "src/testing/faults/own_faults.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/transport.h"
+#include "trivet/host/transport_wrapper.h"
 #include "trivet/testing/fault_options.h"
 #include "trivet/testing/sim_host.h"
 
@@ -17,7 +18,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 FaultyTransport::FaultyTransport(SimHost* host, Transport* transport)
-    : host_(host), executor_(host->executor()), transport_(transport) {}
+    : TransportWrapper(transport), host_(host), executor_(host->executor()) {}
 
 // Makes every draw for every envelope, even a lost one, so that muting a fault
 // shifts no other.
@@ -57,7 +58,7 @@ void FaultyTransport::Send(Envelope envelope) {
 void FaultyTransport::SendAfter(absl::Duration delay, Envelope envelope) {
   executor_->PostAt(
       executor_->Now() + delay,
-      [transport = transport_, envelope = std::move(envelope)]() mutable {
+      [transport = target(), envelope = std::move(envelope)]() mutable {
         transport->Send(std::move(envelope));
       });
 }

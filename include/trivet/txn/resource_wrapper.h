@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ResourceWrapper: a Resource that forwards every call to another one. Derive
+// from it to change or observe some methods. The others reach the target, also
+// those that a later release adds.
+//
+// A participant calls PrepareOnce instead of Prepare for a transaction with a
+// key, and FenceWithMarkers instead of Fence if the target has markers. To see
+// every branch or every fence, override both methods of the pair.
+//
+// Thread safety: that of the target.
+
+#ifndef TRIVET_TXN_RESOURCE_WRAPPER_H_
+#define TRIVET_TXN_RESOURCE_WRAPPER_H_
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/audit.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+class TRIVET_EXPORT ResourceWrapper : public Resource {
+ public:
+  // Does not own `target`, which must outlive the last call.
+  explicit ResourceWrapper(Resource* target) : target_(target) {}
+
+  void ListPrepared(
+      absl::AnyInvocable<void(absl::StatusOr<std::vector<TxnId>>) &&> done)
+      override {
+    target_->ListPrepared(std::move(done));
+  }
+  void Prepare(const TxnId& id, std::string work,
+               absl::AnyInvocable<void(Vote) &&> done) override {
+    target_->Prepare(id, std::move(work), std::move(done));
+  }
+  void Apply(const TxnId& id, Decision decision, std::string work,
+             absl::AnyInvocable<void(absl::Status) &&> done) override {
+    target_->Apply(id, decision, std::move(work), std::move(done));
+  }
+  absl::Status Fence(const std::string& participant, Epoch epoch) override {
+    return target_->Fence(participant, epoch);
+  }
+  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+                   absl::AnyInvocable<void(Vote) &&> done) override {
+    target_->PrepareOnce(id, std::move(key), std::move(work), std::move(done));
+  }
+  absl::StatusOr<Identity> Identify(const std::string& participant) override {
+    return target_->Identify(participant);
+  }
+  absl::Status JoinDatabases(const std::string& database) override {
+    return target_->JoinDatabases(database);
+  }
+  std::vector<std::string> SafetyWarnings() const override {
+    return target_->SafetyWarnings();
+  }
+  void FindKey(
+      std::string key,
+      absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>) &&>
+          done) override {
+    target_->FindKey(std::move(key), std::move(done));
+  }
+  absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
+                                const std::vector<TxnId>& waivers) override {
+    return target_->FenceWithMarkers(participant, epoch, waivers);
+  }
+  void Audit(
+      const std::string& coordinator, AuditRequest request,
+      absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) override {
+    target_->Audit(coordinator, std::move(request), std::move(done));
+  }
+
+ protected:
+  Resource* target() const { return target_; }
+
+ private:
+  Resource* target_;
+};
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_TXN_RESOURCE_WRAPPER_H_
