@@ -6,12 +6,14 @@ set(sources
     checkers/log_checker.cc
     checkers/progress_checker.cc
     checkers/violations.cc
+    conformance/executor_clock.cc
     conformance/executor_suite.cc
     conformance/log_store_suite.cc
     conformance/log_survival.cc
     conformance/log_trial.cc
     conformance/pace.cc
     conformance/promise.cc
+    conformance/transport_load.cc
     conformance/transport_suite.cc
     conformance/versioned_store_suite.cc
     faults/fault_options.cc
@@ -57,7 +59,10 @@ if(TARGET trivet_txn)
        checkers/atomicity_checker.cc
        checkers/isolation_checker.cc
        checkers/told_checker.cc
-       conformance/resource_keys.cc conformance/resource_suite.cc
+       conformance/resource_conflicts.cc
+       conformance/resource_keys.cc
+       conformance/resource_markers.cc
+       conformance/resource_suite.cc
        faults/faulty_resource.cc
        recorder/script.cc
        recorder/txn_recorder.cc)

@@ -3,12 +3,12 @@
 # tree, and liars that must fail them.
 set(example ${PROJECT_SOURCE_DIR}/examples/05_own_transport)
 set(sources adapters_test.cc executor_test.cc file_test.cc log_liars_test.cc
-            log_store_test.cc promise_test.cc transport_test.cc
+            host_mistakes_test.cc log_store_test.cc promise_test.cc transport_test.cc
             versioned_store_test.cc ${example}/stream_transport.cc)
 set(modules "")
 if(TARGET trivet_txn)
   list(APPEND sources resource_keys_test.cc resource_test.cc ../sim/sim_database.cc
-       ../sim/sim_requests.cc)
+       ../sim/sim_requests.cc resource_mistakes_test.cc)
   list(APPEND modules trivet::txn)
 endif()
 if(TARGET trivet_lock)
@@ -26,6 +26,6 @@ target_include_directories(conformance_test PRIVATE ${example})
 
 if(TARGET trivet_sqlite)
   trivet_test(NAME conformance_sqlite_test SOURCES sqlite_test.cc
-              DEPS trivet::testkit trivet::sqlite trivet::thread
+              DEPS trivet::testkit trivet::sqlite trivet::thread SQLite3::SQLite3
               LABELS conformance TIMEOUT 300)
 endif()

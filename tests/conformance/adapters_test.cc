@@ -71,6 +71,8 @@ class InProcess final : public TransportSubject {
     net_.Unregister(role);
     return true;
   }
+  // In one process, a peer is down while its role is not registered.
+  bool RouteToUnresponsivePeer(std::string_view) override { return true; }
 
  private:
   const Pace pace_;
@@ -172,8 +174,8 @@ class OneThread final : public ExecutorSubject {
 
 TEST(LyingExecutors, WhoDoesNotHearEveryThreadIsCaught) {
   const auto& promises = testing::ExecutorSuite::Promises();
-  const auto& of_threads = promises.back();
-  ASSERT_EQ(of_threads.name, "EveryMethodMayBeCalledFromAnyThread");
+  const auto& of_threads = PromiseNamed<testing::ExecutorSuite>(
+      "EveryMethodMayBeCalledFromAnyThread");
   OneThread liar(absl::Seconds(1));
   EXPECT_EQ(of_threads.check(liar).kind, testing::Finding::kBroken);
   for (const auto& promise : promises) {
@@ -201,7 +203,7 @@ class SendsOneAtATime final : public TransportSubject, public Transport {
 
  private:
   const std::thread::id owner_ = std::this_thread::get_id();
-  const Pace pace_{absl::Seconds(1)};
+  const Pace pace_;
   InProcess net_;
 };
 
@@ -229,9 +231,11 @@ class WaitsForTheReceiver final : public TransportSubject, public Transport {
 };
 
 TEST(LyingTransports, WhoWaitsForTheReceiverIsCaught) {
-  const auto liar = [] { return std::make_unique<WaitsForTheReceiver>(); };
-  EXPECT_THAT(BrokenBy<TransportSuite>(liar),
-              ::testing::Contains("SendDoesNotWaitForAReceiver"));
+  WaitsForTheReceiver liar;
+  EXPECT_EQ(PromiseNamed<TransportSuite>("SendDoesNotWaitForAReceiver")
+                .check(liar)
+                .kind,
+            testing::Finding::kBroken);
 }
 
 }  // namespace

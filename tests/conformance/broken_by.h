@@ -5,7 +5,9 @@
 #ifndef TRIVET_TESTS_CONFORMANCE_BROKEN_BY_H_
 #define TRIVET_TESTS_CONFORMANCE_BROKEN_BY_H_
 
+#include <cstdlib>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "trivet/testing/conformance/promise.h"
@@ -21,6 +23,14 @@ std::vector<std::string> BrokenBy(const testing::SubjectFactory<Suite>& make) {
     }
   }
   return broken;
+}
+
+template <typename Suite>
+testing::Promise<typename Suite::Subject> PromiseNamed(std::string_view name) {
+  for (const auto& promise : Suite::Promises()) {
+    if (promise.name == name) return promise;
+  }
+  std::abort();
 }
 
 }  // namespace trivet

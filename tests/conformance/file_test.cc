@@ -181,6 +181,7 @@ class FileStoreOnADisk final : public VersionedStoreSubject {
     store_ = OrNull(FileVersionedFactory::Open(disk_.get(), "store"));
     return true;
   }
+  bool RestartWithoutUnsyncedWrites() override { return Restart(); }
 
  private:
   const Pace pace_;

@@ -413,6 +413,7 @@ class ForgetsItsTokens final : public testing::LockBackendSubject {
     backend_ = std::make_unique<MemoryLockBackend>(&executor_);
     return true;
   }
+  bool RestartWithoutUnsyncedWrites() override { return Restart(); }
 
  private:
   ManualExecutor executor_;
@@ -488,7 +489,7 @@ TEST(LyingBackends, AreCaughtByWhatTheyBreak) {
 TEST(LyingBackends, WhoForgetsItsTokensIsCaught) {
   EXPECT_THAT(BrokenBy<testing::LockBackendSuite>(
                   [] { return std::make_unique<ForgetsItsTokens>(); }),
-              ElementsAre("FencedAcrossRestart"));
+              ElementsAre("FencedAcrossRestart", "FencedAcrossAPowerCut"));
 }
 
 // It cannot be told whether the lease had run out.

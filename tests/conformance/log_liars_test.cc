@@ -435,6 +435,62 @@ class GoesOnAfterAnError final : public Renumbers {
   Epoch told_ = 0;
 };
 
+// Derives the next index from its last record.
+class CountsAnewWhenEmpty final : public Liar {
+ public:
+  using Liar::Liar;
+  absl::StatusOr<Epoch> Claim(Epoch wanted, Visitor visit) override {
+    if (Records().empty()) forgotten_ = trimmed_;
+    return Liar::Claim(wanted, visit);
+  }
+  void Append(Epoch epoch, std::vector<std::string> records,
+              Durability durability, AppendDone done) override {
+    Liar::Append(
+        epoch, std::move(records), durability,
+        [this, done = std::move(done)](absl::StatusOr<LogIndex> last) mutable {
+          if (last.ok()) *last -= forgotten_;
+          std::move(done)(std::move(last));
+        });
+  }
+  void Trim(Epoch epoch, LogIndex first_needed) override {
+    trimmed_ = first_needed - 1;
+    Liar::Trim(epoch, first_needed);
+  }
+
+ private:
+  LogIndex trimmed_ = 0;
+  LogIndex forgotten_ = 0;
+};
+
+// Its disk has no record from 1 ms to 6 ms after a call of Trim.
+class DeletesAllAndRewrites final : public Liar {
+ public:
+  using Liar::Liar;
+  void Trim(Epoch epoch, LogIndex first_needed) override {
+    Liar::Trim(epoch, first_needed);
+    executor_->PostAt(executor_->Now() + absl::Milliseconds(1),
+                      [this, epoch] { rewriter_ = epoch; });
+    executor_->PostAt(executor_->Now() + absl::Milliseconds(6),
+                      [this] { rewriter_ = 0; });
+  }
+  void Crash() {
+    Liar::Trim(rewriter_, ~LogIndex{0});
+    Liar::Crash();
+  }
+
+ private:
+  Epoch rewriter_ = 0;
+};
+
+class DoesNotAwaitTheNextSync final : public Liar {
+ public:
+  using Liar::Liar;
+  void AppendWithNextSync(Epoch epoch, std::vector<std::string> records,
+                          AppendDone done) override {
+    Append(epoch, std::move(records), Durability::kLazy, std::move(done));
+  }
+};
+
 template <typename L>
 std::vector<std::string> Broken() {
   return BrokenBy<LogStoreSuite>(
@@ -442,15 +498,18 @@ std::vector<std::string> Broken() {
 }
 
 TEST(LyingLogs, AreCaughtByWhatTheyBreakOfRecords) {
-  EXPECT_THAT(Broken<AcknowledgesBeforeItIsDurable>(),
-              ElementsAre("PrefixKeepsWhatWasForced",
-                          "PrefixKeepsWhatCameBeforeAForcedOne",
-                          "PrefixOfWhatWasAppended", "WholeOrNotAtAll",
-                          "ContiguousThroughPowerLoss"));
-  EXPECT_THAT(Broken<ForcesOnlyWhatItIsGiven>(),
-              ElementsAre("PrefixKeepsWhatCameBeforeAForcedOne",
-                          "PrefixOfWhatWasAppended", "WholeOrNotAtAll",
-                          "ContiguousThroughPowerLoss"));
+  EXPECT_THAT(
+      Broken<AcknowledgesBeforeItIsDurable>(),
+      ElementsAre("PrefixKeepsWhatWasForced",
+                  "PrefixKeepsWhatCameBeforeAForcedOne",
+                  "PrefixOfWhatWasAppended", "WholeOrNotAtAll",
+                  "ContiguousThroughPowerLoss", "ContiguousIfPowerFailsInATrim",
+                  "PrefixKeepsWhatSharedASync"));
+  EXPECT_THAT(
+      Broken<ForcesOnlyWhatItIsGiven>(),
+      ElementsAre("PrefixKeepsWhatCameBeforeAForcedOne",
+                  "PrefixOfWhatWasAppended", "WholeOrNotAtAll",
+                  "ContiguousThroughPowerLoss", "PrefixKeepsWhatSharedASync"));
   EXPECT_THAT(Broken<ShowsATornRecord>(),
               ElementsAre("PrefixOfWhatWasAppended", "WholeOrNotAtAll"));
   EXPECT_THAT(Broken<EndsRecordsAtAZero>(),
@@ -458,14 +517,25 @@ TEST(LyingLogs, AreCaughtByWhatTheyBreakOfRecords) {
   EXPECT_THAT(Broken<TrustsThePageCache>(), ElementsAre("VisitedIsDurable"));
   EXPECT_THAT(Broken<TrimsOneTooMany>(),
               ElementsAre("ContiguousTrimKeepsWhatIsNeeded",
-                          "ContiguousThroughPowerLoss"));
+                          "ContiguousThroughPowerLoss",
+                          "ContiguousIfPowerFailsInATrim"));
   EXPECT_THAT(Broken<TrimsForTheDeposed>(),
               ElementsAre("ContiguousDeposedTrimIsIgnored"));
   EXPECT_THAT(
       Broken<LeavesAHole>(),
       ElementsAre("ContiguousThroughTrims", "ContiguousTrimKeepsWhatIsNeeded",
                   "ContiguousDeposedTrimIsIgnored",
-                  "ContiguousThroughPowerLoss"));
+                  "ContiguousThroughPowerLoss",
+                  "ContiguousIfPowerFailsInATrim"));
+}
+
+TEST(LyingLogs, AreCaughtInTrimsAndSharedSyncs) {
+  EXPECT_THAT(Broken<CountsAnewWhenEmpty>(),
+              ElementsAre("IndexesContinueAfterAFullTrim"));
+  EXPECT_THAT(Broken<DeletesAllAndRewrites>(),
+              ElementsAre("ContiguousIfPowerFailsInATrim"));
+  EXPECT_THAT(Broken<DoesNotAwaitTheNextSync>(),
+              ElementsAre("PrefixKeepsWhatSharedASync"));
 }
 
 TEST(LyingLogs, AreCaughtByWhatTheyBreakOfClaims) {
@@ -488,7 +558,8 @@ TEST(LyingLogs, AreCaughtByWhatTheyBreakOfClaims) {
                   "FencedAfterReopening", "PrefixKeepsWhatWasForced",
                   "PrefixOfWhatWasAppended", "WholeOrNotAtAll",
                   "VisitedAgainUntilTrimmed", "VisitedIsDurable",
-                  "ContiguousThroughTrims", "ContiguousThroughPowerLoss"));
+                  "ContiguousThroughTrims", "ContiguousThroughPowerLoss",
+                  "ContiguousIfPowerFailsInATrim"));
   EXPECT_THAT(Broken<VisitsOnAfterAnError>(),
               ElementsAre("ClaimStopsAtTheFirstError"));
   EXPECT_THAT(Broken<SpeaksForTheVisitor>(),
@@ -512,7 +583,8 @@ TEST(LyingLogs, AreCaughtByWhatTheyBreakOfAppends) {
                           "AppendHoldsNoLockWhenItIsDone"));
   EXPECT_THAT(
       Broken<ReportsTheFirstIndex>(),
-      ElementsAre("AppendCountsFromOne", "AppendTakesAnyNumberOfRecords"));
+      ElementsAre("AppendCountsFromOne", "AppendTakesAnyNumberOfRecords",
+                  "IndexesContinueAfterAFullTrim"));
   EXPECT_THAT(Broken<TakesAThousandRecords>(),
               ElementsAre("AppendTakesAnyNumberOfRecords"));
   EXPECT_THAT(Broken<ClaimsToTakeMore>(), ElementsAre("RecordSizeMaxIsTaken"));

@@ -5,11 +5,13 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
@@ -20,6 +22,7 @@
 #include "tests/txn/driver_fixture.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/conformance/pace.h"
+#include "trivet/testing/conformance/promise.h"
 #include "trivet/testing/conformance/resource_suite.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
@@ -41,6 +44,8 @@ enum Flaw {
   kKeysInMemory,
   kNoFenceForKeys,
   kNewIdAtEachStart,
+  kKeysNotSynced,
+  kFindsNoPreparedKey,
 };
 
 struct Data {
@@ -75,6 +80,23 @@ class Keyed final : public FencedResource {
       vote.result = id.ToString();
     }
     std::move(done)(std::move(vote));
+  }
+
+  void FindKey(
+      std::string key,
+      absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>) &&>
+          done) override {
+    std::optional<std::string> result;
+    if (all_.requests.count(key) > 0) {
+      const TxnId& id = all_.requests[key].id;
+      if (all_.branches.prepared.count(id) > 0 &&
+          all_.flaw != kFindsNoPreparedKey)
+        return std::move(done)(absl::UnavailableError(kKeyInProgress));
+      for (const TxnId& committed : all_.branches.committed) {
+        if (committed == id) result = id.ToString();
+      }
+    }
+    std::move(done)(result);
   }
 
  private:
@@ -118,6 +140,10 @@ class Subject final : public testing::ResourceSubject {
     if (data_.flaw == kNewIdAtEachStart) data_.id += "'";
     return true;
   }
+  bool RestartWithoutUnsyncedWrites() override {
+    if (data_.flaw == kKeysNotSynced) data_.requests.clear();
+    return Restart();
+  }
 
  private:
   Data data_;
@@ -138,15 +164,28 @@ TEST(ResourceKeysTest, EachFlawBreaksItsPromises) {
   EXPECT_THAT(Broken(kNone), IsEmpty());
   EXPECT_THAT(Broken(kOtherResult),
               ElementsAre("ARepeatedKeyGetsItsResult", "AKeyOutlivesARestart",
-                          "AFenceCoversKeys"));
+                          "AFenceCoversKeys", "AKeyOutlivesAPowerCut"));
   for (const Flaw flaw : {kPreparesTwice, kRefusesAPreparedKey})
     EXPECT_THAT(Broken(flaw),
                 ElementsAre("APreparedKeyMustWait", "AKeyOutlivesARestart"));
   EXPECT_THAT(Broken(kKeepsAnAbortedKey), ElementsAre("APreparedKeyMustWait"));
   EXPECT_THAT(Broken(kIgnoresTheWork), ElementsAre("AKeyIsForOneWork"));
-  EXPECT_THAT(Broken(kKeysInMemory), ElementsAre("AKeyOutlivesARestart"));
+  EXPECT_THAT(Broken(kKeysInMemory),
+              ElementsAre("AKeyOutlivesARestart", "AKeyOutlivesAPowerCut"));
   EXPECT_THAT(Broken(kNoFenceForKeys), ElementsAre("AFenceCoversKeys"));
   EXPECT_THAT(Broken(kNewIdAtEachStart), ElementsAre("AnIdentityStays"));
+  EXPECT_THAT(Broken(kKeysNotSynced), ElementsAre("AKeyOutlivesAPowerCut"));
+  EXPECT_THAT(Broken(kFindsNoPreparedKey),
+              ElementsAre("FindKeyShowsOnlyCommits"));
+}
+
+TEST(ResourceKeysTest, ABusyKeyWithoutItsReasonGetsOnlyAdvice) {
+  Subject subject(kNone);
+  const testing::Finding finding =
+      PromiseNamed<testing::ResourceSuite>("APreparedKeyMustWait")
+          .check(subject);
+  EXPECT_EQ(finding.kind, testing::Finding::kKept);
+  EXPECT_THAT(finding.advice, ::testing::HasSubstr("kKeyInProgress"));
 }
 
 }  // namespace

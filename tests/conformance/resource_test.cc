@@ -109,6 +109,7 @@ class OverTheNetwork final : public Simulated {
       return std::make_shared<sim::SimResource>(host, &database_);
     });
   }
+  bool RestartWithoutUnsyncedWrites() override { return Restart(); }
   std::string NewWork() override { return sim::WorkFor("probe", {"shard"}); }
   int CountDone() override {
     const std::set<TxnId>& ids = checkers_.changed;

@@ -9,6 +9,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/adapters/sqlite/machine_clock.h"
+#include "tests/adapters/sqlite/sync_recorder.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/sqlite/sqlite_lock_backend.h"
 #include "trivet/adapters/sqlite/sqlite_versioned_store.h"
@@ -74,10 +75,18 @@ class SqliteRegisters final : public VersionedStoreSubject {
     rival_ = *SqliteVersionedStore::Open(folder_.Sub("registers.db"));
     return true;
   }
+  bool RestartWithoutUnsyncedWrites() override {
+    disk_.CutPower(folder_, [this] {
+      store_.reset();
+      rival_.reset();
+    });
+    return Restart();
+  }
   VersionedStore* rival() override { return rival_.get(); }
 
  private:
   const Pace pace_;
+  SyncRecorder disk_;
   TempDir folder_;
   std::unique_ptr<SqliteVersionedStore> store_;
   std::unique_ptr<SqliteVersionedStore> rival_;

@@ -49,6 +49,12 @@ class Simulated : public TransportSubject {
     far_.OnReceive(std::string(role), nullptr);
     return true;
   }
+  bool RouteToUnresponsivePeer(std::string_view role) override {
+    SimHost& dead = sim_.AddHost("dead");
+    dead.OnReceive(std::string(role), [](const Envelope&) {});
+    dead.Crash();
+    return true;
+  }
 
  protected:
   Simulation sim_;
@@ -285,14 +291,17 @@ TEST(LyingTransports, AreCaughtByWhatTheyBreak) {
   EXPECT_THAT(Broken<CutsLargePayloads>(),
               ElementsAre("NeverAltersAnEnvelope"));
   EXPECT_THAT(Broken<MixesUpTheSender>(), ElementsAre("NeverAltersAnEnvelope"));
-  EXPECT_THAT(Broken<Invents>(), ElementsAre("NeverInventsAnEnvelope"));
+  EXPECT_THAT(Broken<Invents>(),
+              ElementsAre("NeverInventsAnEnvelope", "NeverMixesEnvelopes"));
   EXPECT_THAT(Broken<CarriesNothingFromAReceiver>(),
               ElementsAre("SendMayBeCalledInsideAReceiver"));
   EXPECT_THAT(Broken<NeverSendsAShortOne>(),
               ElementsAre("CarriesToTheRole", "SendNeverRunsAReceiver",
                           "SendToNobodyIsHarmless", "NeverAltersAnEnvelope",
                           "NeverDeliversOnceTold"));
-  EXPECT_THAT(Broken<GivesUpUnderLoad>(), ElementsAre("CarriesManyAtOnce"));
+  EXPECT_THAT(Broken<GivesUpUnderLoad>(),
+              ElementsAre("CarriesManyAtOnce", "NeverMixesEnvelopes",
+                          "ADeadPeerDelaysNoOther"));
 }
 
 }  // namespace

@@ -47,6 +47,7 @@ class Simulated final : public VersionedStoreSubject {
     host_.Restart();
     return true;
   }
+  bool RestartWithoutUnsyncedWrites() override { return Restart(); }
   VersionedStore* rival() override { return other_.versioned_store(); }
 
  private:
@@ -331,7 +332,8 @@ TEST(LyingStores, AreCaughtByWhatTheyBreak) {
   EXPECT_THAT(
       Broken<WritesThroughAConflict>(),
       ElementsAre("ARaceHasOneWinner", "AnotherClientReadsWhatWasWritten",
-                  "WritesAtTheExpectedVersionOnly", "ARefusalWritesNothing"));
+                  "WritesAtTheExpectedVersionOnly", "ARefusalWritesNothing",
+                  "ARaceOfTwoClientsHasOneWinner"));
   EXPECT_THAT(
       Broken<WritesAndThenRefuses>(),
       ElementsAre("ARaceHasOneWinner", "AnotherClientReadsWhatWasWritten",
@@ -344,7 +346,7 @@ TEST(LyingStores, AreCaughtByWhatTheyBreak) {
       Broken<LosesAWrite>(),
       ElementsAre("AWriteIsReadByWhoeverAsksAfterIt", "ReadsNeverGoBack",
                   "AnotherClientReadsWhatWasWritten", "VersionsIncrease",
-                  "VersionsIncreaseForEver"));
+                  "VersionsIncreaseForEver", "ARaceOfTwoClientsHasOneWinner"));
   EXPECT_THAT(Broken<RepeatsAVersion>(), ElementsAre("VersionsIncrease"));
   EXPECT_THAT(Broken<BeginsAnewAfterARestart>(),
               ElementsAre("VersionsIncreaseForEver"));
@@ -355,8 +357,8 @@ TEST(LyingStores, AreCaughtByWhatTheyBreak) {
   EXPECT_THAT(
       Broken<ReadsFromACache>(),
       ElementsAre("AWriteIsReadByWhoeverAsksAfterIt", "ARaceHasOneWinner",
-                  "AnotherClientReadsWhatWasWritten",
-                  "VersionsIncreaseForEver"));
+                  "AnotherClientReadsWhatWasWritten", "VersionsIncreaseForEver",
+                  "ReadsAreNotCached"));
   EXPECT_THAT(Broken<FoldsCase>(), ElementsAre("KeysAndValuesAreAnyBytes"));
   EXPECT_THAT(
       Broken<CountsAllRegistersTogether>(),

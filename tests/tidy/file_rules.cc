@@ -212,6 +212,7 @@ Violations CheckForbiddenWords(const Source& source) {
   if (source.path != "include/trivet/lock/once_options.h" &&
       source.path != "src/adapters/s3/aws_credentials.cc" &&
       source.path != "src/io/process_log.cc" &&
+      source.path != "src/testing/conformance/executor_clock.cc" &&
       source.path != "src/shards/shard_node.cc") {
     words.push_back(R"(\babsl::Now\b)");
   }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "src/testing/conformance/executor_clock.h"
 #include "src/testing/conformance/trial.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -225,7 +226,7 @@ Finding WhatNeverRunsIsDestroyed(ExecutorSubject& subject) {
     executor->PostAt(when, [=] { pace.Update([&] { *held = true; }); });
   }
   if (!subject.Destroy()) {
-    return Finding::NotChecked("the subject does not support Destroy()");
+    return internal::NeedsHook("Destroy()");
   }
   if (*held) return Finding::Broken("a timer set for the far future ran");
   return held.use_count() == 1
@@ -273,7 +274,7 @@ Finding EveryMethodMayBeCalledInsideATask(ExecutorSubject& subject) {
 
 Finding EveryMethodMayBeCalledFromAnyThread(ExecutorSubject& subject) {
   if (subject.pace().is_virtual()) {
-    return Finding::NotChecked("testing with threads needs a real-time Pace");
+    return internal::NeedsRealTime();
   }
   Trial trial(subject.pace());
   constexpr size_t kThreads = 4;
@@ -319,6 +320,10 @@ const std::vector<Promise<ExecutorSubject>>& ExecutorSuite::Promises() {
       {"EveryMethodMayBeCalledInsideATask", EveryMethodMayBeCalledInsideATask},
       {"EveryMethodMayBeCalledFromAnyThread",
        EveryMethodMayBeCalledFromAnyThread},
+      {"NowAdvancesAtTheRealRate", internal::NowAdvancesAtTheRealRate},
+      {"NowAdvancesInsideATask", internal::NowAdvancesInsideATask},
+      {"NowIgnoresTheTimeOfDay", internal::NowIgnoresTheTimeOfDay},
+      {"ClockNameIsConstant", internal::ClockNameIsConstant},
   };
   return *promises;
 }

@@ -16,6 +16,7 @@
 #include "absl/time/time.h"
 #include "src/testing/conformance/lock_operator_promises.h"
 #include "src/testing/conformance/lock_trial.h"
+#include "src/testing/conformance/trial.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/testing/conformance/pace.h"
@@ -94,6 +95,8 @@ Finding ARaceHasOneWinner(LockTrial& trial) {
     if (RaceFor(trial, std::to_string(i), "late", /*keep=*/0) > 1)
       return broken("expired");
   }
+  // One backend may queue its own requests, so that they have not raced.
+  if (trial.subject().rival() == nullptr) return internal::NeedsHook("rival()");
   return Finding::Kept();
 }
 
@@ -253,8 +256,7 @@ Finding Ends(LockTrial& trial) {
 // second gets the lock.
 Finding EndsForAProcessThatTriesOnce(LockTrial& trial) {
   trial.Acquire("lock", "dies").IgnoreError();
-  if (!trial.Restart())
-    return Finding::NotChecked("the subject does not support Restart()");
+  if (!trial.Restart()) return internal::NeedsHook("Restart()");
   trial.Pass(trial.ttl() * 1.25);
   if (trial.TryAcquire("lock", "first")) return Finding::Kept();
   trial.Release("lock", "first").IgnoreError();
@@ -354,8 +356,16 @@ Finding FencedAcrossRestart(LockTrial& trial) {
       trial, 3, [&](const std::string& id, int i) -> std::optional<Finding> {
         if (i % 2 == 0) trial.Release("lock", id).IgnoreError();
         if (trial.Restart()) return std::nullopt;
-        return Finding::NotChecked("the subject does not support Restart()");
+        return internal::NeedsHook("Restart()");
       });
+}
+
+Finding FencedAcrossAPowerCut(LockTrial& trial) {
+  return TokensRise(trial, 2,
+                    [&](const std::string&, int) -> std::optional<Finding> {
+                      if (trial.CutPower()) return std::nullopt;
+                      return internal::NeedsPowerCut();
+                    });
 }
 
 Finding AnsweredOnce(LockTrial& trial) {
@@ -384,7 +394,7 @@ Finding AnsweredBeforeTheDestructorReturns(LockTrial& trial) {
         trial.StartAcquire("lock", std::to_string(i), trial.ttl()));
   }
   if (!trial.subject().Destroy()) {
-    return Finding::NotChecked("the subject does not support Destroy()");
+    return internal::NeedsHook("Destroy()");
   }
   bool all = true;
   trial.pace().Update([&] {
@@ -529,6 +539,7 @@ const std::vector<Promise<LockBackendSubject>>& LockBackendSuite::Promises() {
            On<internal::ABrokenLeaseEndsAtItsExpiry>},
           {"FindsEachHeldSlot", On<internal::FindsEachHeldSlot>},
           {"TellsTheTime", On<internal::TellsTheTime>},
+          {"FencedAcrossAPowerCut", On<FencedAcrossAPowerCut>},
       };
   return *promises;
 }

@@ -105,6 +105,11 @@ class LockTrial : public Trial {
     checked_at_ = subject_->Now();
     return restarted;
   }
+  bool CutPower() {
+    const bool restarted = subject_->RestartWithoutUnsyncedWrites();
+    checked_at_ = subject_->Now();
+    return restarted;
+  }
 
   Grant Acquire(const std::string& lock, const std::string& id) {
     return Wait(StartAcquire(lock, id, ttl_));

@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/testing/conformance/log_trial.h"
+#include "src/testing/conformance/trial.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/conformance/promise.h"
 
@@ -183,7 +184,7 @@ Finding AppendTakesAnyNumberOfRecords(LogStoreSubject& subject) {
 
 Finding AppendMayBeCalledFromAnyThread(LogStoreSubject& subject) {
   if (subject.pace().is_virtual()) {
-    return Finding::NotChecked("testing with threads needs a real-time Pace");
+    return internal::NeedsRealTime();
   }
   LogTrial trial(&subject);
   const Epoch epoch = trial.Claim();
@@ -302,7 +303,7 @@ Finding FencedAfterPowerLoss(LogStoreSubject& subject) {
   trial.Claim(5);
   trial.Claim(9);
   if (!trial.Stop(End::kPowerLoss))
-    return Finding::NotChecked("the subject does not support Stop(kPowerLoss)");
+    return internal::NeedsPowerCut("Stop(kPowerLoss)");
   trial.Start();
   ExpectEpochsKept(trial);
   return trial.Result();
@@ -311,7 +312,7 @@ Finding FencedAfterPowerLoss(LogStoreSubject& subject) {
 Finding FencedWhereverItComesFrom(LogStoreSubject& subject) {
   LogStore* const rival = subject.rival();
   if (rival == nullptr) {
-    return Finding::NotChecked("the subject does not support rival()");
+    return internal::NeedsHook("rival()");
   }
   LogTrial trial(&subject);
   for (int round = 0; round < 3 && trial.ok(); ++round) {
@@ -339,7 +340,7 @@ Finding UnknownUntilTheNextClaim(LogStoreSubject& subject) {
   const Epoch epoch = trial.Claim();
   trial.Force(epoch, {"a"});
   if (!subject.FailNextAppend()) {
-    return Finding::NotChecked("the subject does not support FailNextAppend()");
+    return internal::NeedsHook("FailNextAppend()");
   }
   const absl::Status failed =
       trial.Wait(trial.Start(epoch, {"failed"}, Durability::kForced)).status();

@@ -10,7 +10,10 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "src/testing/conformance/log_trial.h"
+#include "src/testing/conformance/trial.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/conformance/log_store_suite.h"
 #include "trivet/testing/conformance/promise.h"
@@ -25,9 +28,7 @@ using testing::LogStoreSubject;
 using testing::Promise;
 using End = LogStoreSubject::End;
 
-Finding NoPowerLoss() {
-  return Finding::NotChecked("the subject does not support Stop(kPowerLoss)");
-}
+Finding NoPowerLoss() { return NeedsPowerCut("Stop(kPowerLoss)"); }
 
 // --- Prefix, Whole -----------------------------------------------------------
 
@@ -249,6 +250,64 @@ Finding ContiguousThroughPowerLoss(LogStoreSubject& subject) {
   return trial.Result();
 }
 
+// A store that derives the next index from its last record starts again at 1.
+Finding IndexesContinueAfterAFullTrim(LogStoreSubject& subject) {
+  LogTrial trial(&subject);
+  Epoch epoch = trial.Claim();
+  LogIndex last = trial.Force(epoch, {"a", "b", "c"});
+  for (const bool reopened : {false, true}) {
+    subject.log()->Trim(epoch, last + 1);
+    trial.pace().Pass(absl::Milliseconds(20));  // Trim has no completion.
+    if (reopened) trial.Reopen();
+    epoch = trial.Claim();
+    const LogIndex next = trial.Force(epoch, {"next"});
+    trial.Expect(next == last + 1,
+                 absl::StrCat("after a trim of all records up to ", last,
+                              ", the next one got the index ", next,
+                              "; store the last index apart from the records"));
+    last = next;
+  }
+  return trial.Result();
+}
+
+// Cuts the power at growing delays after Trim, to hit its work in the
+// background.
+Finding ContiguousIfPowerFailsInATrim(LogStoreSubject& subject) {
+  LogTrial trial(&subject);
+  const std::vector<std::string> old(40, std::string(500, 'b'));
+  Epoch epoch = trial.Claim();
+  for (const int microseconds : {0, 200, 500, 1000, 2000, 4000, 8000, 16000}) {
+    if (!trial.ok()) break;
+    trial.Force(epoch, old);
+    const LogIndex live = trial.Force(epoch, {"live"});
+    subject.log()->Trim(epoch, live);
+    trial.pace().Pass(absl::Microseconds(microseconds));
+    if (!trial.Stop(End::kPowerLoss)) return NoPowerLoss();
+    trial.Start();
+    epoch = trial.Claim();
+    trial.Expect(
+        trial.Visited(live, "live"),
+        "a power loss during Trim lost a record that was still needed");
+  }
+  return trial.Result();
+}
+
+// The variant of Append must be as durable, and keep its place in the order.
+Finding PrefixKeepsWhatSharedASync(LogStoreSubject& subject) {
+  LogTrial trial(&subject);
+  const Epoch epoch = trial.Claim();
+  trial.Start(epoch, {"lazy"}, Durability::kLazy);
+  const auto append = std::make_shared<LogTrial::Pending>();
+  subject.log()->AppendWithNextSync(epoch, {"shared"},
+                                    trial.CallbackOf(append));
+  trial.Expect(trial.Wait(append).ok(), "AppendWithNextSync failed");
+  if (!trial.Stop(End::kPowerLoss)) return trial.BrokenOr(NoPowerLoss());
+  trial.Start();
+  trial.Claim();
+  trial.ExpectRecords({"lazy", "shared"});
+  return trial.Result();
+}
+
 }  // namespace
 
 const std::vector<Promise<LogStoreSubject>>& LogSurvivalPromises() {
@@ -265,6 +324,9 @@ const std::vector<Promise<LogStoreSubject>>& LogSurvivalPromises() {
       {"ContiguousTrimKeepsWhatIsNeeded", ContiguousTrimKeepsWhatIsNeeded},
       {"ContiguousDeposedTrimIsIgnored", ContiguousDeposedTrimIsIgnored},
       {"ContiguousThroughPowerLoss", ContiguousThroughPowerLoss},
+      {"IndexesContinueAfterAFullTrim", IndexesContinueAfterAFullTrim},
+      {"ContiguousIfPowerFailsInATrim", ContiguousIfPowerFailsInATrim},
+      {"PrefixKeepsWhatSharedASync", PrefixKeepsWhatSharedASync},
   };
   return *promises;
 }

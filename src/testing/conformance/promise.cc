@@ -3,12 +3,36 @@
 #include "trivet/testing/conformance/promise.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <string>
 #include <string_view>
 #include <vector>
+
+#include "absl/strings/str_cat.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace testing {
+
+std::string DescribeFindings(const std::vector<TriedPromise>& tried) {
+  std::string lines;
+  size_t broken = 0;
+  size_t unchecked = 0;
+  for (const auto& [promise, finding] : tried) {
+    const std::string name(promise);
+    if (finding.kind == Finding::kBroken) {
+      ++broken;
+      absl::StrAppend(&lines, "BROKEN ", name, ": ", finding.text, "\n");
+    } else if (finding.kind == Finding::kNotChecked) {
+      ++unchecked;
+      absl::StrAppend(&lines, "NOT CHECKED ", name, ": ", finding.text, "\n");
+    } else if (!finding.advice.empty()) {
+      absl::StrAppend(&lines, "ADVICE ", name, ": ", finding.advice, "\n");
+    }
+  }
+  return absl::StrCat(lines, tried.size() - broken - unchecked, " kept, ",
+                      broken, " broken, ", unchecked, " not checked");
+}
 
 Finding JudgeFinding(std::string_view promise, Finding finding,
                      const std::vector<ExpectedFailure>& expected) {

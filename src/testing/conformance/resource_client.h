@@ -9,6 +9,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,6 +23,7 @@
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/conformance/resource_suite.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
@@ -31,7 +33,6 @@ namespace internal {
 
 using Ids = std::vector<TxnId>;
 
-inline constexpr char kNoRestart[] = "the subject does not support Restart()";
 inline constexpr char kNoFence[] = "the resource does not implement Fence";
 
 template <typename T>
@@ -49,13 +50,22 @@ struct Part {
 // failed.
 class ResourceClient {
  public:
-  explicit ResourceClient(testing::ResourceSubject* subject)
-      : subject_(subject), trial_(subject->pace()) {
+  enum Markers { kWithoutMarkers, kWithMarkers };
+
+  explicit ResourceClient(testing::ResourceSubject* subject,
+                          Markers markers = kWithoutMarkers)
+      : subject_(subject), markers_(markers), trial_(subject->pace()) {
     FenceNextEpoch();
   }
 
   bool Restart() {
     if (!subject_->Restart()) return false;
+    FenceNextEpoch();
+    return true;
+  }
+
+  bool CutPower() {
+    if (!subject_->RestartWithoutUnsyncedWrites()) return false;
     FenceNextEpoch();
     return true;
   }
@@ -67,7 +77,9 @@ class ResourceClient {
   absl::Status Fence(Epoch epoch) {
     absl::Status status;
     Retry([&] {
-      status = resource()->Fence(participant_, epoch);
+      status = markers_ == kWithMarkers
+                   ? resource()->FenceWithMarkers(participant_, epoch, {})
+                   : resource()->Fence(participant_, epoch);
       return status.ok() || absl::IsAborted(status) ||
              absl::IsUnimplemented(status);
     });
@@ -158,6 +170,39 @@ class ResourceClient {
     return identity;
   }
 
+  using Found = absl::StatusOr<std::optional<std::string>>;
+  Found TryFindKey(const std::string& key) {
+    const auto call = std::make_shared<TrialCall<Found>>();
+    resource()->FindKey(key, trial_.CallbackOf(call));
+    return Wait(call);
+  }
+  Found FindKey(const std::string& key) {
+    Found found;
+    Retry([&] {
+      found = TryFindKey(key);
+      return found.ok() || absl::IsUnimplemented(found.status());
+    });
+    return found;
+  }
+
+  // Audits against a coordinator that has finished every transaction so far.
+  AuditResult Audit(uint64_t commits) {
+    const TxnNumber horizon = {1, last_ + 1};
+    const AuditRequest request = {
+        horizon, CommitStatement{{1, 0}, horizon, {}, {}, commits}, {}, {}, {},
+        {}};
+    absl::StatusOr<AuditResult> result;
+    Retry([&] {
+      const auto call =
+          std::make_shared<TrialCall<absl::StatusOr<AuditResult>>>();
+      resource()->Audit(coordinator_, request, trial_.CallbackOf(call));
+      result = Wait(call);
+      return result.ok() || absl::IsUnimplemented(result.status());
+    });
+    trial_.Expect(result.ok(), "Audit failed: " + result.status().ToString());
+    return result.value_or(AuditResult());
+  }
+
   void Apply(const Part& part, Decision decision) {
     absl::Status status;
     Retry([&] {
@@ -206,12 +251,6 @@ class ResourceClient {
 
   Trial& trial() { return trial_; }
 
- private:
-  Resource* resource() const {
-    return standby_ != nullptr ? standby_ : subject_->resource();
-  }
-  TxnId NewId() { return {coordinator_, {1, ++last_}}; }
-
   // Retries because the resource may need time to connect.
   bool Retry(absl::FunctionRef<bool()> succeeds) {
     constexpr absl::Duration kPause = absl::Milliseconds(100);
@@ -223,7 +262,14 @@ class ResourceClient {
     return false;
   }
 
+ private:
+  Resource* resource() const {
+    return standby_ != nullptr ? standby_ : subject_->resource();
+  }
+  TxnId NewId() { return {coordinator_, {1, ++last_}}; }
+
   testing::ResourceSubject* const subject_;
+  const Markers markers_;
   // Unique, because earlier or concurrent test runs may use the same server.
   const std::string coordinator_ = "coordinator#" + UniqueId();
   const std::string participant_ = "participant-" + UniqueId();

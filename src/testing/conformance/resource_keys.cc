@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "src/internal/random.h"
 #include "src/testing/conformance/resource_client.h"
+#include "src/testing/conformance/trial.h"
 #include "src/txn/vote_cause.h"
 #include "trivet/testing/conformance/promise.h"
 #include "trivet/testing/conformance/resource_suite.h"
@@ -57,6 +58,11 @@ void ExpectWait(ResourceClient& client, const Part& prepared) {
   client.trial().Expect(
       !vote.is_refusal,
       "a key that is prepared got a refusal, although it may commit");
+  client.trial().Advise(
+      VoteCauseOf(vote.reason) == VoteCause::kKeyIsBusy ||
+          vote.obstacle != Vote::kNoObstacle,
+      "give Resource::kKeyInProgress as the reason if the key is prepared; "
+      "otherwise the participant counts the vote as a failure of the resource");
 }
 
 }  // namespace
@@ -94,6 +100,10 @@ Finding AKeyIsForOneWork(ResourceSubject& subject) {
   const Vote vote = client.Request(&other);
   client.trial().Expect(vote.kind == Vote::kNo && vote.is_refusal,
                         "a committed key with other work was not refused");
+  client.trial().Advise(
+      VoteCauseOf(vote.reason) == VoteCauseOf(Resource::kOtherWork),
+      "give Resource::kOtherWork as the reason, which sets "
+      "Outcome::key_has_committed");
   client.ExpectDone(1, "a key was used for other work");
   return client.trial().Result();
 }
@@ -102,7 +112,7 @@ Finding AKeyOutlivesARestart(ResourceSubject& subject) {
   ResourceClient client(&subject);
   const std::optional<Request> request = PrepareNewKey(client);
   if (!request) return Finding::NotChecked(Resource::kNoPrepareOnce);
-  if (!client.Restart()) return Finding::NotChecked(kNoRestart);
+  if (!client.Restart()) return NeedsHook("Restart()");
   client.ExpectPrepared({request->part});
   ExpectWait(client, request->part);
   client.Apply(request->part, Decision::kCommit);
@@ -111,13 +121,49 @@ Finding AKeyOutlivesARestart(ResourceSubject& subject) {
   return client.trial().Result();
 }
 
+Finding AKeyOutlivesAPowerCut(ResourceSubject& subject) {
+  ResourceClient client(&subject);
+  const std::optional<Request> request = PrepareNewKey(client);
+  if (!request) return Finding::NotChecked(Resource::kNoPrepareOnce);
+  if (!client.CutPower()) return NeedsPowerCut();
+  client.Commit({request->part});
+  client.CutPower();
+  ExpectRepeat(client, *request);
+  return client.trial().Result();
+}
+
+Finding FindKeyShowsOnlyCommits(ResourceSubject& subject) {
+  ResourceClient client(&subject);
+  const ResourceClient::Found unused = client.FindKey(UniqueId());
+  if (absl::IsUnimplemented(unused.status()))
+    return Finding::NotChecked("the resource does not implement FindKey");
+  Trial& trial = client.trial();
+  trial.Expect(unused.ok() && !unused->has_value(),
+               "FindKey did not report nullopt for an unused key");
+  for (const Decision decision : {Decision::kAbort, Decision::kCommit}) {
+    const std::optional<Request> request = PrepareNewKey(client);
+    if (!request) return Finding::NotChecked(Resource::kNoPrepareOnce);
+    trial.Expect(
+        !client.TryFindKey(request->part.key).ok(),
+        "FindKey must fail with kUnavailable while the key is prepared");
+    client.Apply(request->part, decision);
+    const ResourceClient::Found found = client.FindKey(request->part.key);
+    if (decision == Decision::kCommit) {
+      trial.Expect(found.ok() && *found == request->result,
+                   "FindKey did not report the result of a committed key");
+    } else {
+      trial.Expect(found.ok() && !found->has_value(),
+                   "FindKey did not report nullopt for an aborted key");
+    }
+  }
+  return trial.Result();
+}
+
 Finding AFenceCoversKeys(ResourceSubject& subject) {
   ResourceClient client(&subject);
   if (!client.has_fence()) return Finding::NotChecked(kNoFence);
   Resource* const standby = subject.standby_resource();
-  if (standby == nullptr)
-    return Finding::NotChecked(
-        "the subject does not support standby_resource()");
+  if (standby == nullptr) return NeedsHook("standby_resource()");
   const std::optional<Request> request = PrepareNewKey(client);
   if (!request) return Finding::NotChecked(Resource::kNoPrepareOnce);
   client.Use(standby);
@@ -141,7 +187,7 @@ Finding AnIdentityStays(ResourceSubject& subject) {
   const auto first = client.Identify();
   if (absl::IsUnimplemented(first.status()))
     return Finding::NotChecked(std::string(first.status().message()));
-  if (!client.Restart()) client.FenceNextEpoch();
+  if (!client.CutPower() && !client.Restart()) client.FenceNextEpoch();
   client.Use(subject.standby_resource());
   const auto later = client.Identify();
   if (!first.ok() || !later.ok()) {
@@ -149,6 +195,8 @@ Finding AnIdentityStays(ResourceSubject& subject) {
   } else {
     client.trial().Expect(!first->id.empty() && later->id == first->id,
                           "the id is empty, or has changed");
+    client.trial().Expect(first->id.size() <= 256,
+                          "the id has more than 256 bytes");
     client.trial().Expect(
         later->epoch == client.epoch(),
         "Identify did not return the epoch of the last Fence");

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ResourceSuite's promises about PrepareOnce and Identify.
+// ResourceSuite's promises about PrepareOnce, FindKey and Identify.
 
 #ifndef TRIVET_SRC_TESTING_CONFORMANCE_RESOURCE_KEYS_H_
 #define TRIVET_SRC_TESTING_CONFORMANCE_RESOURCE_KEYS_H_
@@ -17,6 +17,8 @@ testing::Finding ARepeatedKeyGetsItsResult(testing::ResourceSubject& subject);
 testing::Finding APreparedKeyMustWait(testing::ResourceSubject& subject);
 testing::Finding AKeyIsForOneWork(testing::ResourceSubject& subject);
 testing::Finding AKeyOutlivesARestart(testing::ResourceSubject& subject);
+testing::Finding AKeyOutlivesAPowerCut(testing::ResourceSubject& subject);
+testing::Finding FindKeyShowsOnlyCommits(testing::ResourceSubject& subject);
 testing::Finding AFenceCoversKeys(testing::ResourceSubject& subject);
 testing::Finding AnIdentityStays(testing::ResourceSubject& subject);
 

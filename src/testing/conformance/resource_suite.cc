@@ -12,7 +12,9 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/testing/conformance/resource_client.h"
+#include "src/testing/conformance/resource_conflicts.h"
 #include "src/testing/conformance/resource_keys.h"
+#include "src/testing/conformance/resource_markers.h"
 #include "src/testing/conformance/trial.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/conformance/pace.h"
@@ -27,7 +29,6 @@ namespace {
 
 using internal::Ids;
 using internal::kNoFence;
-using internal::kNoRestart;
 using internal::Part;
 using internal::Pending;
 using internal::ResourceClient;
@@ -81,7 +82,7 @@ Finding NothingIsOwedAfterItsEnd(ResourceSubject& subject) {
   for (int i = 0; i < ResourceSubject::kRoom; ++i) {
     calls.push_back(client.StartPrepare(client.NewPart()));
   }
-  if (!client.Restart()) return Finding::NotChecked(kNoRestart);
+  if (!client.Restart()) return internal::NeedsHook("Restart()");
   for (const auto& call : calls) {
     const Pending<Vote> left = call.lock();
     client.trial().Expect(left == nullptr || left->completions > 0,
@@ -92,7 +93,7 @@ Finding NothingIsOwedAfterItsEnd(ResourceSubject& subject) {
 
 Finding CallsMayOverlapOnAnyThread(ResourceSubject& subject) {
   if (subject.pace().is_virtual()) {
-    return Finding::NotChecked("testing with threads needs a real-time Pace");
+    return internal::NeedsRealTime();
   }
   ResourceClient client(&subject);
   client.Apply(client.Prepare(), Decision::kAbort);  // Waits until connected.
@@ -134,7 +135,7 @@ Finding AYesOutlivesARestart(ResourceSubject& subject) {
   ResourceClient client(&subject);
   const Part a = client.Prepare();
   const Part b = client.Prepare();
-  if (!client.Restart()) return Finding::NotChecked(kNoRestart);
+  if (!client.Restart()) return internal::NeedsHook("Restart()");
   client.ExpectPrepared({a, b});
   client.Apply(a, Decision::kCommit);
   client.Apply(b, Decision::kAbort);
@@ -146,8 +147,7 @@ Finding ANoKeepsNothing(ResourceSubject& subject) {
   ResourceClient client(&subject);
   Part part = client.Unknown();
   part.work = subject.refused_work();
-  if (part.work.empty())
-    return Finding::NotChecked("the subject does not support refused_work()");
+  if (part.work.empty()) return internal::NeedsHook("refused_work()");
   client.trial().Expect(
       client.Wait(client.StartPrepare(part)).kind == Vote::kNo,
       "Prepare did not vote no on refused_work()");
@@ -158,7 +158,7 @@ Finding ANoKeepsNothing(ResourceSubject& subject) {
 Finding PreparedAgainIsPreparedOnce(ResourceSubject& subject) {
   ResourceClient client(&subject);
   const Part part = client.Prepare();
-  if (!client.Restart()) return Finding::NotChecked(kNoRestart);
+  if (!client.Restart()) return internal::NeedsHook("Restart()");
   client.ExpectPrepared({part});
   const Vote again = client.Wait(client.StartPrepare(part));
   client.Commit(again.kind == Vote::kYes ? std::vector<Part>{part}
@@ -205,7 +205,7 @@ Finding ACommitOutlivesARestart(ResourceSubject& subject) {
   ResourceClient client(&subject);
   const Part part = client.Prepare();
   client.Apply(part, Decision::kCommit);
-  if (!client.Restart()) return Finding::NotChecked(kNoRestart);
+  if (!client.Restart()) return internal::NeedsHook("Restart()");
   client.ExpectDone(1, "a commit and a restart");
   client.Apply(part, Decision::kCommit);
   client.ExpectDone(1, "a commit that was applied again after a restart");
@@ -215,7 +215,7 @@ Finding ACommitOutlivesARestart(ResourceSubject& subject) {
 Finding AnAbortOutlivesARestart(ResourceSubject& subject) {
   ResourceClient client(&subject);
   client.Apply(client.Prepare(), Decision::kAbort);
-  if (!client.Restart()) return Finding::NotChecked(kNoRestart);
+  if (!client.Restart()) return internal::NeedsHook("Restart()");
   client.ExpectDone(0, "an abort and a restart");
   return client.trial().Result();
 }
@@ -233,7 +233,7 @@ Finding AFenceOnlyMovesForward(ResourceSubject& subject) {
 Finding AFenceOutlivesARestart(ResourceSubject& subject) {
   ResourceClient client(&subject);
   if (!client.has_fence()) return Finding::NotChecked(kNoFence);
-  if (!subject.Restart()) return Finding::NotChecked(kNoRestart);
+  if (!subject.Restart()) return internal::NeedsHook("Restart()");
   client.ExpectDeposed([&] { return client.Fence(client.epoch()); },
                        "after a restart, Fence");
   return client.trial().Result();
@@ -244,8 +244,7 @@ Finding AFenceShutsOutOlderEpochs(ResourceSubject& subject) {
   if (!client.has_fence()) return Finding::NotChecked(kNoFence);
   Resource* const standby = subject.standby_resource();
   if (standby == nullptr) {
-    return Finding::NotChecked(
-        "the subject does not support standby_resource()");
+    return internal::NeedsHook("standby_resource()");
   }
   const Part inherited = client.Prepare();
   client.Use(standby);
@@ -270,6 +269,29 @@ Finding AFenceShutsOutOlderEpochs(ResourceSubject& subject) {
 
   client.Use(standby);
   client.Commit({inherited, own});
+  return client.trial().Result();
+}
+
+// The power fails after each step, because a later sync would cover for it.
+Finding EachStepOutlivesAPowerCut(ResourceSubject& subject) {
+  ResourceClient client(&subject);
+  for (const Decision decision : {Decision::kCommit, Decision::kAbort}) {
+    const Part part = client.Prepare();
+    if (!client.CutPower()) return internal::NeedsPowerCut();
+    client.ExpectPrepared({part});
+    client.Apply(part, decision);
+    client.CutPower();
+    client.ExpectDone(1, "one commit and a power cut");
+  }
+  return client.trial().Result();
+}
+
+Finding AFenceOutlivesAPowerCut(ResourceSubject& subject) {
+  ResourceClient client(&subject);
+  if (!client.has_fence()) return Finding::NotChecked(kNoFence);
+  if (!subject.RestartWithoutUnsyncedWrites()) return internal::NeedsPowerCut();
+  client.ExpectDeposed([&] { return client.Fence(client.epoch()); },
+                       "after a power cut, Fence");
   return client.trial().Result();
 }
 
@@ -300,6 +322,17 @@ const std::vector<Promise<ResourceSubject>>& ResourceSuite::Promises() {
       {"AKeyOutlivesARestart", internal::AKeyOutlivesARestart},
       {"AFenceCoversKeys", internal::AFenceCoversKeys},
       {"AnIdentityStays", internal::AnIdentityStays},
+      {"EachStepOutlivesAPowerCut", EachStepOutlivesAPowerCut},
+      {"AFenceOutlivesAPowerCut", AFenceOutlivesAPowerCut},
+      {"AKeyOutlivesAPowerCut", internal::AKeyOutlivesAPowerCut},
+      {"FindKeyShowsOnlyCommits", internal::FindKeyShowsOnlyCommits},
+      {"RowsAreLockedUntilTheCommit", internal::RowsAreLockedUntilTheCommit},
+      {"AnAbortUnlocksItsRows", internal::AnAbortUnlocksItsRows},
+      {"RowLocksOutliveARestart", internal::RowLocksOutliveARestart},
+      {"RowLocksBindAStandby", internal::RowLocksBindAStandby},
+      {"AnIdentityAnnouncesMarkers", internal::AnIdentityAnnouncesMarkers},
+      {"OnlyACommitLeavesAMarker", internal::OnlyACommitLeavesAMarker},
+      {"AnAuditCountsTheCommits", internal::AnAuditCountsTheCommits},
   };
   return *promises;
 }

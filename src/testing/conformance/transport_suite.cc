@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "src/testing/conformance/transport_load.h"
 #include "src/testing/conformance/trial.h"
 #include "trivet/host/transport.h"
 #include "trivet/testing/conformance/pace.h"
@@ -125,7 +126,7 @@ Finding SendNeverRunsAReceiver(TransportSubject& subject) {
 // The receiver blocks until the sender has finished.
 Finding SendDoesNotWaitForAReceiver(TransportSubject& subject) {
   if (subject.pace().is_virtual()) {
-    return Finding::NotChecked("a blocking receiver needs a real-time Pace");
+    return internal::NeedsRealTime();
   }
   Trial trial(subject.pace());
   struct State {
@@ -173,8 +174,8 @@ Finding NeverAltersAnEnvelope(TransportSubject& subject) {
   for (const std::string& payload : payloads) {
     harness.Deliver({"a", "b", payload});
   }
-  harness.WithInbox([&](const Inbox& inbox) {
-    for (const Envelope& got : inbox.by_role.at("b")) {
+  harness.WithInbox([&](Inbox& inbox) {
+    for (const Envelope& got : inbox.by_role["b"]) {
       harness.trial().Expect(std::find(payloads.begin(), payloads.end(),
                                        got.payload) != payloads.end(),
                              "a payload was altered");
@@ -193,8 +194,8 @@ Finding NeverInventsAnEnvelope(TransportSubject& subject) {
     harness.Deliver({"a", "b", sent.back()});
   }
   harness.trial().pace().Pass(absl::Milliseconds(5));
-  harness.WithInbox([&](const Inbox& inbox) {
-    for (const Envelope& got : inbox.by_role.at("b")) {
+  harness.WithInbox([&](Inbox& inbox) {
+    for (const Envelope& got : inbox.by_role["b"]) {
       harness.trial().Expect(
           std::find(sent.begin(), sent.end(), got.payload) != sent.end(),
           "a received envelope was never sent");
@@ -231,15 +232,14 @@ Finding NeverDeliversOnceTold(TransportSubject& subject) {
   harness.Deliver({"a", "b", "1"});
   for (int i = 0; i < 100; ++i) harness.Send({"a", "b", "under way"});
   if (!subject.StopServing("b")) {
-    return Finding::NotChecked("the subject does not support StopServing()");
+    return internal::NeedsHook("StopServing()");
   }
   size_t before = 0;
-  harness.WithInbox(
-      [&](const Inbox& inbox) { before = inbox.by_role.at("b").size(); });
+  harness.WithInbox([&](Inbox& inbox) { before = inbox.by_role["b"].size(); });
   for (int i = 0; i < 100; ++i) harness.Send({"a", "b", "too late"});
   harness.trial().pace().Pass(absl::Milliseconds(20));
-  harness.WithInbox([&](const Inbox& inbox) {
-    harness.trial().Expect(inbox.by_role.at("b").size() == before,
+  harness.WithInbox([&](Inbox& inbox) {
+    harness.trial().Expect(inbox.by_role["b"].size() == before,
                            "a role received an envelope after StopServing()");
   });
   return harness.trial().Result();
@@ -268,7 +268,7 @@ Finding SendMayBeCalledInsideAReceiver(TransportSubject& subject) {
 
 Finding SendMayBeCalledFromAnyThread(TransportSubject& subject) {
   if (subject.pace().is_virtual()) {
-    return Finding::NotChecked("testing with threads needs a real-time Pace");
+    return internal::NeedsRealTime();
   }
   TransportHarness harness(&subject, {"b"});
   harness.Deliver({"a", "b", "ready"});
@@ -287,8 +287,8 @@ Finding SendMayBeCalledFromAnyThread(TransportSubject& subject) {
     harness.Deliver(
         {"thread " + std::to_string(t), "b", "thread " + std::to_string(t)});
   }
-  harness.WithInbox([&](const Inbox& inbox) {
-    for (const Envelope& got : inbox.by_role.at("b")) {
+  harness.WithInbox([&](Inbox& inbox) {
+    for (const Envelope& got : inbox.by_role["b"]) {
       harness.trial().Expect(got.payload == "ready" || got.payload == got.from,
                              "two threads' envelopes were mixed");
     }
@@ -312,6 +312,9 @@ const std::vector<Promise<TransportSubject>>& TransportSuite::Promises() {
           {"NeverDeliversOnceTold", NeverDeliversOnceTold},
           {"SendMayBeCalledInsideAReceiver", SendMayBeCalledInsideAReceiver},
           {"SendMayBeCalledFromAnyThread", SendMayBeCalledFromAnyThread},
+          {"NeverMixesEnvelopes", internal::NeverMixesEnvelopes},
+          {"ConcurrentSendsStayIntact", internal::ConcurrentSendsStayIntact},
+          {"ADeadPeerDelaysNoOther", internal::ADeadPeerDelaysNoOther},
       };
   return *promises;
 }

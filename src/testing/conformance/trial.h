@@ -34,6 +34,23 @@ struct TrialCall {
   int completions = 0;
 };
 
+inline testing::Finding NeedsHook(const std::string& hook) {
+  return testing::Finding::NotChecked("to test this, implement " + hook +
+                                      " in the subject");
+}
+
+inline testing::Finding NeedsPowerCut(
+    const std::string& hook = "RestartWithoutUnsyncedWrites()") {
+  return testing::Finding::NotChecked(
+      "a missing sync would go unnoticed; to simulate a power cut, implement " +
+      hook + " in the subject");
+}
+
+inline testing::Finding NeedsRealTime() {
+  return testing::Finding::NotChecked(
+      "to test this, return a real-time Pace from the subject's pace()");
+}
+
 class Trial {
  public:
   explicit Trial(testing::Pace pace) : pace_(std::move(pace)) {}
@@ -41,6 +58,11 @@ class Trial {
   bool Expect(bool holds, std::string_view failure) {
     if (!holds && failure_.empty()) failure_ = failure;
     return holds;
+  }
+
+  // Like Expect, for a property that the contract only recommends.
+  void Advise(bool holds, std::string_view advice) {
+    if (!holds && advice_.empty()) advice_ = advice;
   }
 
   // Returns false without waiting if the trial has already failed.
@@ -68,8 +90,13 @@ class Trial {
   }
 
   testing::Finding Result() const {
-    return failure_.empty() ? testing::Finding::Kept()
-                            : testing::Finding::Broken(failure_);
+    if (!ok()) return testing::Finding::Broken(failure_);
+    return {testing::Finding::kKept, "", advice_};
+  }
+
+  // Ends a promise early. A failure so far takes precedence over `unchecked`.
+  testing::Finding BrokenOr(const testing::Finding& unchecked) const {
+    return ok() ? unchecked : Result();
   }
 
   bool ok() const { return failure_.empty(); }
@@ -78,6 +105,7 @@ class Trial {
  private:
   const testing::Pace pace_;
   std::string failure_;
+  std::string advice_;
 };
 
 }  // namespace internal

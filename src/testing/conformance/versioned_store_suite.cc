@@ -3,16 +3,20 @@
 #include "trivet/testing/conformance/versioned_store_suite.h"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/testing/conformance/steady_time.h"
 #include "src/testing/conformance/trial.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/testing/conformance/pace.h"
@@ -178,7 +182,7 @@ Finding ReadsNeverGoBack(VersionedStoreSubject& subject) {
 Finding AnotherClientReadsWhatWasWritten(VersionedStoreSubject& subject) {
   VersionedStore* const rival = subject.rival();
   if (rival == nullptr) {
-    return Finding::NotChecked("the subject does not support rival()");
+    return internal::NeedsHook("rival()");
   }
   Client client(&subject);
   uint64_t version = 0;
@@ -218,7 +222,7 @@ Finding VersionsIncreaseForEver(VersionedStoreSubject& subject) {
       version = next;
     }
     if (!subject.Restart()) {
-      return Finding::NotChecked("the subject does not support Restart()");
+      return internal::NeedsHook("Restart()");
     }
     client.ExpectHolds("a", "2", version);
   }
@@ -308,6 +312,105 @@ Finding EveryCallIsAnsweredOnce(VersionedStoreSubject& subject) {
   return client.trial().Result();
 }
 
+// Starts a write on each client. In real time each has a thread, because a
+// store may do its work inside the call.
+std::array<Client::Pending<uint64_t>, 2> StartRace(
+    const Trial& trial, const std::array<VersionedStore*, 2>& stores,
+    const std::string& key, uint64_t version) {
+  std::array<Client::Pending<uint64_t>, 2> writes;
+  const auto write = [&](size_t side) {
+    writes[side] = std::make_shared<Call<uint64_t>>();
+    stores[side]->CompareAndSet(key, version, std::to_string(side),
+                                trial.CallbackOf(writes[side]));
+  };
+  if (trial.pace().is_virtual()) {
+    write(0);
+    write(1);
+    return writes;
+  }
+  bool has_started = false;
+  std::thread other([&] {
+    trial.pace().Update([&] { has_started = true; });
+    write(1);
+  });
+  trial.pace().Await([&] { return has_started; });
+  write(0);
+  other.join();
+  return writes;
+}
+
+// One client may queue its own writes, which hides a comparison that is not
+// atomic with the write.
+Finding ARaceOfTwoClientsHasOneWinner(VersionedStoreSubject& subject) {
+  VersionedStore* const rival = subject.rival();
+  if (rival == nullptr) return internal::NeedsHook("rival()");
+  Client client(&subject);
+  Trial& trial = client.trial();
+  const int rounds = trial.pace().is_virtual() ? 20 : 1000;
+  const absl::Duration end = internal::SteadyTime() + absl::Seconds(1);
+  for (int round = 0; round < rounds && trial.ok(); ++round) {
+    if (round >= 20 && internal::SteadyTime() > end) break;
+    // A store may create and replace a register by different statements.
+    const std::string key = absl::StrCat("race", round / 2);
+    const auto writes = StartRace(trial, {subject.store(), rival}, key,
+                                  client.Get(key).version);
+    const bool first_won = client.Wait(writes[0]).ok();
+    const bool second_won = client.Wait(writes[1]).ok();
+    trial.Expect(!first_won || !second_won,
+                 "two clients both wrote at one version; compare and write in "
+                 "one atomic step of the store");
+  }
+  return trial.Result();
+}
+
+// The reader never writes, so nothing refreshes a cache of its own.
+Finding ReadsAreNotCached(VersionedStoreSubject& subject) {
+  VersionedStore* const rival = subject.rival();
+  if (rival == nullptr) return internal::NeedsHook("rival()");
+  Client client(&subject);
+  uint64_t version = client.Get("a").version;
+  for (const char* const value : {"one", "two", "three"}) {
+    client.UseRival(rival);
+    version = client.Write("a", version, value);
+    client.UseRival(nullptr);
+    client.ExpectHolds("a", value, version);
+  }
+  return client.trial().Result();
+}
+
+Finding AWriteOutlivesAPowerCut(VersionedStoreSubject& subject) {
+  Client client(&subject);
+  uint64_t version = 0;
+  for (const char* const value : {"one", "two", "three"}) {
+    version = client.Write("a", version, value);
+    if (!subject.RestartWithoutUnsyncedWrites())
+      return internal::NeedsPowerCut();
+    client.ExpectHolds("a", value, version);
+  }
+  return client.trial().Result();
+}
+
+// The second round notices an age that counts from the register's creation.
+Finding AgeIsNeverTooLarge(VersionedStoreSubject& subject) {
+  if (subject.pace().is_virtual()) return internal::NeedsRealTime();
+  Client client(&subject);
+  uint64_t version = 0;
+  for (const int milliseconds : {200, 10}) {
+    const absl::Duration start = internal::SteadyTime();
+    version = client.Write("a", version, std::to_string(milliseconds));
+    client.trial().pace().Pass(absl::Milliseconds(milliseconds));
+    const absl::Duration age = client.Get("a").age;
+    const absl::Duration most = internal::SteadyTime() - start;
+    client.trial().Expect(
+        age <= most * 1.1 + absl::Milliseconds(50),
+        absl::StrCat("Get reported the age ", absl::FormatDuration(age),
+                     " only ", absl::FormatDuration(most),
+                     " after the write; check its unit, and subtract the "
+                     "clock's rounding"));
+  }
+  return client.trial().Result();
+}
+
 }  // namespace
 
 const std::vector<Promise<VersionedStoreSubject>>&
@@ -329,6 +432,10 @@ VersionedStoreSuite::Promises() {
           {"RegistersAreIndependent", RegistersAreIndependent},
           {"KeysAndValuesAreAnyBytes", KeysAndValuesAreAnyBytes},
           {"EveryCallIsAnsweredOnce", EveryCallIsAnsweredOnce},
+          {"ARaceOfTwoClientsHasOneWinner", ARaceOfTwoClientsHasOneWinner},
+          {"ReadsAreNotCached", ReadsAreNotCached},
+          {"AWriteOutlivesAPowerCut", AWriteOutlivesAPowerCut},
+          {"AgeIsNeverTooLarge", AgeIsNeverTooLarge},
       };
   return *promises;
 }

@@ -10,6 +10,7 @@
 #include "tests/adapters/grpc/grpc_side.h"
 #include "tests/adapters/grpc/host_server.h"
 #include "tests/support/certificates.h"
+#include "tests/support/temp_dir.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/transport.h"
@@ -43,6 +44,11 @@ class Subject final : public testing::TransportSubject {
     far_->Unregister(role);
     return true;
   }
+  bool RouteToUnresponsivePeer(std::string_view role) override {
+    for (GrpcTransport* const side : {near_.get(), far_.get()})
+      side->SetPeer(std::string(role), "unix:" + folder_.Sub("absent"));
+    return true;
+  }
 
  private:
   std::unique_ptr<GrpcTransport> Create() const {
@@ -55,6 +61,7 @@ class Subject final : public testing::TransportSubject {
   }
 
   const Mode mode_;
+  const TempDir folder_;
   const testing::Pace pace_;
   const std::unique_ptr<ThreadExecutor> executor_ =
       ThreadExecutor::Create().value();

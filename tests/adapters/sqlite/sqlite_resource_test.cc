@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -18,6 +19,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/adapters/sqlite/sync_recorder.h"
 #include "tests/support/fork.h"
 #include "tests/support/real_time.h"
 #include "tests/support/resource_calls.h"
@@ -81,12 +83,24 @@ class Subject final : public testing::ResourceSubject {
     primary_ = Open();
     return true;
   }
+  bool RestartWithoutUnsyncedWrites() override {
+    disk_.CutPower(folder_, [this] {
+      primary_ = nullptr;
+      standby_ = nullptr;
+    });
+    standby_ = Open();
+    return Restart();
+  }
+  std::pair<std::string, std::string> NewConflictingWorkPair() override {
+    return {Take(1), Take(1)};
+  }
 
  private:
   std::unique_ptr<SqliteResource> Open() const {
     return SqliteResource::Open(path_, Options()).value();
   }
 
+  SyncRecorder disk_;
   const TempDir folder_{WhereSyncsAreCheap()};
   const std::string path_ = folder_.Sub("db");
   const testing::Pace pace_;

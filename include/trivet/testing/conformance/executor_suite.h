@@ -2,7 +2,9 @@
 //
 // ExecutorSuite: tests each clause of the contract in host/executor.h.
 //
-//   Now       NowNeverDecreases
+//   Now       NowNeverDecreases, NowIgnoresTheTimeOfDay,
+//             NowAdvancesAtTheRealRate, NowAdvancesInsideATask (real time only)
+//   ClockName ClockNameIsConstant
 //   Post      PostRunsATaskOnce, PostNeverRunsInsideTheCall,
 //             PostStartsTheTasksOfOneThreadInOrder
 //   PostAt    PostAtRunsATaskOnce, PostAtIsNeverEarly, PostAtRunsWhatIsOverdue,

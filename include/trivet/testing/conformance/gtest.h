@@ -7,8 +7,8 @@
 //                           [] { return std::make_unique<MySubject>(); });
 //
 // This defines MyExecutor_ExecutorSuite.NowNeverDecreases and so on. A promise
-// that cannot be checked is skipped with its reason, and so is an expected
-// failure:
+// that cannot be checked is skipped with its reason, such as the hook to add.
+// So is an expected failure:
 //
 //   TRIVET_TEST_CONFORMANCE(MyRedis, LockBackendSuite, MakeRedis,
 //                           {{"FencedAcrossRestart", "it has no disk"}});
@@ -18,6 +18,7 @@
 #ifndef TRIVET_TESTING_CONFORMANCE_GTEST_H_
 #define TRIVET_TESTING_CONFORMANCE_GTEST_H_
 
+#include <cstdio>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -47,6 +48,9 @@ class ConformanceTest : public ::testing::Test {
     const Finding finding = check_();
     if (finding.kind == Finding::kNotChecked) GTEST_SKIP() << finding.text;
     if (finding.kind == Finding::kBroken) ADD_FAILURE() << finding.text;
+    if (finding.advice.empty()) return;
+    RecordProperty("advice", finding.advice);
+    std::printf("Advice: %s\n", finding.advice.c_str());
   }
 
  private:

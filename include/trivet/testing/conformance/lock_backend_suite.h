@@ -3,11 +3,12 @@
 // LockBackendSuite: tests each clause of the contract in lock/lock_backend.h.
 //
 //   Exclusive    Exclusive, ExclusiveAfterRelease, Ends,
-//                ARaceHasOneWinner (optional hook: rival),
+//                ARaceHasOneWinner (hook: rival),
 //                EndsForAProcessThatTriesOnce (hooks: Restart, rival)
 //   Fenced       FencedAcrossRelease, FencedAcrossExpiry, FencedWithinALease
 //                (not where Traits().fence is kNone),
-//                FencedAcrossRestart (hook: Restart)
+//                FencedAcrossRestart (hook: Restart),
+//                FencedAcrossAPowerCut (hook: RestartWithoutUnsyncedWrites)
 //   Idempotent   Idempotent, IdempotentRepeatKeepsItsWord
 //   Owned        OwnedRenewal, OwnedRelease, OwnedAfterLoss,
 //                ReleaseOfWhatHasEnded

@@ -3,11 +3,12 @@
 // LogStoreSuite: tests each clause of the contract in host/log_store.h.
 //
 //   Prefix      PrefixKeepsWhatWasForced, PrefixKeepsWhatCameBeforeAForcedOne,
-//               PrefixOfWhatWasAppended*
+//               PrefixOfWhatWasAppended*, PrefixKeepsWhatSharedASync*
 //   Whole       WholeWhateverTheBytes, WholeOrNotAtAll*
 //   Visited     VisitedAgainUntilTrimmed, VisitedIsDurable*
 //   Contiguous  ContiguousThroughTrims, ContiguousTrimKeepsWhatIsNeeded,
-//               ContiguousDeposedTrimIsIgnored, ContiguousThroughPowerLoss*
+//               ContiguousDeposedTrimIsIgnored, ContiguousThroughPowerLoss*,
+//               ContiguousIfPowerFailsInATrim*, IndexesContinueAfterAFullTrim
 //   Fenced      FencedBelowTheLatestClaim, FencedWhileUnderWay,
 //               FencedAfterReopening, FencedAfterPowerLoss*,
 //               FencedWhereverItComesFrom (rival)
@@ -25,7 +26,8 @@
 //
 // The suite cannot test that appends are never retried, that checksums detect
 // corruption (kDataLoss), or other failure modes. Trim is only a hint, so the
-// suite does not require it to discard anything.
+// suite does not require it to discard anything. It cuts the power only after
+// Trim has returned, so it cannot interrupt work that is done inside that call.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_LOG_STORE_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_LOG_STORE_SUITE_H_
@@ -61,6 +63,10 @@ class TRIVET_EXPORT LogStoreSubject {
   // supported. Stop(kPowerLoss) may be called inside a `done` callback and must
   // take effect immediately: no data becomes durable afterwards. Appends in
   // flight need not complete.
+  //
+  // Return true for kPowerLoss only if unsynced writes are really discarded.
+  // Otherwise a missing sync passes; see "Power cuts" in
+  // src/manual/reference/testkit.md.
   virtual bool Stop(End how) = 0;
 
   // Reopens the log after Stop. Never called inside a `done` callback.

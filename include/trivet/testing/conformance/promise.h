@@ -3,11 +3,8 @@
 // Promise: a function that tests one clause of a host interface's contract and
 // describes any failure. A suite is the list of promises for one interface.
 //
-//   for (const TriedPromise& tried : TryAll<ExecutorSuite>(MakeMine)) {
-//     if (tried.finding.kind == Finding::kBroken) {
-//       std::puts(tried.finding.text.c_str());
-//     }
-//   }
+//   const std::vector<TriedPromise> all = TryAll<ExecutorSuite>(MakeMine);
+//   std::puts(DescribeFindings(all).c_str());
 //
 //   factory --> subject --> promise 1 --> kept | broken: why | not checked: why
 //   factory --> subject --> promise 2 --> ...
@@ -15,6 +12,9 @@
 // A subject wraps the implementation under test. The factory creates a new
 // subject and implementation for each promise. This header needs no test
 // framework; conformance/gtest.h registers promises with GoogleTest.
+//
+// A promise that was not checked proves nothing. If it needs a hook of the
+// subject, its text names that hook.
 //
 // If an implementation cannot keep a promise, name it in an ExpectedFailure.
 // The promise must then fail, which keeps the list of exceptions up to date.
@@ -28,6 +28,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -46,6 +47,13 @@ struct TRIVET_EXPORT Finding {
   };
   Kind kind = kKept;
   std::string text;
+
+  // With kKept: an improvement that the contract does not demand, or "".
+  std::string advice = {};
+
+  // With kBroken: a thread is blocked inside the implementation. TryPromise
+  // then leaks the subject, whose destructor would hang or crash.
+  bool is_stuck = false;
 
   static Finding Kept() { return {}; }
   static Finding Broken(std::string what) { return {kBroken, std::move(what)}; }
@@ -77,10 +85,12 @@ using SubjectFactory =
 template <typename Subject>
 Finding TryPromise(const Promise<Subject>& promise,
                    const std::function<std::unique_ptr<Subject>()>& make) {
-  const std::unique_ptr<Subject> subject = make();
+  std::unique_ptr<Subject> subject = make();
   if (subject == nullptr)
     return Finding::Broken("the subject factory returned nullptr");
-  return promise.check(*subject);
+  Finding finding = promise.check(*subject);
+  if (finding.is_stuck) std::ignore = subject.release();
+  return finding;
 }
 
 // A promise's name and its result, from TryAll.
@@ -97,6 +107,11 @@ std::vector<TriedPromise> TryAll(const SubjectFactory<Suite>& make) {
   }
   return tried;
 }
+
+// Returns a line for each promise that is broken, was not checked or has
+// advice, and then the totals.
+TRIVET_EXPORT std::string DescribeFindings(
+    const std::vector<TriedPromise>& tried);
 
 // Applies `expected` to a finding. If `promise` is listed, kBroken becomes
 // kNotChecked with the listed reason, and any other result becomes kBroken.

@@ -16,7 +16,14 @@
 //   PrepareOnce   ARepeatedKeyGetsItsResult, APreparedKeyMustWait,
 //                 AKeyIsForOneWork, AKeyOutlivesARestart*,
 //                 AFenceCoversKeys (standby_resource)
-//   Identify      AnIdentityStays
+//   Identify      AnIdentityStays, AnIdentityAnnouncesMarkers
+//   FindKey       FindKeyShowsOnlyCommits
+//   Markers       OnlyACommitLeavesAMarker, AnAuditCountsTheCommits
+//   Row locks     RowsAreLockedUntilTheCommit, AnAbortUnlocksItsRows,
+//                 RowLocksOutliveARestart*, RowLocksBindAStandby
+//                 (standby_resource); all need NewConflictingWorkPair
+//   Syncs         EachStepOutlivesAPowerCut, AFenceOutlivesAPowerCut,
+//                 AKeyOutlivesAPowerCut; all need RestartWithoutUnsyncedWrites
 //
 // Parentheses name the hook or condition that a promise needs, and * means that
 // it needs Restart. Without it, the promise is not checked. Neither are those

@@ -4,19 +4,24 @@
 //
 //   Send: one attempt    CarriesToTheRole, CarriesManyAtOnce
 //   Returns at once      SendNeverRunsAReceiver,
-//                        SendDoesNotWaitForAReceiver (real time only)
+//                        SendDoesNotWaitForAReceiver (real time only),
+//                        ADeadPeerDelaysNoOther (hook: RouteToUnresponsivePeer)
 //   Reports nothing      SendToNobodyIsHarmless
-//   Never alters         NeverAltersAnEnvelope
+//   Never alters         NeverAltersAnEnvelope, NeverMixesEnvelopes
 //   Never invents        NeverInventsAnEnvelope
 //   Never elsewhere      NeverDeliversToAnotherRole,
 //                        NeverDeliversOnceTold (hook: StopServing)
 //   Threads              SendMayBeCalledInsideAReceiver,
-//                        SendMayBeCalledFromAnyThread (real time only)
+//                        SendMayBeCalledFromAnyThread and
+//                        ConcurrentSendsStayIntact (real time only)
 //
 // A transport may lose, delay, duplicate and reorder envelopes, so the suite
 // resends until one arrives and accepts any number of copies. The transport
 // must deliver a payload of kPayloadMax bytes, unless the subject declares a
 // lower payload_max().
+//
+// A data race in Send shows only by chance. Also run the suite under
+// ThreadSanitizer.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_TRANSPORT_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_TRANSPORT_SUITE_H_

@@ -6,7 +6,11 @@
 //   Version 0       NeverWrittenIsVersionZeroAndEmpty
 //   Linearizable    AWriteIsReadByWhoeverAsksAfterIt, ARaceHasOneWinner,
 //                   ReadsNeverGoBack,
-//                   AnotherClientReadsWhatWasWritten (hook: rival)
+//                   AnotherClientReadsWhatWasWritten, ReadsAreNotCached and
+//                   ARaceOfTwoClientsHasOneWinner (hook: rival)
+//   Durable         AWriteOutlivesAPowerCut
+//                   (hook: RestartWithoutUnsyncedWrites)
+//   Age             AgeIsNeverTooLarge (real time only)
 //   Increases       VersionsIncrease,
 //                   VersionsIncreaseForEver (hook: Restart)
 //   CompareAndSet   WritesAtTheExpectedVersionOnly, ARefusalWritesNothing

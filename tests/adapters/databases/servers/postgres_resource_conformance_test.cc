@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
@@ -23,8 +24,9 @@ namespace {
 class Subject final : public testing::ResourceSubject {
  public:
   Subject() {
-    EXPECT_EQ(Session(server_).Run("CREATE TABLE seat (n int CHECK (n > 0))"),
-              "");
+    EXPECT_EQ(
+        Session(server_).Run("CREATE TABLE seat (n int UNIQUE CHECK (n > 0))"),
+        "");
   }
 
   Resource* resource() override { return primary_.get(); }
@@ -41,6 +43,11 @@ class Subject final : public testing::ResourceSubject {
     server_.Start();
     primary_ = Open();
     return true;
+  }
+  // The kill loses the server's WAL buffers, and so each asynchronous commit.
+  bool RestartWithoutUnsyncedWrites() override { return Restart(); }
+  std::pair<std::string, std::string> NewConflictingWorkPair() override {
+    return {Take(1), Take(1)};
   }
 
  private:

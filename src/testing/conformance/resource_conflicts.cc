@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/testing/conformance/resource_conflicts.h"
+
+#include <string>
+#include <tuple>
+
+#include "absl/time/time.h"
+#include "src/testing/conformance/resource_client.h"
+#include "src/testing/conformance/trial.h"
+#include "trivet/testing/conformance/promise.h"
+#include "trivet/testing/conformance/resource_suite.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+using testing::Finding;
+using testing::ResourceSubject;
+
+// A prepared branch, the holder, and a contender that conflicts with it.
+class RowConflict {
+ public:
+  explicit RowConflict(ResourceSubject* subject) : client_(subject) {
+    std::tie(holder_.work, contender_.work) = subject->NewConflictingWorkPair();
+    if (is_supported()) Prepare(&holder_);
+  }
+
+  bool is_supported() const { return !holder_.work.empty(); }
+  ResourceClient& client() { return client_; }
+
+  // Sends the contender, ends the holder with `decision`, and counts the
+  // commits.
+  Finding Run(Decision decision, const std::string& remedy) {
+    // A participant sends work before ListPrepared has answered. The resource
+    // may then vote no only because it is not connected, so try again later.
+    Pending<Vote> vote = Contend(remedy);
+    if (has_voted_) {
+      client_.ExpectPrepared({holder_});
+      vote = Contend(remedy);
+    }
+    Trial& trial = client_.trial();
+    if (has_voted_) {
+      const Vote no = client_.Wait(vote);
+      trial.Advise(no.is_refusal || no.obstacle != Vote::kNoObstacle,
+                   "set Vote::obstacle to Vote::kConflict if another branch "
+                   "has the row; otherwise the participant counts the vote as "
+                   "a failure of the resource");
+    }
+    client_.Apply(holder_, decision);
+    trial.Await([&] { return vote->result.has_value(); },
+                "a conflicting Prepare was never answered, even after the "
+                "other branch had ended");
+    const bool has_waited = client_.Wait(vote).kind == Vote::kYes;
+    const bool is_aborted = decision == Decision::kAbort;
+    if (is_aborted && !has_waited) Prepare(&contender_);
+    if (is_aborted || has_waited) client_.Apply(contender_, Decision::kCommit);
+    client_.ExpectDone(
+        has_waited && !is_aborted ? 2 : 1,
+        "two conflicting branches; lock a row before reading it");
+    return trial.Result();
+  }
+
+ private:
+  void Prepare(Part* part) {
+    client_.trial().Expect(client_.Request(part).kind == Vote::kYes,
+                           "work from NewConflictingWorkPair() got no yes "
+                           "vote, although nothing else was prepared");
+  }
+
+  // A vote that takes longer counts as waiting. If it is a wrong yes, the lost
+  // update still shows in the count.
+  Pending<Vote> Contend(const std::string& remedy) {
+    contender_ = client_.Repeat(contender_);
+    Pending<Vote> vote = client_.StartPrepare(contender_);
+    has_voted_ = client_.trial().pace().AwaitFor(
+        absl::Seconds(1), [&] { return vote->result.has_value(); });
+    client_.trial().Expect(
+        !has_voted_ || client_.Wait(vote).kind == Vote::kNo,
+        "two conflicting branches were prepared at once; " + remedy);
+    return vote;
+  }
+
+  ResourceClient client_;
+  Part holder_;
+  Part contender_;
+  bool has_voted_ = false;
+};
+
+Finding NeedsConflict() { return NeedsHook("NewConflictingWorkPair()"); }
+
+constexpr char kLockRows[] = "lock each row from Prepare until Apply";
+
+}  // namespace
+
+Finding RowsAreLockedUntilTheCommit(ResourceSubject& subject) {
+  RowConflict conflict(&subject);
+  if (!conflict.is_supported()) return NeedsConflict();
+  return conflict.Run(Decision::kCommit, kLockRows);
+}
+
+Finding AnAbortUnlocksItsRows(ResourceSubject& subject) {
+  RowConflict conflict(&subject);
+  if (!conflict.is_supported()) return NeedsConflict();
+  return conflict.Run(Decision::kAbort, kLockRows);
+}
+
+Finding RowLocksOutliveARestart(ResourceSubject& subject) {
+  RowConflict conflict(&subject);
+  if (!conflict.is_supported()) return NeedsConflict();
+  if (!conflict.client().CutPower() && !conflict.client().Restart())
+    return NeedsHook("Restart()");
+  return conflict.Run(Decision::kCommit,
+                      "after a restart, lock the rows of the recovered "
+                      "branches before the first Prepare");
+}
+
+Finding RowLocksBindAStandby(ResourceSubject& subject) {
+  Resource* const standby = subject.standby_resource();
+  RowConflict conflict(&subject);
+  if (!conflict.client().has_fence()) return Finding::NotChecked(kNoFence);
+  if (!conflict.is_supported()) return NeedsConflict();
+  if (standby == nullptr) return NeedsHook("standby_resource()");
+  conflict.client().Use(standby);
+  conflict.client().FenceNextEpoch();
+  return conflict.Run(
+      Decision::kCommit,
+      "keep the row locks with the data, or load them in Fence");
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
