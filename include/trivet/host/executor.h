@@ -7,7 +7,8 @@
 // trivet's drivers in virtual time; see testing/simulation.h.
 //
 // Thread safety: implementations must allow every method from any thread,
-// including from inside a running task.
+// including from inside a running task. Post and PostAt must then wake the loop
+// by a thread-safe call, such as uv_async_send.
 
 #ifndef TRIVET_HOST_EXECUTOR_H_
 #define TRIVET_HOST_EXECUTOR_H_
@@ -35,6 +36,10 @@ class TRIVET_EXPORT Executor {
   // Returns the current time, which never decreases. It must include time spent
   // suspended (CLOCK_BOOTTIME where available), because leases expire while a
   // machine sleeps.
+  //
+  // Read the system's clock at each call. A loop's cached time, such as uv_now,
+  // stands still inside a task, so a stalled holder would trust an expired
+  // lease. So would one on the time of day, which can be set back.
   virtual MonotonicTime Now() const = 0;
 
   // Runs `task` once, soon, never inside this call. Tasks posted by one thread
@@ -44,7 +49,8 @@ class TRIVET_EXPORT Executor {
   // Runs `task` once, at `when` or later. Timers cannot be cancelled: trivet
   // tolerates stale wake-ups, and each driver sets a timer only for its
   // earliest deadline, not for every lease or transaction. A task that will
-  // never run must be destroyed.
+  // never run must be destroyed. Any number of timers may be pending, also
+  // for the same time. Round a delay up, never down.
   virtual void PostAt(MonotonicTime when, Task task) = 0;
 
   // Returns whether the calling thread may wait for tasks of this executor. It
@@ -56,7 +62,9 @@ class TRIVET_EXPORT Executor {
   // executors that return the same name must agree on the time to within a
   // second, so the name changes with each boot. CasLockBackend uses it to
   // continue a wait that an earlier process began. The default, "", shares the
-  // clock with no other executor.
+  // clock with no other executor. On a store without VersionedValue::age, a
+  // process that lives for less than a ttl then never takes over from a dead
+  // holder. With CLOCK_BOOTTIME, return /proc/sys/kernel/random/boot_id.
   virtual std::string ClockName() const { return ""; }
 
   // For event loops that end when they have no work. Each LockClient,

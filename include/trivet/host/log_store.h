@@ -27,6 +27,8 @@
 // store with compare-and-set (etcd, SQL) needs one conditional write per
 // append.
 //
+// To wrap a LogStore, derive from LogStoreWrapper.
+//
 // Thread safety: implementations must allow Append and Trim from any thread.
 
 #ifndef TRIVET_HOST_LOG_STORE_H_
@@ -49,6 +51,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // The position of a record in a log. The first record ever appended is 1.
+// Indexes continue after a trim, even one that leaves no record, and a restart.
 using LogIndex = uint64_t;
 
 // Identifies one incarnation of the log's writer. Never reused.
@@ -72,14 +75,18 @@ class TRIVET_EXPORT LogStore {
   // in index order. Stops at the first error and returns it. `wanted` is the
   // epoch to claim: a lease's fencing token if several hosts share the log, or
   // 0 for the last epoch plus one. Returns the claimed epoch. The epoch stays
-  // claimed even if `visit` fails. May block.
+  // claimed even if `visit` fails, and is durable on return.
+  //
+  // May block, but must not wait for the host's event loop: a role may be
+  // opened on the loop's thread.
   //   kAborted   An epoch at or above `wanted` was claimed before.
   //   kDataLoss  The log has damage that a crash cannot explain.
   virtual absl::StatusOr<Epoch> Claim(Epoch wanted, Visitor visit) = 0;
 
   // Appends `records` in order, then calls `done` exactly once. `done` may run
   // on any thread or inside this call, but never with one of the store's
-  // mutexes held. Appends complete in the order they were issued.
+  // mutexes held. Appends complete in the order they were issued. A
+  // failed append calls `done` too.
   //
   // kAborted means that the writer is fenced and none of the records was or
   // will be written. An implementation must never retry an append. It must
@@ -90,7 +97,8 @@ class TRIVET_EXPORT LogStore {
 
   // Allows the store to discard records before `first_needed`, oldest first.
   // The store may keep them, but must not leave holes. It must ignore the call
-  // if a higher epoch has been claimed by the time the call arrives.
+  // if a higher epoch has been claimed by the time the call arrives. A crash
+  // at any point of a trim must leave every record from `first_needed` on.
   // REQUIRES: `first_needed` is at most the last reported index plus one.
   virtual void Trim(Epoch epoch, LogIndex first_needed) = 0;
 

@@ -67,11 +67,16 @@ class TRIVET_EXPORT Transport {
   // An implementation MAY lose, delay, duplicate or reorder envelopes. It MUST
   // NOT alter a payload, invent one, or deliver one to the wrong node.
   //
-  // Thread safety: callable from any thread.
+  // It must never block, nor call a role's Receive inside the call. A peer that
+  // is down or slow must not hold up the others: once its queue is full, drop
+  // the envelope. A payload may contain any bytes, including zeros.
+  //
+  // Thread safety: called from any thread, also from several at once. If a
+  // socket belongs to one thread, post the envelope to that thread.
   virtual void Send(Envelope envelope) = 0;
 
   // The other methods are optional. They must be thread-safe, and must neither
-  // block nor call a role. A wrapper around a Transport should forward them.
+  // block nor call a role. TransportWrapper forwards them.
 
   // Returns an error if Send would drop such an envelope however often it were
   // repeated. A destination that is only down is OK. A coordinator refuses a

@@ -35,6 +35,18 @@ struct VersionedValue {
 // is never reused. CasLockBackend derives fencing tokens from the versions. If
 // an operator can delete a key, start it again above its old versions, for
 // example at the store's time in microseconds.
+//
+//   Atomic   The comparison and the write are one step of the store, also
+//            against other processes.
+//   Fresh    Get sees every write that any client has completed, so it must not
+//            use a cache or a replica that lags.
+//   Durable  A write is synced before it is reported or read.
+//   Bytes    Keys and values contain any bytes. Keys of up to 512 bytes must
+//            work; hash them if the store's limit is lower.
+//
+// Methods are called from any thread. Call `done` exactly once, on any thread
+// or inside the call, without holding a mutex that the methods need. To wrap a
+// store, derive from VersionedStoreWrapper.
 class TRIVET_EXPORT VersionedStore {
  public:
   template <typename T>

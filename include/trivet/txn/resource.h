@@ -45,6 +45,11 @@ class ResourceData;
 // call it while holding a mutex that these methods need. It is safe to call or
 // destroy `done` after the participant is destroyed. No `done` may outlive both
 // the resource and the executor on which the resource completes its calls.
+//
+// Identify, Fence and FenceWithMarkers may block, but must not wait for the
+// host's event loop: a participant may be opened on the loop's thread.
+//
+// To wrap a Resource, derive from ResourceWrapper, which forwards every method.
 class TRIVET_EXPORT Resource {
  public:
   virtual ~Resource() = default;
@@ -62,6 +67,16 @@ class TRIVET_EXPORT Resource {
   // stay prepared, and Apply is not called. If a crash loses the vote, Prepare
   // may be called again for the same id, and must then reuse or replace the
   // prepared state.
+  //
+  // trivet does not isolate branches from each other. Lock each row before
+  // reading it, or reserve what the work needs, and keep that until Apply.
+  // These locks must outlive a restart. New work can arrive before ListPrepared
+  // has answered, and some stores, such as RocksDB, recover prepared
+  // transactions without their locks.
+  //
+  // If another branch has a row, vote kNo with the obstacle Vote::kConflict, or
+  // wait without delaying that branch's Apply. Limit the wait, because two
+  // transactions can wait for each other at different participants.
   virtual void Prepare(const TxnId& id, std::string work,
                        absl::AnyInvocable<void(Vote) &&> done) = 0;
 
