@@ -79,6 +79,10 @@ class TRIVET_EXPORT ResourceWrapper : public Resource {
       absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) override {
     target_->Audit(coordinator, std::move(request), std::move(done));
   }
+  absl::StatusOr<RepairAccess> OpenForRepair(
+      const std::string& participant) override {
+    return target_->OpenForRepair(participant);
+  }
 
  protected:
   Resource* target() const { return target_; }
