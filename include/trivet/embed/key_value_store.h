@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// KeyValueStore: three blocking calls on your ordered store, such as RocksDB,
+// LMDB or one table of SQLite. The store needs no transactions of its own.
+//
+// Keys and values are any bytes, including zero bytes. A value may be empty,
+// and has no size limit. Keys are ordered as by memcmp.
+//
+// Only one Host or Storage may use the data at a time. RocksDB ensures that by
+// a file lock. With a store that several processes can open, such as LMDB or
+// SQLite, take such a lock yourself.
+//
+// Thread safety: trivet makes all calls from one thread of its own, one at a
+// time. It treats an exception like an error.
+
+#ifndef TRIVET_EMBED_KEY_VALUE_STORE_H_
+#define TRIVET_EMBED_KEY_VALUE_STORE_H_
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class TRIVET_EXPORT KeyValueStore {
+ public:
+  using Value = std::optional<std::string>;  // nullopt means no entry.
+  using Entries = std::vector<std::pair<std::string, std::string>>;
+  using Writes = std::map<std::string, Value>;
+
+  // trivet's own keys start with this prefix, and Rows refuses such a key. No
+  // UTF-8 text starts with it. Your rows are stored under their own keys.
+  static constexpr std::string_view kReservedPrefix = "\xFFtrivet/";
+
+  virtual ~KeyValueStore() = default;
+
+  // Returns the value of `key`. A missing key is nullopt, and not an error.
+  virtual absl::StatusOr<Value> Get(const std::string& key) = 0;
+
+  // Returns the entries with `first` <= key < `end`, in order. If there are
+  // more than `limit`, returns the first `limit` of them.
+  virtual absl::StatusOr<Entries> Scan(const std::string& first,
+                                       const std::string& end,
+                                       size_t limit) = 0;
+
+  // Sets each key to its value, or deletes it for nullopt. Deleting a missing
+  // key is not an error. A crash keeps all of `writes` or none. After OK, they
+  // survive a power cut, and so does all that the store held before.
+  //
+  // After an error, the write may or may not have happened. trivet writes the
+  // same keys again, at least once a second, until that succeeds. If your store
+  // must be resumed or reopened after an error, do that here.
+  virtual absl::Status WriteAndSync(const Writes& writes) = 0;
+
+  // Returns the size of the longest key that the store accepts, at least 300.
+  // Rows refuses a longer one. The default is the limit of LMDB.
+  virtual size_t KeySizeMax() const { return 511; }
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_EMBED_KEY_VALUE_STORE_H_

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The constants on which the safety of an embedded store depends, each with
+// what breaks beyond it. The retention of request keys is in StorageOptions.
+
+#ifndef TRIVET_SRC_EMBED_ASSUMPTIONS_H_
+#define TRIVET_SRC_EMBED_ASSUMPTIONS_H_
+
+#include <cstddef>
+
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/txn/coordinator.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+// No key of trivet's own is longer, and Open refuses a store with a smaller
+// limit. A key that the store rejects would fail every later write, because a
+// failed write is repeated.
+inline constexpr size_t kOwnKeySizeMax = 300;
+
+// The longest key has a table, a name's id, a time and a request key.
+static_assert(KeyValueStore::kReservedPrefix.size() + 1 + 4 + 8 +
+                  RunOptions::kKeyBytesMax <=
+              kOwnKeySizeMax);
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_ASSUMPTIONS_H_
