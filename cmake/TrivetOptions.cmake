@@ -21,7 +21,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "MSVC")
 endif()
 
 # Windows and macOS get only the portable components.
-set(TRIVET_PORTABLE_COMPONENTS ring lock txn shards host thread memory inprocess)
+set(TRIVET_PORTABLE_COMPONENTS ring lock txn shards host thread memory inprocess
+                               quorum embed)
 set(TRIVET_PORTABLE_ONLY FALSE)
 if(WIN32 OR APPLE)
   set(TRIVET_PORTABLE_ONLY TRUE)

@@ -17,6 +17,7 @@ else()  # Not in a function: both set variables for the adapters.
 endif()
 trivet_add_component(databases NEEDS txn)
 add_subdirectory(adapters)
+trivet_add_component(embed NEEDS lock txn)
 add_subdirectory(facades)
 include(TrivetFrontDoor)
 trivet_why_not(reason testkit)

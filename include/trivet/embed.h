@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Transactions and locks inside your own server: on its event loop, its network
+// and its key-value store. Start with embed::Host. Link trivet::embed;
+// src/manual/transactions/own-server.md is the guide.
+
+#ifndef TRIVET_EMBED_H_
+#define TRIVET_EMBED_H_
+
+// IWYU pragma: begin_exports
+#include "trivet/embed/host.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/embed/polled_executor.h"
+#include "trivet/embed/rows.h"
+#include "trivet/embed/stopped_host.h"
+#include "trivet/embed/storage.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/process_log.h"
+#include "trivet/lock/lock_client.h"
+#include "trivet/txn/repair.h"
+#include "trivet/txn/transaction.h"
+// IWYU pragma: end_exports
+
+#endif  // TRIVET_EMBED_H_

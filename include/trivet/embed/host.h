@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Host: one node of your server. It coordinates transactions, takes part in
+// them with the rows of its store, and takes locks. You supply a KeyValueStore,
+// a function that sends bytes to another node, and a wake-up of your loop. See
+// src/manual/transactions/own-server.md and examples/15_own_server.
+//
+// `send` and each `done` run inside Poll, and may call or destroy the Host. An
+// exception from one of them leaves Poll, and loses no other work. Only Open
+// and the destructor wait for the store.
+//
+// While the store's writes fail, requests wait and the node votes no. Work
+// resumes by itself once they succeed again.
+//
+// Thread safety: thread-safe. Destroy it on the loop's thread, or after the
+// loop has ended. A forked child must not use or destroy its copy.
+
+#ifndef TRIVET_EMBED_HOST_H_
+#define TRIVET_EMBED_HOST_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/embed/rows.h"
+#include "trivet/embed/storage.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lock_client.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/coordinator_machine.h"
+#include "trivet/txn/participant_machine.h"
+#include "trivet/txn/role_status.h"
+#include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_counters.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+// What your server supplies to a Host. Only `name` and `send` are required.
+struct HostOptions {
+  // The node's name, which is its Branch::participant. It belongs to the store
+  // for good, so do not use an address that can change. 1 to 256 bytes, and not
+  // ending in ".coordinator": trivet adds that to name the node's coordinator.
+  std::string name;
+
+  // Starts to carry `bytes` to Host::Deliver of `node`, as one message. It must
+  // not block. It may lose, repeat or reorder messages, so drop them while
+  // `node` is unreachable or unknown. It is never called for this node itself.
+  std::function<void(const std::string& node, std::string bytes)> send;
+
+  // Makes the loop call Poll; see PolledExecutor::Create. It may run before
+  // Open has returned, and Poll must still follow. Without it, watch fd().
+  std::function<void()> wake;
+
+  // Runs this node's branches. Without it, the node refuses them.
+  RowWork work;
+
+  // The nodes that store the locks, the same on every node. One node gives
+  // fencing tokens and LockOncePer, but no lock while it is down. Three or more
+  // give locks while a majority runs, with the limits of QuorumLockBackend.
+  // With none, there is no locks().
+  std::vector<std::string> lock_nodes;
+
+  // The event_log of `storage` is the default for the other three. Leave
+  // CoordinatorOptions::epoch unset.
+  StorageOptions storage;
+  CoordinatorOptions coordinator;
+  ParticipantOptions participant;
+  LockClientOptions locks;
+};
+
+// The state of a Host, for monitoring. The numbers count from Open.
+struct HostStatus {
+  absl::Status health;  // As Host::Health.
+  RoleStatus coordinator;
+  RoleStatus participant;
+  TxnCounters coordinator_counters;
+  TxnCounters participant_counters;
+  uint64_t syncs = 0;  // Calls of WriteAndSync.
+};
+
+class TRIVET_EXPORT Host {
+ public:
+  template <typename T>
+  using Done = absl::AnyInvocable<void(T) &&>;
+  using Results = absl::StatusOr<std::vector<std::string>>;
+  using Found = absl::StatusOr<std::optional<std::string>>;
+
+  // Opens the node, and resumes its unfinished transactions. Blocks on the
+  // store, and needs neither the loop nor other nodes. Does not own `store`,
+  // which must outlive the Host. Fails like Storage::Open, or:
+  //   kFailedPrecondition  The store belongs to a node with another name.
+  //   kDataLoss            An earlier run found that commits were lost; see
+  //                        StoppedHost.
+  static absl::StatusOr<std::unique_ptr<Host>> Open(KeyValueStore* store,
+                                                    HostOptions options);
+
+  // Runs each pending `done`, with kCancelled if it has no result yet. Such a
+  // request may still commit. Does not call `send`, so a lock that is still
+  // held is left to expire. Destroy each Lease first, and stop watching fd().
+  // `wake` may run until this returns.
+  ~Host();
+  Host(const Host&) = delete;
+  Host& operator=(const Host&) = delete;
+
+  // As in PolledExecutor. The Host owns the executor, which you may use too.
+  int fd() const;
+  void Poll();
+  Executor* executor();
+
+  // Handles one message from another node's `send`. Returns false, and logs a
+  // warning, if it is damaged or meant for another node. It trusts the sender,
+  // so accept messages only from your own nodes.
+  bool Deliver(std::string_view bytes);
+
+  // Commits all `branches` or none, and retries until `timeout`. Of all
+  // requests with one `key`, on any node, at most one takes effect. A repeat
+  // gets that one's results, which are in the order of the branches. Each
+  // branch must name a different node.
+  //   kFailedPrecondition  A RowWork has refused it, and nothing has changed.
+  //   kAlreadyExists       The key has committed with other branches.
+  //   kInvalidArgument     As from Coordinator::RunAsync, or `key` is empty.
+  // After any other error it may have committed. Repeat it with the same key.
+  void RunOnceAsync(std::string key, std::vector<Branch> branches,
+                    absl::Duration timeout, Done<Results> done);
+
+  // The same with RunOptions, for a trace of up to 1,008 bytes. A refusal is an
+  // Outcome here.
+  void RunOnceWithAsync(RunOptions options, std::vector<Branch> branches,
+                        absl::Duration timeout,
+                        Done<absl::StatusOr<Outcome>> done);
+
+  // Asks `node` for its result of `key`, and runs no work. nullopt means that
+  // the key has not committed there so far.
+  void LookUpAsync(std::string key, std::string node, absl::Duration timeout,
+                   Done<Found> done);
+
+  // Reads or changes this node's rows; see Storage::TransactAsync. It sees each
+  // commit that any node has reported.
+  void TransactAsync(LocalWork work, absl::Duration timeout, LocalDone done);
+
+  // Returns the client for the locks of HostOptions::lock_nodes, which the Host
+  // owns. On the loop's thread, use only its ...Async methods.
+  // REQUIRES: lock_nodes is not empty.
+  LockClient* locks();
+
+  // Ends the waits for locks, refuses new requests and branches, and finishes
+  // the others, so that no node keeps rows locked for this one. Keep the loop
+  // and the network running until `done`, and then destroy the Host. After
+  // `timeout`, `done` gets kDeadlineExceeded, and the next Open does the rest.
+  void StopAsync(absl::Duration timeout, Done<absl::Status> done);
+
+  // Returns OK if the node serves, or:
+  //   kUnavailable  The store's writes fail, or StopAsync was called.
+  //   kDataLoss     A node's store was lost or restored; see StoppedHost.
+  absl::Status Health() const;
+
+  // Also lists the unfinished branches. Call it at the rate of a health check.
+  HostStatus Status() const;
+
+ private:
+  class Impl;
+  explicit Host(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_EMBED_HOST_H_

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// PolledExecutor: an Executor for any event loop. Its tasks run inside Poll.
+// It has the clock and timers of a ThreadExecutor, whose two threads only wake
+// your loop.
+//
+// Thread safety: thread-safe. A forked child must not use or destroy its copy.
+
+#ifndef TRIVET_EMBED_POLLED_EXECUTOR_H_
+#define TRIVET_EMBED_POLLED_EXECUTOR_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class TRIVET_EXPORT PolledExecutor final : public Executor {
+ public:
+  // `wake` must make the loop call Poll soon, as uv_async_send does. It runs on
+  // any thread, and is not repeated until Poll has begun. It must not block,
+  // throw or call trivet. Without `wake`, watch fd().
+  //   kInvalidArgument    `wake` is null on Windows, which has no descriptor.
+  //   kResourceExhausted  The system has no thread or descriptor left.
+  static absl::StatusOr<std::unique_ptr<PolledExecutor>> Create(
+      std::function<void()> wake = nullptr);
+
+  // Destroys the remaining tasks, and waits for a Poll or `wake` on another
+  // thread. `wake` is not called afterwards. May run inside a task.
+  ~PolledExecutor() override;
+  PolledExecutor(const PolledExecutor&) = delete;
+  PolledExecutor& operator=(const PolledExecutor&) = delete;
+
+  // Becomes readable when Poll has work. Do not read or close it. Returns -1 if
+  // there is a `wake`.
+  int fd() const;
+
+  // Runs tasks that are due, and never waits. After 1,024 tasks it wakes the
+  // loop again and returns. Does nothing while another Poll is running. A
+  // task's exception leaves Poll, and the other tasks stay queued.
+  void Poll();
+
+  MonotonicTime Now() const override;
+  void Post(Task task) override;
+  void PostAt(MonotonicTime when, Task task) override;
+  std::string ClockName() const override;
+
+  // False on the thread that called Poll last. Before the first Poll, it is
+  // false on the thread that called Create.
+  bool MayBlock() const override;
+
+ private:
+  class Impl;
+  explicit PolledExecutor(std::shared_ptr<Impl> impl);
+  std::shared_ptr<Impl> impl_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_EMBED_POLLED_EXECUTOR_H_

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Rows: a transaction's view of a KeyValueStore. A row is one key, whether or
+// not it has a value.
+//
+// Transactions are serializable. A branch locks each row that it reads or
+// writes until its decision, also through a crash. A transaction that needs a
+// locked row waits, and its callback then runs again from the start. So a
+// callback must change nothing but its Rows.
+//
+// Thread safety: callbacks run on the store's thread, one at a time. A slow one
+// delays all other work of that store, including the renewals of locks. A Rows
+// is valid only during its callback.
+
+#ifndef TRIVET_EMBED_ROWS_H_
+#define TRIVET_EMBED_ROWS_H_
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+// A call fails if the store does, or if the key is empty, too long or reserved;
+// see KeyValueStore. Get then returns nullopt, and the error replaces the
+// callback's result. So the callback need not check for errors.
+class TRIVET_EXPORT Rows {
+ public:
+  // Sees this transaction's own writes.
+  virtual std::optional<std::string> Get(const std::string& key) = 0;
+
+  virtual void Put(const std::string& key, std::string value) = 0;
+  virtual void Delete(const std::string& key) = 0;
+
+  // The branch's id, request key and trace. Empty in a local transaction.
+  virtual const TxnContext& context() const = 0;
+
+ protected:
+  ~Rows() = default;
+};
+
+// Runs one Branch::work, and returns its result. The writes take effect if the
+// whole transaction commits. An error aborts it. kUnavailable, kAborted,
+// kDeadlineExceeded, kResourceExhausted and kInternal ask for a retry. Any
+// other code, or an exception, refuses the request.
+using RowWork = std::function<absl::StatusOr<std::string>(
+    Rows& rows, const std::string& work)>;
+
+// Runs a transaction on one store. The writes take effect if it returns OK.
+using LocalWork = std::function<absl::StatusOr<std::string>(Rows& rows)>;
+
+// Receives the result of a LocalWork once all that it has read or written is
+// durable. The result may also be one of these errors, of which only the last
+// can have changed a row:
+//   kDeadlineExceeded  A row stayed locked. The message names the transaction.
+//   kInvalidArgument   A key is not allowed, or the work is null.
+//   kInternal          The work threw an exception.
+//   kUnavailable       The store fails.
+//   kCancelled         The store was closed first.
+//   kUnknown           The store failed to write the changes. They take effect
+//                      when it recovers. A restart before that may lose them.
+using LocalDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_EMBED_ROWS_H_

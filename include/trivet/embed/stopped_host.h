@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// StoppedHost: the store of a Host that is not running, for the functions of
+// trivet/txn/repair.h. See "A lost or restored disk" in
+// src/manual/transactions/own-server.md.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_EMBED_STOPPED_HOST_H_
+#define TRIVET_EMBED_STOPPED_HOST_H_
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/txn/repair.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+struct HostStores;
+
+class TRIVET_EXPORT StoppedHost {
+ public:
+  // `name` is the node's HostOptions::name. Blocks, and fails like Host::Open,
+  // except that it opens after a loss. Does not own `store`, which must outlive
+  // the result. Destroy the result before you open the Host again.
+  static absl::StatusOr<std::unique_ptr<StoppedHost>> Open(
+      KeyValueStore* store, const std::string& name);
+  ~StoppedHost();
+  StoppedHost(const StoppedHost&) = delete;
+  StoppedHost& operator=(const StoppedHost&) = delete;
+
+  // Returns the node's coordinator and participant, which are valid while this
+  // object exists.
+  std::vector<StoppedRole> roles() const;
+
+ private:
+  explicit StoppedHost(std::unique_ptr<HostStores> stores);
+  std::unique_ptr<HostStores> stores_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_EMBED_STOPPED_HOST_H_

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Storage: logs, registers and resources in one KeyValueStore. They share one
+// thread and its syncs. Use it to wire roles or locks yourself; a Host has its
+// own.
+//
+// If a write fails, all calls fail with kUnavailable until trivet has repeated
+// that write successfully. A log that has failed an append must then be claimed
+// again, as LogStore says.
+//
+// Thread safety: thread-safe, like the objects that it returns. Their callbacks
+// run on the store's thread. Those must not block, throw, or destroy one of
+// these objects. Each destructor waits for the store, and completes the
+// object's pending calls. A forked child must not use or destroy its copies.
+
+#ifndef TRIVET_EMBED_STORAGE_H_
+#define TRIVET_EMBED_STORAGE_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/embed/rows.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/txn/resource.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class LocalTransactions;
+
+// How long a store keeps request keys, and where it reports its problems.
+struct StorageOptions {
+  // A request key is remembered for at least this long after its commit. Only
+  // the time for which the store is open counts, so a wrong time of day expires
+  // nothing. 1 s to infinite.
+  absl::Duration key_retention = absl::Hours(24);
+
+  // Not owned. Null means ProcessLog().
+  const EventLog* event_log = nullptr;
+};
+
+class TRIVET_EXPORT Storage {
+ public:
+  // Tests the three calls of `store`, and locks the rows of prepared branches.
+  // Blocks, but reads none of your rows. Does not own `store`, which must
+  // outlive the Storage and all objects that it returns.
+  //   kInvalidArgument     `store` is null, or `options` is invalid.
+  //   kFailedPrecondition  `store` breaks its contract; the message says how.
+  //   kUnavailable         A call of `store` has failed.
+  //   kDataLoss            One of trivet's entries is damaged.
+  //   kUnimplemented       A newer version of trivet wrote the store.
+  static absl::StatusOr<std::unique_ptr<Storage>> Open(
+      KeyValueStore* store, const StorageOptions& options = {});
+  ~Storage();
+  Storage(const Storage&) = delete;
+  Storage& operator=(const Storage&) = delete;
+
+  // These three do no I/O, and their results may outlive the Storage. Objects
+  // of one kind with the same name have the same data. Use the role's name.
+  std::unique_ptr<LogStore> NewLog(std::string name);
+
+  // The resource has a fence, an identity, request keys and markers. All
+  // resources of a store share its rows and their locks. With a null `work`, it
+  // refuses every new branch, which is enough for the functions of repair.h.
+  std::unique_ptr<Resource> NewResource(std::string name, RowWork work);
+
+  // A store has one set of registers, apart from its rows. They report ages.
+  std::unique_ptr<VersionedStore> NewRegisters();
+
+  // Runs a local transaction, which waits up to `timeout` for locked rows. Use
+  // it for every other access to rows that branches use: a direct write would
+  // ignore their locks, and a direct read can miss a reported commit. Transact
+  // blocks, and fails with kFailedPrecondition on the store's thread.
+  void TransactAsync(LocalWork work, absl::Duration timeout, LocalDone done);
+  absl::StatusOr<std::string> Transact(LocalWork work, absl::Duration timeout);
+
+  // Returns kUnavailable with the store's error while its writes fail.
+  absl::Status Health() const;
+
+ private:
+  explicit Storage(std::unique_ptr<LocalTransactions> local);
+  std::unique_ptr<LocalTransactions> local_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_EMBED_STORAGE_H_

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Core: the state that all logs, registers and resources of one store share.
+//
+// Thread safety: locks() and branches() are for the journal's thread.
+
+#ifndef TRIVET_SRC_EMBED_CORE_H_
+#define TRIVET_SRC_EMBED_CORE_H_
+
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/embed/branches.h"
+#include "src/embed/journal.h"
+#include "src/embed/row_locks.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/embed/storage.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class Core {
+ public:
+  // See Storage::Open.
+  static absl::StatusOr<std::shared_ptr<Core>> Open(
+      KeyValueStore* store, const StorageOptions& options);
+
+  Core(KeyValueStore* store, const StorageOptions& options);
+  ~Core() { journal_.Stop(); }
+
+  Journal& journal() { return journal_; }
+  RowLocks& locks() { return locks_; }
+  Branches& branches() { return branches_; }
+  size_t key_size_max() const { return key_size_max_; }
+  absl::Duration key_retention() const { return key_retention_; }
+
+  // Cancels the RowRequests of `owner`, and waits for all earlier jobs.
+  void Finish(const void* owner);
+
+ private:
+  const absl::Duration key_retention_;
+  size_t key_size_max_ = 0;
+  RowLocks locks_;
+  Branches branches_{&locks_};
+  Journal journal_;
+};
+
+// The base of an object whose jobs point to it. Its destructor calls Close.
+class CoreUser {
+ protected:
+  explicit CoreUser(std::shared_ptr<Core> core) : core_(std::move(core)) {}
+
+  // Journal::Run. A call that a callback makes during Close fails at once.
+  template <typename Operation, typename Done>
+  void Run(Operation operation, Done done,
+           Journal::Patience patience = Journal::kFails) {
+    if (is_closing_) return std::move(done)(Closing());
+    core_->journal().Run(std::move(operation), std::move(done), patience);
+  }
+
+  void Close() {
+    is_closing_ = true;
+    core_->Finish(this);
+  }
+
+  static absl::Status Closing() {
+    return absl::UnavailableError("the store is being closed");
+  }
+
+  const std::shared_ptr<Core> core_;
+  std::atomic<bool> is_closing_{false};
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_CORE_H_

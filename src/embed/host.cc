@@ -1,0 +1,417 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/embed/host.h"
+
+#include <atomic>
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/embed/edit.h"
+#include "src/embed/frame.h"
+#include "src/embed/host_locks.h"
+#include "src/embed/host_stores.h"
+#include "src/embed/journal.h"
+#include "src/embed/local_transactions.h"
+#include "src/embed/remote_registers.h"
+#include "src/embed/router.h"
+#include "src/embed/stamps.h"
+#include "src/embed/stored_registers.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/default_log.h"
+#include "src/internal/invariant.h"
+#include "src/internal/plain_mutex.h"
+#include "src/txn/requests.h"
+#include "src/txn/results.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/embed/polled_executor.h"
+#include "trivet/embed/rows.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lock_client.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/participant.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+namespace {
+
+absl::Status CheckHostOptions(const HostOptions& options) {
+  const auto require = [](bool holds, const char* otherwise) {
+    return holds ? absl::OkStatus() : absl::InvalidArgumentError(otherwise);
+  };
+  absl::Status status = internal::CheckFields(
+      "HostOptions",
+      {CheckNodeName("name", options.name),
+       require(options.send != nullptr,
+               "send is null; set it to a function that sends bytes to a node"),
+       require(!options.coordinator.epoch.has_value(),
+               "coordinator.epoch is set; leave it unset, since each Open "
+               "claims the next one"),
+       HostLocks::CheckNodes(options.lock_nodes)});
+  status.Update(options.coordinator.Validate());
+  status.Update(options.participant.Validate());
+  return status;
+}
+
+// The roles' own remedies do not say where a Host's logs are.
+absl::Status WithHostRemedy(absl::Status status) {
+  if (!absl::IsDataLoss(status)) return status;
+  return absl::DataLossError(absl::StrCat(
+      status.message(),
+      ". For a Host, call AcceptLoss with the roles of embed::StoppedHost"));
+}
+
+absl::Status HostStopping() {
+  return absl::UnavailableError("the node is stopping");
+}
+
+}  // namespace
+
+class Host::Impl {
+ public:
+  // The roles' destructors run their pending callbacks.
+  ~Impl() { is_destroyed_ = true; }
+
+  absl::Status Open(KeyValueStore* store, HostOptions options);
+  void Close();
+
+  void Run(RunOptions options, std::vector<Branch> branches,
+           absl::Duration timeout, Coordinator::RunDone done);
+  void Transact(LocalWork work, absl::Duration timeout, LocalDone done);
+  void Stop(absl::Duration timeout, Done<absl::Status> done);
+  absl::Status Health() const;
+  HostStatus Status() const;
+
+  // Returns a callback for any thread. It runs `done` as a task of its own, so
+  // that no object of trivet is on the stack if `done` throws.
+  template <typename T>
+  Done<T> OnLoop(Done<T> done) {
+    return [this, reply = std::move(done)](T result) mutable {
+      if (reply == nullptr) return;
+      {
+        const internal::PlainLock lock(&mu_);
+        answers_.emplace_back(
+            [call = std::move(reply), value = std::move(result)]() mutable {
+              std::move(call)(std::move(value));
+            });
+      }
+      executor_->Post([this] { RunAnswer(); });
+    };
+  }
+
+  PolledExecutor& executor() { return *executor_; }
+  Router& router() { return *router_; }
+  LockClient* locks() { return locks_.client(); }
+
+ private:
+  absl::Status OpenRoles(const HostOptions& options);
+  bool Receive(Frame frame);
+  bool RunAnswer();
+  void RunLastAnswers();
+  void EndStop(size_t stop, absl::Status result);
+  Journal& journal() const { return stores_->core->journal(); }
+
+  // Each member uses only earlier ones, except in tasks of the executor.
+  std::unique_ptr<PolledExecutor> executor_;
+  internal::PlainMutex mu_;
+  std::deque<Executor::Task> answers_ ABSL_GUARDED_BY(mu_);
+  std::vector<Done<absl::Status>> stops_ ABSL_GUARDED_BY(mu_);  // Null if done.
+  std::atomic<bool> is_stopping_{false};
+  bool is_destroyed_ = false;
+  StamplessObserver coordinator_observer_;
+  StamplessObserver participant_observer_;
+  std::unique_ptr<Router> router_;
+  std::unique_ptr<HostStores> stores_;
+  std::unique_ptr<StoredRegisters> registers_;
+  std::unique_ptr<LocalTransactions> local_;
+  std::unique_ptr<Participant> participant_;
+  std::unique_ptr<Coordinator> coordinator_;
+  std::unique_ptr<internal::Requests> requests_;
+  HostLocks locks_;
+};
+
+absl::Status Host::Impl::Open(KeyValueStore* store, HostOptions options) {
+  const EventLog* const log =
+      internal::WithDefaultLog(options.storage).event_log;
+  for (const EventLog** own :
+       {&options.coordinator.event_log, &options.participant.event_log,
+        &options.locks.event_log}) {
+    if (*own == nullptr) *own = log;
+  }
+  coordinator_observer_.Replace(&options.coordinator.observer);
+  participant_observer_.Replace(&options.participant.observer);
+  auto executor = PolledExecutor::Create(options.wake);
+  if (!executor.ok()) return executor.status();
+  executor_ = *std::move(executor);
+  router_ = std::make_unique<Router>(
+      executor_.get(), options.name, options.send,
+      [this](Frame frame) { return Receive(std::move(frame)); }, log);
+  absl::Status status = locks_.Open(executor_.get(), router_.get(), options);
+  if (!status.ok()) return status;
+
+  auto stores =
+      HostStores::Open(store, options.name, options.storage, options.work);
+  if (!stores.ok()) return stores.status();
+  stores_ = *std::move(stores);
+  registers_ = std::make_unique<StoredRegisters>(stores_->core);
+  local_ = std::make_unique<LocalTransactions>(stores_->core);
+  status = WithHostRemedy(OpenRoles(options));
+  if (!status.ok()) return status;
+  return journal().Call([this](Edit&) {
+    return journal().BeginHosting([this] {
+      executor_->Post([this] { requests_->SetHealth(journal().Health()); });
+    });
+  });
+}
+
+absl::Status Host::Impl::OpenRoles(const HostOptions& options) {
+  auto participant = Participant::Open(
+      executor_.get(), router_.get(), stores_->participant_log.get(),
+      stores_->resource.get(), options.name, options.participant);
+  if (!participant.ok()) return participant.status();
+  participant_ = *std::move(participant);
+
+  const std::string name = CoordinatorOf(options.name);
+  auto coordinator = Coordinator::Open(executor_.get(), router_.get(),
+                                       stores_->coordinator_log.get(), name,
+                                       options.coordinator);
+  if (!coordinator.ok()) return coordinator.status();
+  coordinator_ = *std::move(coordinator);
+  // Their callers learn the outcome by repeating the key.
+  for (const TxnId& id : coordinator_->Untold()) coordinator_->Forget(id);
+
+  requests_ = std::make_unique<internal::Requests>(internal::Requests::Ports{
+      executor_.get(), &router_->silent_nodes(), name,
+      options.coordinator.prepare_timeout,
+      [this](absl::FunctionRef<void(Coordinator&)> use) {
+        use(*coordinator_);
+        return true;
+      }});
+  const auto end_requests = [this] {
+    if (!is_destroyed_) requests_->End(Health());
+  };
+  coordinator_->OnStop(end_requests);
+  participant_->OnStop(end_requests);
+  return absl::OkStatus();
+}
+
+// The user's callbacks run while all members exist, so they may call the Host.
+void Host::Impl::Close() {
+  is_stopping_ = true;
+  requests_->Close();
+  local_->Close();
+  RunLastAnswers();  // They may own leases.
+  locks_.Close();
+  RunLastAnswers();
+}
+
+void Host::Impl::RunLastAnswers() {
+  do {
+    size_t stops = 0;
+    {
+      const internal::PlainLock lock(&mu_);
+      stops = stops_.size();
+    }
+    for (size_t i = 0; i < stops; ++i)
+      EndStop(i, absl::CancelledError("the Host was destroyed"));
+  } while (RunAnswer());
+}
+
+bool Host::Impl::RunAnswer() {
+  Executor::Task answer;
+  {
+    const internal::PlainLock lock(&mu_);
+    if (answers_.empty()) return false;
+    answer = std::move(answers_.front());
+    answers_.pop_front();
+  }
+  std::move(answer)();  // May destroy the Host.
+  return true;
+}
+
+bool Host::Impl::Receive(Frame frame) {
+  switch (frame.kind) {
+    case Frame::kToParticipant:
+      participant_->Receive({CoordinatorOf(frame.from), std::move(frame.to),
+                             std::move(frame.payload)});
+      return true;
+    case Frame::kToCoordinator:
+      coordinator_->Receive({std::move(frame.from), CoordinatorOf(frame.to),
+                             std::move(frame.payload)});
+      return true;
+    case Frame::kRegisterRequest:
+      return ServeRegisters(registers_.get(), frame.payload,
+                            [this, to = frame.from](std::string reply) {
+                              router_->SendFrame(Frame::kRegisterReply, to,
+                                                 std::move(reply));
+                            });
+    case Frame::kRegisterReply:
+      return locks_.Receive(frame);
+    default:
+      return false;
+  }
+}
+
+// All tries have one stamp, so a request keeps its place among a row's waiters.
+void Host::Impl::Run(RunOptions options, std::vector<Branch> branches,
+                     absl::Duration timeout, Coordinator::RunDone done) {
+  const absl::Status valid = internal::CheckSize(
+      "trace", options.trace, 0, RunOptions::kTraceBytesMax - kStampDigits);
+  if (!valid.ok()) return std::move(done)(valid);
+  if (!options.is_look_up)
+    options.trace = WithStamp(router_->NewStamp(), options.trace);
+  requests_->RunDirectly(std::move(options), std::move(branches), timeout,
+                         std::move(done));
+}
+
+void Host::Impl::Transact(LocalWork work, absl::Duration timeout,
+                          LocalDone done) {
+  const absl::Status health = participant_->Health();
+  if (!health.ok()) return std::move(done)(WithHostRemedy(health));
+  local_->Start(std::move(work), timeout, std::move(done));
+}
+
+void Host::Impl::Stop(absl::Duration timeout, Done<absl::Status> done) {
+  size_t stop = 0;
+  {
+    const internal::PlainLock lock(&mu_);
+    stop = stops_.size();
+    stops_.push_back(std::move(done));
+  }
+  is_stopping_ = true;
+  if (locks() != nullptr) locks()->CancelWaits();
+  requests_->End(HostStopping());
+  // The participant drains last, because the coordinator's tries may need it.
+  coordinator_->Drain([this, stop] {
+    if (is_destroyed_) return;
+    participant_->Drain([this, stop] {
+      if (is_destroyed_) return;
+      absl::Status health = participant_->Health();
+      health.Update(coordinator_->Health());
+      EndStop(stop, WithHostRemedy(health));
+    });
+  });
+  executor_->PostAt(executor_->Now() + timeout, [this, stop, timeout] {
+    EndStop(
+        stop,
+        absl::DeadlineExceededError(absl::StrCat(
+            "transactions are unfinished after ", absl::FormatDuration(timeout),
+            "; Status() lists them, and the next Open finishes them")));
+  });
+}
+
+void Host::Impl::EndStop(size_t stop, absl::Status result) {
+  Done<absl::Status> done;
+  {
+    const internal::PlainLock lock(&mu_);
+    done = std::exchange(stops_[stop], nullptr);
+  }
+  if (done != nullptr) std::move(done)(std::move(result));
+}
+
+absl::Status Host::Impl::Health() const {
+  absl::Status health = participant_->Health();
+  health.Update(coordinator_->Health());
+  health.Update(journal().Health());
+  if (is_stopping_) health.Update(HostStopping());
+  return WithHostRemedy(std::move(health));
+}
+
+HostStatus Host::Impl::Status() const {
+  return {Health(),
+          coordinator_->Status(),
+          participant_->Status(),
+          coordinator_->Counters(),
+          participant_->Counters(),
+          journal().syncs()};
+}
+
+absl::StatusOr<std::unique_ptr<Host>> Host::Open(KeyValueStore* store,
+                                                 HostOptions options) {
+  auto impl = std::make_unique<Impl>();
+  absl::Status status = CheckHostOptions(options);
+  if (status.ok()) status = impl->Open(store, std::move(options));
+  if (!status.ok()) return status;
+  return std::unique_ptr<Host>(new Host(std::move(impl)));
+}
+
+Host::Host(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+Host::~Host() { impl_->Close(); }
+
+int Host::fd() const { return impl_->executor().fd(); }
+
+void Host::Poll() { impl_->executor().Poll(); }
+
+Executor* Host::executor() { return &impl_->executor(); }
+
+bool Host::Deliver(std::string_view bytes) {
+  return impl_->router().Deliver(bytes);
+}
+
+void Host::RunOnceAsync(std::string key, std::vector<Branch> branches,
+                        absl::Duration timeout, Done<Results> done) {
+  RunOptions options;
+  options.key = std::move(key);
+  impl_->Run(std::move(options), std::move(branches), timeout,
+             [reply = impl_->OnLoop(std::move(done))](
+                 absl::StatusOr<Outcome> outcome) mutable {
+               std::move(reply)(internal::ResultsOf(std::move(outcome)));
+             });
+}
+
+void Host::RunOnceWithAsync(RunOptions options, std::vector<Branch> branches,
+                            absl::Duration timeout,
+                            Done<absl::StatusOr<Outcome>> done) {
+  impl_->Run(std::move(options), std::move(branches), timeout,
+             impl_->OnLoop(std::move(done)));
+}
+
+void Host::LookUpAsync(std::string key, std::string node,
+                       absl::Duration timeout, Done<Found> done) {
+  RunOptions options;
+  options.key = std::move(key);
+  options.is_look_up = true;
+  impl_->Run(std::move(options), {{std::move(node), ""}}, timeout,
+             [reply = impl_->OnLoop(std::move(done))](
+                 absl::StatusOr<Outcome> outcome) mutable {
+               std::move(reply)(internal::LookUpResultOf(std::move(outcome)));
+             });
+}
+
+void Host::TransactAsync(LocalWork work, absl::Duration timeout,
+                         LocalDone done) {
+  impl_->Transact(std::move(work), timeout, impl_->OnLoop(std::move(done)));
+}
+
+LockClient* Host::locks() {
+  TRIVET_INVARIANT(impl_->locks() != nullptr,
+                   "REQUIRES: HostOptions.lock_nodes is not empty");
+  return impl_->locks();
+}
+
+void Host::StopAsync(absl::Duration timeout, Done<absl::Status> done) {
+  impl_->Stop(timeout, impl_->OnLoop(std::move(done)));
+}
+
+absl::Status Host::Health() const { return impl_->Health(); }
+
+HostStatus Host::Status() const { return impl_->Status(); }
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/host_locks.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "src/embed/frame.h"
+#include "src/embed/host_stores.h"
+#include "src/embed/router.h"
+#include "src/internal/quoted.h"
+#include "trivet/adapters/quorum/quorum_lock_backend.h"
+#include "trivet/embed/host.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+absl::Status HostLocks::CheckNodes(const std::vector<std::string>& nodes) {
+  if (nodes.size() == 2) {
+    return absl::InvalidArgumentError(
+        "lock_nodes has 2 names; it must have 1, or at least 3, because a "
+        "majority of 2 needs both");
+  }
+  for (const std::string& node : nodes) {
+    absl::Status status = CheckNodeName("lock_nodes[]", node);
+    if (!status.ok()) return status;
+    if (std::count(nodes.begin(), nodes.end(), node) > 1) {
+      return absl::InvalidArgumentError("lock_nodes has " +
+                                        internal::Quoted(node) +
+                                        " twice; list each node once");
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status HostLocks::Open(Executor* executor, Router* router,
+                             const HostOptions& options) {
+  std::vector<LockBackend*> backends;
+  for (const std::string& node : options.lock_nodes) {
+    const auto added = registers_.try_emplace(
+        node, executor, node, [router, to = node](std::string payload) {
+          router->SendFrame(Frame::kRegisterRequest, to, std::move(payload));
+        });
+    backends.push_back(&members_.emplace_back(executor, &added.first->second));
+  }
+  if (backends.empty()) return absl::OkStatus();
+  if (backends.size() > 1) {
+    auto quorum = QuorumLockBackend::Create(executor, backends);
+    if (!quorum.ok()) return quorum.status();
+    quorum_ = *std::move(quorum);
+  }
+  auto client = LockClient::Create(
+      executor, quorum_ != nullptr ? quorum_.get() : backends[0], options.name,
+      options.locks);
+  if (!client.ok()) return client.status();
+  owned_client_ = *std::move(client);
+  client_ = owned_client_.get();
+  return absl::OkStatus();
+}
+
+// An earlier process of this node may have had other lock nodes.
+bool HostLocks::Receive(const Frame& frame) {
+  const auto found = registers_.find(frame.from);
+  return found == registers_.end() || found->second.Receive(frame.payload);
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

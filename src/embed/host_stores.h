@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// HostStores: the logs and the resource of one node, for Host and StoppedHost.
+
+#ifndef TRIVET_SRC_EMBED_HOST_STORES_H_
+#define TRIVET_SRC_EMBED_HOST_STORES_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/embed/core.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/embed/rows.h"
+#include "trivet/embed/storage.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/resource.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+absl::Status CheckNodeName(const char* field, const std::string& name);
+
+struct HostStores {
+  // Binds a new store to `name`, and refuses the store of another node.
+  static absl::StatusOr<std::unique_ptr<HostStores>> Open(
+      KeyValueStore* store, const std::string& name,
+      const StorageOptions& options, RowWork work);
+
+  std::string name;
+  std::shared_ptr<Core> core;
+  std::unique_ptr<LogStore> coordinator_log;
+  std::unique_ptr<LogStore> participant_log;
+  std::unique_ptr<Resource> resource;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_HOST_STORES_H_

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/embed/stopped_host.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/embed/frame.h"
+#include "src/embed/host_stores.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/embed/storage.h"
+#include "trivet/txn/repair.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+absl::StatusOr<std::unique_ptr<StoppedHost>> StoppedHost::Open(
+    KeyValueStore* store, const std::string& name) {
+  absl::Status status = CheckNodeName("name", name);
+  if (!status.ok()) return status;
+  StorageOptions options;  // The Host's own retention is not known here.
+  options.key_retention = absl::InfiniteDuration();
+  auto stores = HostStores::Open(store, name, options, nullptr);
+  if (!stores.ok()) return stores.status();
+  return std::unique_ptr<StoppedHost>(new StoppedHost(*std::move(stores)));
+}
+
+StoppedHost::StoppedHost(std::unique_ptr<HostStores> stores)
+    : stores_(std::move(stores)) {}
+
+StoppedHost::~StoppedHost() = default;
+
+std::vector<StoppedRole> StoppedHost::roles() const {
+  return {
+      {CoordinatorOf(stores_->name), stores_->coordinator_log.get()},
+      {stores_->name, stores_->participant_log.get(), stores_->resource.get()}};
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

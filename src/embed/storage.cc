@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/embed/storage.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/embed/core.h"
+#include "src/embed/local_transactions.h"
+#include "src/embed/row_resource.h"
+#include "src/embed/stored_log.h"
+#include "src/embed/stored_registers.h"
+#include "src/internal/wait.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/embed/rows.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/txn/resource.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+absl::StatusOr<std::unique_ptr<Storage>> Storage::Open(
+    KeyValueStore* store, const StorageOptions& options) {
+  auto core = Core::Open(store, options);
+  if (!core.ok()) return core.status();
+  return std::unique_ptr<Storage>(
+      new Storage(std::make_unique<LocalTransactions>(*std::move(core))));
+}
+
+Storage::Storage(std::unique_ptr<LocalTransactions> local)
+    : local_(std::move(local)) {}
+
+// The callbacks may still use `local_`.
+Storage::~Storage() { local_->Close(); }
+
+std::unique_ptr<LogStore> Storage::NewLog(std::string name) {
+  return MakeLog(local_->core(), std::move(name));
+}
+
+std::unique_ptr<Resource> Storage::NewResource(std::string name, RowWork work) {
+  return MakeResource(local_->core(), std::move(name), std::move(work),
+                      /*is_hosted=*/false);
+}
+
+std::unique_ptr<VersionedStore> Storage::NewRegisters() {
+  return std::make_unique<StoredRegisters>(local_->core());
+}
+
+void Storage::TransactAsync(LocalWork work, absl::Duration timeout,
+                            LocalDone done) {
+  local_->Start(std::move(work), timeout, std::move(done));
+}
+
+absl::StatusOr<std::string> Storage::Transact(LocalWork work,
+                                              absl::Duration timeout) {
+  absl::Status status = local_->core()->journal().CheckMayBlock();
+  if (!status.ok()) return status;
+  return internal::Block<absl::StatusOr<std::string>>([&](auto done) {
+    TransactAsync(std::move(work), timeout, std::move(done));
+  });
+}
+
+absl::Status Storage::Health() const {
+  return local_->core()->journal().Health();
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/stored_registers.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/embed/edit.h"
+#include "src/embed/layout.h"
+#include "src/internal/crc32c.h"
+#include "src/internal/quoted.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+namespace {
+
+// Returns the register and sets `place`. A register's key may be longer than
+// the store allows. Registers are never deleted, so a free slot ends the
+// search.
+RegisterEntry FindRegister(const std::string& key, Edit& edit,
+                           std::string* place) {
+  for (uint32_t slot = internal::Crc32c(key);; ++slot) {
+    *place = KeyOf(Table::kRegister, slot);
+    std::optional<RegisterEntry> stored = edit.Read<RegisterEntry>(*place);
+    if (!stored.has_value()) return {key, "", 0, edit.time(), 0};
+    if (stored->key == key) return *std::move(stored);
+  }
+}
+
+}  // namespace
+
+void StoredRegisters::Get(std::string key, Done<VersionedValue> done) {
+  Run(
+      [name = std::move(key)](Edit& edit) -> absl::StatusOr<VersionedValue> {
+        std::string place;
+        RegisterEntry stored = FindRegister(name, edit, &place);
+        // Both times are rounded down.
+        const uint64_t age =
+            edit.time() - std::min(edit.time(), stored.time + 1);
+        return VersionedValue{std::move(stored.value), stored.version,
+                              absl::Microseconds(age)};
+      },
+      std::move(done));
+}
+
+void StoredRegisters::Set(uint64_t request, std::string key,
+                          uint64_t expected_version, std::string value,
+                          Done<uint64_t> done) {
+  Run(
+      [next = RegisterEntry{std::move(key), std::move(value),
+                            expected_version + 1, 0, request}](
+          Edit& edit) mutable -> absl::StatusOr<uint64_t> {
+        std::string place;
+        const RegisterEntry stored = FindRegister(next.key, edit, &place);
+        if (next.request != 0 && next.request == stored.request)
+          return stored.version;
+        if (stored.version + 1 != next.version) {
+          return absl::AbortedError(absl::StrCat(
+              "register ", internal::Quoted(next.key), " is at version ",
+              stored.version, ", and not at ", next.version - 1));
+        }
+        next.time = edit.time();
+        edit.Write(place, next);
+        return next.version;
+      },
+      std::move(done));
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
