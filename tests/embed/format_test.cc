@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The stored layout and the frames, against tests/golden/embed_v1.txt.
+
+#include <fstream>
+#include <sstream>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "src/embed/fields.h"
+#include "src/embed/frame.h"
+#include "src/embed/layout.h"
+#include "src/embed/stamps.h"
+#include "tests/embed/opened_storage.h"
+#include "tests/embed/test_store.h"
+#include "tests/support/hex.h"
+#include "tests/support/real_time.h"
+#include "tests/support/resource_calls.h"
+#include "trivet/embed/stopped_host.h"
+#include "trivet/embed/storage.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+namespace embed {
+
+namespace {
+
+using ::testing::HasSubstr;
+
+// The pairs of the golden file's lines that start with `kind`.
+TestStore::Data GoldenPairs(const std::string& kind) {
+  TestStore::Data pairs;
+  std::ifstream file("tests/golden/embed_v1.txt");
+  for (std::string line; std::getline(file, line);) {
+    std::istringstream words(line);
+    std::string first;
+    std::string key;
+    std::string value;
+    words >> first >> key >> value;
+    if (first == kind)
+      pairs[kind == "entry" ? BytesFromHex(key) : key] = BytesFromHex(value);
+  }
+  return pairs;
+}
+
+class EmbedFormatTest : public OpenedStorage {
+ protected:
+  void SetUp() override {
+    store_.Restore(GoldenPairs("entry"));
+    epoch_ = 3;
+  }
+};
+
+TEST_F(EmbedFormatTest, TheGoldenStoreOpensWithAllOfItsData) {
+  EXPECT_THAT(StoppedHost::Open(&store_, "q").status().ToString(),
+              HasSubstr("belongs to node \"p\""));
+  ASSERT_NO_FATAL_FAILURE(Open());
+  EXPECT_EQ(resource_->Identify("p")->id, "0123");
+  EXPECT_TRUE(PreparedOf(*resource_).ok());
+  EXPECT_EQ(Find("expired"), "none");
+  EXPECT_EQ(Prepare(80, "x 5", "paid"), "repeat: 5");
+  EXPECT_THAT(Local("read 1"), HasSubstr("bank#1/1.70"));
+  EXPECT_TRUE(Finish(*resource_, 70).ok());
+  EXPECT_EQ(Find("open"), "6");
+  EXPECT_EQ(Local("x 0") + Local("gone 0"), "60");
+  EXPECT_EQ(Audit(71, 43), "");
+  EXPECT_NE(Audit(71, 44), "");
+
+  std::string records;
+  const auto epoch = storage_->NewLog("p")->Claim(
+      0, [&](LogIndex index, std::string_view record) {
+        records.append(std::to_string(index)).append(record);
+        return absl::OkStatus();
+      });
+  EXPECT_EQ(epoch.value_or(0), 4U);
+  EXPECT_EQ(records, "255a256b");
+
+  Awaiter<absl::StatusOr<VersionedValue>> pending;
+  storage_->NewRegisters()->Get("job", pending.Done());
+  const VersionedValue job = pending.Wait().value();
+  EXPECT_EQ(absl::StrCat(job.value, job.version), "held9");
+  EXPECT_EQ(absl::ToInt64Hours(job.age), 1);
+}
+
+TEST_F(EmbedFormatTest, ANewerOrDamagedStoreIsRefusedAndUnchanged) {
+  const TestStore::Data golden = store_.Copy();
+  for (const Table table : {Table::kFormat, Table::kClock, Table::kBranch}) {
+    TestStore::Data changed = golden;
+    ++changed.lower_bound(KeyOf(table))->second[0];
+    store_.Restore(changed);
+    EXPECT_EQ(Storage::Open(&store_, {absl::Hours(1), warnings_.log()})
+                  .status()
+                  .code(),
+              table == Table::kFormat ? absl::StatusCode::kUnimplemented
+                                      : absl::StatusCode::kDataLoss);
+    EXPECT_EQ(store_.Copy(), changed);
+  }
+}
+
+TEST_F(EmbedFormatTest, FramesKeepTheirBytes) {
+  const TestStore::Data frames = {
+      {"to_participant",
+       Seal(Frame{Frame::kToParticipant, 300, "a", "b", "x"})},
+      {"to_coordinator",
+       Seal(Frame{Frame::kToCoordinator, 300, "b", "a", "y"})},
+      {"request", Seal(Frame{Frame::kRegisterRequest, 0, "a", "b",
+                             Seal(RegisterRequest{7, "job", 9, "held"})})},
+      {"reply", Seal(Frame{Frame::kRegisterReply, 0, "b", "a",
+                           Seal(RegisterReply{7, 0, "held", 10, 1000})})}};
+  EXPECT_EQ(frames, GoldenPairs("frame"));
+  EXPECT_EQ(WithStamp(300, "trace"), "000000000000012ctrace");
+}
+
+}  // namespace
+
+}  // namespace embed
+}  // namespace trivet

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The runbook of src/manual/transactions/own-server.md. Each repair sees only
+// the store of one node, as on separate machines.
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/embed/cluster.h"
+#include "tests/embed/test_store.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/embed/stopped_host.h"
+#include "trivet/txn/repair.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace embed {
+
+namespace {
+
+// [accept]
+absl::StatusOr<trivet::RepairReport> Accept(trivet::embed::KeyValueStore* store,
+                                            const std::string& name) {
+  const auto node = trivet::embed::StoppedHost::Open(store, name);
+  if (!node.ok()) return node.status();
+  return trivet::AcceptLoss((*node)->roles());
+}
+// [/accept]
+
+class HostRepairTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    nodes_.Hurry();
+    nodes_.OpenAll();
+  }
+
+  // Pays through each node, and repairs each node that reports a loss.
+  void PayAndRepair() {
+    for (const char* node : {"a", "b", "c"}) {
+      const std::string key = std::to_string(++keys_);
+      for (bool is_paid = false; !is_paid;) {
+        auto pending = nodes_.Start(node, key, {{"a", "x -1"}, {"b", "y 1"}});
+        ASSERT_TRUE(nodes_.RunUntil(
+            [&] { return pending.IsReady() || !Stopped().empty(); }));
+        if (Stopped().empty()) {
+          ASSERT_EQ(pending.Wait().status(), absl::OkStatus())
+              << nodes_.warnings.Text();
+          is_paid = true;
+        } else {
+          ASSERT_NO_FATAL_FAILURE(Repair(Stopped()));
+        }
+      }
+    }
+  }
+
+  std::string Stopped() {
+    for (const char* node : {"a", "b", "c"}) {
+      if (absl::IsDataLoss(nodes_[node].Health())) return node;
+    }
+    return "";
+  }
+
+  void Repair(const std::string& node) {
+    ASSERT_LT(repaired_.size(), 8U) << repaired_ << nodes_.warnings.Text();
+    repaired_ += node;
+    EXPECT_THAT(nodes_[node].Health().ToString(),
+                ::testing::HasSubstr("StoppedHost"));
+    nodes_.Close(node);
+    ASSERT_EQ(Accept(&nodes_.store(node), node).status(), absl::OkStatus())
+        << repaired_ << nodes_.warnings.Text();
+    ASSERT_EQ(nodes_.Open(node), absl::OkStatus());
+  }
+
+  void Replace(const std::string& node, TestStore::Data data) {
+    nodes_.Close(node);
+    nodes_.store(node).Restore(std::move(data));
+    ASSERT_EQ(nodes_.Open(node), absl::OkStatus());
+  }
+
+  Cluster nodes_;
+  int keys_ = 0;
+  std::string repaired_;
+};
+
+TEST_F(HostRepairTest, ALostDiskIsReportedAndHasAWayBack) {
+  PayAndRepair();
+  nodes_.Settle();
+  EXPECT_EQ(repaired_, "");
+  Replace("b", {});
+  ASSERT_NO_FATAL_FAILURE(PayAndRepair());
+  EXPECT_THAT(repaired_, ::testing::HasSubstr("b"));
+  EXPECT_EQ(nodes_.Read("a", "x"), "-6");
+  EXPECT_EQ(nodes_.Read("b", "y"), "3");
+}
+
+TEST_F(HostRepairTest, ARestoredDiskIsReportedAndHasAWayBack) {
+  PayAndRepair();
+  nodes_.Settle();
+  const TestStore::Data backup = nodes_.store("b").Copy();
+  for (int restarts = 0; restarts < 3; ++restarts) {
+    nodes_.Close("b");
+    ASSERT_TRUE(nodes_.Open("b").ok());
+  }
+  PayAndRepair();
+  nodes_.Settle();
+  Replace("b", backup);
+  ASSERT_NO_FATAL_FAILURE(PayAndRepair());
+  // A later audit may find the rest, so the nodes restart to force one.
+  for (const char* node : {"a", "b", "c"}) {
+    nodes_.Close(node);
+    if (!nodes_.Open(node).ok()) {
+      ASSERT_TRUE(Accept(&nodes_.store(node), node).ok() &&
+                  nodes_.Open(node).ok());
+    }
+  }
+  ASSERT_NO_FATAL_FAILURE(PayAndRepair());
+  EXPECT_THAT(repaired_, ::testing::HasSubstr("b"));
+  RecordProperty("repaired", repaired_);
+  EXPECT_EQ(nodes_.Read("a", "x"), "-12");
+  EXPECT_EQ(nodes_.Read("b", "y"), "9");
+}
+
+TEST_F(HostRepairTest, ABranchOfALostCoordinatorCanBeResolved) {
+  int committed = 0;
+  for (const Decision decision : {Decision::kCommit, Decision::kAbort}) {
+    nodes_.Start("c", std::to_string(++keys_), {{"a", "x 1"}, {"dead", ""}});
+    nodes_.RunUntil([&] {
+      const auto open = nodes_["a"].Status().participant.unfinished;
+      return std::any_of(open.begin(), open.end(), [](const auto& branch) {
+        return branch.state == branch.kInDoubt;
+      });
+    });
+    nodes_.Close("a");
+    Replace("c", {});
+    {
+      const auto node = StoppedHost::Open(&nodes_.store("a"), "a").value();
+      const RepairReport report = InspectRoles(node->roles()).value();
+      for (const StoredTransaction& open : report.transactions) {
+        if (!open.branches.at(0).is_prepared) continue;
+        EXPECT_EQ(open.branches[0].work, "x 1");
+        EXPECT_EQ(ResolveTransaction(node->roles(), open.id, decision),
+                  absl::OkStatus());
+      }
+    }
+    ASSERT_EQ(nodes_.Open("a"), absl::OkStatus());
+    committed += decision == Decision::kCommit;
+    EXPECT_EQ(nodes_.Read("a", "x"), std::to_string(committed));
+  }
+}
+
+}  // namespace
+
+}  // namespace embed
+}  // namespace trivet
