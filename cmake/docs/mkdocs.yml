@@ -54,6 +54,7 @@ nav:
       - transactions/across-services.md
       - transactions/over-grpc.md
       - transactions/follow-a-request.md
+      - transactions/own-server.md
       - transactions/own-resource.md
   - Shards:
       - shards/build-a-service.md
