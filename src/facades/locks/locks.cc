@@ -113,8 +113,8 @@ absl::StatusOr<std::unique_ptr<Locks>> Locks::OpenWith(
   absl::StatusOr<std::unique_ptr<LockBackend>> backend =
       open_backend(impl->executor.get());
   if (!backend.ok()) return backend.status();
-  impl->backend =
-      std::make_unique<internal::DrainingBackend>(*std::move(backend));
+  impl->backend = std::make_unique<internal::DrainingBackend>(
+      *std::move(backend), impl->executor.get(), options.client.event_log);
   auto client = LockClient::Create(impl->executor.get(), impl->backend.get(),
                                    options.owner, options.client);
   if (!client.ok()) return client.status();

@@ -4,12 +4,18 @@
 
 #include "src/facades/locks/draining_backend.h"
 
+#include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -29,9 +35,12 @@ struct SlowBackend final : LockBackend {
     std::move(done)(std::nullopt);
   }
   void Release(const LeaseKey&, MonotonicTime, Done<bool> done) override {
+    if (++releases <= failures)
+      return std::move(done)(absl::UnavailableError("another master"));
     is_held = false;
     std::move(done)(true);
   }
+  uint64_t Progress() const override { return releases; }
   void Grant() {
     is_held = true;
     std::move(answer)(LeaseGrant());
@@ -39,10 +48,14 @@ struct SlowBackend final : LockBackend {
 
   Done<std::optional<LeaseGrant>> answer;
   bool is_held = false;
+  uint64_t releases = 0;
+  uint64_t failures = 0;
 };
 
 TEST(DrainingBackendTest, ReleasesAGrantThatTheLastReleaseHasOvertaken) {
-  internal::DrainingBackend backend(std::make_unique<SlowBackend>());
+  const auto executor = ThreadExecutor::Create().value();
+  internal::DrainingBackend backend(std::make_unique<SlowBackend>(),
+                                    executor.get(), nullptr);
   auto& store = static_cast<SlowBackend&>(*backend.inner());
   const LeaseKey key = {"lock", "lease", "owner"};
   backend.Acquire(key, absl::Seconds(1), {}, [](const auto&) {});
@@ -53,6 +66,30 @@ TEST(DrainingBackendTest, ReleasesAGrantThatTheLastReleaseHasOvertaken) {
   backend.Release(key, {}, [](const auto&) {});
   store.Grant();
   EXPECT_FALSE(store.is_held);
+}
+
+std::string LogAfterFailedReleases(uint64_t failures) {
+  std::string lines;
+  const EventLog log([&](const LogEvent& event) { lines += event.ToString(); });
+  const auto executor = ThreadExecutor::Create().value();
+  {
+    internal::DrainingBackend backend(std::make_unique<SlowBackend>(),
+                                      executor.get(), &log);
+    auto& store = static_cast<SlowBackend&>(*backend.inner());
+    store.failures = failures;
+    const LeaseKey key = {"job", "lease", "owner"};
+    backend.Acquire(key, absl::Seconds(1), {}, [](const auto&) {});
+    store.Grant();
+    backend.Close();
+    backend.Release(key, {}, [](const auto&) {});
+  }
+  return lines;
+}
+
+TEST(DrainingBackendTest, RepeatsALastReleaseAndWarnsIfItKeepsFailing) {
+  EXPECT_EQ(LogAfterFailedReleases(1), "");
+  EXPECT_THAT(LogAfterFailedReleases(1000),
+              ::testing::ContainsRegex("not_released.*job.*another master"));
 }
 
 }  // namespace
