@@ -116,6 +116,10 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
   internal::PostgresReservations& reservations() { return reservations_; }
   const std::string& schema() const { return target_.schema; }
 
+  // Without an `intent`, it ignores reservations.
+  void Acquire(const LeaseKey& key, absl::Duration ttl,
+               std::optional<AcquireIntent> intent, Done<Grant> done);
+
  private:
   const PostgresTarget target_;
   const PostgresSql sql_{target_.schema};
@@ -151,34 +155,41 @@ LockBackendTraits PostgresLockBackend::Traits() const {
 }
 
 void PostgresLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
-                                  MonotonicTime deadline, Done<Grant> done) {
-  AcquireWithIntent(key, ttl, {/*is_try=*/true}, deadline, std::move(done));
+                                  MonotonicTime, Done<Grant> done) {
+  impl_->Acquire(key, ttl, std::nullopt, std::move(done));
 }
 
 void PostgresLockBackend::AcquireWithIntent(const LeaseKey& key,
                                             absl::Duration ttl,
                                             AcquireIntent intent, MonotonicTime,
                                             Done<Grant> done) {
-  const PostgresSql& sql = impl_->sql();
-  absl::Status valid = impl_->CheckLease(key, ttl);
+  impl_->Acquire(key, ttl, intent, std::move(done));
+}
+
+void PostgresLockBackend::Impl::Acquire(const LeaseKey& key, absl::Duration ttl,
+                                        std::optional<AcquireIntent> intent,
+                                        Done<Grant> done) {
+  absl::Status valid = CheckLease(key, ttl);
   PostgresClient::Fairness fairness;
-  if (valid.ok() && !intent.is_try) {
+  if (valid.ok() && intent.has_value()) {
     const absl::Duration waited =
-        std::clamp(intent.waited, absl::ZeroDuration(), internal::kStoreTtlMax);
-    fairness.last = {sql.acquire_in_turn.c_str(),
+        intent->is_try ? absl::ZeroDuration()
+                       : std::clamp(intent->waited, absl::ZeroDuration(),
+                                    internal::kStoreTtlMax);
+    fairness.last = {sql_.acquire_in_turn.c_str(),
                      {key.lock, key.lease_id, key.owner, InMicroseconds(ttl),
                       InMicroseconds(waited)}};
-    fairness.deferred = impl_->reservations().Reserve(key, waited);
+    fairness.deferred = reservations_.Reserve(key, waited);
   }
-  impl_->client().RunIfValid(
+  client_.RunIfValid(
       std::move(valid),
-      {{sql.anchor.c_str(), {key.lock}},
-       {sql.acquire.c_str(),
+      {{sql_.anchor.c_str(), {key.lock}},
+       {sql_.acquire.c_str(),
         {key.lock, key.lease_id, key.owner, InMicroseconds(ttl)}}},
       PostgresClient::Durability::kSync,
-      [ttl, key = &key, impl = impl_.get()](const PostgresResult& result) {
-        impl->notifications().OnAcquireReply(key->lock, key->lease_id);
-        if (result.has_row()) impl->reservations().OnGranted(*key);
+      [this, ttl, key = &key](const PostgresResult& result) {
+        notifications_.OnAcquireReply(key->lock, key->lease_id);
+        if (result.has_row()) reservations_.OnGranted(*key);
         return ParseGrant(result, ttl);
       },
       std::move(done), std::move(fairness));

@@ -33,9 +33,10 @@ namespace {
 constexpr absl::Duration kLeaseTtl = absl::Minutes(10);
 constexpr absl::Duration kLongWait = absl::Hours(1);
 
-Granted Ask(LockBackend* backend, const LeaseKey& key, absl::Duration waited) {
+Granted Ask(LockBackend* backend, const LeaseKey& key, absl::Duration waited,
+            bool is_try = false) {
   Awaiter<Granted> answer;
-  backend->AcquireWithIntent(key, kLeaseTtl, {false, waited},
+  backend->AcquireWithIntent(key, kLeaseTtl, {is_try, waited},
                              MonotonicTime::InfiniteFuture(), answer.Done());
   return answer.Wait();
 }
@@ -182,7 +183,22 @@ TEST_F(PostgresReservationTest, AnExpiryCountsAsARelease) {
   ExpectToOutwaitTheReserver();
 }
 
-TEST_F(PostgresReservationTest, ATryIgnoresIt) {
+TEST_F(PostgresReservationTest, ATryYieldsUnlessTheWaiterHasGivenUp) {
+  const auto tries = [&] {
+    return TokenOf(Ask(backend_.get(), near_, {}, /*is_try=*/true)) != 0;
+  };
+  EXPECT_FALSE(Gets(far_, kLongWait));
+  const absl::Time before = absl::Now();
+  Free(holder_);
+  EXPECT_TRUE(Eventually(tries));
+  EXPECT_GE(absl::Now(), before + internal::kReservationLasts);
+  EXPECT_FALSE(Gets(far_, kLongWait));
+  Free(far_);
+  Free(near_);
+  EXPECT_TRUE(tries());
+}
+
+TEST_F(PostgresReservationTest, APlainAcquireIgnoresIt) {
   EXPECT_FALSE(Gets(far_, kLongWait));
   Free(holder_);
   EXPECT_NE(TokenOf(Acquire(backend_.get(), near_, kLeaseTtl)), 0U);
