@@ -115,6 +115,12 @@ Contest::Side WithSet(Hiredis* raw) {
       });
 }
 
+// As the backend's Acquire sends them with default options.
+constexpr char kRetention[] = "3600000";
+Words AcquireArguments() {
+  return {"60000", "bench", "1", kRetention, "", "", "3660000", "a-run"};
+}
+
 // Makes the command that runs `script` for a lock.
 auto Runs(Hiredis* raw, const internal::RedisScript& script, const char* holder,
           const Words& more) {
@@ -135,9 +141,9 @@ auto Runs(Hiredis* raw, const internal::RedisScript& script, const char* holder,
 
 Contest::Side WithOurScripts(Hiredis* raw) {
   return raw->AcquireAndRelease(
-      Runs(raw, internal::AcquireScript(), "me",
-           {"60000", "bench", "1", "", "a-run"}),
-      Runs(raw, internal::ReleaseScript(), "me", {"released", "", "a-run"}));
+      Runs(raw, internal::AcquireScript(), "me", AcquireArguments()),
+      Runs(raw, internal::ReleaseScript(), "me",
+           {"released", kRetention, "a-run"}));
 }
 
 Contest::Side RawHandOver(Redis* redis) {
@@ -147,11 +153,11 @@ Contest::Side RawHandOver(Redis* redis) {
     const std::string lock = LockName(0);
     const auto acquire = [&](const char* holder) {
       return Runs(&redis->raw, internal::AcquireScript(), holder,
-                  {"60000", "bench", "1", "", "a-run"})(lock);
+                  AcquireArguments())(lock);
     };
     const auto release = [&](const char* holder, const char* channel) {
       return Runs(&redis->raw, internal::ReleaseScript(), holder,
-                  {channel, "", "a-run"})(lock);
+                  {channel, kRetention, "a-run"})(lock);
     };
     absl::Duration taken;
     for (int i = 0; i < times; ++i) {

@@ -157,7 +157,6 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
   RedisNotifications& notifications() { return notifications_; }
   const internal::RedisKeys& keys() const { return keys_; }
   const std::string& retention() const { return retention_; }
-  bool has_min_replicas() const { return options_.min_replicas > 0; }
 
   // Returns a random-looking generation, which Redis uses if it has none. It
   // has 63 bits so that it fits a signed SQL integer.
@@ -182,6 +181,26 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
           if (!reply.ok()) return std::move(done)(reply.status());
           std::move(done)(read(**reply));
         });
+  }
+
+  // `turn` is the script's argument on reservations.
+  void Acquire(const LeaseKey& key, absl::Duration ttl, std::string turn,
+               Done<Grant> done) {
+    Run<Grant>(
+        CheckLease(key, ttl), internal::AcquireScript(), key.lock,
+        {key.lease_id, absl::StrCat(InMilliseconds(ttl)), key.owner,
+         absl::StrCat(NewGeneration()), retention_, std::move(turn),
+         options_.min_replicas > 0 ? "1" : "",
+         retention_.empty()
+             ? ""
+             : absl::StrCat(InMilliseconds(ttl + options_.fence_retention))},
+        [this, ttl, key = &key,
+         sent_at = PollLoop::Now()](const redisReply& reply) {
+          notifications_.OnAcquireReply(key->lock, key->lease_id, sent_at,
+                                        ParseOutlook(reply, ttl));
+          return ParseGrant(reply, ttl);
+        },
+        std::move(done));
   }
 
  private:
@@ -239,28 +258,19 @@ std::vector<std::string> RedisLockBackend::SafetyWarnings() const {
 }
 
 void RedisLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
-                               MonotonicTime deadline, Done<Grant> done) {
-  AcquireWithIntent(key, ttl, {/*is_try=*/true}, deadline, std::move(done));
+                               MonotonicTime, Done<Grant> done) {
+  impl_->Acquire(key, ttl, /*turn=*/"", std::move(done));
 }
 
 void RedisLockBackend::AcquireWithIntent(const LeaseKey& key,
                                          absl::Duration ttl,
                                          AcquireIntent intent, MonotonicTime,
                                          Done<Grant> done) {
-  impl_->Run<Grant>(
-      impl_->CheckLease(key, ttl), internal::AcquireScript(), key.lock,
-      {key.lease_id, absl::StrCat(InMilliseconds(ttl)), key.owner,
-       absl::StrCat(impl_->NewGeneration()), impl_->retention(),
-       intent.is_try ? ""
+  impl_->Acquire(key, ttl,
+                 intent.is_try
+                     ? "try"
                      : absl::StrCat(absl::ToInt64Milliseconds(intent.waited)),
-       impl_->has_min_replicas() ? "1" : ""},
-      [ttl, key = &key, sent_at = PollLoop::Now(),
-       notifications = &impl_->notifications()](const redisReply& reply) {
-        notifications->OnAcquireReply(key->lock, key->lease_id, sent_at,
-                                      ParseOutlook(reply, ttl));
-        return ParseGrant(reply, ttl);
-      },
-      std::move(done));
+                 std::move(done));
 }
 
 void RedisLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,

@@ -35,8 +35,11 @@ static_assert(kReservationLasts == absl::Milliseconds(250), "see LASTS");
 // is larger. A plain counter would repeat tokens, because a server may forget
 // its last grants when it restarts or becomes the master again. If the clock is
 // behind after a restart, the token jumps by 2^32. Lua's numbers are exact up
-// to 2^53, which lasts until the year 2255. Formatting one is slow, so the
-// usual token is the text of TIME.
+// to 2^53, which lasts until the year 2255.
+//
+// The first block is a short cut for the usual grant: a free lock without a
+// reservation, a retention, and a clock that is ahead of all tokens. It
+// compares tokens as text, because converting numbers is slow.
 //
 // A fence that expires leaves its token in the high-water mark, and every new
 // token is above that mark too. DEL clears a fence's expiry, because the
@@ -50,13 +53,34 @@ static_assert(kReservationLasts == absl::Milliseconds(250), "see LASTS");
 // Redis does not roll back a failed script, so the writes follow the checks,
 // and the lease is written after its fence.
 constexpr RedisScript kAcquireScript = {
-    "117954b5bb07ee93e110d1ed9bd2c14668d101e3",
+    "58743606af9354116000daa938dd9f2c1b9cc7eb",
     R"lua(#!lua
 )lua" TRIVET_LUA_HOLDER R"lua(
+local call, run = redis.call, ARGV[#ARGV]
+local time = call('TIME')
+if not holder and ARGV[8] ~= '' then
+  local last = call('HMGET', KEYS[2], 'token', 'next')
+  local own, all = last[1], call('HMGET', KEYS[4], 'token')[1]
+  local generation = call('GET', KEYS[3])
+  local micros = time[2]
+  if #micros < 6 then micros = ('00000' .. micros):sub(-6) end
+  local token = time[1] .. micros
+  own = own or all
+  if generation and all and (last[2] or '') == '' and
+     #own == #token and own < token and #all == #token and all < token and
+     generation ~= '' and (generation .. own .. all):find('^%d+$') then
+    call('HSET', KEYS[4], 'token', token, 'run', run)
+    call('HSET', KEYS[2], 'token', token, 'run', run, 'generation', generation,
+         'lease', ARGV[1], 'owner', ARGV[3], 'expires', '1')
+    call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
+    call('PEXPIRE', KEYS[2], ARGV[8])
+    return {1, token, generation}
+  end
+end
 local RESERVE_AFTER, LASTS = 250, 250
-local run, waited = ARGV[#ARGV], tonumber(ARGV[6])
+local is_try = ARGV[6] == 'try'
+local waited = is_try and 0 or tonumber(ARGV[6])
 local fence = redis.call('HMGET', KEYS[2], 'token', 'run', 'generation', 'lease', 'expires', 'next')
-local time = redis.call('TIME')
 local now = time[1] * 1000000 + time[2]
 local ms = (now - now % 1000) / 1000
 local mine, behind, ends = fence[6] == ARGV[1], false, nil
@@ -76,7 +100,10 @@ if holder and holder ~= ARGV[1] then
   end
   return {0, redis.call('PTTL', KEYS[1]), reserves and 1 or 0}
 end
-if behind and not holder then
+if behind and not holder and is_try then
+  if ends then return {0, ends - ms, 0} end
+  redis.call('HSET', KEYS[2], 'next', '')
+elseif behind and not holder then
   if not ends then redis.call('HSET', KEYS[2], 'next_until', ms + LASTS) end
   return {0, ends and ends - ms or LASTS, waited < RESERVE_AFTER and 2 or 0}
 end
@@ -98,11 +125,7 @@ end
 local token = fence[1]
 local expires = ARGV[5] ~= ''
 if not holder or fence[4] ~= ARGV[1] or fence[3] ~= generation then
-  if after_fence == now and after_mark == now and #time[2] == 6 then
-    token = time[1] .. time[2]
-  else
-    token = string.format('%.0f', math.max(after_fence, after_mark))
-  end
+  token = string.format('%.0f', math.max(after_fence, after_mark))
   if not known then redis.call('SET', KEYS[3], generation) end
   local function record(...)
     redis.call('HSET', KEYS[2], 'token', token, 'run', run,

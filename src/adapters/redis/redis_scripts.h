@@ -30,8 +30,9 @@ struct RedisScript {
 };
 
 // Arguments: ttl in ms, owner, a new generation, fence retention in ms ("" for
-// unlimited), the ms that a waiter has waited ("" for a try), "1" if a refusal
-// must write. In newer servers, WAIT covers a lease of another connection only
+// unlimited), the ms that a waiter has waited ("try" for a try, "" to ignore
+// reservations), "1" if a refusal must write, ttl plus retention ("" for
+// unlimited). In newer servers, WAIT covers a lease of another connection only
 // after a write of its own.
 //
 // Returns {1, token, generation} if granted. Otherwise returns {0, the

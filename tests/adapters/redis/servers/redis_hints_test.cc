@@ -8,9 +8,11 @@
 #include <string>
 
 #include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/store/reservation.h"
 #include "tests/adapters/redis/servers/redis_test_support.h"
 #include "tests/servers/line_of_waiters.h"
 #include "tests/servers/redis_server.h"
@@ -194,9 +196,9 @@ class RedisReservationTest : public RedisHintsTest {
     ASSERT_NE(TokenOf(Acquire(holding_.get(), a_, kTtl)), 0U);
   }
 
-  bool Gets(const LeaseKey& key, absl::Duration waited) {
+  bool Gets(const LeaseKey& key, absl::Duration waited, bool is_try = false) {
     Awaiter<Granted> answer;
-    waiting_->AcquireWithIntent(key, kTtl, {/*is_try=*/false, waited},
+    waiting_->AcquireWithIntent(key, kTtl, {is_try, waited},
                                 MonotonicTime::InfiniteFuture(), answer.Done());
     return TokenOf(answer.Wait()) != 0;
   }
@@ -231,7 +233,26 @@ TEST_F(RedisReservationTest, TheOldestWaiterHasItUntilItGivesUp) {
   EXPECT_TRUE(Gets(b_, absl::ZeroDuration()));
 }
 
-TEST_F(RedisReservationTest, ATryNeitherHeedsNorProlongsIt) {
+TEST_F(RedisReservationTest, ATryYieldsAfterARelease) {
+  EXPECT_FALSE(Gets(b_, absl::Hours(1)));
+  const absl::Time before = absl::Now() - absl::Milliseconds(1);
+  EXPECT_TRUE(Release(holding_.get(), a_).ok());
+  EXPECT_TRUE(Eventually([&] { return Gets(c_, {}, /*is_try=*/true); }));
+  EXPECT_GE(absl::Now(), before + internal::kReservationLasts);
+}
+
+TEST_F(RedisReservationTest, ATryYieldsToNoWaiterThatHasLeft) {
+  EXPECT_FALSE(Gets(b_, absl::Hours(1)));
+  ExpireLease();  // The waiter may have died long ago.
+  EXPECT_TRUE(Gets(c_, {}, /*is_try=*/true));
+  EXPECT_EQ(Field("next"), "");
+  EXPECT_FALSE(Gets(b_, absl::Hours(1)));
+  EXPECT_TRUE(Release(holding_.get(), b_).ok());
+  EXPECT_TRUE(Release(holding_.get(), c_).ok());
+  EXPECT_TRUE(Gets(a_, {}, /*is_try=*/true));
+}
+
+TEST_F(RedisReservationTest, APlainAcquireNeitherHeedsNorProlongsIt) {
   EXPECT_FALSE(Gets(b_, absl::Hours(1)));
   EXPECT_TRUE(Release(holding_.get(), a_).ok());
   const std::string until = Field("next_until");
