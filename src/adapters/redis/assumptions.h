@@ -23,12 +23,15 @@ inline constexpr absl::Duration kPromotionIsKnownAfter = absl::Seconds(3);
 inline constexpr absl::Duration kReplicaLagMax = absl::Seconds(1);
 static_assert(kReplicaLagMax <= kPromotionIsKnownAfter);
 
-// How often the master is asked whether a skipped replica is back. A replica
-// that returns and is promoted between two answers can stay skipped.
-inline constexpr absl::Duration kReplicaProbeInterval = absl::Milliseconds(200);
+// How often the master is asked for its replicas when nothing is written, and
+// how often while one is missing. A replica that connects and is promoted
+// between two answers goes unnoticed.
+inline constexpr absl::Duration kReplicaProbeInterval = absl::Milliseconds(500);
+inline constexpr absl::Duration kMissingReplicaProbeInterval =
+    absl::Milliseconds(200);
 
 // After a longer gap between two of those answers, as in a pause of this
-// process, no replica stays skipped.
+// process, the client checks the replicas as a new client does.
 inline constexpr absl::Duration kReplicaProbeGapMax = absl::Seconds(2);
 static_assert(kReplicaProbeInterval < kReplicaProbeGapMax);
 

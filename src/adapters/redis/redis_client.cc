@@ -18,7 +18,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/adapters/redis/assumptions.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_info.h"
 #include "src/adapters/redis/redis_replicas.h"
@@ -60,7 +59,7 @@ RedisClient::RedisClient(const RedisOptions* options, const RedisTarget& target,
 
 void RedisClient::SetView(const RedisMasterView& view) {
   const MutexLock lock(&mu_);
-  confirmations_.replicas().OnView(view);
+  confirmations_.OnView(view);
 }
 
 void RedisClient::Close(const absl::Status& why) {
@@ -148,54 +147,57 @@ void RedisClient::Send(Request request, std::vector<Completion>* completions) {
 }
 
 MonotonicTime RedisClient::NextInfoAt() const {
-  if (awaits_info_ || !connection_.is_up())
+  if (infos_due_ > 0 || !connection_.is_up())
     return MonotonicTime::InfiniteFuture();
-  return confirmations_.is_skipping() ? std::min(probe_at_, check_at_)
-                                      : check_at_;
+  return std::min(confirmations_.probe_at(), check_at_);
 }
 
 void RedisClient::SendOwnCommands(MonotonicTime now,
                                   std::vector<Completion>* completions) {
-  if (now >= NextInfoAt()) {
-    Request info;
-    if (now >= check_at_) {
-      info.words = {"INFO"};
-      info.purpose = Purpose::kCheckServer;
-      check_at_ = now + check_interval_;
-    } else {
-      info.words = {"INFO", "replication"};
-      info.purpose = Purpose::kProbeReplicas;
-    }
-    probe_at_ = now + kReplicaProbeInterval;
-    awaits_info_ = true;
-    Send(std::move(info), completions);
-  }
   Request wait;
   wait.words = confirmations_.NextWait(connection_.answer_timeout().At(now),
                                        now, completions);
   wait.purpose = Purpose::kWait;
-  if (!wait.words.empty()) Send(std::move(wait), completions);
+  const bool waits = !wait.words.empty();
+  if (waits) Send(std::move(wait), completions);
+  if (now < NextInfoAt() && (!waits || ask_discovery_ == nullptr)) return;
+  Request info;
+  if (now >= check_at_) {
+    info.words = {"INFO"};
+    info.purpose = Purpose::kCheckServer;
+    check_at_ = now + check_interval_;
+  } else {
+    info.words = {"INFO", "replication"};
+    info.purpose = Purpose::kProbeReplicas;
+  }
+  ++infos_due_;
+  Send(std::move(info), completions);
 }
 
 absl::Status RedisClient::HandleOwnReply(Purpose purpose,
                                          const redisReply& reply,
                                          std::vector<Completion>* completions) {
   if (purpose == Purpose::kWait) {
-    confirmations_.OnWait(reply, PollLoop::Now(), completions);
+    confirmations_.OnWait(reply, completions);
     return absl::OkStatus();
   }
-  awaits_info_ = false;
+  --infos_due_;
   const std::optional<std::string_view> info = TextOf(reply);
-  if (!info.has_value()) return absl::OkStatus();  // Such as BUSY.
-  confirmations_.replicas().OnInfo(ParseRedisReplication(*info),
-                                   PollLoop::Now());
+  if (!info.has_value()) {
+    absl::Status why = StatusOf(reply);  // Such as BUSY.
+    why.Update(absl::UnavailableError("Redis: invalid reply to INFO"));
+    confirmations_.OnInfo(why, PollLoop::Now(), completions);
+    return absl::OkStatus();
+  }
+  confirmations_.OnInfo(ParseRedisReplication(*info), PollLoop::Now(),
+                        completions);
   return purpose == Purpose::kCheckServer ? connection_.CheckServer(*info)
                                           : absl::OkStatus();
 }
 
 void RedisClient::FailSent(const absl::Status& why,
                            std::vector<Completion>* completions) {
-  awaits_info_ = false;
+  infos_due_ = 0;
   confirmations_.FailAll(why, completions);
   Fail(&sent_, why, completions);
 }
@@ -239,7 +241,8 @@ void RedisClient::Ready(int events) {
   {
     const MutexLock lock(&mu_);
     if (wanted_) completions = Advance(events);
-    awaits_discovery = confirmations_.replicas().awaits_discovery();
+    awaits_discovery = ask_discovery_ != nullptr && connection_.is_up() &&
+                       confirmations_.replicas().AwaitsDiscovery();
   }
   if (awaits_discovery) ask_discovery_();
   RunCompletions(std::move(completions));
@@ -268,7 +271,8 @@ absl::Status RedisClient::HandleReply(Request request, RedisReply reply,
   }
   if (request.script != nullptr &&
       confirmations_.MustHold(*request.script, *reply)) {
-    confirmations_.Hold({std::move(request.done), std::move(reply)},
+    confirmations_.Hold(*request.script,
+                        {std::move(request.done), std::move(reply)},
                         request.timeout);
   } else if (status.ok() || (in_cluster_ && (IsError(*reply, "MOVED") ||
                                              IsError(*reply, "ASK")))) {
@@ -297,7 +301,7 @@ std::vector<RedisClient::Completion> RedisClient::Advance(int events) {
   if (!progress.lost.ok()) {
     FailSent(progress.lost, &completions);
   } else if (progress.came_up) {
-    confirmations_.replicas().OnInfo(connection_.info().replication, now);
+    confirmations_.OnInfo(connection_.info().replication, now, &completions);
     check_at_ = now + check_interval_;
     for (Request& request : unsent_) Send(std::move(request), &completions);
     unsent_.clear();

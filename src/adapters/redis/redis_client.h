@@ -132,8 +132,7 @@ class RedisClient final : public PollLoop::Client {
   std::deque<Request> unsent_ ABSL_GUARDED_BY(mu_);  // Until connected.
   RedisConfirmations confirmations_ ABSL_GUARDED_BY(mu_);
   MonotonicTime check_at_ ABSL_GUARDED_BY(mu_);
-  MonotonicTime probe_at_ ABSL_GUARDED_BY(mu_);
-  bool awaits_info_ ABSL_GUARDED_BY(mu_) = false;
+  int infos_due_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
 }  // namespace internal

@@ -5,13 +5,19 @@
 #include <hiredis/hiredis.h>
 
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/redis/assumptions.h"
+#include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "trivet/host/monotonic_time.h"
@@ -24,8 +30,7 @@ namespace {
 // Ends a WAIT for min_replicas in time for its caller to learn the reason.
 constexpr absl::Duration kWaitMax = absl::Seconds(1);
 
-// A WAIT that is repeated lets other requests through this often. Each one
-// covers newer writes, so it must exceed the round trip to a replica.
+// A WAIT that is repeated lets other requests through this often.
 constexpr absl::Duration kRepeatedWaitMax = absl::Milliseconds(300);
 
 constexpr absl::Duration kForbiddenWaitRetry = absl::Seconds(1);
@@ -36,91 +41,159 @@ constexpr absl::Duration kForbiddenWaitRetry = absl::Seconds(1);
 // A release that only the old master has must fail, so that it is repeated.
 bool RedisConfirmations::MustHold(const RedisScript& script,
                                   const redisReply& reply) const {
-  if (min_replicas_ == 0 && !is_automatic_) return false;
+  if (min_replicas_ == 0 && !has_discovery_) return false;
   const auto parts = ElementsOf(reply);
   if (parts.empty()) return false;
   const bool is_yes = IntOf(*parts[0]) == 1;
-  const bool may_fail = !is_automatic_ || !replicas_.is_confirmed();
+  const bool may_fail = min_replicas_ > 0 || !replicas_.is_confirmed();
   if (&script == &AcquireScript()) return is_yes || may_fail;
   if (&script == &InspectScript()) return is_yes && may_fail;
-  if (&script == &ReleaseScript()) return is_automatic_;
+  if (&script == &ReleaseScript()) return has_discovery_;
   return &script == &RenewScript() && is_yes;
 }
 
-void RedisConfirmations::Hold(RedisCompletion completion,
+void RedisConfirmations::Hold(const RedisScript& script,
+                              RedisCompletion completion,
                               absl::Duration patience) {
-  later_.push_back(std::move(completion));
-  patience_ = std::min(patience_, patience);
+  held_.push_back(
+      {std::move(completion), patience,
+       /*needs_minimum=*/min_replicas_ > 0 && &script != &ReleaseScript(),
+       /*needs_promotable=*/has_discovery_});
 }
 
 std::vector<std::string> RedisConfirmations::NextWait(
     absl::Duration timeout, MonotonicTime now, Completions* completions) {
-  if (in_flight_) return {};
-  CoverAll();
-  if (covered_.empty()) return {};
-  const int needed = is_automatic_ ? replicas_.Needed(now) : min_replicas_;
-  if (needed == 0 ||
+  if (held_.empty() || in_flight_ || answered_.has_value()) return {};
+  if (replicas_.AreNone(now) ||
       (!forbidden_.ok() && now < sent_at_ + kForbiddenWaitRetry)) {
-    Finish(absl::OkStatus(), completions);
-    return {};
+    for (Held& one : held_) one.needs_promotable = false;
+    Finish(completions);
   }
+  const bool needs_minimum =
+      std::any_of(held_.begin(), held_.end(),
+                  [](const Held& one) { return one.needs_minimum; });
+  if (held_.empty() || (!needs_minimum && replicas_.IsInDoubt())) return {};
+  int needed = replicas_.Needed();
+  if (needs_minimum) {
+    // This longer WAIT must not delay the skip of a silent replica.
+    needed = std::max(min_replicas_, replicas_.AwaitsDiscovery() ? 0 : needed);
+  }
+  for (Held& one : held_) one.is_covered = true;
   in_flight_ = true;
   sent_at_ = now;
   const absl::Duration limit =
       std::clamp(timeout / 2, absl::Milliseconds(1),
-                 is_automatic_ ? kRepeatedWaitMax : kWaitMax);
+                 needs_minimum ? kWaitMax : kRepeatedWaitMax);
   return {"WAIT", absl::StrCat(needed),
           absl::StrCat(absl::ToInt64Milliseconds(limit))};
 }
 
-void RedisConfirmations::OnWait(const redisReply& reply, MonotonicTime now,
+void RedisConfirmations::OnWait(const redisReply& reply,
                                 Completions* completions) {
+  constexpr int64_t kCountMax = 1 << 20;
   in_flight_ = false;
-  absl::Status status = StatusOf(reply);
-  if (is_automatic_ && !absl::IsUnavailable(status))
-    forbidden_ = std::exchange(status, absl::OkStatus());
-  if (!status.ok() || !forbidden_.ok()) return Finish(status, completions);
-  const int count = std::max(0, static_cast<int>(IntOf(reply).value_or(0)));
-  if (is_automatic_ ? replicas_.OnWait(count, sent_at_, now, patience_)
-                    : count >= min_replicas_)
-    return Finish(absl::OkStatus(), completions);
-  if (is_automatic_ && !replicas_.IsOverdue(now)) return;
-  const std::string cause =
-      is_automatic_ ? "the Sentinels or the cluster do not confirm this master"
-                    : absl::StrCat("min_replicas is ", min_replicas_);
-  Finish(absl::UnavailableError(absl::StrCat(
-             "Redis: the lease has reached ", count, " replicas, and ", cause,
-             "; check INFO REPLICATION on the master")),
-         completions);
+  const absl::Status status = StatusOf(reply);
+  const int count = static_cast<int>(
+      std::clamp<int64_t>(IntOf(reply).value_or(0), 0, kCountMax));
+  if (has_discovery_ && !absl::IsUnavailable(status)) forbidden_ = status;
+  if (has_discovery_ && status.ok())
+    answered_ = RedisReplicas::Wait{count, sent_at_};
+  for (Held& one : held_) {
+    if (!one.is_covered) continue;
+    const bool is_strict = std::exchange(one.needs_minimum, false);
+    if (absl::IsUnavailable(status) || (is_strict && !status.ok())) {
+      one.completion.reply = status;
+    } else if (!status.ok()) {
+      one.needs_promotable = false;
+    } else if (is_strict && count < min_replicas_) {
+      one.completion.reply = absl::UnavailableError(
+          absl::StrCat("Redis: the lease has reached ", count,
+                       " replicas, and min_replicas is ", min_replicas_,
+                       "; check INFO REPLICATION on the master"));
+    }
+  }
+  Finish(completions);
+}
+
+void RedisConfirmations::OnInfo(const absl::StatusOr<RedisReplication>& info,
+                                MonotonicTime now, Completions* completions) {
+  if (info.ok()) online_ = info->online.size();
+  if (!has_discovery_) return;
+  const auto wait = std::exchange(answered_, std::nullopt);
+  probe_at_ = now + kReplicaProbeInterval;
+  if (!info.ok()) return FailHeld(info.status(), completions);
+  if (info->is_replica) {
+    return FailHeld(
+        absl::UnavailableError("Redis: the server is a replica now"),
+        completions);
+  }
+  absl::Duration patience = absl::InfiniteDuration();
+  for (const Held& one : held_) patience = std::min(patience, one.patience);
+  const bool has_covered = replicas_.OnInfo(*info, wait, patience, now);
+  if (replicas_.IsInDoubt() || !replicas_.Warning().empty())
+    probe_at_ = now + kMissingReplicaProbeInterval;
+  // Under load, a distant replica never has the newest write that a WAIT
+  // covers.
+  for (Held& one : held_) {
+    const int64_t offset = one.offset.value_or(info->offset);
+    one.offset = offset;
+    if ((one.is_covered && has_covered) || replicas_.HaveReached(offset))
+      one.needs_promotable = false;
+  }
+  Finish(completions);
+  if (replicas_.IsOverdue(now)) {
+    FailHeld(absl::UnavailableError(
+                 "Redis: a replica may have been promoted, and the Sentinels "
+                 "or the cluster do not confirm this master; check them, and "
+                 "INFO REPLICATION on the master"),
+             completions);
+  }
+}
+
+void RedisConfirmations::OnView(const RedisMasterView& view) {
+  replicas_.OnView(view);
+  if (replicas_.AwaitsDiscovery())
+    probe_at_ = std::min(probe_at_, view.asked_at);
 }
 
 void RedisConfirmations::FailAll(const absl::Status& why,
                                  Completions* completions) {
   in_flight_ = false;
-  CoverAll();
-  Finish(why, completions);
+  answered_.reset();
+  FailHeld(why, completions);
 }
 
 std::string RedisConfirmations::Warning() const {
-  if (forbidden_.ok()) return is_skipping() ? replicas_.Warning() : "";
-  return absl::StrCat(
-      "WAIT fails (", forbidden_.message(),
-      "), so a fail-over can give a lock two holders; allow +wait");
-}
-
-void RedisConfirmations::CoverAll() {
-  for (RedisCompletion& one : later_) covered_.push_back(std::move(one));
-  later_.clear();
-}
-
-void RedisConfirmations::Finish(const absl::Status& status,
-                                Completions* completions) {
-  for (RedisCompletion& one : covered_) {
-    if (!status.ok()) one.reply = status;
-    completions->push_back(std::move(one));
+  if (!forbidden_.ok()) {
+    return absl::StrCat(
+        "WAIT fails (", forbidden_.message(),
+        "), so a fail-over can give a lock two holders; allow +wait");
   }
-  covered_.clear();
-  if (later_.empty()) patience_ = absl::InfiniteDuration();
+  if (has_discovery_) return replicas_.Warning();
+  if (min_replicas_ == 0 || online_ <= static_cast<size_t>(min_replicas_))
+    return "";
+  return absl::StrCat("min_replicas is ", min_replicas_,
+                      ", but the master has ", online_,
+                      " replicas, so a fail-over can give a lock two holders; "
+                      "set min_replicas=",
+                      online_);
+}
+
+void RedisConfirmations::FailHeld(const absl::Status& why,
+                                  Completions* completions) {
+  for (Held& one : held_) one.completion.reply = why;
+  Finish(completions);
+}
+
+void RedisConfirmations::Finish(Completions* completions) {
+  for (Held& one : std::exchange(held_, {})) {
+    if (one.completion.reply.ok() &&
+        (one.needs_minimum || one.needs_promotable)) {
+      held_.push_back(std::move(one));
+    } else {
+      completions->push_back(std::move(one.completion));
+    }
+  }
 }
 
 }  // namespace internal

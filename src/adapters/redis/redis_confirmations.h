@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisConfirmations: holds back the replies of one connection until WAIT has
-// shown that the replicas have their leases.
+// RedisConfirmations: holds back the replies of one connection until the
+// replicas have their writes.
 //
-// WAIT blocks the connection, so only one is in flight, and it confirms all
-// earlier writes. With min_replicas, a WAIT that falls short fails its replies.
-// Otherwise it is repeated until RedisReplicas accepts the count.
+// A reply has two conditions. With min_replicas, the next WAIT must reach that
+// number, or the reply fails. With discovery, an INFO follows each WAIT, and
+// both are repeated until RedisReplicas accepts the write. WAIT blocks the
+// connection, so only one is in flight, and it covers all earlier writes.
 //
 // Thread safety: thread-compatible.
 
@@ -14,6 +15,9 @@
 
 #include <hiredis/hiredis.h>
 
+#include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -42,23 +46,27 @@ class RedisConfirmations {
   using Completions = std::vector<RedisCompletion>;
 
   RedisConfirmations(int min_replicas, bool has_discovery)
-      : min_replicas_(min_replicas),
-        is_automatic_(min_replicas == 0 && has_discovery) {}
+      : min_replicas_(min_replicas), has_discovery_(has_discovery) {}
 
-  RedisReplicas& replicas() { return replicas_; }
-  bool is_skipping() const { return is_automatic_ && replicas_.is_skipping(); }
+  const RedisReplicas& replicas() const { return replicas_; }
 
   bool MustHold(const RedisScript& script, const redisReply& reply) const;
 
   // `patience` is the request's time-out.
-  void Hold(RedisCompletion completion, absl::Duration patience);
+  void Hold(const RedisScript& script, RedisCompletion completion,
+            absl::Duration patience);
 
   // Returns the words of a WAIT to send, or none. The connection may be silent
   // for `timeout`.
   std::vector<std::string> NextWait(absl::Duration timeout, MonotonicTime now,
                                     Completions* completions);
-  void OnWait(const redisReply& reply, MonotonicTime now,
+  void OnWait(const redisReply& reply, Completions* completions);
+
+  // When to send INFO, if none is in flight. One must also follow each WAIT.
+  MonotonicTime probe_at() const { return probe_at_; }
+  void OnInfo(const absl::StatusOr<RedisReplication>& info, MonotonicTime now,
               Completions* completions);
+  void OnView(const RedisMasterView& view);
 
   // The connection is lost.
   void FailAll(const absl::Status& why, Completions* completions);
@@ -67,15 +75,26 @@ class RedisConfirmations {
   std::string Warning() const;
 
  private:
-  void CoverAll();
-  void Finish(const absl::Status& status, Completions* completions);
+  struct Held {
+    RedisCompletion completion;
+    absl::Duration patience;
+    bool needs_minimum;
+    bool needs_promotable;
+    bool is_covered = false;             // By the latest WAIT.
+    std::optional<int64_t> offset = {};  // The master's, at or after the write.
+  };
+
+  void FailHeld(const absl::Status& why, Completions* completions);
+  // Completes the replies that have failed, or need nothing more.
+  void Finish(Completions* completions);
 
   const int min_replicas_;
-  const bool is_automatic_;
+  const bool has_discovery_;
   RedisReplicas replicas_;
-  Completions covered_;  // By the latest WAIT.
-  Completions later_;
-  absl::Duration patience_ = absl::InfiniteDuration();  // The least of both.
+  std::vector<Held> held_;
+  std::optional<RedisReplicas::Wait> answered_;  // Until its INFO arrives.
+  MonotonicTime probe_at_ = MonotonicTime::InfiniteFuture();
+  size_t online_ = 0;  // The replicas in the latest INFO.
   bool in_flight_ = false;
   MonotonicTime sent_at_;
   absl::Status forbidden_;  // The server's refusal of the latest WAIT.

@@ -190,7 +190,7 @@ absl::Status RedisConnection::CheckServer(std::string_view info) {
   const bool needs_master =
       target_.role == Role::kSentinelMaster ||
       (target_.role == Role::kSingleServer && link_.dialer().HasAlternative());
-  if (parsed->is_replica && needs_master) {
+  if (parsed->replication.is_replica && needs_master) {
     return absl::UnavailableError("the server is a replica");
   }
   if (options_.strict && !parsed->warning.empty()) {

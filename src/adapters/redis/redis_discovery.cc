@@ -67,6 +67,7 @@ PollLoop::Wait RedisDiscovery::Next() {
   if (in_round_) return {-1, 0, round_ends_at_};
   const absl::Duration usual =
       asks_sentinels() ? kSentinelInterval : kClusterInterval;
+  if (urgent_ && !was_urgent_) return {-1, 0, round_ends_at_};
   return {-1, 0, round_ends_at_ + (urgent_ ? kUrgentInterval : usual)};
 }
 
@@ -79,6 +80,7 @@ void RedisDiscovery::Ready(int /*events*/) {
 
 void RedisDiscovery::BeginRound() {
   const bool is_urgent = urgent_.exchange(false);
+  was_urgent_ = is_urgent;
   const bool switches = is_urgent && asked_.size() == 1 &&
                         ++urgent_rounds_ % kUrgentRoundsPerServer == 0;
   std::vector<Source*> idle;
@@ -184,6 +186,7 @@ void RedisDiscovery::EndRound() {
     return listener_(best.status());
   }
   chosen_ = *best->front().topology;
+  if (asks_sentinels()) MergeReplicas();
   for (const auto& [name, master] : chosen_.masters) {
     chosen_.views[name].standing = StandingOfChosen();
     chosen_.views[name].asked_at = round_began_at_;
@@ -191,6 +194,25 @@ void RedisDiscovery::EndRound() {
   if (asked_all) Report();
   if (!asks_sentinels()) AskOneNodeFromNowOn();
   listener_(chosen_);
+}
+
+const RedisTopology* RedisDiscovery::AnswerInThisRound(
+    const Source& source) const {
+  if (source.is_asked || source.asked_at < round_began_at_ ||
+      !source.error.ok() || IsForeign(source) || !source.topology.has_value())
+    return nullptr;
+  return &*source.topology;
+}
+
+// Each Sentinel learns of a change to the replicas at another time.
+void RedisDiscovery::MergeReplicas() {
+  RedisMasterView merged;
+  for (const Source& source : listed_) {
+    const RedisTopology* const answer = AnswerInThisRound(source);
+    if (answer == nullptr || !answer->HasSameMasterAs(chosen_)) continue;
+    for (const auto& [name, view] : answer->views) merged.Merge(view);
+    chosen_.views[chosen_.MasterNames()] = merged;
+  }
 }
 
 // Only the Sentinel that runs a fail-over knows of it from the start. A cluster
@@ -201,13 +223,11 @@ RedisMasterView::Standing RedisDiscovery::StandingOfChosen() const {
   size_t agreeing = 0;
   bool is_hidden = false;
   for (const Source& source : listed_) {
-    if (source.is_asked || source.asked_at < round_began_at_ ||
-        !source.error.ok() || IsForeign(source) || !source.topology.has_value())
-      continue;
-    const RedisTopology& answer = *source.topology;
-    if (answer.is_promoting && answer.epoch == chosen_.epoch)
+    const RedisTopology* const answer = AnswerInThisRound(source);
+    if (answer == nullptr) continue;
+    if (answer->is_promoting && answer->epoch == chosen_.epoch)
       return Standing::kFailingOver;
-    if (answer.HasSameMasterAs(chosen_)) ++agreeing;
+    if (answer->HasSameMasterAs(chosen_)) ++agreeing;
     is_hidden = is_hidden || source.hides_state;
   }
   if (2 * agreeing < listed_.size()) return Standing::kUnknown;
@@ -269,11 +289,11 @@ void RedisDiscovery::Report() {
                source.topology->epoch < chosen_.epoch) {
       problem = " has an older config-epoch than another Sentinel";
     }
-    if (source.hides_state && listed_.size() > 1) {
-      warnings.push_back(
-          source.target.Name() +
-          " hides its config-epoch, so an outdated Sentinel can be followed; "
-          "allow +sentinel|master +sentinel|replicas");
+    if (source.hides_state) {
+      warnings.push_back(source.target.Name() +
+                         " hides its config-epoch or its replicas, so a "
+                         "fail-over can give a lock two holders; "
+                         "allow +sentinel|master +sentinel|replicas");
     }
     if (std::exchange(source.logged, problem) != problem && !problem.empty() &&
         options_.log != nullptr)

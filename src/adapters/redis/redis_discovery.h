@@ -81,6 +81,8 @@ class RedisDiscovery final : public PollLoop::Client {
   void EndRound();
   absl::StatusOr<RedisAnswers> ChooseOwnInstallation() const;
   absl::Status ErrorOfAll() const;
+  const RedisTopology* AnswerInThisRound(const Source& source) const;
+  void MergeReplicas();
   RedisMasterView::Standing StandingOfChosen() const;
   void Report();
   void AskOneNodeFromNowOn();
@@ -99,6 +101,7 @@ class RedisDiscovery final : public PollLoop::Client {
   std::vector<Source*> asked_;  // Those that a round asks.
   RedisTopology chosen_;        // Empty until a round has succeeded.
   bool in_round_ = false;
+  bool was_urgent_ = false;  // The latest round.
   MonotonicTime round_began_at_;
   MonotonicTime round_ends_at_ = MonotonicTime::InfinitePast();  // Or ended.
   uint32_t urgent_rounds_ = 0;

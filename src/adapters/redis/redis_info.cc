@@ -16,6 +16,7 @@
 #include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/internal/quoted.h"
+#include "src/io/endpoint.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -78,7 +79,6 @@ absl::StatusOr<RedisInfo> RedisInfo::Parse(std::string_view text,
         absl::StrCat("version ", Quoted(version),
                      " is too old; use Redis 7.0 or newer, or Valkey"));
   }
-  info.is_replica = FieldOf(text, "role") == "slave";
   const std::string policy = FieldOf(text, "maxmemory_policy");
   if (!policy.empty() && policy != "noeviction" &&
       FieldOf(text, "maxmemory") != "0") {
@@ -103,14 +103,20 @@ RedisReplication ParseRedisReplication(std::string_view text) {
     return absl::SimpleAtoi(digits, &value) ? value : 0;
   };
   RedisReplication replication{number(FieldOf(text, "master_repl_offset"))};
+  replication.is_replica = FieldOf(text, "role") == "slave";
   for (int i = 0;; ++i) {
     const std::string line = FieldOf(text, absl::StrCat("slave", i));
     if (line.empty()) return replication;
     std::map<std::string, std::string> replica =
         absl::StrSplit(line, absl::ByAnyChar(",="));
-    if (replica["state"] == "online" &&
-        number(replica["lag"]) <= kLagInContactMax)
-      replication.replica_offsets.push_back(number(replica["offset"]));
+    if (replica["state"] != "online") continue;
+    std::string address =
+        Endpoint{replica["ip"], static_cast<int>(number(replica["port"]))}
+            .ToString();
+    // Behind NAT, several replicas can have one address.
+    while (replication.online.count(address) > 0) address += '+';
+    replication.online[address] = {number(replica["offset"]),
+                                   number(replica["lag"]) <= kLagInContactMax};
   }
 }
 

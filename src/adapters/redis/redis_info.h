@@ -27,7 +27,6 @@ struct RedisInfo {
   // Tokens then follow the clock alone, as they do on other servers without a
   // restart.
   std::string run_id;
-  bool is_replica = false;
   std::string warning;  // A setting that can give two holders, or empty.
   RedisReplication replication;
 };

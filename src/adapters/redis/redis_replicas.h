@@ -1,21 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisReplicas: decides how many replicas of one master must have a grant,
-// unless min_replicas says so. It does no I/O.
+// RedisReplicas: decides whether a write has reached every replica of one
+// master that can be promoted. It does no I/O.
 //
-// A replica that is down and one that was just promoted are both silent. So the
-// number rises on any sign of a replica, but falls only when discovery confirms
-// the master after the silence began. DESIGN.md has the rules.
+// Replicas are told apart by their address, so that none can confirm a write in
+// the place of another. One that is down and one that was just promoted are
+// both silent. So a replica is skipped only when discovery confirms the master
+// after the silence began. DESIGN.md has the rules.
 //
 // Thread safety: thread-compatible.
 
 #ifndef TRIVET_SRC_ADAPTERS_REDIS_REDIS_REPLICAS_H_
 #define TRIVET_SRC_ADAPTERS_REDIS_REDIS_REPLICAS_H_
 
+#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "absl/time/time.h"
 #include "trivet/config.h"
@@ -33,30 +35,61 @@ struct RedisMasterView {
     kConfirmedBySome,  // Another Sentinel may be running a fail-over.
     kConfirmed,
   };
+  struct Replica {
+    bool is_up = false;
+    bool is_promotable = false;
+  };
+
+  // Adds another Sentinel's replicas. Any Sentinel may run the fail-over.
+  void Merge(const RedisMasterView& other);
+
   Standing standing = Standing::kUnknown;
   MonotonicTime asked_at = MonotonicTime::InfinitePast();
-  int replicas = 0;
-  int replicas_up = 0;
+  std::map<std::string, Replica> replicas = {};  // By their address.
+  size_t hidden = 0;  // Further ones, with `replica-announced no`.
 };
 
 // What the master's own INFO says.
 struct RedisReplication {
+  struct Replica {
+    int64_t offset = 0;
+    bool is_in_contact = true;
+  };
   int64_t offset = 0;
-  std::vector<int64_t> replica_offsets = {};  // Of those that are in contact.
+  std::map<std::string, Replica> online = {};  // By their address.
+  bool is_replica = false;
 };
 
 class TRIVET_EXPORT RedisReplicas {
  public:
+  struct Wait {
+    int count;  // The reply.
+    MonotonicTime sent_at;
+  };
+
+  // It takes effect with the next OnInfo.
   void OnView(const RedisMasterView& view);
-  void OnInfo(const RedisReplication& info, MonotonicTime now);
+
+  // `wait` is the WAIT directly before this INFO, if there was one. Returns
+  // whether the writes before that WAIT count. `patience` is the time-out of
+  // the most urgent request that is held back.
+  bool OnInfo(const RedisReplication& info, const std::optional<Wait>& wait,
+              absl::Duration patience, MonotonicTime now);
+
+  // Whether the writes up to the master's `offset` count.
+  // REQUIRES: the latest INFO followed those writes.
+  bool HaveReached(int64_t offset) const;
 
   // The argument for the next WAIT.
-  int Needed(MonotonicTime now);
+  int Needed() const;
 
-  // Reports a WAIT that `count` replicas have confirmed, and returns whether
-  // that is enough. `patience` is how long its most urgent request can wait.
-  bool OnWait(int count, MonotonicTime sent_at, MonotonicTime now,
-              absl::Duration patience);
+  // Whether a replica may have been promoted. No write counts then.
+  bool IsInDoubt() const;
+
+  // Whether the master is known to have no replica.
+  bool AreNone(MonotonicTime now) const;
+
+  bool AwaitsDiscovery() const;
 
   // Whether a silence has lasted so long that discovery should have ended it.
   bool IsOverdue(MonotonicTime now) const;
@@ -64,32 +97,39 @@ class TRIVET_EXPORT RedisReplicas {
   bool is_confirmed() const {
     return view_.standing >= RedisMasterView::Standing::kConfirmedBySome;
   }
-  bool awaits_discovery() const { return silence_.has_value(); }
-  bool is_skipping() const { return needed_ < Known(); }
 
-  // REQUIRES: is_skipping().
+  // Names the replicas that are skipped. Empty if there is none.
   std::string Warning() const;
 
  private:
-  // Too few replicas have confirmed each WAIT since `began_at`.
+  // A replica is disconnected, or has not reached `goal`.
   struct Silence {
-    int count;
-    MonotonicTime began_at;
+    int64_t goal;
+    MonotonicTime began_at;  // When its confirmation was due.
     MonotonicTime seen_at;
-    absl::Duration patience;
+  };
+  struct Replica {
+    std::optional<int64_t> offset;  // None while it is disconnected.
+    std::optional<Silence> silence;
+    bool is_skipped = false;
   };
 
-  int Known() const;
-  void Raise(int count);
-  void EndUnwatchedSkip(MonotonicTime now);
+  void ReadOffsets(const RedisReplication& info, MonotonicTime now);
+  void ReadWait(const RedisReplication& info, const Wait& wait);
+  void SkipSilentReplicas();
+  bool IsPromotable(const std::string& address) const;
+  bool IsAwaited(const std::string& address) const;
+  bool AwaitsAllListed() const;
+  bool RulesOutPromotionUntil(MonotonicTime time) const;
 
-  int needed_ = 0;
   RedisMasterView view_;
-  int in_contact_ = 0;
-  std::optional<Silence> silence_;
-  // A skipped replica has caught up once it has reached this offset.
-  std::optional<int64_t> catch_up_to_;
-  MonotonicTime watched_at_ = MonotonicTime::InfiniteFuture();
+  std::map<std::string, Replica> replicas_;  // Those that INFO has shown.
+  // Until then, a replica may have been promoted that INFO has never shown.
+  std::optional<MonotonicTime> unwatched_until_;
+  MonotonicTime watched_at_ = MonotonicTime::InfinitePast();
+  absl::Duration patience_;
+  // Replicas that are not awaited, but have ended the last WAIT too early.
+  int ahead_ = 0;
 };
 
 }  // namespace internal

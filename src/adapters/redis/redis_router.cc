@@ -176,8 +176,13 @@ void RedisRouter::OnTopology(absl::StatusOr<RedisTopology> topology) {
       for (auto& [name, view] : topology_.views)
         view.standing = RedisMasterView::Standing::kUnknown;
     }
-    for (const auto& [name, node] : nodes_)
-      node.client->SetView(topology_.views[name]);
+    for (const auto& [name, node] : nodes_) {
+      RedisMasterView& view = topology_.views[name];
+      // The last known replicas stay in use, like the last known master.
+      if (view.standing == RedisMasterView::Standing::kUnknown)
+        view.asked_at = PollLoop::Now();
+      node.client->SetView(view);
+    }
   }
   if (!new_masters.empty()) {
     on_masters_(

@@ -115,10 +115,20 @@ void ReadSentinelState(const redisReply& master, const redisReply& replicas,
   RedisMasterView& view = topology->views[topology->MasterNames()];
   for (const redisReply* const replica : ElementsOf(replicas)) {
     add(*replica);
-    ++view.replicas;
-    if (!absl::StrContains(SentinelField(*replica, "flags"), "s_down"))
-      ++view.replicas_up;
+    const std::string flags = SentinelField(*replica, "flags");
+    // The list is out of date until the fail-over ends.
+    if (!topology->is_promoting && absl::StrContains(flags, "promoted"))
+      continue;
+    Endpoint address{SentinelField(*replica, "ip"), 0};
+    if (!absl::SimpleAtoi(SentinelField(*replica, "port"), &address.port))
+      address.port = 0;
+    view.replicas[address.ToString()] = {
+        /*is_up=*/!absl::StrContains(flags, "s_down"),
+        /*is_promotable=*/SentinelField(*replica, "slave-priority") != "0"};
   }
+  size_t all = 0;
+  if (absl::SimpleAtoi(SentinelField(master, "num-slaves"), &all))
+    view.hidden = all - std::min(all, ElementsOf(replicas).size());
   for (const char* const unknown : {"", ":"}) topology->ids.erase(unknown);
 }
 
@@ -157,7 +167,6 @@ absl::StatusOr<RedisTopology> RedisAddressReader::FromCluster(
                                                *master};
     topology.masters[master->ToString()] = *master;
     RedisMasterView& view = topology.views[master->ToString()];
-    view.replicas = view.replicas_up = static_cast<int>(parts.size() - 3);
     for (const redisReply* const node : parts.subspan(2)) {
       const auto fields =
           ElementsOf(*node);  // Host, port, id. A proxy may omit the id.
@@ -166,7 +175,10 @@ absl::StatusOr<RedisTopology> RedisAddressReader::FromCluster(
     }
     for (const redisReply* const node : parts.subspan(3)) {
       const absl::StatusOr<Endpoint> replica = ReadNode(*this, *node);
-      if (replica.ok()) topology.replicas[replica->ToString()] = *replica;
+      if (!replica.ok()) continue;
+      topology.replicas[replica->ToString()] = *replica;
+      view.replicas[replica->ToString()] = {/*is_up=*/true,
+                                            /*is_promotable=*/true};
     }
   }
   if (topology.ranges.empty()) return error;

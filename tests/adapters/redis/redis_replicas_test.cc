@@ -2,6 +2,11 @@
 
 #include "src/adapters/redis/redis_replicas.h"
 
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -17,81 +22,134 @@ using Standing = internal::RedisMasterView::Standing;
 
 MonotonicTime At(int ms) { return MonotonicTime() + absl::Milliseconds(ms); }
 
-// One of two replicas is silent from time 0.
+// Discovery lists the replicas a and b. The master's offset is 20.
 class RedisReplicasTest : public ::testing::Test {
  protected:
-  void SetUp() override {
-    replicas_.OnInfo({10, {10, 10}}, At(0));
-    ASSERT_EQ(NeededAfter(Standing::kConfirmed, 0), 2);
-    ASSERT_FALSE(Wait(1, 0));
+  void View(int ms, Standing standing = Standing::kConfirmed) {
+    view_.standing = standing;
+    view_.asked_at = At(ms);
+    replicas_.OnView(view_);
   }
-  bool Wait(int count, int ms,
-            absl::Duration patience = absl::InfiniteDuration()) {
-    return replicas_.OnWait(count, At(ms), At(ms + 300), patience);
+  // Returns whether a write counts, if its WAIT has returned `count`.
+  bool Info(int ms, const std::map<std::string, int64_t>& offsets,
+            std::optional<int> count = std::nullopt) {
+    internal::RedisReplication info{20};
+    for (const auto& [address, offset] : offsets)
+      info.online[address] = {offset};
+    std::optional<internal::RedisReplicas::Wait> wait;
+    if (count.has_value()) wait = {*count, At(ms)};
+    return replicas_.OnInfo(info, wait, patience_, At(ms));
   }
-  int NeededAfter(Standing standing, int ms) {
-    replicas_.OnView({standing, At(ms), 2, 2});
-    return replicas_.Needed(At(ms));
+  void StartHealthy() {
+    View(-1);
+    ASSERT_TRUE(Info(0, {{"a", 20}, {"b", 20}}, 2));
+    EXPECT_EQ(replicas_.Warning(), "");
+  }
+  // b is disconnected from time 0. Returns when writes count again, or -1.
+  int SkippedAt(Standing standing) {
+    for (int ms = 0; ms < 9000; ms += 50) {
+      View(ms, standing);
+      if (Info(ms, {{"a", 20}}, 1)) return ms;
+    }
+    return -1;
   }
 
+  internal::RedisMasterView view_{
+      Standing::kUnknown, At(0), {{"a", {true, true}}, {"b", {true, true}}}};
+  absl::Duration patience_ = absl::InfiniteDuration();
   internal::RedisReplicas replicas_;
 };
 
-TEST_F(RedisReplicasTest, ASilentReplicaIsSkippedUntilItHasCaughtUp) {
-  EXPECT_EQ(NeededAfter(Standing::kConfirmed, 999), 2);
-  EXPECT_EQ(NeededAfter(Standing::kConfirmed, 1000), 1);
-  EXPECT_THAT(replicas_.Warning(), HasSubstr("1 of 2"));
-  replicas_.OnInfo({20, {20, 10}}, At(1200));
-  EXPECT_TRUE(replicas_.is_skipping());
-  replicas_.OnInfo({30, {25, 20}}, At(1400));
-  EXPECT_FALSE(replicas_.is_skipping());
+TEST_F(RedisReplicasTest, AStoppedReplicaIsSkippedUntilItConnects) {
+  StartHealthy();
+  EXPECT_EQ(SkippedAt(Standing::kConfirmed), 1000);
+  EXPECT_THAT(replicas_.Warning(), HasSubstr("the replica b,"));
+  EXPECT_THAT(replicas_.Warning(), ::testing::Not(HasSubstr("RESET")));
+  EXPECT_FALSE(Info(1200, {{"a", 20}, {"b", 0}}, 1));
+  EXPECT_EQ(replicas_.Warning(), "");
 }
 
-TEST_F(RedisReplicasTest, AReplicaCountsAsSoonAsItConnects) {
-  ASSERT_EQ(NeededAfter(Standing::kConfirmed, 1000), 1);
-  replicas_.OnInfo({20, {20}}, At(1200));
-  replicas_.OnInfo({20, {20, 0}}, At(1400));
-  EXPECT_EQ(replicas_.Needed(At(1400)), 2);
+TEST_F(RedisReplicasTest, ARenewalShortensTheWait) {
+  StartHealthy();
+  patience_ = absl::Milliseconds(250);
+  EXPECT_EQ(SkippedAt(Standing::kConfirmed), 250);
 }
 
 TEST_F(RedisReplicasTest, AMissingSentinelGetsTimeToAnnounceAPromotion) {
-  Wait(1, 300, absl::Milliseconds(250));
-  EXPECT_EQ(NeededAfter(Standing::kConfirmedBySome, 2999), 2);
-  EXPECT_EQ(NeededAfter(Standing::kConfirmedBySome, 3000), 1);
-}
-
-TEST_F(RedisReplicasTest, ARenewalNeedsOnlyARoundAfterTheSilence) {
-  Wait(1, 300, absl::Milliseconds(250));
-  EXPECT_EQ(NeededAfter(Standing::kConfirmed, 299), 2);
-  EXPECT_EQ(NeededAfter(Standing::kConfirmed, 300), 1);
+  StartHealthy();
+  patience_ = absl::Milliseconds(250);
+  EXPECT_EQ(SkippedAt(Standing::kConfirmedBySome), 3000);
 }
 
 TEST_F(RedisReplicasTest, AnUnconfirmedMasterSkipsNothing) {
-  EXPECT_EQ(NeededAfter(Standing::kFailingOver, 60'000), 2);
-  EXPECT_EQ(NeededAfter(Standing::kUnknown, 61'000), 2);
-  EXPECT_TRUE(replicas_.IsOverdue(At(61'000)));
+  for (const Standing standing : {Standing::kFailingOver, Standing::kUnknown}) {
+    replicas_ = {};
+    StartHealthy();
+    EXPECT_EQ(SkippedAt(standing), -1);
+    EXPECT_TRUE(replicas_.IsOverdue(At(9000)));
+  }
 }
 
-TEST_F(RedisReplicasTest, ASecondSilentReplicaStartsTheWaitAgain) {
-  Wait(0, 900);
-  EXPECT_EQ(NeededAfter(Standing::kConfirmed, 1899), 2);
-  EXPECT_EQ(NeededAfter(Standing::kConfirmed, 1900), 0);
+TEST_F(RedisReplicasTest, AnIdleClientSkipsAHungReplicaUntilItHasCaughtUp) {
+  StartHealthy();
+  for (int ms = 0; ms <= 2000; ms += 500) {
+    EXPECT_EQ(replicas_.Needed(), 2);
+    View(ms);
+    Info(ms, {{"a", 20}, {"b", 10}});
+  }
+  EXPECT_EQ(replicas_.Needed(), 1);
+  Info(2200, {{"a", 20}, {"b", 20}});
+  EXPECT_EQ(replicas_.Needed(), 2);
+}
+
+TEST_F(RedisReplicasTest, ANewReplicaDoesNotStandInForAPromotedOne) {
+  StartHealthy();
+  EXPECT_FALSE(Info(1, {{"a", 20}, {"b", 10}, {"new", 20}}, 2));
+  EXPECT_TRUE(replicas_.HaveReached(10));
+  EXPECT_FALSE(Info(2, {{"a", 20}, {"new", 20}}, 2));
+  EXPECT_FALSE(replicas_.HaveReached(10));
+}
+
+TEST_F(RedisReplicasTest, ANewClientAsksAgainUnlessItSeesEachListedReplica) {
+  View(-1);
+  EXPECT_FALSE(Info(0, {{"a", 20}, {"alias", 20}}, 2));
+  EXPECT_TRUE(replicas_.AwaitsDiscovery());
+  View(1, Standing::kFailingOver);
+  EXPECT_FALSE(Info(2, {{"a", 20}, {"alias", 20}}, 2));
+  View(3);
+  EXPECT_TRUE(Info(4, {{"a", 20}, {"alias", 20}}, 2));
+  EXPECT_EQ(replicas_.Warning(), "");
+}
+
+TEST_F(RedisReplicasTest, AHiddenReplicaMayHaveBeenPromoted) {
+  view_.hidden = 1;
+  View(-1);
+  EXPECT_FALSE(Info(0, {{"a", 20}, {"b", 20}}, 2));
+}
+
+TEST_F(RedisReplicasTest, PriorityZeroNeitherDelaysNorConfirmsAWrite) {
+  view_.replicas["b"].is_promotable = false;
+  StartHealthy();
+  EXPECT_TRUE(Info(1, {{"a", 15}, {"b", 10}}, 1));
+  EXPECT_EQ(replicas_.Needed(), 1);
+  EXPECT_FALSE(Info(2, {{"a", 15}, {"b", 20}}, 1));
+  EXPECT_EQ(replicas_.Needed(), 2);
 }
 
 TEST_F(RedisReplicasTest, AFailOverOrAPauseEndsTheSkip) {
-  ASSERT_EQ(NeededAfter(Standing::kConfirmed, 1000), 1);
-  EXPECT_EQ(NeededAfter(Standing::kFailingOver, 1100), 2);
-  Wait(1, 2000);
-  ASSERT_EQ(NeededAfter(Standing::kConfirmed, 3000), 1);
-  EXPECT_EQ(replicas_.Needed(At(6000)), 2);
+  StartHealthy();
+  ASSERT_EQ(SkippedAt(Standing::kConfirmed), 1000);
+  View(1100, Standing::kFailingOver);
+  EXPECT_FALSE(Info(1100, {{"a", 20}}, 1));
+  View(1200);
+  EXPECT_TRUE(Info(1200, {{"a", 20}}, 1));
+  EXPECT_FALSE(Info(6000, {{"a", 20}}, 1));
 }
 
 TEST_F(RedisReplicasTest, ANewClientDoesNotWaitForAReplicaKnownToBeDown) {
-  replicas_ = {};
-  replicas_.OnView({Standing::kConfirmedBySome, At(9000), 2, 1});
-  replicas_.OnInfo({20, {20}}, At(9000));
-  EXPECT_EQ(replicas_.Needed(At(9000)), 1);
-  EXPECT_TRUE(replicas_.is_skipping());
+  view_.replicas["b"].is_up = false;
+  EXPECT_EQ(SkippedAt(Standing::kConfirmedBySome), 0);
+  EXPECT_THAT(replicas_.Warning(), HasSubstr("SENTINEL RESET"));
 }
 
 }  // namespace

@@ -93,15 +93,15 @@ struct RedisOptions {
   // announces to the "HOST:PORT" that this client can reach.
   std::map<std::string, std::string> address_map = {};
 
-  // With 0, a grant or renewal waits for all replicas under Sentinel and in a
-  // cluster, and for none on a single server. A silent replica is skipped after
-  // about 1 to 3 s. SafetyWarnings() reports that, because a fail-over can then
-  // give a lock two holders.
+  // Under Sentinel and in a cluster, a write waits for all replicas that can be
+  // promoted. A silent replica is skipped after about 1 to 3 s.
+  // SafetyWarnings() reports that, because a fail-over can then give a lock two
+  // holders. On a single server, a write waits for none.
   //
-  // With 1 to 64, it counts only once this many replicas have it (WAIT), and
-  // fails with kUnavailable otherwise. Set it to the number of replicas of each
-  // master, and a fail-over cannot give a lock two holders. While fewer are
-  // connected, no lock is granted or renewed.
+  // With 1 to 64, a grant or renewal must also reach this many replicas (WAIT),
+  // and fails with kUnavailable otherwise. Set it to the number of all replicas
+  // of each master, promotable or not, and a fail-over cannot give a lock two
+  // holders. While fewer are connected, no lock is granted or renewed.
   int min_replicas = 0;
 
   // Optional. Receives reconnects, fail-overs and skipped servers.

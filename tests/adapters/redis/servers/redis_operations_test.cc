@@ -130,9 +130,13 @@ TYPED_TEST(RedisDefaultsTest, ARollingRestartStopsNoLockAndGivesOneHolder) {
   EXPECT_TRUE(Eventually(is_healthy));
 
   group.Stop(replica);
+  // Without a request. Otherwise each process would find out in turn, while it
+  // holds a lock.
+  EXPECT_TRUE(Eventually([&] { return !is_healthy(); }));
   EXPECT_EQ(TokenOf(Renew(backend.get(), held, kTtl)), token);
-  EXPECT_THAT(backend->SafetyWarnings(),
-              ElementsAre(HasSubstr("only 0 of 1 replicas")));
+  EXPECT_THAT(
+      backend->SafetyWarnings(),
+      ElementsAre(HasSubstr("the replica " + Local(group.ports()[replica]))));
   EXPECT_NE(
       TokenOf(Acquire(Open(group.options()).get(), {"{b}new", "a", ""}, kTtl)),
       0U);
@@ -153,6 +157,43 @@ TYPED_TEST(RedisDefaultsTest, ARollingRestartStopsNoLockAndGivesOneHolder) {
             0U);
   EXPECT_EQ(TokenInTheEnd(backend.get(), held), token);
   EXPECT_TRUE(Eventually(is_healthy));
+}
+
+TEST(RedisSentinelDefaultsTest,
+     AnUnlistedReplicaDoesNotConfirmForAPromotedOne) {
+  RedisSentinels group;
+  const auto running = Open(group.options());
+  ASSERT_NE(TokenInTheEnd(running.get(), {"warm", "a", ""}), 0U);
+  const RedisServer hidden(
+      {"--replicaof", "127.0.0.1", absl::StrCat(group.ports()[0]),
+       "--replica-announced", "no", "--replica-priority", "0"});
+  Eventually([&] {
+    Connection master(group.ports()[0]);
+    master.Run({"SET", "any", "write"});
+    return master.Run({"WAIT", "2", "100"}) == "2";
+  });
+  RedisOptions single = At(group.node(0));
+  single.min_replicas = 1;
+  const auto unsafe = Open(single);
+  EXPECT_NE(TokenInTheEnd(unsafe.get(), {"warm", "a", ""}), 0U);
+  EXPECT_THAT(unsafe->SafetyWarnings(),
+              ElementsAre(HasSubstr("set min_replicas=2")));
+
+  const auto expect_no_lost_grant = [&](LockBackend* backend,
+                                        const std::string& lock) {
+    if (!Acquire(backend, {lock, "a", ""}, kTtl).ok()) return;
+    EXPECT_EQ(group.Run(1, {"GET", "trivet:lease:" + lock}), "a") << lock;
+  };
+  RedisOptions strict = group.options();
+  strict.min_replicas = 1;
+  group.BeginFailOver("job");
+  std::thread first(
+      [&] { expect_no_lost_grant(Open(group.options()).get(), "new"); });
+  std::thread second(
+      [&] { expect_no_lost_grant(Open(strict).get(), "strict"); });
+  expect_no_lost_grant(running.get(), "running");
+  first.join();
+  second.join();
 }
 
 TEST(RedisSentinelDefaultsTest, AHungReplicaIsSkippedOnlyWithEnoughSentinels) {
