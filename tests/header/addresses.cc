@@ -120,9 +120,16 @@
 #ifdef TRIVET_HAS_ASIO
 #include "trivet/adapters/asio/asio_executor.h"
 #include "trivet/adapters/asio/asio_locks.h"
+#include "trivet/embed.h"
 #include "trivet/host/event_log.h"
+#include "trivet/host/log_store_wrapper.h"
 #include "trivet/host/process_log.h"
+#include "trivet/host/transport_wrapper.h"
+#include "trivet/host/versioned_store_wrapper.h"
+#include "trivet/lock/lock_backend_wrapper.h"
 #include "trivet/lock/once_options.h"
+#include "trivet/txn/repair.h"
+#include "trivet/txn/resource_wrapper.h"
 #include "trivet/txn/txn_observer.h"
 #endif
 
@@ -130,8 +137,13 @@
   static_assert(std::is_scalar_v<decltype(&::trivet::__VA_ARGS__)>)
 
 // trivet::host
+ADDRESS(AcceptLoss);
+ADDRESS(ElectedCoordinator::LookUpAsync);
 ADDRESS(ElectedCoordinator::RunOnceWith);
 ADDRESS(ElectedCoordinator::RunOnceWithOrError);
+ADDRESS(ElectedCoordinator::StartOnOwnLog);
+ADDRESS(ElectedParticipant::StartOnOwnLog);
+ADDRESS(ElectedRole::StopAsync);
 ADDRESS(EtcdLockBackend::AcquireWithIntent);
 ADDRESS(EventLog::Accepts);
 ADDRESS(EventLog::Write);
@@ -146,7 +158,22 @@ ADDRESS(Executor::ending);
 ADDRESS(FlushProcessLog);
 ADDRESS(FutureToken::Start<int, int>);
 ADDRESS(HeldLock::Finished);
+ADDRESS(InspectRoles);
+ADDRESS(InspectTransaction);
 ADDRESS(LockBackend::AcquireWithIntent);
+ADDRESS(LockBackendWrapper::Acquire);
+ADDRESS(LockBackendWrapper::AcquireWithIntent);
+ADDRESS(LockBackendWrapper::AwaitRelease);
+ADDRESS(LockBackendWrapper::BreakLease);
+ADDRESS(LockBackendWrapper::FindHeld);
+ADDRESS(LockBackendWrapper::Inspect);
+ADDRESS(LockBackendWrapper::ListHeld);
+ADDRESS(LockBackendWrapper::Progress);
+ADDRESS(LockBackendWrapper::ReadClock);
+ADDRESS(LockBackendWrapper::Release);
+ADDRESS(LockBackendWrapper::Renew);
+ADDRESS(LockBackendWrapper::SafetyWarnings);
+ADDRESS(LockBackendWrapper::Traits);
 ADDRESS(LockObserver::OnFailedAcquireRequest);
 ADDRESS(LogEvent::ToString);
 ADDRESS(LogStore::Append);
@@ -155,18 +182,44 @@ ADDRESS(LogStore::Claim);
 ADDRESS(LogStore::IsShared);
 ADDRESS(LogStore::RecordSizeMax);
 ADDRESS(LogStore::Trim);
+ADDRESS(LogStoreWrapper::Append);
+ADDRESS(LogStoreWrapper::AppendWithNextSync);
+ADDRESS(LogStoreWrapper::Claim);
+ADDRESS(LogStoreWrapper::IsShared);
+ADDRESS(LogStoreWrapper::RecordSizeMax);
+ADDRESS(LogStoreWrapper::Trim);
 ADDRESS(MonotonicTime::FromOrigin);
 ADDRESS(MonotonicTime::InfiniteFuture);
 ADDRESS(MonotonicTime::InfinitePast);
+ADDRESS(Participant::OpenAsync);
 ADDRESS(PostgresLockBackend::AcquireWithIntent);
 ADDRESS(ProcessLog);
 ADDRESS(RedirectProcessLog);
 ADDRESS(RedisLockBackend::AcquireWithIntent);
+ADDRESS(ResolveTransaction);
+ADDRESS(Resource::OpenForRepair);
+ADDRESS(ResourceWrapper::Apply);
+ADDRESS(ResourceWrapper::Audit);
+ADDRESS(ResourceWrapper::Fence);
+ADDRESS(ResourceWrapper::FenceWithMarkers);
+ADDRESS(ResourceWrapper::FindKey);
+ADDRESS(ResourceWrapper::Identify);
+ADDRESS(ResourceWrapper::JoinDatabases);
+ADDRESS(ResourceWrapper::ListPrepared);
+ADDRESS(ResourceWrapper::OpenForRepair);
+ADDRESS(ResourceWrapper::Prepare);
+ADDRESS(ResourceWrapper::PrepareOnce);
+ADDRESS(ResourceWrapper::SafetyWarnings);
+ADDRESS(RestoreCommit);
+ADDRESS(RetireParticipant);
 ADDRESS(SqlSession::context);
 ADDRESS(TraceOfBranch);
 ADDRESS(Transport::CheckRoute);
 ADDRESS(Transport::Diagnose);
 ADDRESS(Transport::Send);
+ADDRESS(TransportWrapper::CheckRoute);
+ADDRESS(TransportWrapper::Diagnose);
+ADDRESS(TransportWrapper::Send);
 ADDRESS(TxnObserver::OnApplied);
 ADDRESS(TxnObserver::OnBegin);
 ADDRESS(TxnObserver::OnDecision);
@@ -674,6 +727,9 @@ ADDRESS(ThreadExecutor::Post);
 ADDRESS(ThreadExecutor::PostAt);
 
 // trivet::zookeeper
+ADDRESS(VersionedStoreWrapper::CheckMedium);
+ADDRESS(VersionedStoreWrapper::CompareAndSet);
+ADDRESS(VersionedStoreWrapper::Get);
 ADDRESS(ZooKeeperFence::Open);
 ADDRESS(ZooKeeperFence::Read);
 ADDRESS(ZooKeeperFence::Write);
@@ -691,6 +747,44 @@ ADDRESS(ZooKeeperLockBackend::Traits);
 
 // trivet::testkit
 using Suite = trivet::testing::ExecutorSuite;
+ADDRESS(embed::Host::Deliver);
+ADDRESS(embed::Host::Health);
+ADDRESS(embed::Host::LookUpAsync);
+ADDRESS(embed::Host::Open);
+ADDRESS(embed::Host::Poll);
+ADDRESS(embed::Host::RunOnceAsync);
+ADDRESS(embed::Host::RunOnceWithAsync);
+ADDRESS(embed::Host::Status);
+ADDRESS(embed::Host::StopAsync);
+ADDRESS(embed::Host::TransactAsync);
+ADDRESS(embed::Host::executor);
+ADDRESS(embed::Host::fd);
+ADDRESS(embed::Host::locks);
+ADDRESS(embed::KeyValueStore::Get);
+ADDRESS(embed::KeyValueStore::KeySizeMax);
+ADDRESS(embed::KeyValueStore::Scan);
+ADDRESS(embed::KeyValueStore::WriteAndSync);
+ADDRESS(embed::PolledExecutor::ClockName);
+ADDRESS(embed::PolledExecutor::Create);
+ADDRESS(embed::PolledExecutor::MayBlock);
+ADDRESS(embed::PolledExecutor::Now);
+ADDRESS(embed::PolledExecutor::Poll);
+ADDRESS(embed::PolledExecutor::Post);
+ADDRESS(embed::PolledExecutor::PostAt);
+ADDRESS(embed::PolledExecutor::fd);
+ADDRESS(embed::Rows::Delete);
+ADDRESS(embed::Rows::Get);
+ADDRESS(embed::Rows::Put);
+ADDRESS(embed::Rows::context);
+ADDRESS(embed::StoppedHost::Open);
+ADDRESS(embed::StoppedHost::roles);
+ADDRESS(embed::Storage::Health);
+ADDRESS(embed::Storage::NewLog);
+ADDRESS(embed::Storage::NewRegisters);
+ADDRESS(embed::Storage::NewResource);
+ADDRESS(embed::Storage::Open);
+ADDRESS(embed::Storage::Transact);
+ADDRESS(embed::Storage::TransactAsync);
 ADDRESS(testing::AtomicityChecker::Aborted);
 ADDRESS(testing::AtomicityChecker::Asked);
 ADDRESS(testing::AtomicityChecker::Committed);
@@ -703,10 +797,12 @@ ADDRESS(testing::CheckedLog::IsShared);
 ADDRESS(testing::CheckedLog::RecordSizeMax);
 ADDRESS(testing::CheckedLog::Trim);
 ADDRESS(testing::ConformanceTest::TestBody);
+ADDRESS(testing::DescribeFindings);
 ADDRESS(testing::ExclusionChecker::Believes);
 ADDRESS(testing::ExclusionChecker::Check);
 ADDRESS(testing::ExclusionChecker::Forget);
 ADDRESS(testing::ExecutorSubject::Destroy);
+ADDRESS(testing::ExecutorSubject::ShiftFakeTimeOfDay);
 ADDRESS(testing::ExecutorSubject::executor);
 ADDRESS(testing::ExecutorSubject::pace);
 ADDRESS(testing::ExecutorSubject::threads);
@@ -736,9 +832,11 @@ ADDRESS(testing::FaultyLogStore::RecordSizeMax);
 ADDRESS(testing::FaultyLogStore::Trim);
 ADDRESS(testing::FaultyResource::Apply);
 ADDRESS(testing::FaultyResource::Audit);
+ADDRESS(testing::FaultyResource::ExposeIdentity);
 ADDRESS(testing::FaultyResource::Fence);
 ADDRESS(testing::FaultyResource::FenceWithMarkers);
 ADDRESS(testing::FaultyResource::FindKey);
+ADDRESS(testing::FaultyResource::Identify);
 ADDRESS(testing::FaultyResource::JoinDatabases);
 ADDRESS(testing::FaultyResource::ListPrepared);
 ADDRESS(testing::FaultyResource::Prepare);
@@ -772,6 +870,7 @@ ADDRESS(testing::JudgeFinding);
 ADDRESS(testing::LockBackendSubject::Destroy);
 ADDRESS(testing::LockBackendSubject::Now);
 ADDRESS(testing::LockBackendSubject::Restart);
+ADDRESS(testing::LockBackendSubject::RestartWithoutUnsyncedWrites);
 ADDRESS(testing::LockBackendSubject::backend);
 ADDRESS(testing::LockBackendSubject::pace);
 ADDRESS(testing::LockBackendSubject::rival);
@@ -803,8 +902,10 @@ ADDRESS(testing::ProgressChecker::Await);
 ADDRESS(testing::ProgressChecker::Expect);
 ADDRESS(testing::RegisterConformance<Suite>);
 ADDRESS(testing::ResourceSubject::CountDone);
+ADDRESS(testing::ResourceSubject::NewConflictingWorkPair);
 ADDRESS(testing::ResourceSubject::NewWork);
 ADDRESS(testing::ResourceSubject::Restart);
+ADDRESS(testing::ResourceSubject::RestartWithoutUnsyncedWrites);
 ADDRESS(testing::ResourceSubject::pace);
 ADDRESS(testing::ResourceSubject::refused_work);
 ADDRESS(testing::ResourceSubject::resource);
@@ -876,6 +977,7 @@ ADDRESS(testing::ToldChecker::Finish);
 ADDRESS(testing::ToldChecker::Knows);
 ADDRESS(testing::ToldChecker::Told);
 ADDRESS(testing::ToldChecker::Voted);
+ADDRESS(testing::TransportSubject::RouteToUnresponsivePeer);
 ADDRESS(testing::TransportSubject::Serve);
 ADDRESS(testing::TransportSubject::StopServing);
 ADDRESS(testing::TransportSubject::pace);
@@ -885,6 +987,7 @@ ADDRESS(testing::TransportSuite::Promises);
 ADDRESS(testing::TryAll<Suite>);
 ADDRESS(testing::TryPromise<Suite::Subject>);
 ADDRESS(testing::VersionedStoreSubject::Restart);
+ADDRESS(testing::VersionedStoreSubject::RestartWithoutUnsyncedWrites);
 ADDRESS(testing::VersionedStoreSubject::pace);
 ADDRESS(testing::VersionedStoreSubject::rival);
 ADDRESS(testing::VersionedStoreSubject::store);
