@@ -199,8 +199,8 @@ class TRIVET_EXPORT LockBackend {
 
   // Like Acquire, which the default calls. A LockClient uses it for exclusive
   // locks. `intent` may affect only fairness and speed, never exclusion. The
-  // backend may refuse a waiter while a free lock is briefly reserved for
-  // another. LockBackendWrapper forwards it, like all other methods.
+  // backend may refuse a waiter or a try while a free lock is briefly reserved
+  // for another. LockBackendWrapper forwards it, like all other methods.
   virtual void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
                                  AcquireIntent intent, MonotonicTime deadline,
                                  Done<std::optional<LeaseGrant>> done);

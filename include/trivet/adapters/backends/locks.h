@@ -130,7 +130,8 @@ class TRIVET_EXPORT Locks {
 
   // Calls RequestStop, and waits until other threads have returned from the
   // blocking methods. Then waits for the store to confirm outstanding
-  // releases, until it has been silent for a second.
+  // releases, until it has been silent for a second. It repeats a release that
+  // fails, for up to 3 s.
   // REQUIRES: no Lease, LockedWorker or suspended coroutine still uses this.
   ~Locks();
 
